@@ -12,12 +12,14 @@ namespace Wiber.Node.Peers;
 internal sealed class PeerClient : IDisposable
 {
     private const int AnswerBytesMax = 256 * 1024;
-    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>Covers name resolution and the TLS handshake, which is slow in a process that has just started.</summary>
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>Long enough for the leader to ask the one who asks it, and to commit a change.</summary>
     private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(8);
 
-    private static readonly TimeSpan IdentityTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan IdentityTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan TimeTimeout = TimeSpan.FromSeconds(1);
 
     private readonly HttpClient _http;

@@ -31,7 +31,8 @@ internal sealed class MemberChanges(NodeContext node, PeerClient peers)
     public async Task AddAsync(HttpRequest request, NodeConfig address, bool isLearner, CancellationToken aborted)
     {
         node.Leadership.Require(request);
-        ulong disk = await AskDiskAsync(address.Id, address.PeerUri, aborted);
+        Uri peer = node.Addresses.At(address.Host, address.Port, address.PeerPort).Peers;
+        ulong disk = await AskDiskAsync(address.Id, peer, aborted);
         var member = new Member(
             new NodeId(address.Id, disk),
             isLearner ? MemberRole.Learner : MemberRole.Joiner,

@@ -103,17 +103,20 @@ internal sealed class NodeRoster(
 
     private List<NodeConfig> Nodes()
     {
-        List<NodeConfig> nodes = [.. _config.Nodes];
-        nodes.AddRange(_members
-            .Where(member => _config.FindNode(member.Id) is null)
+        ClusterConfig known = _config;
+        IEnumerable<NodeConfig> unlisted = _members
+            .Where(member => known.FindNode(member.Id) is null)
             .Select(member => new NodeConfig
             {
                 Id = member.Id,
                 Host = member.Host,
                 Port = member.Port,
                 PeerPort = member.PeerPort,
-            }));
-        return nodes;
+            });
+
+        // A node gets its URI scheme from a cluster configuration.
+        var remote = new ClusterConfig(known.Name, known.FilePath, known.DataDirectory, known.Raft, unlisted) { Tls = known.Tls };
+        return [.. known.Nodes, .. remote.Nodes];
     }
 
     private async Task FollowAsync(List<NodeConfig> nodes, CancellationToken cancellationToken)

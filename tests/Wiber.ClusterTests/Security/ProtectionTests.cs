@@ -172,6 +172,11 @@ public sealed class ProtectionTests : IDisposable
             Assert.Contains(
                 "https://", await SucceedAsync("status", "--json", "--token-file", tokenPath), StringComparison.Ordinal);
 
+            int[] ports = FreePorts.Pick(2);
+            await SucceedAsync("cert", "node", "n4", "--host", "127.0.0.1");
+            await SucceedAsync("node", "add", "n4", "--port", $"{ports[0]}", "--peer-port", $"{ports[1]}", "--token-file", tokenPath);
+            Assert.Matches("(?m)^n4.*voter", await SucceedAsync("node", "list", "--token-file", tokenPath));
+
             ProgramRun refused = await RunAsync("status");
             Assert.Equal(1, refused.ExitCode);
             Assert.Contains("this cluster wants an API token", refused.Errors, StringComparison.Ordinal);
