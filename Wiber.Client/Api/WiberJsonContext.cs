@@ -63,9 +63,15 @@ public static class WiberHeaders
 
     /// <summary>
     /// Of a publish request: for how many milliseconds a node that knows no leader may wait for one before it says so; at most the
-    /// longest election timeout. Without it a node does not wait.
+    /// longest election timeout. Without it a node does not wait. Of a long poll: the client retries for as long as nodes have no leader.
     /// </summary>
     public const string LeaderWait = "Wiber-Leader-Wait-Ms";
+
+    /// <summary>Of a request: the client cannot reach the leader, so a follower forwards the request instead of redirecting it.</summary>
+    public const string Forward = "Wiber-Forward";
+
+    /// <summary>Of a response: the node has lost contact with the majority, so other nodes may have newer data.</summary>
+    public const string Stalled = "Wiber-Stalled";
 
     /// <summary>Of fetched batches: the offset to go on at.</summary>
     public const string NextOffset = "Wiber-Next-Offset";

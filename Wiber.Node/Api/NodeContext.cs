@@ -42,6 +42,9 @@ internal sealed record NodeContext(
     /// <summary>Whether the node stores nothing until there is room on its disk.</summary>
     public required Func<bool> IsDiskFull { get; init; }
 
+    /// <summary>Signals that the node receives no new messages.</summary>
+    public required StallWatch Stall { get; init; }
+
     /// <summary>Delivers messages that wait for their time.</summary>
     public required DelayedDelivery Delays { get; init; }
 

@@ -133,6 +133,7 @@ internal sealed class NodeServices : IAsyncDisposable
         {
             RestoredTo = state.RestoredTo,
             IsDiskFull = () => room.IsFull,
+            Stall = new StallWatch(() => Loop.Status, () => Applier.AppliedIndex, cluster.Raft.ElectionTimeoutMsMax),
             Delays = _delays,
             ProducerIds = new ProducerIds(broker, Loop, addresses, PeerClient),
         };
@@ -206,6 +207,7 @@ internal sealed class NodeServices : IAsyncDisposable
         _groupSessionWatch.Start();
         _versionRaiser.Start();
         _delays.Start();
+        Context.Stall.Start();
     }
 
     /// <summary>
@@ -213,6 +215,7 @@ internal sealed class NodeServices : IAsyncDisposable
     /// </summary>
     public async ValueTask DisposeAsync()
     {
+        await Context.Stall.DisposeAsync();
         await _delays.DisposeAsync();
         await _versionRaiser.DisposeAsync();
         await _groupSessionWatch.DisposeAsync();

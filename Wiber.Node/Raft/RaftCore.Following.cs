@@ -3,9 +3,13 @@ namespace Wiber.Node.Raft;
 // The follower's side of replication: Raft §5.3.
 public sealed partial class RaftCore
 {
+    /// <summary>The commit index in the last AppendEntries; it may be past this node's log. For status only.</summary>
+    public LogIndex LeaderCommitIndex { get; private set; }
+
     private void OnAppendEntries(NodeId from, AppendEntries request)
     {
         Follow(from);
+        LeaderCommitIndex = request.CommitIndex;
         Term? ownTerm = _log.TermAt(request.PreviousIndex);
         if (request.PreviousIndex >= CommitIndex && ownTerm != request.PreviousTerm)
         {

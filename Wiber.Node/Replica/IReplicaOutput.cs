@@ -52,6 +52,9 @@ internal sealed record ReplicaStatus(
     /// <summary>Whom this node voted for in its term; nobody, if nothing is given.</summary>
     public NodeId? VotedFor { get; init; }
 
+    /// <inheritdoc cref="RaftCore.LeaderCommitIndex"/>
+    public LogIndex LeaderCommitIndex { get; init; }
+
     /// <summary>Whether the membership in force can no longer be taken back.</summary>
     public bool IsMembershipCommitted => MembershipIndex <= CommitIndex;
 }

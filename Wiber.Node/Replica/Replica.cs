@@ -70,6 +70,7 @@ internal sealed class Replica
         IsBehindSnapshot)
     {
         VotedFor = _core.VotedFor,
+        LeaderCommitIndex = _core.LeaderCommitIndex,
     };
 
     public Role Role => _core.Role;

@@ -39,6 +39,8 @@ internal sealed class ChatSession : ClientSession
         }
     }
 
+    protected override Task TellEndAsync(ProblemException reason) => AnswerAsync($"you are disconnected: {reason.Message}");
+
     /// <summary>Others who are still there are told, if the cluster can store it soon.</summary>
     protected override async Task LeaveAsync()
     {

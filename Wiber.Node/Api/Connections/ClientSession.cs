@@ -87,10 +87,15 @@ internal abstract class ClientSession : IDisposable
     }
 
     /// <summary>What comes to a topic from now on: its place is fixed here, so that nothing is missed that is published after an answer.</summary>
-    /// <exception cref="ProblemException">The node does not have its state yet.</exception>
+    /// <exception cref="ProblemException">The node does not have its state yet, or has stalled.</exception>
     protected MessageSource OpenEnd(string topic)
     {
         Gate.RequireState();
+        if (Node.Stall.IsStalled)
+        {
+            throw new ProblemException(StalledReads.Problem);
+        }
+
         var read = new TopicRead
         {
             Topic = topic,
@@ -133,17 +138,22 @@ internal abstract class ClientSession : IDisposable
 
     private async Task PushOrTellAsync(MessageSource source, Func<IReadOnlyList<StoredMessage>, Task> write)
     {
+        using var waiting = CancellationTokenSource.CreateLinkedTokenSource(Ended, Node.Stall.Token);
         try
         {
             while (true)
             {
                 IReadOnlyList<StoredMessage> messages = source.TakeAll();
-                await (messages.Count > 0 ? write(messages) : source.WaitAsync(ApiLimits.StreamKeepAliveMs, Ended));
+                await (messages.Count > 0 ? write(messages) : source.WaitAsync(ApiLimits.StreamKeepAliveMs, waiting.Token));
             }
         }
         catch (ProblemException exception)
         {
             await TellEndAsync(exception);
+        }
+        catch (OperationCanceledException) when (waiting.IsCancellationRequested && !Ended.IsCancellationRequested)
+        {
+            await TellEndAsync(new ProblemException(StalledReads.Problem));
         }
     }
 }

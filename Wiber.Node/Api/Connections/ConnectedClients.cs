@@ -68,4 +68,7 @@ internal sealed class ConnectedClient(string protocol, EndPoint? address, DateTi
 
     /// <summary>The token that it showed last; null if it showed none.</summary>
     public Grant? Grant { get; set; }
+
+    /// <summary>Whether its last long poll was rejected because the node had stalled.</summary>
+    public bool WasLongPollRejected { get; set; }
 }

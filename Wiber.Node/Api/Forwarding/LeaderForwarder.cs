@@ -72,7 +72,7 @@ internal sealed class LeaderForwarder(NodeContext node) : IDisposable
         {
             NodeId leader = await FindLeaderAsync(asked, context.RequestAborted);
             Uri address = node.Leadership.ClientUri(leader) ?? throw new ProblemException(Problem.NoLeader());
-            if (await _exchange.Value.TryAskAsync(context, address))
+            if (await _exchange.Value.TryAskAsync(context, address, () => IsGone(leader)))
             {
                 return;
             }
@@ -82,6 +82,9 @@ internal sealed class LeaderForwarder(NodeContext node) : IDisposable
 
         throw new ProblemException(LeaderExchange.LeaderChanged);
     }
+
+    /// <summary>A leader that only handed over its role is still connected, and still responds.</summary>
+    private bool IsGone(NodeId leader) => node.Loop.Status.Leader != leader && !node.Peers.IsConnected(leader);
 
     /// <summary>The leader; after one that says that it does not lead, the next one.</summary>
     /// <exception cref="ProblemException">There is none, or this node is cut off from it.</exception>
@@ -113,21 +116,25 @@ internal static class ForwardRule
 
     /// <summary>
     /// Curl and most HTTP libraries drop the token when a redirect leads to another port. Without one there is nothing to lose, and
-    /// Wiber.Client shows its own to every node. A browser no longer says then which page asks, and is refused.
+    /// Wiber.Client shows its own to every node. A browser no longer says then which page asks, and is refused. A client that cannot
+    /// reach the leader itself sends <see cref="WiberHeaders.Forward"/>.
     /// </summary>
     public static bool IsForwarded(HttpRequest request) =>
         !request.Headers.ContainsKey(ForwardedBy)
-        && (IsOfPage(request) || (AccessGate.ReadToken(request) is not null && !IsOfWiberClient(request)));
+        && (IsOfPage(request)
+            || request.Headers.ContainsKey(WiberHeaders.Forward)
+            || (AccessGate.ReadToken(request) is not null && !FollowsRedirectsWithToken(request)));
+
+    /// <summary>Whether the user agent is Wiber.Client.</summary>
+    public static bool IsWiberClient(HttpRequest request) =>
+        request.Headers.UserAgent.ToString().StartsWith("Wiber.Client/", StringComparison.Ordinal);
 
     /// <summary>Pages that were written for ds_messaging go to the leader themselves.</summary>
     private static bool IsOfPage(HttpRequest request) =>
         request.Headers.Origin.Count > 0 && request.Path.StartsWithSegments("/v1");
 
-    private static bool IsOfWiberClient(HttpRequest request)
-    {
-        string? name = request.Headers.UserAgent;
-        return name is null ? IsOfFirstRelease(request) : name.StartsWith("Wiber.Client/", StringComparison.Ordinal);
-    }
+    private static bool FollowsRedirectsWithToken(HttpRequest request) =>
+        request.Headers.UserAgent.Count == 0 ? IsOfFirstRelease(request) : IsWiberClient(request);
 
     /// <summary>
     /// The client of the first release does not name itself. All its changes have one of these types, without a character set, and

@@ -37,7 +37,13 @@ internal sealed class OrderedFetch(NodeContext node, OrderedReads reads)
             ? OrderedStart.At(cursor)
             : OrderedStart.At(query.Start.Find(node.Broker, query.Topic, query.Partition));
         using var feed = new OrderedFeed(node.Broker, node.Limits, reads, read, order.Limits, start);
-        List<OrderedMessage> messages = await ReadAsync(feed, query, context.RequestAborted);
+        CancellationToken stalled = StalledReads.BeginLongPoll(context, node.Stall, query.WaitMs);
+        List<OrderedMessage> messages = await ReadAsync(feed, query, stalled, context.RequestAborted);
+        if (messages.Count == 0 && feed.IsCaughtUp)
+        {
+            StalledReads.RejectIfStalled(context, stalled);
+        }
+
         if (node.Broker.FindTopic(query.Topic) is null)
         {
             throw new ProblemException(Problem.UnknownTopic(query.Topic));
@@ -63,10 +69,11 @@ internal sealed class OrderedFetch(NodeContext node, OrderedReads reads)
         json.WriteNumber("held"u8, held);
     }
 
-    private async Task<List<OrderedMessage>> ReadAsync(OrderedFeed feed, FetchQuery query, CancellationToken aborted)
+    private async Task<List<OrderedMessage>> ReadAsync(
+        OrderedFeed feed, FetchQuery query, CancellationToken stalled, CancellationToken aborted)
     {
         var messages = new List<OrderedMessage>();
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(aborted, node.Stopping);
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(aborted, node.Stopping, stalled);
         long deadline = Environment.TickCount64 + query.WaitMs;
         int readsLeft = ReadsMax;
         while (!TryFill(feed, messages, query.Limit) && readsLeft > 0)
@@ -106,7 +113,7 @@ internal sealed class OrderedFetch(NodeContext node, OrderedReads reads)
         return true;
     }
 
-    /// <summary>False if the node stops: then what there is is answered.</summary>
+    /// <summary>False if the node stops or stalls: then what there is is answered.</summary>
     private static async Task<bool> WaitAsync(
         OrderedFeed feed, int timeoutMs, CancellationToken ended, CancellationToken aborted)
     {

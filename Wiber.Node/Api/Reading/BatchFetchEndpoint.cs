@@ -29,7 +29,7 @@ internal sealed class BatchFetchEndpoint(NodeContext node, ReadGate gate)
         BatchFetchQuery query = BatchFetchQuery.Read(context);
         node.Limits.RequireAnswerRoom();
         await gate.PassAsync(context, query.Consistency);
-        using BatchReadResult found = await ReadAsync(query, context.RequestAborted);
+        using BatchReadResult found = await ReadAsync(query, context);
         BatchReadResult result =
             KnowsNewest(context.Request) ? found : found with { Batches = [.. found.Batches.Select(batch => batch.ToText())] };
         switch (result.Status)
@@ -49,19 +49,21 @@ internal sealed class BatchFetchEndpoint(NodeContext node, ReadGate gate)
         type.MediaType == BatchFrame.MediaType
         && type.Parameters.Any(parameter => parameter.Name == "version" && parameter.Value == "2"));
 
-    private async Task<BatchReadResult> ReadAsync(BatchFetchQuery query, CancellationToken aborted)
+    private async Task<BatchReadResult> ReadAsync(BatchFetchQuery query, HttpContext context)
     {
         long offset = query.Offset;
         BatchReadResult result = Read(query, offset);
-        using var waiting = CancellationTokenSource.CreateLinkedTokenSource(aborted, node.Stopping);
+        CancellationToken stalled = StalledReads.BeginLongPoll(context, node.Stall, query.WaitMs);
+        using var waiting = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, node.Stopping, stalled);
         waiting.CancelAfter(query.WaitMs);
         while (IsWaitedFor(result) && query.WaitMs > 0)
         {
             // What the reader was to get may have been removed, and he must not wait for it.
             offset = Math.Max(offset, result.NextOffset);
             Task coming = node.Broker.WaitForMessagesAsync(query.Topic, query.Partition ?? 0, offset, waiting.Token);
-            if (!await LongPoll.IsCompletedAsync(coming, aborted))
+            if (!await LongPoll.IsCompletedAsync(coming, context.RequestAborted))
             {
+                StalledReads.RejectIfStalled(context, stalled);
                 break;
             }
 

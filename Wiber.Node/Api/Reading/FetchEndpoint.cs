@@ -39,7 +39,7 @@ internal sealed class FetchEndpoint(NodeContext node, ReadGate gate, OrderedRead
             return;
         }
 
-        TopicReadResult result = await ReadAsync(query, context.RequestAborted);
+        TopicReadResult result = await ReadAsync(query, context);
         switch (result.Status)
         {
             case ReadStatus.UnknownTopic:
@@ -77,7 +77,7 @@ internal sealed class FetchEndpoint(NodeContext node, ReadGate gate, OrderedRead
         }
     }
 
-    private async Task<TopicReadResult> ReadAsync(FetchQuery query, CancellationToken aborted)
+    private async Task<TopicReadResult> ReadAsync(FetchQuery query, HttpContext context)
     {
         var read = new TopicRead
         {
@@ -101,11 +101,17 @@ internal sealed class FetchEndpoint(NodeContext node, ReadGate gate, OrderedRead
 
         var source = new MessageSource(node.Broker, node.Limits, read, query.Start.Find(node.Broker, query.Topic, query.Partition));
         TopicReadResult result = source.Read();
-        using var waiting = CancellationTokenSource.CreateLinkedTokenSource(aborted, node.Stopping);
+        CancellationToken stalled = StalledReads.BeginLongPoll(context, node.Stall, query.WaitMs);
+        using var waiting = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, node.Stopping, stalled);
         waiting.CancelAfter(query.WaitMs);
-        while (IsWaitedFor(result) && query.WaitMs > 0 && await source.WaitAsync(waiting.Token, aborted))
+        while (IsWaitedFor(result) && query.WaitMs > 0 && await source.WaitAsync(waiting.Token, context.RequestAborted))
         {
             result = source.Read();
+        }
+
+        if (IsWaitedFor(result))
+        {
+            StalledReads.RejectIfStalled(context, stalled);
         }
 
         return result with { Next = source.Next };

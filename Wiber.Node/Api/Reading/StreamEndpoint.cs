@@ -21,8 +21,8 @@ namespace Wiber.Node.Api.Reading;
 /// Begins at <c>offset</c>, <c>cursor</c>, <c>from</c> or <c>since</c>, by default <c>from=latest</c>; server-sent events
 /// resume by
 /// <c>Last-Event-ID</c>. With <c>order=timestamp</c> messages come by their corrected times, see <see cref="OrderedFeed"/>. A
-/// reader that takes nothing for 10 s is cut off. Errors: 400 invalid_topic, invalid_argument, 410 unknown_position, 503 overloaded,
-/// not_ready.
+/// reader that takes nothing for 10 s is cut off. Errors: 400 invalid_topic, invalid_argument, 410 unknown_position, 503 no_leader,
+/// overloaded, not_ready. The stream ends when the node stalls, see <see cref="StalledReads"/>.
 /// </remarks>
 internal sealed class StreamEndpoint(NodeContext node, ReadGate gate, OrderedReads ordered)
 {
@@ -47,6 +47,7 @@ internal sealed class StreamEndpoint(NodeContext node, ReadGate gate, OrderedRea
         var order = OrderQuery.Read(context.Request, FindCursorText(context.Request));
         StartOffset start = ReadStart(context.Request, partition, order?.Cursor);
         gate.RequireState();
+        CancellationToken stalled = StalledReads.BeginStream(context.Request, node.Stall);
         await StartQuery.RequireAsync(node.Broker, gate, (topic, partition), start, order?.Cursor, context.RequestAborted);
         using LimitUse stream = node.Limits.OpenStream();
         using IMessageFeed source = CreateFeed(read, start, order);
@@ -55,11 +56,11 @@ internal sealed class StreamEndpoint(NodeContext node, ReadGate gate, OrderedRea
         {
             source.RequirePartition();
             using WebSocket socket = await context.WebSockets.AcceptWebSocketAsync();
-            await new WebSocketStream(context, socket, source).RunAsync(node.Stopping);
+            await new WebSocketStream(context, socket, source).RunAsync(node.Stopping, stalled);
         }
         else
         {
-            await new ServerSentEvents(context.Response, source).RunAsync(context.RequestAborted, node.Stopping);
+            await new ServerSentEvents(context.Response, source).RunAsync(context.RequestAborted, node.Stopping, stalled);
         }
     }
 
@@ -130,16 +131,19 @@ internal sealed class StreamEndpoint(NodeContext node, ReadGate gate, OrderedRea
 /// <summary>A stream of messages as server-sent events (WHATWG HTML, section 9.2).</summary>
 internal sealed class ServerSentEvents(HttpResponse response, IMessageFeed source)
 {
+    public const string MediaType = "text/event-stream";
+
     /// <summary>A buffer that a large message made larger is not kept.</summary>
     private const int KeptBytesMax = 4 * ApiLimits.AnswerPieceBytes;
 
     private ArrayBufferWriter<byte> _events = new();
 
-    public async Task RunAsync(CancellationToken aborted, CancellationToken stopping)
+    public async Task RunAsync(CancellationToken aborted, CancellationToken stopping, CancellationToken stalled)
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(aborted, stopping);
+        using var waiting = CancellationTokenSource.CreateLinkedTokenSource(ended.Token, stalled);
         IEnumerable<StoredMessage> messages = source.Take();
-        response.ContentType = "text/event-stream";
+        response.ContentType = MediaType;
         response.Headers.CacheControl = "no-cache";
 
         // nginx holds answers back until a buffer is full, unless they say that they are none for that.
@@ -155,7 +159,7 @@ internal sealed class ServerSentEvents(HttpResponse response, IMessageFeed sourc
             while (true)
             {
                 if (!await WriteEventsAsync(messages, ended.Token)
-                    && !await source.WaitAsync(ApiLimits.StreamKeepAliveMs, ended.Token))
+                    && !await source.WaitAsync(ApiLimits.StreamKeepAliveMs, waiting.Token))
                 {
                     _events.Write(": nothing new\n\n"u8);
                     await FlushAsync(ended.Token);
@@ -167,6 +171,12 @@ internal sealed class ServerSentEvents(HttpResponse response, IMessageFeed sourc
         catch (OperationCanceledException) when (stopping.IsCancellationRequested && !aborted.IsCancellationRequested)
         {
             // The node stops; the stream ends and the client resumes at another one.
+        }
+        catch (OperationCanceledException) when (stalled.IsCancellationRequested && !ended.IsCancellationRequested)
+        {
+            // A comment, because clients take every data line for a message.
+            Encoding.UTF8.GetBytes($": {StalledReads.Problem.Code}: {StalledReads.Problem.Detail}\n\n", _events);
+            await FlushAsync(aborted);
         }
     }
 

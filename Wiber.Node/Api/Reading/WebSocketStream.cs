@@ -27,7 +27,7 @@ internal sealed class WebSocketStream(HttpContext context, WebSocket socket, IMe
     private readonly Socket? _connection = context.Features.Get<IConnectionSocketFeature>()?.Socket;
 
     /// <summary>Runs until the client or the node ends it, and tells the client why if it was not the client.</summary>
-    public async Task RunAsync(CancellationToken stopping)
+    public async Task RunAsync(CancellationToken stopping, CancellationToken stalled)
     {
         CancellationToken aborted = context.RequestAborted;
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(aborted, stopping);
@@ -45,7 +45,7 @@ internal sealed class WebSocketStream(HttpContext context, WebSocket socket, IMe
         string? code = ProblemCode.InternalError;
         try
         {
-            (reason, code) = await SendAllAsync(ended.Token, sending.Token, stopping);
+            (reason, code) = await SendAllAsync(ended.Token, sending.Token, stopping, stalled);
         }
         finally
         {
@@ -56,8 +56,9 @@ internal sealed class WebSocketStream(HttpContext context, WebSocket socket, IMe
     }
 
     private async Task<(WebSocketCloseStatus Reason, string? Code)> SendAllAsync(
-        CancellationToken ended, CancellationToken sending, CancellationToken stopping)
+        CancellationToken ended, CancellationToken sending, CancellationToken stopping, CancellationToken stalled)
     {
+        using var waiting = CancellationTokenSource.CreateLinkedTokenSource(ended, stalled);
         try
         {
             while (true)
@@ -72,7 +73,7 @@ internal sealed class WebSocketStream(HttpContext context, WebSocket socket, IMe
 
                 if (!isAny)
                 {
-                    await source.WaitAsync(ApiLimits.StreamKeepAliveMs, ended);
+                    await source.WaitAsync(ApiLimits.StreamKeepAliveMs, waiting.Token);
                 }
             }
         }
@@ -80,6 +81,10 @@ internal sealed class WebSocketStream(HttpContext context, WebSocket socket, IMe
         {
             bool isToTryAgain = exception.Problem.RetryAfterSeconds is not null;
             return (isToTryAgain ? TryAgainLater : WebSocketCloseStatus.PolicyViolation, exception.Problem.Code);
+        }
+        catch (OperationCanceledException) when (stalled.IsCancellationRequested && !ended.IsCancellationRequested)
+        {
+            return (TryAgainLater, StalledReads.Problem.Code);
         }
         catch (Exception exception) when (exception is OperationCanceledException or WebSocketException)
         {

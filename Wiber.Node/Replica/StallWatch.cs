@@ -1,0 +1,83 @@
+using Wiber.Node.Raft;
+
+namespace Wiber.Node.Replica;
+
+/// <summary>
+/// Detects that this node has stopped receiving new messages: it has no leader, or it applies none of the entries that its leader
+/// has committed. Every protocol uses this one signal to send waiting readers to another node.
+/// </summary>
+/// <remarks>It counts checks instead of measuring time, so a process that was paused is not stalled when it resumes.</remarks>
+internal sealed class StallWatch : IAsyncDisposable
+{
+    private const int CheckMs = 250;
+    private const int StallMsMin = 2_000;
+
+    private readonly Func<ReplicaStatus> _status;
+    private readonly Func<LogIndex> _applied;
+    private readonly int _checksMax;
+    private readonly Lock _gate = new();
+    private readonly Timer _timer;
+
+    // Never disposed: readers may still hold the token, and a source without a timer owns no resources.
+    private volatile CancellationTokenSource _stalled = new();
+    private LogIndex _lastApplied;
+    private int _checksWithoutProgress;
+
+    /// <param name="status">Returns the replica's status.</param>
+    /// <param name="applied">Returns the last applied index.</param>
+    /// <param name="electionTimeoutMsMax">An election that needs two rounds is not a stall.</param>
+    public StallWatch(Func<ReplicaStatus> status, Func<LogIndex> applied, int electionTimeoutMsMax)
+    {
+        _status = status;
+        _applied = applied;
+        _checksMax = Math.Max(StallMsMin, 2 * electionTimeoutMsMax) / CheckMs;
+        _timer = new Timer(_ => Check());
+    }
+
+    /// <summary>Canceled when the node stalls. After the node has recovered, this property returns a new token.</summary>
+    public CancellationToken Token
+    {
+        get
+        {
+            // A reader must not be rejected between the end of an election and the next check.
+            if (_stalled.IsCancellationRequested)
+            {
+                Update(failedChecks: 0);
+            }
+
+            return _stalled.Token;
+        }
+    }
+
+    public bool IsStalled => Token.IsCancellationRequested;
+
+    public void Start() => _timer.Change(CheckMs, CheckMs);
+
+    /// <summary>Runs one periodic check.</summary>
+    public void Check() => Update(failedChecks: 1);
+
+    public ValueTask DisposeAsync() => _timer.DisposeAsync();
+
+    private void Update(int failedChecks)
+    {
+        lock (_gate)
+        {
+            ReplicaStatus status = _status();
+            LogIndex applied = _applied();
+            bool isCurrent = status.Leader is not null && applied >= LogIndex.Max(status.CommitIndex, status.LeaderCommitIndex);
+            _checksWithoutProgress = isCurrent || applied > _lastApplied
+                ? 0
+                : Math.Min(_checksWithoutProgress + failedChecks, _checksMax);
+            _lastApplied = applied;
+            if (_checksWithoutProgress == _checksMax)
+            {
+                // The readers' callbacks run in the thread pool, outside the lock.
+                _ = _stalled.CancelAsync();
+            }
+            else if (_stalled.IsCancellationRequested)
+            {
+                _stalled = new CancellationTokenSource();
+            }
+        }
+    }
+}
