@@ -3,9 +3,9 @@
 .SYNOPSIS
     Builds, tests, packs and installs the Wiber module.
 .DESCRIPTION
-    Build lays out an importable module in out/Wiber/VERSION: the module, its help, the node and the wiber console. Test runs the scenarios of
-    tests/Wiber.PowerShellTests, which lay out one of their own. Install copies it to where this user's modules are. Pack makes the packages of everything in out/packages:
-    docs/installation.md says what they are.
+    Build creates an importable module in out/Wiber/VERSION, with its help, the node and the wiber CLI. Test runs the scenarios in
+    tests/Wiber.PowerShellTests. Pack creates all packages in out/packages (see docs/installation.md). Install builds the module and
+    copies it into the current user's module folder.
 .EXAMPLE
     ./build.ps1
     Builds.
@@ -13,7 +13,7 @@
     ./build.ps1 -Task Build, Test
     Builds and runs the scenarios; dotnet test does that too.
 .EXAMPLE
-    ./build.ps1 -Task Build, Install; Import-Module Wiber
+    ./build.ps1 -Task Install; Import-Module Wiber
     Builds and installs.
 #>
 [CmdletBinding()]
@@ -33,9 +33,8 @@ param(
 Set-StrictMode -Version Latest
 $ErrorActionPreference = 'Stop'
 
-$version = ([xml] (Get-Content (Join-Path $PSScriptRoot 'Directory.Build.props'))).Project.PropertyGroup.Version
 $out = Join-Path $PSScriptRoot 'out'
-$module = Join-Path $out 'Wiber' $version
+$modules = Join-Path $out 'Wiber'
 
 function Invoke-DotNet {
     & dotnet @args
@@ -45,9 +44,12 @@ function Invoke-DotNet {
 }
 
 function Build-Module {
-    # What is in the module, and where, is in Wiber.PowerShell.Help/Module.targets.
+    # Wiber.PowerShell.Help/Module.targets defines the layout of the module.
     Invoke-DotNet build (Join-Path $PSScriptRoot 'Wiber.PowerShell.Help') --configuration $Configuration --nologo --verbosity quiet '-target:LayOutModule'
-    Write-Host "module in $module"
+
+    # Each commit has its own version, and each version its own folder. Keep only the one that was just built.
+    Get-ChildItem -LiteralPath $modules | Sort-Object LastWriteTime | Select-Object -SkipLast 1 | Remove-Item -Recurse -Force
+    Write-Host "module in $(Get-ChildItem -LiteralPath $modules)"
 }
 
 function Test-Module {
@@ -66,17 +68,7 @@ function New-Package {
 }
 
 function Install-Module {
-    $modules = $IsWindows `
-        ? (Join-Path ([Environment]::GetFolderPath('MyDocuments')) 'PowerShell' 'Modules') `
-        : (Join-Path ([Environment]::GetFolderPath('LocalApplicationData')) 'powershell' 'Modules')
-    $target = Join-Path $modules 'Wiber' $version
-    if (Test-Path $target) {
-        Remove-Item $target -Recurse -Force
-    }
-
-    New-Item (Split-Path $target) -ItemType Directory -Force | Out-Null
-    Copy-Item $module $target -Recurse
-    Write-Host "installed in $target"
+    & (Join-Path $PSScriptRoot 'deploy' 'Install-WiberModule.ps1') -Path (Get-ChildItem -LiteralPath $modules).FullName
 }
 
 # pwsh -File hands a list over as one text.
@@ -84,6 +76,10 @@ $tasks = $Task -split ',' -ne ''
 $known = 'Build', 'Test', 'Pack', 'Install'
 if ($unknown = $tasks | Where-Object { $_ -notin $known }) {
     throw "there is no task $($unknown -join ', '); there are $($known -join ', ')"
+}
+
+if ('Install' -in $tasks) {
+    $tasks += 'Build'
 }
 
 foreach ($each in $known | Where-Object { $_ -in $tasks }) {

@@ -1,4 +1,3 @@
-using System.Reflection;
 using System.Runtime.InteropServices;
 using System.Text.Json;
 using Confluent.Kafka;
@@ -29,8 +28,7 @@ internal static class Program
     {
         if (args is ["--version"])
         {
-            Console.WriteLine($"wiber-kafka {typeof(Program).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()!
-                .InformationalVersion.Split('+')[0]}, librdkafka {Library.VersionString}");
+            Console.WriteLine($"wiber-kafka {AppContext.GetData("Wiber.Version")}, librdkafka {Library.VersionString}");
             return 0;
         }
 

@@ -1,6 +1,6 @@
 @{
     RootModule           = 'Wiber.PowerShell.dll'
-    # Directory.Build.props has the version; the build writes it here.
+    # The build replaces it with the version from eng/Version.props.
     ModuleVersion        = '0.0.0'
     GUID                 = '9284ac81-fc77-47e7-86b1-a2c0156d4c3d'
     Author               = 'The Wiber maintainers'

@@ -6,7 +6,6 @@ using Wiber.Client.Files;
 using Wiber.Client.Processes;
 using Wiber.Client.Security;
 using Wiber.Node.Api;
-using Wiber.Node.Api.Cluster;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Clock;
 using Wiber.Node.Jobs;

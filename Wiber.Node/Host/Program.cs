@@ -1,6 +1,6 @@
 using Wiber.Client.Lifecycle;
 using Wiber.Client.Text;
-using Wiber.Node.Api.Cluster;
+using Wiber.Node;
 using Wiber.Node.Host;
 
 StandardText.UseUnicode();

@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Reflection;
 using Wiber.Client.Backups;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Lookups;
@@ -91,7 +90,7 @@ internal sealed class BackupContent : IDisposable
         {
             Cluster = identity.Cluster,
             Node = identity.Node,
-            WiberVersion = Assembly.GetExecutingAssembly().GetName().Version!.ToString(3),
+            WiberVersion = ProgramVersion.Text,
             CreatedAt = DateTimeOffset.UtcNow,
             PreviousIndex = previous.Index.Value,
             PreviousTerm = previous.Term.Value,

@@ -66,7 +66,8 @@ public sealed class ExportWiberDiagnosticCommand : ClusterCommand
             return;
         }
 
-        var archive = new DiagnosticArchive(connection.Client, connection.Config, LogLines);
+        Version? moduleVersion = MyInvocation.MyCommand.Module?.Version;
+        var archive = new DiagnosticArchive(connection.Client, connection.Config, LogLines, moduleVersion);
         Await(token => WriteAsync(archive, path, token));
         WriteObject(new FileInfo(path));
     }
@@ -101,7 +102,8 @@ public sealed class ExportWiberDiagnosticCommand : ClusterCommand
 /// <param name="client">The cluster.</param>
 /// <param name="config">Its configuration; null if it is known by addresses.</param>
 /// <param name="logLines">So many of the last lines of each log.</param>
-internal sealed class DiagnosticArchive(WiberClient client, ClusterConfig? config, long logLines)
+/// <param name="moduleVersion">The version in the module manifest.</param>
+internal sealed class DiagnosticArchive(WiberClient client, ClusterConfig? config, long logLines, Version? moduleVersion)
 {
     private readonly List<string> _problems = [];
 
@@ -176,7 +178,7 @@ internal sealed class DiagnosticArchive(WiberClient client, ClusterConfig? confi
 
     private string About() => string.Join('\n', ((string[])
     [
-        $"written {DateTimeOffset.UtcNow:u} by module Wiber {typeof(DiagnosticArchive).Assembly.GetName().Version?.ToString(3)}",
+        $"written {DateTimeOffset.UtcNow:u} by module Wiber {moduleVersion}",
         $"{System.Runtime.InteropServices.RuntimeInformation.OSDescription}, "
             + System.Runtime.InteropServices.RuntimeInformation.FrameworkDescription,
         $"last {logLines} lines of each log",

@@ -2,7 +2,6 @@ using System.CommandLine;
 using System.CommandLine.Help;
 using System.CommandLine.Invocation;
 using System.CommandLine.Parsing;
-using System.Reflection;
 using Wiber.Client.Configuration;
 using Wiber.Tui.Terminal;
 using Wiber.Tui.Verbs;
@@ -165,9 +164,7 @@ internal sealed class PrintVersion : SynchronousCommandLineAction
 
     public override int Invoke(ParseResult parseResult)
     {
-        string version = typeof(PrintVersion).Assembly
-            .GetCustomAttribute<AssemblyInformationalVersionAttribute>()!.InformationalVersion;
-        parseResult.InvocationConfiguration.Output.WriteLine($"wiber {version.Split('+')[0]}");
+        parseResult.InvocationConfiguration.Output.WriteLine($"wiber {AppContext.GetData("Wiber.Version")}");
         parseResult.InvocationConfiguration.Output.Flush();
         return ExitCode.Done;
     }

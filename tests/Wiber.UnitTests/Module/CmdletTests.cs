@@ -35,10 +35,10 @@ public sealed class CmdletTests
     }
 
     [Fact]
-    public void The_manifest_has_the_version_of_the_assembly()
+    public void The_manifest_has_the_version_of_the_build()
     {
         Match version = Regex.Match(File.ReadAllText(FileOf("Wiber.psd1")), @"ModuleVersion\s*=\s*'(.*?)'");
-        Assert.Equal(Module.GetName().Version!.ToString(3), version.Groups[1].Value);
+        Assert.Equal(Wiber.Node.ProgramVersion.Text, version.Groups[1].Value);
     }
 
     [Theory]

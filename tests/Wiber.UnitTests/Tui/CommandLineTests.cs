@@ -56,7 +56,7 @@ public sealed class CommandLineTests : IDisposable
         ConsoleRun run = await ConsoleRun.OfAsync(["--version"]);
 
         Assert.Equal(ExitCode.Done, run.ExitCode);
-        Assert.Matches(@"^wiber \d+\.\d+\.\d+\n$", run.Output.ReplaceLineEndings("\n"));
+        Assert.Matches(@"^wiber \d+(\.\d+){2,3}\n$", run.Output.ReplaceLineEndings("\n"));
     }
 
     [Theory]
