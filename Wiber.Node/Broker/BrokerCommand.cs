@@ -18,6 +18,9 @@ internal abstract record BrokerCommand
     private const byte FormatVersion = 2;
     private const int PrefixBytes = 2;
 
+    /// <summary>Whether every field is within its limits. A command that is not valid can be neither encoded nor applied.</summary>
+    public virtual bool IsValid => true;
+
     private protected abstract BrokerCommandType Type { get; }
 
     private protected abstract int FieldBytes { get; }

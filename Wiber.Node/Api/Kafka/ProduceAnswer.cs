@@ -223,6 +223,11 @@ internal sealed class ProduceAnswer(NodeContext node, KafkaCluster cluster)
 
     private static MessageHeader[] ReadHeaders(RecordView record)
     {
+        if (record.HeaderCount > MessageBatchLimits.WideHeadersMax)
+        {
+            throw KafkaProblems.Of(MessageBatchError.TooManyHeaders);
+        }
+
         var headers = new MessageHeader[record.HeaderCount];
         int position = 0;
         foreach (RecordHeader header in record.Headers)

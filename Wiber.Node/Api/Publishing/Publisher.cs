@@ -2,6 +2,7 @@ using System.Diagnostics;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
@@ -402,6 +403,7 @@ internal sealed class LogProposer(ReplicaLoop loop, Leadership leadership, Clust
     /// <exception cref="ProblemException">It was not, or that is not known.</exception>
     public async Task<ApplyOutcome> ProposeAsync(BrokerCommand command, HttpRequest? request = null)
     {
+        CommandRules.RequireValid(command);
         limits.Require(command);
         var pending = new PendingProposal(Proposal.Of(EntryKind.Command, command.Encode()));
         return PublishProblems.RequireApplied(leadership, await ProposeAsync([pending]), request)[0];

@@ -8,7 +8,7 @@ internal abstract record GroupCommand(string Group) : BrokerCommand
     private const int PartitionBytes = 2 * sizeof(int);
 
     /// <summary>Whether all of it is within <see cref="GroupLimits"/>. What is not can neither be written nor read.</summary>
-    public virtual bool IsValid => GroupName.IsValid(Group);
+    public override bool IsValid => GroupName.IsValid(Group);
 
     private protected sealed override int FieldBytes
     {

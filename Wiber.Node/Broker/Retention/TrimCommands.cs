@@ -81,7 +81,7 @@ internal sealed record TrimPartitions(IReadOnlyList<PartitionBeginning> Beginnin
 
     private protected override int FieldBytes => Beginnings.Count * BeginningBytes;
 
-    private bool IsValid =>
+    public override bool IsValid =>
         Beginnings.Count is >= 1 and <= BrokerLimits.PartitionsPerTrim
         && Beginnings.All(each => each.Topic >= 0 && each.Partition >= 0 && each.FirstOffset >= 0);
 

@@ -16,6 +16,8 @@ namespace Wiber.Node.Broker.Topics;
 /// <param name="Config">Within its limits.</param>
 internal abstract record TopicConfigCommand(string Name, TopicConfig Config) : BrokerCommand
 {
+    public override bool IsValid => Config.IsValid && TopicName.TryValidate(Name, out _);
+
     private protected override int FieldBytes => TopicConfig.Bytes + Name.Length;
 
     private protected static bool TryRead(
@@ -35,7 +37,7 @@ internal abstract record TopicConfigCommand(string Name, TopicConfig Config) : B
 
     private protected override void WriteFields(Span<byte> target)
     {
-        Invariant.Require(Config.IsValid && TopicName.TryValidate(Name, out _));
+        Invariant.Require(IsValid);
         Config.Write(target);
         Encoding.ASCII.GetBytes(Name, target[TopicConfig.Bytes..]);
     }
@@ -72,6 +74,8 @@ internal sealed record AlterTopic(string Name, TopicConfig Config) : TopicConfig
 /// <param name="Name">The topic's name, a valid one.</param>
 internal sealed record DeleteTopic(string Name) : BrokerCommand
 {
+    public override bool IsValid => TopicName.TryValidate(Name, out _);
+
     private protected override BrokerCommandType Type => BrokerCommandType.DeleteTopic;
 
     private protected override int FieldBytes => Name.Length;
@@ -82,7 +86,7 @@ internal sealed record DeleteTopic(string Name) : BrokerCommand
 
     private protected override void WriteFields(Span<byte> target)
     {
-        Invariant.Require(TopicName.TryValidate(Name, out _));
+        Invariant.Require(IsValid);
         Encoding.ASCII.GetBytes(Name, target);
     }
 }
@@ -104,7 +108,7 @@ internal sealed record DeleteMessage(int Topic, int Partition, long Offset) : Br
 
     private protected override int FieldBytes => Bytes;
 
-    private bool IsValid => Topic >= 0 && Partition >= 0 && Offset >= 0;
+    public override bool IsValid => Topic >= 0 && Partition >= 0 && Offset >= 0;
 
     /// <summary>Reads the fields, or nothing if they are not whole and valid.</summary>
     public static DeleteMessage? Read(ReadOnlySpan<byte> fields)

@@ -120,8 +120,14 @@ internal sealed class WaitingMessages(MessageBroker broker, ReplicaLoop loop, Ca
         List<MessageHeader> headers = [.. message.Headers.ToArray()];
         if (PlannedDelivery.Find(headers, out _) is { Id: null })
         {
-            headers.Add(new MessageHeader(
-                PlannedDeliveryHeaders.Id, MessageId.ToString(message, stored.Entry.Index, stored.Position)));
+            var id = new MessageHeader(PlannedDeliveryHeaders.Id, MessageId.ToString(message, stored.Entry.Index, stored.Position));
+            MessageHeader[] withId = [.. headers, id];
+            if (copies.TryAdd(StoredContent.With(message, null, withId), out _))
+            {
+                return true;
+            }
+
+            // The message is at the limit for headers or bytes. It is delivered with the generated id of its copy.
         }
 
         return copies.TryAdd(StoredContent.With(message, null, headers.ToArray()), out _);

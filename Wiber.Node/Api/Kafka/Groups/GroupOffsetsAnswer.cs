@@ -17,6 +17,9 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
     /// <summary>From this version on OffsetFetch asks for several groups.</summary>
     private const short ManyGroupsVersion = 8;
 
+    /// <summary>With 4 KiB of metadata for each offset, a command stays well below the maximum size of a log entry.</summary>
+    private const int OffsetsPerCommand = 1_000;
+
     public async ValueTask<OffsetCommitResponse> CommitAsync(OffsetCommitRequest request, KafkaCall call)
     {
         KafkaError error = await FindProblemAsync(request, call);
@@ -24,11 +27,11 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
         if (error == KafkaError.None)
         {
             PartitionOffset[] offsets = [.. request.Topics.SelectMany(FindOffsets)];
-            foreach (PartitionOffset[] part in offsets.Chunk(GroupLimits.PartitionsPerCommand))
+            foreach (PartitionOffset[] part in offsets.Chunk(OffsetsPerCommand))
             {
                 string? member = request.MemberId.Length == 0 ? null : request.MemberId;
                 var commit = new CommitClassicOffsets(request.GroupId, member, request.GenerationIdOrMemberEpoch, part);
-                error = await ProposeAsync(commit, errors);
+                error = error == KafkaError.None ? await ProposeAsync(commit, errors) : error;
             }
         }
 
@@ -114,7 +117,7 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
             : error;
         foreach (TopicPartition[] part in error == KafkaError.None ? partitions.Chunk(GroupLimits.PartitionsPerCommand) : [])
         {
-            error = await ProposeAsync(new ForgetOffsets(request.GroupId, part), errors);
+            error = error == KafkaError.None ? await ProposeAsync(new ForgetOffsets(request.GroupId, part), errors) : error;
         }
 
         return new OffsetDeleteResponse

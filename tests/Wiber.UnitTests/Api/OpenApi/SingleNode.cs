@@ -31,6 +31,9 @@ public class SingleNode : IAsyncLifetime
     /// <summary>How much it takes at a time.</summary>
     internal LimitOptions Limits { get; init; } = new();
 
+    /// <summary>Whether the node also listens for Kafka, line protocol and chat clients.</summary>
+    internal bool HasAllPorts { get; init; }
+
     internal NodeContext Context => (_services ?? throw new InvalidOperationException("not started")).Context;
 
     internal OpenApiDocument Document => _document ?? throw new InvalidOperationException("not started");
@@ -50,8 +53,14 @@ public class SingleNode : IAsyncLifetime
     public async Task InitializeAsync()
     {
         var raft = new RaftOptions { ElectionTimeoutMsMin = 100, ElectionTimeoutMsMax = 200, HeartbeatMs = 20 };
-        var cluster = new ClusterConfig(
-            "openapi", Path.Combine(_folder, ClusterConfig.DefaultFileName), "data", raft, FreePorts.PickNodes(1))
+        NodeConfig address = FreePorts.PickNodes(1)[0];
+        if (HasAllPorts)
+        {
+            int[] ports = FreePorts.Pick(3);
+            address = address with { KafkaPort = ports[0], LinePort = ports[1], ChatPort = ports[2] };
+        }
+
+        var cluster = new ClusterConfig("openapi", Path.Combine(_folder, ClusterConfig.DefaultFileName), "data", raft, [address])
         {
             Limits = Limits,
             Security = Protect(_folder),
