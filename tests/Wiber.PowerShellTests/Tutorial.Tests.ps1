@@ -1,0 +1,44 @@
+# Runs the commands of docs/tutorial.md in one session and compares their output with the page.
+
+BeforeAll {
+    Import-Module (Join-Path $PSScriptRoot 'Scenario.psm1') -Force
+
+    # Removes what differs between runs: spacing, times, and everything about a node but its state.
+    function ConvertTo-StableText {
+        param([string] $Text)
+        $lines = $Text -split '\r?\n' -match '\w' -replace '\s+', ' ' -replace '^\d\d:\d\d:\d\d\.\d+', 'TIME' | ForEach-Object Trim
+        $nodes = @($lines) -match '^n\d ' -replace '^n\d (\w+).*', '$1' | Sort-Object
+        @(@($lines) -notmatch '^n\d ') + $nodes -join "`n"
+    }
+}
+
+Describe 'The tutorial' {
+    It 'prints what the page shows' -Tag NotOnWine {
+        $page = Get-Content (Join-Path $PSScriptRoot '..' '..' 'docs' 'tutorial.md') -Raw
+        $blocks = [regex]::Matches($page, '(?ms)^```powershell\r?\n(?<code>.*?)^```(\r?\n```text\r?\n(?<output>.*?)^```)?')
+
+        # The module under test is already built, and the monitor needs a terminal.
+        $steps = $blocks | Where-Object { $_.Groups['code'].Value.Trim() -notmatch '^(\./build\.ps1 .*|Show-WiberMonitor)$' }
+        $steps | Should -HaveCount ($blocks.Count - 2)
+
+        $separator = 'end-of-step'
+        $file = Join-Path $TestDrive 'Tutorial.ps1'
+        $steps | ForEach-Object { ". {`n$($_.Groups['code'].Value)} | Out-String -Width 140; '$separator'" } | Set-Content $file
+        $modules = Split-Path (Split-Path (Split-Path (Get-ModulePath)))
+        $output = Invoke-PowerShell @"
+            `$env:PSModulePath = '$modules' + [IO.Path]::PathSeparator + `$env:PSModulePath
+            `$PSStyle.OutputRendering = 'PlainText'
+            `$ProgressPreference = 'SilentlyContinue'
+            `$ErrorActionPreference = 'Stop'
+            try { & '$file' } catch { `$_ | Out-String }
+"@
+
+        $results = $output -join "`n" -split $separator
+        for ($i = 0; $i -lt $steps.Count; $i++) {
+            $expected = ConvertTo-StableText $steps[$i].Groups['output'].Value
+            ConvertTo-StableText $results[$i] | Should -BeExactly $expected -Because $steps[$i].Groups['code'].Value
+        }
+
+        $results | Should -HaveCount ($steps.Count + 1) -Because 'every step ran'
+    }
+}
