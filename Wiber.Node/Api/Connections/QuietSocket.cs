@@ -99,14 +99,16 @@ internal static partial class SocketEvents
         Span<byte> wanted = stackalloc byte[NumberAt + sizeof(long)];
         MemoryMarshal.Write(wanted, Input | PeerClosed | Once);
         MemoryMarshal.Write(wanted[NumberAt..], id);
-        if (Control(Queue, isNew ? Add : Change, socket, wanted) == 0)
+        try
         {
-            return id;
+            return Control(Queue, isNew ? Add : Change, socket, wanted) == 0 ? id : throw new Win32Exception();
         }
-
-        var error = new Win32Exception();
-        Forget(id);
-        throw error;
+        catch
+        {
+            // The caller never receives a new id, so it cannot remove the entry. A closed handle throws before the system call.
+            Forget(id);
+            throw;
+        }
     }
 
     /// <summary>The connection is closed.</summary>
