@@ -46,16 +46,16 @@ internal static class NodeWebServer
             ? null
             : new KafkaPort(node, publisher, topicChanges, proposer, gate, logger);
 
-        // Who must show a token shows it to the server, which also knows TLS.
+        // The fast path has no authentication or TLS, so either one disables it.
         var kinds = new RequestKinds();
-        ShortWay? shortWay = node.Security is { Tokens: null, Tls: null } ? new ShortWay(node, publisher, kinds.Publish) : null;
+        PublishFastPath? fastPath = node.Security is { Tokens: null, Tls: null } ? new PublishFastPath(node, publisher, kinds.Publish) : null;
 
         // The server takes the transport that was added last.
         guard.CheckRoomFor(node.Limits.Options.ConnectionsMax);
         builder.WebHost.UseKestrelCore();
         builder.Services.AddSingleton<IConnectionListenerFactory>(
             services => new ClientTransport(
-                guard, services.GetRequiredService<IMemoryPoolFactory<byte>>(), node.Node.Port, shortWay));
+                guard, services.GetRequiredService<IMemoryPoolFactory<byte>>(), node.Node.Port, fastPath));
         builder.WebHost.ConfigureKestrel(options =>
         {
             var listeners = new Listeners(options, addresses, node.Security.Tls, node.Clients);
@@ -83,7 +83,7 @@ internal static class NodeWebServer
                 streams),
             logger);
 
-        app.Use(ClientSocket.NoteAnswers);
+        app.Use(FastPathConnection.TrackResponses);
         app.Use(BeginElsewhere);
         app.UseMiddleware<LingeringClose>();
 

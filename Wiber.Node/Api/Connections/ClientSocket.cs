@@ -5,7 +5,6 @@ using System.Runtime.InteropServices;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Wiber.Client.Measuring;
-using Wiber.Node.Api.Reading;
 using Wiber.Node.Storage;
 
 namespace Wiber.Node.Api.Connections;
@@ -33,9 +32,6 @@ internal sealed class ClientSocket : DefaultConnectionContext, IConnectionSocket
 
     private static readonly TimeSpan QuietTime = TimeSpan.FromSeconds(1);
 
-    /// <summary>The web server sees a request so often at least: it closes connections that nothing is asked on.</summary>
-    private const int ServerPauseMs = 10_000;
-
     [ThreadStatic]
     private static ClientSocket? s_served;
 
@@ -48,8 +44,6 @@ internal sealed class ClientSocket : DefaultConnectionContext, IConnectionSocket
     private readonly PipeReader _output;
     private readonly LendingWriter _lending;
     private readonly List<ArraySegment<byte>> _segments = [];
-    private readonly Func<Task> _onAnswered;
-    private readonly IShortWay? _shortWay;
     private Task _sending = Task.CompletedTask;
     private long _sentBytes;
     private volatile TaskCompletionSource? _sent;
@@ -62,36 +56,17 @@ internal sealed class ClientSocket : DefaultConnectionContext, IConnectionSocket
     private int _receives;
     private int _receiveBytes = ReceiveBytesMin;
 
-    /// <summary>Ends when the last request on the short way is answered. Until then nothing else is received.</summary>
-    private TaskCompletionSource _answering = new();
-    private int _shortBytes;
-
-    /// <summary>Whether the server got nothing but single whole requests that are known on the short way, and how many are not answered.</summary>
-    private bool _isKnown;
-    private int _atServer;
-    private long _serverSawAt = long.MinValue / 2;
-
-    /// <summary>The server has said its last; what comes now is not taken on the short way any more.</summary>
-    private volatile bool _isEnding;
-
     /// <param name="socket">The connection.</param>
     /// <param name="memory">Where the pipes have their memory from.</param>
     /// <param name="threads">Threads that may serve clients at a time.</param>
-    /// <param name="shortWay">Takes requests of busy clients past the server; null for none.</param>
-    public ClientSocket(Socket socket, MemoryPool<byte> memory, ResourceLimit threads, IShortWay? shortWay = null)
+    /// <param name="fastPath">Handles some requests before they reach the input pipe; null for none.</param>
+    public ClientSocket(Socket socket, MemoryPool<byte> memory, ResourceLimit threads, IFastPath? fastPath = null)
     {
         Socket = socket;
         MemoryPool = memory;
         _quiet = new QuietSocket(socket);
         _threads = threads;
-        _shortWay = shortWay;
-        _isKnown = shortWay is not null;
-        _answering.SetResult();
-        _onAnswered = () =>
-        {
-            Interlocked.Decrement(ref _atServer);
-            return Task.CompletedTask;
-        };
+        FastPath = fastPath is null ? null : new FastPathConnection(this, fastPath);
         LocalEndPoint = socket.LocalEndPoint;
         RemoteEndPoint = socket.RemoteEndPoint;
         ConnectionClosed = _closed.Token;
@@ -108,6 +83,14 @@ internal sealed class ClientSocket : DefaultConnectionContext, IConnectionSocket
 
     public MemoryPool<byte> MemoryPool { get; }
 
+    /// <summary>Null if every byte goes to the input pipe.</summary>
+    public FastPathConnection? FastPath { get; }
+
+    /// <summary>Whether the output pipe holds bytes that the socket has not accepted yet.</summary>
+    public bool HasUnsentOutput => Interlocked.Read(ref _sentBytes) < _lending.PipedBytes;
+
+    private Task FastPathIdle => FastPath?.Idle ?? Task.CompletedTask;
+
     /// <summary>Whether the calling thread is there for the connection of a request alone.</summary>
     public static bool Serves(HttpContext context) =>
         s_served is { } served && context.Features.Get<IConnectionSocketFeature>() == served;
@@ -122,55 +105,16 @@ internal sealed class ClientSocket : DefaultConnectionContext, IConnectionSocket
         await _lending.Sending.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    /// <summary>Has the connection of each request know when the server has answered it.</summary>
-    public static RequestDelegate NoteAnswers(RequestDelegate next) => context =>
+    /// <summary>
+    /// Flushes the bytes of the last receive into the input pipe, whose reader continues inline. Returns false if the client or the
+    /// reader has closed its side.
+    /// </summary>
+    public async Task<bool> PassAsync(int received)
     {
-        if (context.Features.Get<IConnectionSocketFeature>() is ClientSocket client)
-        {
-            context.Response.OnCompleted(client._onAnswered);
-        }
-
-        return next(context);
-    };
-
-    /// <summary>Answers the request that is on the short way.</summary>
-    public async Task AnswerAsync(ReadOnlyMemory<byte> answer)
-    {
-        try
-        {
-            ValueTask<int> sending = Socket.SendAsync(answer, SocketFlags.None);
-            if (sending.IsCompleted)
-            {
-                await sending;
-            }
-            else
-            {
-                await PacedWrite.WaitAsync(
-                    sending.AsTask(),
-                    Socket,
-                    () => Abort(new ConnectionAbortedException("the client reads no answers")),
-                    CancellationToken.None);
-            }
-        }
-        catch (Exception error) when (error is SocketException or ObjectDisposedException or OperationCanceledException)
-        {
-            // The client has gone; who receives hears of it.
-        }
-
-        _answering.SetResult();
+        FastPath?.OnPassedToKestrel(_input.GetSpan()[..received]);
+        _input.Advance(received);
+        return received > 0 && await _input.FlushAsync() is { IsCompleted: false, IsCanceled: false };
     }
-
-    /// <summary>Has the server answer the request that is on the short way.</summary>
-    public void GiveToServer() => ThreadPool.UnsafeQueueUserWorkItem(
-        static async client =>
-        {
-            // Should that fail, who receives next finds out, too.
-            Task passing = client.PassAsync(client._shortBytes);
-            await passing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            client._answering.SetResult();
-        },
-        this,
-        preferLocal: false);
 
     /// <summary>Begins to receive and to send.</summary>
     public void Start()
@@ -216,10 +160,10 @@ internal sealed class ClientSocket : DefaultConnectionContext, IConnectionSocket
                 }
 
                 await _quiet.WaitAsync();
-                await _answering.Task;
+                await FastPathIdle;
                 Memory<byte> room = _input.GetMemory(ReceiveBytesMin);
                 int received = await Socket.ReceiveAsync(room, SocketFlags.None);
-                if (!TryTakeShortWay(room.Span[..received]))
+                if (FastPath?.TryHandle(room.Span[..received]) != true)
                 {
                     _passing = PassAsync(received);
                 }
@@ -283,12 +227,12 @@ internal sealed class ClientSocket : DefaultConnectionContext, IConnectionSocket
                 return false;
             }
 
-            // Who sends on before he is answered has time.
-            _answering.Task.Wait();
+            // A pipelined request waits for the response to the previous one.
+            FastPathIdle.Wait();
             Span<byte> room = _input.GetSpan(_receiveBytes);
             int received = Socket.Receive(room);
             _receiveBytes = received == room.Length ? ReceiveBytesMax : ReceiveBytesMin;
-            if (TryTakeShortWay(room[..received]))
+            if (FastPath?.TryHandle(room[..received]) == true)
             {
                 return true;
             }
@@ -307,49 +251,6 @@ internal sealed class ClientSocket : DefaultConnectionContext, IConnectionSocket
         }
 
         return _passing is { IsCompletedSuccessfully: true, Result: true };
-    }
-
-    private bool TryTakeShortWay(ReadOnlySpan<byte> received)
-    {
-        if (!_isKnown || Volatile.Read(ref _atServer) > 0 || Environment.TickCount64 - _serverSawAt > ServerPauseMs)
-        {
-            return false;
-        }
-
-        if (Interlocked.Read(ref _sentBytes) < _lending.PipedBytes)
-        {
-            // Answers of the server still wait for the client to read, and come first.
-            return false;
-        }
-
-        // It may be answered before this returns, and the next one be there.
-        _shortBytes = received.Length;
-        var answering = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        _answering = answering;
-
-        // Who ends the connection either sees that something is to be answered, or is seen here.
-        Interlocked.MemoryBarrier();
-        bool isTaken = !_isEnding && _shortWay!.TryTake(this, received);
-        if (!isTaken)
-        {
-            answering.SetResult();
-        }
-
-        return isTaken;
-    }
-
-    /// <summary>Has what was received handled, here unless somebody is at it; false if the client has ended, or nobody reads any more.</summary>
-    private async Task<bool> PassAsync(int received)
-    {
-        if (_isKnown)
-        {
-            _isKnown = _shortWay!.IsKnown(_input.GetSpan()[..received]);
-            _serverSawAt = Environment.TickCount64;
-            Interlocked.Increment(ref _atServer);
-        }
-
-        _input.Advance(received);
-        return received > 0 && await _input.FlushAsync() is { IsCompleted: false, IsCanceled: false };
     }
 
     private void EndReceiving(Exception? error)
@@ -416,11 +317,9 @@ internal sealed class ClientSocket : DefaultConnectionContext, IConnectionSocket
 
         // Nobody waits for more.
         NoteSent(long.MaxValue / 2);
-        if (error is null)
+        if (error is null && FastPath is not null)
         {
-            _isEnding = true;
-            Interlocked.MemoryBarrier();
-            await _answering.Task;
+            await FastPath.DrainAsync();
         }
 
         // Who writes is told that nobody reads any more, not why: it is no fault of his.
@@ -508,17 +407,4 @@ internal sealed class ClientSocket : DefaultConnectionContext, IConnectionSocket
 
         public PipeWriter Output => output;
     }
-}
-
-/// <summary>Answers requests of a kind past the web server.</summary>
-internal interface IShortWay
-{
-    /// <summary>Whether this is one whole request of that kind, and nothing else.</summary>
-    public bool IsKnown(ReadOnlySpan<byte> received);
-
-    /// <summary>
-    /// Takes a request, to end it with <see cref="ClientSocket.AnswerAsync"/> or <see cref="ClientSocket.GiveToServer"/>; false if it is for the
-    /// server.
-    /// </summary>
-    public bool TryTake(ClientSocket client, ReadOnlySpan<byte> received);
 }

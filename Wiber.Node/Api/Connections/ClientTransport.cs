@@ -13,10 +13,10 @@ namespace Wiber.Node.Api.Connections;
 /// Closes those that would take files which the node needs itself, each before the next one is accepted: many may come at once.
 /// </param>
 /// <param name="memory">Where connections have their memory from.</param>
-/// <param name="httpPort">The port on which requests may take the short way.</param>
-/// <param name="shortWay">That way; null for none.</param>
+/// <param name="httpPort">The port on which requests may take the fast path.</param>
+/// <param name="fastPath">The fast path; null to disable it.</param>
 internal sealed class ClientTransport(
-    ConnectionGuard guard, IMemoryPoolFactory<byte> memory, int httpPort, IShortWay? shortWay) : IConnectionListenerFactory
+    ConnectionGuard guard, IMemoryPoolFactory<byte> memory, int httpPort, IFastPath? fastPath) : IConnectionListenerFactory
 {
     private const int WaitingConnectionsMax = 512;
 
@@ -35,7 +35,7 @@ internal sealed class ClientTransport(
             Socket socket = SocketTransportOptions.CreateDefaultBoundListenSocket(endpoint);
             socket.Listen(WaitingConnectionsMax);
             bool isHttp = endpoint is IPEndPoint { Port: var port } && port == httpPort;
-            return new(new Listener(this, socket, memory.Create(), isHttp ? shortWay : null));
+            return new(new Listener(this, socket, memory.Create(), isHttp ? fastPath : null));
         }
         catch (SocketException error) when (error.SocketErrorCode == SocketError.AddressAlreadyInUse)
         {
@@ -43,7 +43,7 @@ internal sealed class ClientTransport(
         }
     }
 
-    private sealed class Listener(ClientTransport transport, Socket socket, MemoryPool<byte> pool, IShortWay? shortWay)
+    private sealed class Listener(ClientTransport transport, Socket socket, MemoryPool<byte> pool, IFastPath? fastPath)
         : IConnectionListener
     {
         public EndPoint EndPoint { get; } = socket.LocalEndPoint!;
@@ -55,7 +55,7 @@ internal sealed class ClientTransport(
                 try
                 {
                     Socket accepted = await socket.AcceptAsync(cancellationToken);
-                    if (transport.TryOpen(accepted, pool, shortWay) is { } connection)
+                    if (transport.TryOpen(accepted, pool, fastPath) is { } connection)
                     {
                         return connection;
                     }
@@ -87,7 +87,7 @@ internal sealed class ClientTransport(
         }
     }
 
-    private ClientSocket? TryOpen(Socket accepted, MemoryPool<byte> pool, IShortWay? shortWay)
+    private ClientSocket? TryOpen(Socket accepted, MemoryPool<byte> pool, IFastPath? fastPath)
     {
         if (!guard.MayStay(accepted, isOfNode: false))
         {
@@ -96,7 +96,7 @@ internal sealed class ClientTransport(
         }
 
         accepted.NoDelay = true;
-        var connection = new ClientSocket(accepted, pool, _threads, shortWay);
+        var connection = new ClientSocket(accepted, pool, _threads, fastPath);
         connection.Start();
         return connection;
     }

@@ -1,36 +1,49 @@
+using System.Buffers;
 using System.Buffers.Text;
 using System.Text;
+using Wiber.Client.Messages;
 
 namespace Wiber.Node.Api.Publishing;
 
 /// <summary>
-/// A request as programs send one after the other: <c>POST /v1/topics/{topic}/messages</c> of HTTP/1.1 that came in one piece, and
-/// whose headers change nothing about what is done with it.
+/// An HTTP/1.1 <c>POST /v1/topics/{topic}/messages</c> that arrived in one receive and has only headers that the fast path understands.
 /// </summary>
+/// <remarks>
+/// The grammar is a strict subset of Kestrel's: Kestrel accepts every such request and reads the same values from it. When in doubt,
+/// reject the request, and Kestrel decides.
+/// </remarks>
 internal readonly ref struct PlainPost
 {
+    /// <summary>Request line and headers together. Below Kestrel's limit for either one.</summary>
+    private const int HeadBytesMax = 4 * 1024;
+
+    private static readonly SearchValues<byte> HostNameBytes =
+        SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._-"u8);
+
+    private static readonly SearchValues<byte> IPv6Bytes = SearchValues.Create("ABCDEFabcdef0123456789.:"u8);
+
     private static ReadOnlySpan<byte> LineEnd => "\r\n"u8;
 
     public ReadOnlySpan<byte> Topic { get; private init; }
 
-    /// <summary>Whether it asks for a majority of disks; else it wants what the topic has.</summary>
+    /// <summary>Whether the query has <c>acks=quorum</c>. Otherwise the topic's setting applies.</summary>
     public bool AsksQuorum { get; private init; }
 
-    /// <summary>What the client calls this node, with the port.</summary>
+    /// <summary>The Host header, including the port.</summary>
     public ReadOnlySpan<byte> Host { get; private init; }
 
-    /// <summary>The producer and its number of the request, or nothing.</summary>
+    /// <summary>The producer id and sequence number, or null.</summary>
     public (ulong ProducerId, ulong Sequence)? Identity { get; private init; }
 
     public ReadOnlySpan<byte> Body { get; private init; }
 
-    /// <summary>Reads a request; false if it is another one, or not all of it and nothing else, or has a header that is not known here.</summary>
+    /// <summary>Returns false unless the bytes are exactly one complete request of this kind.</summary>
     public static bool TryRead(ReadOnlySpan<byte> received, out PlainPost post)
     {
         post = default;
         ReadOnlySpan<byte> begin = "POST /v1/topics/"u8;
         int headEnd = received.IndexOf("\r\n\r\n"u8);
-        if (headEnd < 0 || !received.StartsWith(begin))
+        if (headEnd is < 0 or > HeadBytesMax || !received.StartsWith(begin))
         {
             return false;
         }
@@ -63,9 +76,25 @@ internal readonly ref struct PlainPost
             Body = body,
         };
         return headers.ContentLength == (ulong)body.Length
-            && !headers.Host.IsEmpty
+            && TopicName.IsValid(post.Topic)
+            && IsHost(headers.Host)
             && headers.Producer is null == headers.Sequence is null
             && headers.Producer != 0;
+    }
+
+    /// <summary>A name, an IPv4 address or a bracketed IPv6 address, with an optional port.</summary>
+    private static bool IsHost(ReadOnlySpan<byte> value)
+    {
+        int colon = value.LastIndexOfAnyExceptInRange((byte)'0', (byte)'9');
+        bool hasPort = colon >= 0 && colon < value.Length - 1 && value[colon] == ':';
+        ReadOnlySpan<byte> host = hasPort ? value[..colon] : value;
+        if (host is [(byte)'[', .. var address, (byte)']'])
+        {
+            return address.Length >= "::1"u8.Length && !address.ContainsAnyExcept(IPv6Bytes);
+        }
+
+        // ASP.NET Core decodes Punycode labels, which start with "xn--".
+        return !host.IsEmpty && !host.ContainsAnyExcept(HostNameBytes) && host.IndexOf("--"u8) < 0;
     }
 
     private static ReadOnlySpan<byte> TakeLine(scoped ref ReadOnlySpan<byte> text)
@@ -76,13 +105,29 @@ internal readonly ref struct PlainPost
         return line;
     }
 
-    /// <summary>The headers that are known here, each once at most.</summary>
+    [Flags]
+    private enum Header
+    {
+        None = 0,
+        Host = 1 << 0,
+        ContentLength = 1 << 1,
+        Producer = 1 << 2,
+        Sequence = 1 << 3,
+        ContentType = 1 << 4,
+        Connection = 1 << 5,
+        UserAgent = 1 << 6,
+        Accept = 1 << 7,
+        AcceptEncoding = 1 << 8,
+    }
+
+    /// <summary>The supported headers. None may repeat: Kestrel joins repeated values, and limits the number of headers.</summary>
     private ref struct Headers
     {
         public ReadOnlySpan<byte> Host;
         public ulong? ContentLength;
         public ulong? Producer;
         public ulong? Sequence;
+        private Header _seen;
 
         public bool TryAdd(ReadOnlySpan<byte> line)
         {
@@ -92,31 +137,49 @@ internal readonly ref struct PlainPost
                 return false;
             }
 
-            ReadOnlySpan<byte> name = line[..nameEnd];
-            ReadOnlySpan<byte> value = line[(nameEnd + 1)..].Trim((byte)' ');
-            if (Is(name, "Host"u8))
+            Header header = Identify(line[..nameEnd]);
+            if ((_seen & header) != Header.None)
             {
-                bool isFirst = Host.IsEmpty;
-                Host = value;
-                return isFirst;
+                return false;
             }
 
-            return Is(name, "Content-Length"u8) ? TrySet(ref ContentLength, value)
-                : Is(name, "Wiber-Producer"u8) ? TrySet(ref Producer, value)
-                : Is(name, "Wiber-Sequence"u8) ? TrySet(ref Sequence, value)
-                : Is(name, "Content-Type"u8) ? Is(value, "application/json"u8) || Is(value, "application/json; charset=utf-8"u8)
-                : Is(name, "Connection"u8) ? Is(value, "keep-alive"u8)
-                : Is(name, "User-Agent"u8) || Is(name, "Accept"u8) || Is(name, "Accept-Encoding"u8);
+            _seen |= header;
+            ReadOnlySpan<byte> value = line[(nameEnd + 1)..].Trim((byte)' ');
+            if (header == Header.Host)
+            {
+                Host = value;
+            }
+
+            return header switch
+            {
+                Header.ContentLength => TryParse(value, out ContentLength),
+                Header.Producer => TryParse(value, out Producer),
+                Header.Sequence => TryParse(value, out Sequence),
+                Header.ContentType => Is(value, "application/json"u8) || Is(value, "application/json; charset=utf-8"u8),
+                Header.Connection => Is(value, "keep-alive"u8),
+                _ => header != Header.None,
+            };
         }
+
+        private static Header Identify(ReadOnlySpan<byte> name) =>
+            Is(name, "Host"u8) ? Header.Host
+            : Is(name, "Content-Length"u8) ? Header.ContentLength
+            : Is(name, "Wiber-Producer"u8) ? Header.Producer
+            : Is(name, "Wiber-Sequence"u8) ? Header.Sequence
+            : Is(name, "Content-Type"u8) ? Header.ContentType
+            : Is(name, "Connection"u8) ? Header.Connection
+            : Is(name, "User-Agent"u8) ? Header.UserAgent
+            : Is(name, "Accept"u8) ? Header.Accept
+            : Is(name, "Accept-Encoding"u8) ? Header.AcceptEncoding
+            : Header.None;
 
         private static bool Is(ReadOnlySpan<byte> text, ReadOnlySpan<byte> known) => Ascii.EqualsIgnoreCase(text, known);
 
-        private static bool TrySet(ref ulong? field, ReadOnlySpan<byte> value)
+        private static bool TryParse(ReadOnlySpan<byte> value, out ulong? field)
         {
-            bool isFirst = field is null;
             bool isNumber = Utf8Parser.TryParse(value, out ulong number, out int used) && used == value.Length;
             field = number;
-            return isFirst && isNumber;
+            return isNumber;
         }
     }
 }

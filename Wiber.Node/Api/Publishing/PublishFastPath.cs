@@ -17,17 +17,17 @@ using Wiber.Node.Replica;
 namespace Wiber.Node.Api.Publishing;
 
 /// <summary>
-/// The short way of a single message: from the connection into the log and back, past the web server, which takes longer for a request
-/// than the log for a message (docs/tuning.md). It is for what <see cref="PlainPost"/> reads and is stored without more ado. Whatever is
-/// to be refused, looked up or waited for goes to the web server, and <see cref="PublishEndpoint"/> says what is to be said.
+/// Publishes a single message without Kestrel, which spends more time on a request than the log spends on the message
+/// (docs/tuning.md). It handles a <see cref="PlainPost"/> that can be stored immediately. Every request that needs an error, a lookup
+/// or a wait goes to Kestrel and <see cref="PublishEndpoint"/>.
 /// </summary>
-internal sealed class ShortWay(NodeContext node, Publisher publisher, RequestKind kind) : IShortWay
+internal sealed class PublishFastPath(NodeContext node, Publisher publisher, RequestKind kind) : IFastPath
 {
     private const int HeadBytesMax = 256;
 
-    public bool IsKnown(ReadOnlySpan<byte> received) => PlainPost.TryRead(received, out _);
+    public bool IsEligible(ReadOnlySpan<byte> received) => PlainPost.TryRead(received, out _);
 
-    public bool TryTake(ClientSocket client, ReadOnlySpan<byte> received)
+    public bool TryHandle(FastPathConnection connection, ReadOnlySpan<byte> received)
     {
         if (!PlainPost.TryRead(received, out PlainPost post)
             || NodeActivities.AreWanted
@@ -46,30 +46,30 @@ internal sealed class ShortWay(NodeContext node, Publisher publisher, RequestKin
             return false;
         }
 
-        node.Loop.ProposeEach([new ShortWayMessage(this, client, proposal, held)]);
+        node.Loop.ProposeEach([new FastPathProposal(this, connection, proposal, held)]);
         return true;
     }
 
-    /// <summary>Tells the client what became of its message.</summary>
-    public void Answer(ClientSocket client, in ProposalResult result, long arrived)
+    /// <summary>Sends the result of the proposal to the client.</summary>
+    public void Respond(FastPathConnection connection, in ProposalResult result, long arrived)
     {
         if (result.Outcome is { StoredCount: 1 } outcome)
         {
-            Answer(client, StatusCodes.Status200OK, JsonAnswer.ContentType, json => PublishAnswer.WriteOne(json, outcome), arrived);
+            Respond(connection, StatusCodes.Status200OK, JsonAnswer.ContentType, json => PublishAnswer.WriteOne(json, outcome), arrived);
         }
         else if (result.Status == ProposalStatus.OutcomeUnknown)
         {
             Problem problem = PublishProblems.Of(node.Leadership, new PublishResult(result.Status, []), null);
-            Answer(client, problem.Status, ProblemWriter.ContentType, json => ProblemWriter.Write(json, problem), arrived);
+            Respond(connection, problem.Status, ProblemWriter.ContentType, json => ProblemWriter.Write(json, problem), arrived);
         }
         else
         {
-            // It was not stored, or is a duplicate, and will be so again.
-            client.GiveToServer();
+            // The message was rejected or is a duplicate, so a second attempt through Kestrel stores no second copy.
+            connection.FallBackToKestrel();
         }
     }
 
-    /// <summary>The message as it is stored; nothing if that is not all there is to it.</summary>
+    /// <summary>The log entry, or null unless the body is one valid message without a delay.</summary>
     private Proposal? TryEncode(in PlainPost post, TopicDescription topic)
     {
         try
@@ -89,33 +89,34 @@ internal sealed class ShortWay(NodeContext node, Publisher publisher, RequestKin
         }
     }
 
-    private void Answer(ClientSocket client, int status, string contentType, Action<Utf8JsonWriter> write, long arrived)
+    private void Respond(FastPathConnection connection, int status, string contentType, Action<Utf8JsonWriter> write, long arrived)
     {
         JsonBuffer document = JsonBuffer.Rent();
         write(document.Json);
         document.Json.Flush();
         ReadOnlySpan<byte> body = document.Body.WrittenSpan;
-        var answer = new ArrayBufferWriter<byte>(HeadBytesMax + body.Length);
+        var response = new ArrayBufferWriter<byte>(HeadBytesMax + body.Length);
         Utf8.TryWrite(
-            answer.GetSpan(HeadBytesMax),
+            response.GetSpan(HeadBytesMax),
             CultureInfo.InvariantCulture,
             $"HTTP/1.1 {status} {ReasonPhrases.GetReasonPhrase(status)}\r\nContent-Length: {body.Length}\r\n"
             + $"Content-Type: {contentType}\r\nDate: {DateTime.UtcNow:R}\r\nVary: Origin\r\n\r\n",
             out int headBytes);
-        answer.Advance(headBytes);
-        answer.Write(body);
+        response.Advance(headBytes);
+        response.Write(body);
         document.Return();
         kind.Note(status, Stopwatch.GetTimestamp() - arrived);
-        _ = client.AnswerAsync(answer.WrittenMemory);
+        _ = connection.RespondAsync(response.WrittenMemory);
     }
 }
 
-/// <summary>A message on the <see cref="ShortWay"/>.</summary>
-internal sealed class ShortWayMessage(ShortWay way, ClientSocket client, Proposal proposal, LimitUse held) : PendingProposal(proposal)
+/// <summary>A message on the <see cref="PublishFastPath"/>.</summary>
+internal sealed class FastPathProposal(PublishFastPath fastPath, FastPathConnection connection, Proposal proposal, LimitUse held)
+    : PendingProposal(proposal)
 {
     protected override void GoOn(in ProposalResult result, bool isHere)
     {
         held.Dispose();
-        way.Answer(client, result, Arrived);
+        fastPath.Respond(connection, result, Arrived);
     }
 }

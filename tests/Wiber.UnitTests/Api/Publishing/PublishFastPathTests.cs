@@ -9,7 +9,7 @@ namespace Wiber.UnitTests.Api.Publishing;
 /// Goal: a busy client cannot tell which way its messages took. Method: one connection asks so much that it gets a thread, and then
 /// what is simple, and what is not.
 /// </summary>
-public sealed partial class ShortWayTests(SingleNode node) : IClassFixture<SingleNode>
+public sealed partial class PublishFastPathTests(SingleNode node) : IClassFixture<SingleNode>
 {
     private const int Many = 200;
 
@@ -96,6 +96,25 @@ public sealed partial class ShortWayTests(SingleNode node) : IClassFixture<Singl
         {
             JsonElement answer = (await ReadAsync(client)).Body;
             Assert.Equal(i % bodies.Length < 2, answer.ValueKind == JsonValueKind.Array);
+        }
+    }
+
+    [Theory]
+    [InlineData("local host", "", 0, 400)]
+    [InlineData("localhost:port", "", 0, 400)]
+    [InlineData("localhost", "Accept: */*\r\n", 101, 431)]
+    [InlineData("localhost", "Content-Type: application/json\r\n", 2, 415)]
+    public async Task A_busy_connection_rejects_what_a_new_connection_rejects(string host, string header, int repeats, int status)
+    {
+        string topic = $"rejected-{host.Length}-{repeats}";
+        string request = Post(topic, "{\"payload\": 1}", string.Concat(Enumerable.Repeat(header, repeats)))
+            .Replace("localhost", host, StringComparison.Ordinal);
+        using RawClient busy = await BeBusyAsync(topic);
+        using RawClient fresh = await RawClient.ConnectAsync(node.Http.BaseAddress!);
+        foreach (RawClient client in new[] { fresh, busy })
+        {
+            await client.SendAsync(request);
+            Assert.StartsWith($"HTTP/1.1 {status} ", await client.ReadSomeAsync(Patience), StringComparison.Ordinal);
         }
     }
 
