@@ -33,7 +33,7 @@ public sealed class DashboardFixture : IAsyncLifetime
     /// <summary>The pages of the dashboard that tests share, for one of them.</summary>
     internal async Task<DashboardBrowser> OpenSharedAsync()
     {
-        Cluster ??= await TestCluster.StartAsync();
+        Cluster ??= await TestCluster.StartAsync(profile: TestProfile.Local);
         _gateway ??= await GatewayHost.StartAsync(new GatewayOptions { Cluster = Cluster.Config, Port = FreePorts.Pick(1)[0] });
         return Open(_gateway.Address);
     }

@@ -86,7 +86,7 @@ public sealed class SecurePageTests(DashboardFixture fixture, SecurePageTests.Fi
                 return;
             }
 
-            _cluster = await TestCluster.StartAsync(security: Security);
+            _cluster = await TestCluster.StartAsync(security: Security, profile: TestProfile.Local);
             _gateway = await GatewayHost.StartAsync(new GatewayOptions
             {
                 Cluster = _cluster.Config,

@@ -71,13 +71,11 @@ public sealed class BackupTests : IDisposable
     public async Task A_producers_retry_is_a_duplicate_after_a_restore_too()
     {
         await using TestCluster saved = await TestCluster.StartAsync(nodes: 1);
-        using var http = new HttpClient { BaseAddress = saved.Address("n1").ClientUri };
-        (long Offset, bool IsDuplicate) first = await PublishAsProducerAsync(http, "once");
+        (long Offset, bool IsDuplicate) first = await PublishAsProducerAsync(saved, "once");
         BackupSummary backup = await saved.Client.BackupAsync(new BackupFile(Path.Combine(_folder, "producer")));
         await using TestCluster restored = await RestoreAsync(backup, nodes: 1);
-        using var restoredHttp = new HttpClient { BaseAddress = restored.Address("n1").ClientUri };
 
-        Assert.Equal((first.Offset, true), await PublishAsProducerAsync(restoredHttp, "once"));
+        Assert.Equal((first.Offset, true), await PublishAsProducerAsync(restored, "once"));
     }
 
     [Fact]
@@ -118,7 +116,7 @@ public sealed class BackupTests : IDisposable
         await load.StopAsync();
         await saved.KillAllAsync();
         string node = await LongestLogAsync(saved);
-        BackupSummary backup = await new OfflineBackups(saved.Config).BackupAsync(
+        BackupSummary backup = await new OfflineBackups(saved.ConfigOf(node)).BackupAsync(
             saved.Address(node), new BackupFile(Path.Combine(_folder, "offline")));
 
         await using TestCluster restored = await RestoreAsync(backup);
@@ -179,7 +177,7 @@ public sealed class BackupTests : IDisposable
         await cluster.Client.PublishAsync(Topic, OutgoingMessage.Text("here"));
         var file = new BackupFile(Path.Combine(_folder, "once"));
         await cluster.Client.BackupAsync(file);
-        var offline = new OfflineBackups(cluster.Config);
+        var offline = new OfflineBackups(cluster.ConfigOf("n1"));
 
         var running = await Assert.ThrowsAsync<BackupException>(
             () => offline.BackupAsync(cluster.Address("n1"), new BackupFile(Path.Combine(_folder, "other"))));
@@ -219,8 +217,10 @@ public sealed class BackupTests : IDisposable
     private static Task CommitAsync(TestCluster cluster, long offset) => cluster.Client.CommitAsync(
         "crew", new GroupCommit { Offsets = [new CommitOffset { Topic = "shared", Partition = 1, Offset = offset }] });
 
-    private static async Task<(long Offset, bool IsDuplicate)> PublishAsProducerAsync(HttpClient http, string text)
+    private static async Task<(long Offset, bool IsDuplicate)> PublishAsProducerAsync(TestCluster cluster, string text)
     {
+        using HttpClient http = cluster.CreateHttpClient();
+        http.BaseAddress = cluster.Address("n1").ClientUri;
         using var request = new HttpRequestMessage(HttpMethod.Post, $"/v1/topics/{Topic}/messages")
         {
             Content = new StringContent($$"""{"payload":"{{text}}"}""", System.Text.Encoding.UTF8, "application/json"),
@@ -256,7 +256,7 @@ public sealed class BackupTests : IDisposable
         var ends = new Dictionary<string, ulong>();
         foreach (string node in cluster.NodeIds)
         {
-            BackupSummary backup = await new OfflineBackups(cluster.Config).BackupAsync(
+            BackupSummary backup = await new OfflineBackups(cluster.ConfigOf(node)).BackupAsync(
                 cluster.Address(node), new BackupFile(Path.Combine(_folder, $"look-{node}")));
             ends[node] = backup.Manifest.LastIndex;
         }

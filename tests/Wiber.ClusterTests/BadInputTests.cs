@@ -14,7 +14,7 @@ namespace Wiber.ClusterTests;
 /// One cluster for all of it, so a request that did harm would show in the next.
 /// </summary>
 [Collection(Alone.Name)]
-public sealed class BadInputTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>, IAsyncLifetime
+public sealed class BadInputTests(ThreeLocalNodes nodes) : IClassFixture<ThreeLocalNodes>, IAsyncLifetime
 {
     private readonly HttpClient _http = new(new SocketsHttpHandler { AllowAutoRedirect = false });
     private TestCluster? _cluster;

@@ -120,7 +120,7 @@ public sealed class ClockTests
 
     private static async Task StartWithRightClocksAsync(TestCluster cluster)
     {
-        await Task.WhenAll(cluster.Config.Nodes.Select(node => TestCluster.StartAsync(cluster.Config, node)));
+        await Task.WhenAll(cluster.NodeIds.Select(id => TestCluster.StartAsync(cluster.ConfigOf(id), cluster.Address(id))));
         await cluster.WaitForAllToFollowAsync();
     }
 }

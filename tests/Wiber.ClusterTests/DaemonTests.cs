@@ -121,7 +121,7 @@ public sealed class DaemonTests : IDisposable
     [Fact]
     public async Task A_second_process_for_the_same_node_is_refused()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(nodes: 1);
+        await using TestCluster cluster = await TestCluster.StartAsync(nodes: 1, profile: TestProfile.Local);
         (int exitCode, string errors) = await RunAsync("--id", "n1", "--config", cluster.Config.FilePath);
         Assert.Equal(2, exitCode);
         Assert.Contains("already running", errors, StringComparison.Ordinal);
@@ -139,7 +139,7 @@ public sealed class DaemonTests : IDisposable
     [Fact]
     public async Task A_node_that_reads_damage_says_so_and_stops()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(nodes: 1);
+        await using TestCluster cluster = await TestCluster.StartAsync(nodes: 1, profile: TestProfile.Local);
         await cluster.Client.PublishAsync("t", OutgoingMessage.Text("the body that will be damaged"));
         string segment = Assert.Single(Directory.GetFiles(Path.Combine(cluster.Address("n1").DataDirectory, "log")));
         Flip(segment, "the body that will be damaged"u8);
@@ -158,7 +158,7 @@ public sealed class DaemonTests : IDisposable
     [InlineData(5)]
     public async Task Clusters_of_other_sizes_work(int nodes)
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(nodes);
+        await using TestCluster cluster = await TestCluster.StartAsync(nodes, profile: TestProfile.Local);
         await using PublishLoad load = PublishLoad.Start(cluster, "size", publishers: 2);
         await load.WaitForMoreAsync(50);
         await load.StopAsync();
@@ -170,7 +170,7 @@ public sealed class DaemonTests : IDisposable
     [Fact]
     public async Task A_folder_of_another_node_is_refused()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(nodes: 1);
+        await using TestCluster cluster = await TestCluster.StartAsync(nodes: 1, profile: TestProfile.Local);
         await cluster.Node("n1").StopAsync();
         string file = Write(
             (await File.ReadAllTextAsync(cluster.Config.FilePath)).Replace("\"test\"", "\"other\"", StringComparison.Ordinal));

@@ -118,8 +118,7 @@ public sealed class FailoverTests
         string[] others = [.. cluster.NodeIds.Where(id => id != leader)];
         await Task.WhenAll(others.Select(id => cluster.Node(id).KillAsync()));
 
-        using var impatient = new Client.WiberClient(
-            cluster.Config, new Client.WiberClientOptions { CallTimeout = TimeSpan.FromSeconds(3) });
+        using Client.WiberClient impatient = cluster.CreateClient(TimeSpan.FromSeconds(3));
         WiberApiException refusal = await Assert.ThrowsAsync<WiberApiException>(
             () => impatient.PublishAsync(Topic, OutgoingMessage.Text("lonely")));
 

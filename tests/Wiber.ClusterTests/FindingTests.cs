@@ -15,7 +15,7 @@ public sealed class FindingTests(OneNode nodes) : IClassFixture<OneNode>, IAsync
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
     private const string Topic = "finding";
-    private readonly HttpClient _http = new();
+    private HttpClient _http = null!;
     private TestCluster? _cluster;
     private long _topicNumber;
 
@@ -24,6 +24,7 @@ public sealed class FindingTests(OneNode nodes) : IClassFixture<OneNode>, IAsync
     public async Task InitializeAsync()
     {
         _cluster = await nodes.ResetAsync();
+        _http = _cluster.CreateHttpClient();
         _http.BaseAddress = _cluster.Address(_cluster.NodeIds.Single()).ClientUri;
         for (int first = 0; first < Messages; first += 50)
         {

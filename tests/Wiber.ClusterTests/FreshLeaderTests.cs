@@ -14,13 +14,16 @@ namespace Wiber.ClusterTests;
 [Collection(Alone.Name)]
 public sealed class FreshLeaderTests : IAsyncLifetime
 {
-    private readonly HttpClient _http = new();
+    private HttpClient _http = null!;
     private TestCluster? _cluster;
 
     private TestCluster Cluster => _cluster ?? throw new InvalidOperationException("not started");
 
-    public async Task InitializeAsync() =>
+    public async Task InitializeAsync()
+    {
         _cluster = await TestCluster.StartAsync(nodes: 1, topics: new TopicOptions { AutoCreate = false, Partitions = 1 });
+        _http = _cluster.CreateHttpClient();
+    }
 
     public async Task DisposeAsync()
     {

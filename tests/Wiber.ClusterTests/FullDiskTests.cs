@@ -30,7 +30,7 @@ public sealed class FullDiskTests
         SmallDisk? disk = null;
         var surroundings = new NodeSurroundings
         {
-            Prepare = config => disk = SmallDisk.Mount(config.FindNode("n1")!.DataDirectory, DiskMegabytes, SmallDisk.Unreserving),
+            Prepare = nodes => disk = SmallDisk.Mount(nodes.Address("n1").DataDirectory, DiskMegabytes, SmallDisk.Unreserving),
         };
         await using TestCluster cluster = await TestCluster.StartAsync(nodes: 1, surroundings: surroundings);
         try
@@ -68,7 +68,7 @@ public sealed class FullDiskTests
         SmallDisk? disk = null;
         var surroundings = new NodeSurroundings
         {
-            Prepare = config => disk = SmallDisk.Mount(config.FindNode(Node)!.DataDirectory, DiskMegabytes, kind),
+            Prepare = nodes => disk = SmallDisk.Mount(nodes.Address(Node).DataDirectory, DiskMegabytes, kind),
         };
         await using TestCluster cluster = await TestCluster.StartAsync(
             log: new LogOptions { SegmentBytes = segmentBytes }, surroundings: surroundings);

@@ -35,7 +35,7 @@ public sealed class IsolationTests
 
         // An election timeout is 600 ms at most; the rest is for a machine that does other things too.
         Assert.True(ledOn < TimeSpan.FromSeconds(5), $"it led on for {ledOn.TotalSeconds:F2} s");
-        await RequireRefusalAsync(address);
+        await RequireRefusalAsync(cluster, cut);
         NodeStatus alone = await cluster.Client.GetStatusAsync(address);
         Assert.Equal(others, alone.IsolatedFrom);
         Assert.Null(alone.Leader);
@@ -149,9 +149,9 @@ public sealed class IsolationTests
             () => cluster.Client.IsolateAsync(address, peers))).Code;
     }
 
-    private static async Task RequireRefusalAsync(Uri node)
+    private static async Task RequireRefusalAsync(TestCluster cluster, string node)
     {
-        using var client = new WiberClient([node], new WiberClientOptions { CallTimeout = TimeSpan.FromSeconds(2) });
+        using WiberClient client = cluster.ClientOf(node, TimeSpan.FromSeconds(2));
         var refusal = await Assert.ThrowsAsync<WiberApiException>(
             () => client.PublishAsync(Topic, OutgoingMessage.Text("must not be")));
         Assert.Equal("no_leader", refusal.Code);

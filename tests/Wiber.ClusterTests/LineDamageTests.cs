@@ -12,7 +12,8 @@ public sealed class LineDamageTests : IAsyncLifetime
 
     private TestCluster Cluster => _cluster ?? throw new InvalidOperationException("not started");
 
-    public async Task InitializeAsync() => _cluster = await TestCluster.StartAsync(nodes: 1, hasLinePorts: true);
+    public async Task InitializeAsync() => _cluster = await TestCluster.StartAsync(
+        nodes: 1, hasLinePorts: true, profile: TestProfile.Local);
 
     public async Task DisposeAsync() => await Cluster.DisposeAsync();
 

@@ -17,7 +17,7 @@ public sealed class LineStateTests
     public async Task A_node_without_its_state_says_that_it_is_unavailable()
     {
         var log = new LogOptions { SegmentBytes = LogOptions.SegmentBytesMin, RetentionBytes = 4 * LogOptions.SegmentBytesMin };
-        await using TestCluster cluster = await TestCluster.StartAsync(log: log, hasLinePorts: true);
+        await using TestCluster cluster = await TestCluster.StartAsync(log: log, hasLinePorts: true, profile: TestProfile.Local);
         NodeConfig node = cluster.Config.Nodes[0];
         await TestCluster.WaitUntilAsync(() => PublishAndLookAsync(cluster, node), "the node to remove its oldest segments");
         await cluster.KillAllAsync();

@@ -90,8 +90,7 @@ public sealed class MembershipTests
                 $"{wiped} to hear that it is known");
         }
 
-        using var impatient = new WiberClient(
-            cluster.Config, new WiberClientOptions { CallTimeout = TimeSpan.FromSeconds(3) });
+        using WiberClient impatient = cluster.CreateClient(TimeSpan.FromSeconds(3));
         WiberApiException refusal = await Assert.ThrowsAsync<WiberApiException>(
             () => impatient.PublishAsync(Topic, OutgoingMessage.Text("must not be")));
         Assert.Equal("no_leader", refusal.Code);
@@ -214,7 +213,8 @@ public sealed class MembershipTests
         string leader = await cluster.WaitForLeaderAsync();
 
         // Not with the client: it would ask again by itself.
-        using var http = new HttpClient { BaseAddress = cluster.Address(leader).ClientUri };
+        using HttpClient http = cluster.CreateHttpClient();
+        http.BaseAddress = cluster.Address(leader).ClientUri;
         HttpResponseMessage[] answers = await Task.WhenAll(
             cluster.NodeIds.Where(id => id != leader).Select(id => http.DeleteAsync(new Uri($"/v1/nodes/{id}", UriKind.Relative))));
         Assert.All(answers, answer => Assert.Equal(HttpStatusCode.OK, answer.StatusCode));
@@ -274,7 +274,7 @@ public sealed class MembershipTests
             (new string(' ', 17_000), 413, "too_large"),
         ];
         await using TestCluster cluster = await TestCluster.StartAsync(nodes: 1);
-        using var http = new HttpClient();
+        using HttpClient http = cluster.CreateHttpClient();
         foreach ((string body, int status, string code) in cases)
         {
             using var content = new StringContent(body, Encoding.UTF8, "application/json");
@@ -288,7 +288,7 @@ public sealed class MembershipTests
     [Fact]
     public async Task A_stream_for_another_disk_of_a_node_is_refused()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(nodes: 1);
+        await using TestCluster cluster = await TestCluster.StartAsync(nodes: 1, profile: TestProfile.Local);
         using var http = new HttpClient();
         using var request = new HttpRequestMessage(
             HttpMethod.Post, new Uri(cluster.Address("n1").PeerUri, "/raft/v1/stream"));

@@ -17,11 +17,11 @@ public sealed class MovedMemberTests
     private const string Topic = "moved";
 
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task A_member_that_comes_back_elsewhere_is_found_and_clients_are_sent_there(bool isSecure)
+    [InlineData(TestProfile.Local)]
+    [InlineData(TestProfile.Production)]
+    public async Task A_member_that_comes_back_elsewhere_is_found_and_clients_are_sent_there(TestProfile profile)
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(security: isSecure ? TestSecurity.OfNetwork() : null);
+        await using TestCluster cluster = await TestCluster.StartAsync(profile: profile);
         (string moved, string other) = await FindFollowersAsync(cluster);
         await cluster.Node(moved).StopAsync();
         NodeConfig place = await MoveAsync(cluster, moved);
@@ -87,7 +87,7 @@ public sealed class MovedMemberTests
     private static async Task<NodeConfig> MoveAsync(TestCluster cluster, string id)
     {
         int[] ports = FreePorts.Pick(2);
-        ClusterConfig known = cluster.Config;
+        ClusterConfig known = cluster.ConfigOf(id);
         var own = new ClusterConfig(
             known.Name,
             Path.Combine(Path.GetDirectoryName(known.FilePath)!, "elsewhere", ClusterConfig.DefaultFileName),

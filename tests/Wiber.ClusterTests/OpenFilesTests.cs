@@ -32,6 +32,7 @@ public sealed class OpenFilesTests
             SystemCommand.Run("chmod", "500", program);
             await using TestCluster cluster = await TestCluster.StartAsync(
                 nodes: 1,
+                profile: TestProfile.Local,
                 hasLinePorts: true,
                 hasChatPorts: true,
                 surroundings: new NodeSurroundings { ExecutableOf = _ => program });

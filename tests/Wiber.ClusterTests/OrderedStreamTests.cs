@@ -16,12 +16,16 @@ public sealed class OrderedStreamTests : IAsyncLifetime
     private const int RoundCount = 60;
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
-    private readonly HttpClient _http = new();
+    private HttpClient _http = null!;
     private TestCluster? _cluster;
 
     private TestCluster Cluster => _cluster ?? throw new InvalidOperationException("not started");
 
-    public async Task InitializeAsync() => _cluster = await TestCluster.StartAsync();
+    public async Task InitializeAsync()
+    {
+        _cluster = await TestCluster.StartAsync();
+        _http = _cluster.CreateHttpClient();
+    }
 
     public async Task DisposeAsync()
     {

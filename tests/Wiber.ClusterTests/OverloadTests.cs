@@ -31,10 +31,8 @@ public sealed class OverloadTests
         await using TestCluster cluster = await TestCluster.StartAsync(
             limits: new LimitOptions { RequestBytesMax = 8 * Mebibyte });
         string leader = await cluster.WaitForLeaderAsync();
-        using var http = new HttpClient(new SocketsHttpHandler { AllowAutoRedirect = false })
-        {
-            BaseAddress = cluster.Address(leader).ClientUri,
-        };
+        using HttpClient http = cluster.CreateHttpClient(followsRedirects: false);
+        http.BaseAddress = cluster.Address(leader).ClientUri;
 
         using var ended = new CancellationTokenSource();
         Task<(double MemoryMax, TimeSpan SlowestAnswer)> watching = WatchAsync(http, ended.Token);

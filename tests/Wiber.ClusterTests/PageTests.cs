@@ -8,7 +8,7 @@ namespace Wiber.ClusterTests;
 /// Goal: a web page of this machine uses whichever node it likes. Method: what a browser sends for one, which cannot follow a
 /// redirect to another node, to each of three.
 /// </summary>
-public sealed class PageTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
+public sealed class PageTests(ThreeLocalNodes nodes) : IClassFixture<ThreeLocalNodes>
 {
     private const string Page = "http://localhost:5173";
 

@@ -12,7 +12,7 @@ namespace Wiber.ClusterTests;
 /// Goal: messages that are sent without waiting are answered like any others, each with its own place or problem. Method: the frames
 /// as docs/messages.md has them, over a connection that is upgraded by hand.
 /// </summary>
-public sealed class PublishConnectionTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>, IAsyncLifetime
+public sealed class PublishConnectionTests(ThreeLocalNodes nodes) : IClassFixture<ThreeLocalNodes>, IAsyncLifetime
 {
     private readonly HttpClient _http = new();
     private TestCluster? _cluster;

@@ -16,7 +16,7 @@ public sealed class ReloadTests
         await using TestCluster cluster = await TestCluster.StartAsync(nodes: 1);
         await cluster.Client.PublishAsync("before", OutgoingMessage.Text("made by itself"));
         Change(cluster, "heartbeat_ms = 100", "heartbeat_ms = 90");
-        await File.AppendAllTextAsync(cluster.Config.FilePath, "\n[topics]\nauto_create = false\n");
+        await File.AppendAllTextAsync(cluster.ConfigOf("n1").FilePath, "\n[topics]\nauto_create = false\n");
 
         ReloadAnswer answer = await cluster.Client.ReloadAsync(cluster.Address("n1").ClientUri);
 
@@ -37,7 +37,7 @@ public sealed class ReloadTests
     public async Task A_hangup_signal_makes_a_node_read_its_file_again()
     {
         await using TestCluster cluster = await TestCluster.StartAsync(nodes: 1);
-        await File.AppendAllTextAsync(cluster.Config.FilePath, "\n[topics]\nauto_create = false\n");
+        await File.AppendAllTextAsync(cluster.ConfigOf("n1").FilePath, "\n[topics]\nauto_create = false\n");
 
         using (Process kill = Process.Start("kill", ["-HUP", $"{cluster.Node("n1").GetState().Pid}"]))
         {
@@ -53,8 +53,8 @@ public sealed class ReloadTests
 
     private static void Change(TestCluster cluster, string from, string to)
     {
-        string text = File.ReadAllText(cluster.Config.FilePath);
+        string text = File.ReadAllText(cluster.ConfigOf("n1").FilePath);
         Assert.Contains(from, text, StringComparison.Ordinal);
-        File.WriteAllText(cluster.Config.FilePath, text.Replace(from, to, StringComparison.Ordinal));
+        File.WriteAllText(cluster.ConfigOf("n1").FilePath, text.Replace(from, to, StringComparison.Ordinal));
     }
 }

@@ -32,8 +32,7 @@ public sealed class RepublishTests
 
     private static async Task<Dictionary<string, PublishAnswer>> PublishAsync(TestCluster cluster)
     {
-        using var client = new WiberClient(
-            cluster.Config, new WiberClientOptions { CallTimeout = TimeSpan.FromSeconds(30) });
+        using WiberClient client = cluster.CreateClient(TimeSpan.FromSeconds(30));
         var answers = new Dictionary<string, PublishAnswer>();
         foreach (int[] chunk in Enumerable.Range(0, Count).Chunk(Chunk))
         {

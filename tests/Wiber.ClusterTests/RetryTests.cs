@@ -97,7 +97,7 @@ public sealed class RetryTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
             ProgramRun ended = await ProgramRun.OfAsync(
                 ProgramRun.Locate("Wiber.Tui", "wiber"),
                 [
-                    "run", "orders", "--group", "billing", "--config", cluster.Config.FilePath, "--max", $"{messages}", "--attempts", "3",
+                    "run", "orders", "--group", "billing", .. cluster.CliOptions, "--max", $"{messages}", "--attempts", "3",
                     "--pause", "100ms", "--", "sh", "-c",
                     $"read -r text; if [ $text = {Poison} ]; then echo no price >&2; exit 3; fi; echo $text >> $0", handled,
                 ],

@@ -20,7 +20,7 @@ public sealed class RollingRestartTests(ITestOutputHelper output)
     [Fact]
     public async Task All_nodes_are_restarted_under_load_the_leader_last_and_nothing_is_lost()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync();
+        await using TestCluster cluster = await TestCluster.StartAsync(profile: TestProfile.Local);
         await using PublishLoad load = PublishLoad.Start(cluster, "rolling", publishers: 4, messagesPerSecond: 400);
         await load.WaitForMoreAsync(100);
         string leader = await cluster.WaitForLeaderAsync();
@@ -43,7 +43,7 @@ public sealed class RollingRestartTests(ITestOutputHelper output)
     [Fact]
     public async Task Nothing_is_restarted_while_a_node_is_down()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync();
+        await using TestCluster cluster = await TestCluster.StartAsync(profile: TestProfile.Local);
         string leader = await cluster.WaitForLeaderAsync();
         string down = cluster.NodeIds.First(id => id != leader);
         await cluster.Node(down).KillAsync();
@@ -60,7 +60,7 @@ public sealed class RollingRestartTests(ITestOutputHelper output)
     [Fact]
     public async Task A_node_that_does_not_come_back_ends_it_and_the_others_are_left_as_they_are()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync();
+        await using TestCluster cluster = await TestCluster.StartAsync(profile: TestProfile.Local);
         string leader = await cluster.WaitForLeaderAsync();
         string first = cluster.NodeIds.First(id => id != leader);
         Dictionary<string, int?> before = PidsOf(cluster);

@@ -12,7 +12,7 @@ namespace Wiber.ClusterTests;
 /// a plain HTTP client to real nodes, with leaders killed and majorities lost in between.
 /// </summary>
 [Collection(Alone.Name)]
-public sealed class SeedsApiTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>, IAsyncLifetime
+public sealed class SeedsApiTests(ThreeLocalNodes nodes) : IClassFixture<ThreeLocalNodes>, IAsyncLifetime
 {
     private static readonly string[] RowFields =
     [
@@ -346,7 +346,7 @@ public sealed class SeedsApiTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>,
     public async Task It_can_be_turned_off()
     {
         await using TestCluster without = await TestCluster.StartAsync(
-            nodes: 1, compatibility: new CompatibilityOptions { SeedsApi = false });
+            nodes: 1, compatibility: new CompatibilityOptions { SeedsApi = false }, profile: TestProfile.Local);
         var address = new Uri(without.Config.Nodes[0].ClientUri, "/send");
 
         Assert.Equal(HttpStatusCode.NotFound, (await _http.PostAsync(address, Json("{}"))).StatusCode);

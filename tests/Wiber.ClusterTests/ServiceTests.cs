@@ -34,7 +34,7 @@ public sealed class ServiceTests : IDisposable
     [Fact]
     public async Task Every_order_is_charged_once_over_a_killed_leader_a_redeployment_and_a_cluster_that_was_down()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync();
+        await using TestCluster cluster = await TestCluster.StartAsync(profile: TestProfile.Local);
         await cluster.KillAllAsync();
         Process service = Start(cluster);
         try

@@ -28,7 +28,7 @@ public sealed class SlowReaderTests : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        _cluster = await TestCluster.StartAsync(nodes: 1, hasLinePorts: true);
+        _cluster = await TestCluster.StartAsync(nodes: 1, hasLinePorts: true, profile: TestProfile.Local);
         for (int i = 0; i < 4; i++)
         {
             await _cluster.Client.PublishAsync("large", OutgoingMessage.Text(new string('\u0001', PayloadBytes)));

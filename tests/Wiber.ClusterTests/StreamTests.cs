@@ -12,7 +12,7 @@ namespace Wiber.ClusterTests;
 /// Reading live: long poll, server-sent events and WebSocket give history and then what is new, without a gap and without a
 /// repetition.
 /// </summary>
-public sealed class StreamTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>, IAsyncLifetime
+public sealed class StreamTests(ThreeLocalNodes nodes) : IClassFixture<ThreeLocalNodes>, IAsyncLifetime
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 

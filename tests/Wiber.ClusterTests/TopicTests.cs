@@ -13,12 +13,16 @@ namespace Wiber.ClusterTests;
 /// </summary>
 public sealed class TopicTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>, IAsyncLifetime
 {
-    private readonly HttpClient _http = new();
+    private HttpClient _http = null!;
     private TestCluster? _cluster;
 
     private TestCluster Cluster => _cluster ?? throw new InvalidOperationException("not started");
 
-    public async Task InitializeAsync() => _cluster = await nodes.ResetAsync();
+    public async Task InitializeAsync()
+    {
+        _cluster = await nodes.ResetAsync();
+        _http = _cluster.CreateHttpClient();
+    }
 
     public Task DisposeAsync()
     {

@@ -21,7 +21,7 @@ public sealed class TwoFoldersTests : IAsyncLifetime
 
     private string SecondFile => Path.Combine(_second, ClusterConfig.DefaultFileName);
 
-    public async Task InitializeAsync() => _first = await TestCluster.StartAsync();
+    public async Task InitializeAsync() => _first = await TestCluster.StartAsync(profile: TestProfile.Local);
 
     public async Task DisposeAsync()
     {

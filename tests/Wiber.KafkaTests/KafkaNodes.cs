@@ -15,7 +15,7 @@ public sealed class KafkaNodes : IAsyncLifetime
     /// <summary>What clients are told to connect to first.</summary>
     public string Bootstrap => string.Join(',', Cluster.Config.Nodes.Select(node => node.KafkaAddress));
 
-    public async Task InitializeAsync() => _cluster = await TestCluster.StartAsync(hasKafkaPorts: true);
+    public async Task InitializeAsync() => _cluster = await TestCluster.StartAsync(hasKafkaPorts: true, profile: TestProfile.Local);
 
     public async Task DisposeAsync() => await (_cluster?.DisposeAsync() ?? ValueTask.CompletedTask);
 

@@ -22,7 +22,7 @@ public sealed class MirrorTests(KafkaNodes nodes) : IClassFixture<KafkaNodes>
     [Fact]
     public async Task A_mirror_that_is_killed_goes_on_without_losing_or_doubling()
     {
-        await using TestCluster other = await TestCluster.StartAsync(nodes: 1);
+        await using TestCluster other = await TestCluster.StartAsync(nodes: 1, profile: TestProfile.Local);
         const string Topic = "killed-mirror";
         await PublishAsync(other.Client, Topic, partitions: 2);
         (string from, string to) = (other.Config.FilePath, MirrorRun.KafkaOf(nodes.Cluster.Config));
@@ -66,7 +66,7 @@ public sealed class MirrorTests(KafkaNodes nodes) : IClassFixture<KafkaNodes>
             }
         }
 
-        await using TestCluster other = await TestCluster.StartAsync(nodes: 1);
+        await using TestCluster other = await TestCluster.StartAsync(nodes: 1, profile: TestProfile.Local);
         using KafkaBridge kafka = await KafkaBridge.StartAsync(new KafkaPlace(nodes.Bootstrap));
         using WiberClient client = kafka.Connect();
         ClusterMirror mirror = await ClusterMirror.PrepareAsync(new MirrorSide(client, true), new MirrorSide(other.Client, false), [topic]);
@@ -85,7 +85,7 @@ public sealed class MirrorTests(KafkaNodes nodes) : IClassFixture<KafkaNodes>
     [Fact]
     public async Task Groups_go_on_at_the_other_cluster_where_they_are()
     {
-        await using TestCluster other = await TestCluster.StartAsync(nodes: 1);
+        await using TestCluster other = await TestCluster.StartAsync(nodes: 1, profile: TestProfile.Local);
         const string Topic = "groups-mirrored";
         await PublishAsync(other.Client, Topic, partitions: 1);
 
@@ -116,7 +116,7 @@ public sealed class MirrorTests(KafkaNodes nodes) : IClassFixture<KafkaNodes>
     public async Task A_message_that_is_refused_ends_the_mirror_and_nothing_behind_it_is_copied()
     {
         const int Refused = 300;
-        await using TestCluster other = await TestCluster.StartAsync(nodes: 1);
+        await using TestCluster other = await TestCluster.StartAsync(nodes: 1, profile: TestProfile.Local);
         const string Topic = "refused-mirrored";
         await other.Client.CreateTopicAsync(new NewTopic { Topic = Topic, Partitions = 2 });
         await other.Client.PublishBatchAsync(Topic, 1, [.. Enumerable.Range(0, 2 * Refused).Select(
@@ -138,7 +138,7 @@ public sealed class MirrorTests(KafkaNodes nodes) : IClassFixture<KafkaNodes>
     [Fact]
     public async Task What_others_publish_at_the_target_meanwhile_does_no_harm()
     {
-        await using TestCluster other = await TestCluster.StartAsync(nodes: 1);
+        await using TestCluster other = await TestCluster.StartAsync(nodes: 1, profile: TestProfile.Local);
         const string Topic = "shared-target";
         await PublishAsync(other.Client, Topic, partitions: 1);
         await nodes.Cluster.Client.CreateTopicAsync(new NewTopic { Topic = Topic, Partitions = 1 });
@@ -185,7 +185,8 @@ public sealed class MirrorTests(KafkaNodes nodes) : IClassFixture<KafkaNodes>
     public async Task A_wrong_password_and_silent_brokers_are_told()
     {
         var security = TestSecurity.OfNetwork();
-        await using TestCluster cluster = await TestCluster.StartAsync(nodes: 1, security: security, hasKafkaPorts: true);
+        await using TestCluster cluster = await TestCluster.StartAsync(
+            nodes: 1, security: security, hasKafkaPorts: true, profile: TestProfile.Local);
         KafkaPlace With(string password) => new(cluster.Config.Nodes[0].KafkaAddress!.ToString())
         {
             Settings = new Dictionary<string, string>

@@ -12,5 +12,5 @@ public sealed record NodeSurroundings
     public Func<string, string>? ExecutableOf { get; init; }
 
     /// <summary>Called when cluster.toml is written and no node runs yet.</summary>
-    public Action<ClusterConfig>? Prepare { get; init; }
+    public Action<TestCluster>? Prepare { get; init; }
 }

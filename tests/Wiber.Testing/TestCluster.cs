@@ -1,12 +1,15 @@
+using System.Net.Http.Headers;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
+using Wiber.Client.Security;
 
 namespace Wiber.Testing;
 
 /// <summary>
-/// Node processes of their own, on free loopback ports and in a folder of their own. Whatever happens, none is left running.
+/// Node processes on free loopback ports and in a temporary folder, by default with <see cref="TestProfile.Production"/>.
+/// Whatever happens, none is left running.
 /// </summary>
 public sealed class TestCluster : IAsyncDisposable
 {
@@ -18,26 +21,28 @@ public sealed class TestCluster : IAsyncDisposable
 
     private const int LogLinesShown = 20;
 
+    private readonly ClusterFolders _folders;
     private readonly Func<string, string[]>? _argumentsOf;
     private readonly NodeSurroundings? _surroundings;
 
     private Dictionary<string, NodeProcess> _processes;
 
     private TestCluster(
-        ClusterConfig config, Func<string, string[]>? argumentsOf, string? token, NodeSurroundings? surroundings)
+        ClusterFolders folders, Func<string, string[]>? argumentsOf, string? token, NodeSurroundings? surroundings)
     {
+        _folders = folders;
         _argumentsOf = argumentsOf;
         _surroundings = surroundings;
         AdminToken = token ?? "";
-        Config = config;
-        _processes = ProcessesOf(config);
-        Client = new WiberClient(config, new WiberClientOptions { CallTimeout = Patience, Token = AdminToken });
+        Config = folders.LoadForClient();
+        _processes = CreateProcesses();
+        Client = CreateClient(Patience);
     }
 
     /// <summary>A token that opens everything; empty if the cluster has none.</summary>
     public string AdminToken { get; }
 
-    /// <summary>cluster.toml as it is now.</summary>
+    /// <summary>The client's cluster.toml. A node's files are in <see cref="ConfigOf"/> and <see cref="Address"/>.</summary>
     public ClusterConfig Config { get; private set; }
 
     /// <summary>A client that waits long enough for any election.</summary>
@@ -47,7 +52,7 @@ public sealed class TestCluster : IAsyncDisposable
 
     /// <summary>
     /// Starts nodes, with further arguments of each if any are given, and waits for a leader that all of them know.
-    /// <paramref name="prepare"/> is called in front of that, when cluster.toml is written.
+    /// <paramref name="prepare"/> is called with the first node's cluster.toml before any node starts.
     /// </summary>
     public static async Task<TestCluster> StartAsync(
         int nodes = 3,
@@ -64,10 +69,12 @@ public sealed class TestCluster : IAsyncDisposable
         string name = "test",
         Func<ClusterConfig, Task>? prepare = null,
         NodeSurroundings? surroundings = null,
-        bool hasKafkaPorts = false)
+        bool hasKafkaPorts = false,
+        TestProfile profile = TestProfile.Production)
     {
-        string folder = Directory.CreateTempSubdirectory("wiber-test-").FullName;
-        string file = Path.Combine(folder, ClusterConfig.DefaultFileName);
+        var folders = new ClusterFolders(Directory.CreateTempSubdirectory("wiber-test-").FullName, profile);
+        string file = folders.OriginalFile;
+        security ??= profile == TestProfile.Production ? TestSecurity.OfNetwork() : null;
         NodeConfig[] addresses = surroundings?.Addresses is { } given ? [.. given] : FreePorts.PickNodes(nodes);
         if (hasLinePorts)
         {
@@ -98,11 +105,13 @@ public sealed class TestCluster : IAsyncDisposable
         };
         ClusterConfigWriter.Save(config);
         security?.WriteFiles(ClusterConfig.Load(file));
-        var cluster = new TestCluster(ClusterConfig.Load(file), argumentsOf, security?.AdminToken, surroundings);
+        folders.Distribute();
+        folders.WriteClientToken(security?.AdminToken);
+        var cluster = new TestCluster(folders, argumentsOf, security?.AdminToken, surroundings);
         try
         {
-            surroundings?.Prepare?.Invoke(cluster.Config);
-            await (prepare?.Invoke(cluster.Config) ?? Task.CompletedTask);
+            surroundings?.Prepare?.Invoke(cluster);
+            await (prepare?.Invoke(cluster.ConfigOf(addresses[0].Id)) ?? Task.CompletedTask);
             await cluster.StartAllAsync();
             await cluster.WaitForAllToFollowAsync();
             return cluster;
@@ -116,7 +125,11 @@ public sealed class TestCluster : IAsyncDisposable
 
     public NodeProcess Node(string id) => _processes[id];
 
-    public NodeConfig Address(string id) => Config.FindNode(id) ?? throw new ArgumentException($"no node {id}", nameof(id));
+    /// <summary>A node's addresses and data folder, from its own cluster.toml.</summary>
+    public NodeConfig Address(string id) => Node(id).Node;
+
+    /// <summary>The cluster.toml that a node reads.</summary>
+    public ClusterConfig ConfigOf(string id) => _folders.LoadFor(id);
 
     public Task StartAllAsync() => Task.WhenAll(_processes.Values.Select(process => process.StartAsync()));
 
@@ -133,7 +146,7 @@ public sealed class TestCluster : IAsyncDisposable
     {
         int[] ports = FreePorts.Pick(2);
         var node = new NodeConfig { Id = id, Host = "127.0.0.1", Port = ports[0], PeerPort = ports[1] };
-        ClusterConfigEditor.AddNode(Config.FilePath, node);
+        ClusterConfigEditor.AddNode(_folders.OriginalFile, node);
         Reload();
         await Node(id).StartAsync();
         await TakeInAsync(node, isLearner);
@@ -169,7 +182,7 @@ public sealed class TestCluster : IAsyncDisposable
     {
         await Client.RemoveNodeAsync(id);
         await Node(id).StopAsync();
-        ClusterConfigEditor.RemoveNode(Config.FilePath, id);
+        ClusterConfigEditor.RemoveNode(_folders.OriginalFile, id);
         Reload();
     }
 
@@ -281,10 +294,33 @@ public sealed class TestCluster : IAsyncDisposable
         },
         "every node to be connected to every other");
 
-    /// <summary>A client that knows one node only, with the rights of <see cref="Client"/>.</summary>
-    public WiberClient ClientOf(string node) => new([Address(node).ClientUri], new WiberClientOptions
+    /// <summary>The options that point the CLI at this cluster, with the admin token.</summary>
+    public string[] CliOptions => _folders.ClientTokenFile is { } token
+        ? ["--config", Config.FilePath, "--token-file", token]
+        : ["--config", Config.FilePath];
+
+    /// <summary>Another client of all nodes, with the rights of <see cref="Client"/>.</summary>
+    public WiberClient CreateClient(TimeSpan callTimeout) =>
+        new(Config, new WiberClientOptions { CallTimeout = callTimeout, Token = AdminToken });
+
+    /// <summary>An HTTP client that trusts the cluster's CA and sends the admin token.</summary>
+    public HttpClient CreateHttpClient(bool followsRedirects = true)
     {
-        CallTimeout = Patience,
+        var handler = new SocketsHttpHandler { AllowAutoRedirect = followsRedirects, UseProxy = false };
+        if (Config.Tls is { } tls)
+        {
+            handler.SslOptions = TrustedAuthority.Load(tls.Authority).CreateClientOptions();
+        }
+
+        var http = new HttpClient(handler);
+        http.DefaultRequestHeaders.Authorization = AdminToken.Length > 0 ? new AuthenticationHeaderValue("Bearer", AdminToken) : null;
+        return http;
+    }
+
+    /// <summary>A client that knows one node only, with the rights of <see cref="Client"/>.</summary>
+    public WiberClient ClientOf(string node, TimeSpan? callTimeout = null) => new([Address(node).ClientUri], new WiberClientOptions
+    {
+        CallTimeout = callTimeout ?? Patience,
         Token = AdminToken,
         CertificateAuthority = Config.Tls?.Authority,
     });
@@ -356,24 +392,29 @@ public sealed class TestCluster : IAsyncDisposable
     {
         Client.Dispose();
         await KillAllAsync();
-        Directory.Delete(Path.GetDirectoryName(Config.FilePath)!, recursive: true);
+        _folders.Delete();
     }
 
-    private Dictionary<string, NodeProcess> ProcessesOf(ClusterConfig config) => config.Nodes.ToDictionary(
-        node => node.Id,
-        node => new NodeProcess(
+    private Dictionary<string, NodeProcess> CreateProcesses() => Config.Nodes.ToDictionary(node => node.Id, node => CreateProcess(node.Id));
+
+    private NodeProcess CreateProcess(string id)
+    {
+        ClusterConfig config = ConfigOf(id);
+        return new NodeProcess(
             config,
-            node,
+            config.FindNode(id)!,
             new NodeProcessOptions
             {
                 StartTimeout = StartPatience,
-                Arguments = _argumentsOf?.Invoke(node.Id) ?? [],
-                ExecutablePath = _surroundings?.ExecutableOf?.Invoke(node.Id),
-            }));
+                Arguments = _argumentsOf?.Invoke(id) ?? [],
+                ExecutablePath = _surroundings?.ExecutableOf?.Invoke(id),
+            });
+    }
 
     private void Reload()
     {
-        Config = ClusterConfig.Load(Config.FilePath);
-        _processes = ProcessesOf(Config);
+        _folders.Distribute();
+        Config = _folders.LoadForClient();
+        _processes = CreateProcesses();
     }
 }

@@ -40,11 +40,6 @@ public sealed class TestSecurity
         if (config.Tls is { } tls)
         {
             using CertificateMaker maker = CertificateMaker.Open(Path.GetDirectoryName(tls.Authority)!, config.Name);
-            foreach (NodeConfig node in config.Nodes)
-            {
-                maker.MakeNode(config.Name, node.Id, [node.Host], CertificateMaker.DaysDefault);
-            }
-
             maker.MakeServer("gateway", ["127.0.0.1", "localhost"], CertificateMaker.DaysDefault);
         }
 

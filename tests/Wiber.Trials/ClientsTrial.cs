@@ -14,7 +14,7 @@ internal static class ClientsTrial
 
     public static async Task<int> RunAsync(int clients)
     {
-        await using TestCluster cluster = await TestCluster.StartAsync();
+        await using TestCluster cluster = await TestCluster.StartAsync(profile: TestProfile.Local);
         string leader = await cluster.WaitForLeaderAsync();
         Uri address = cluster.Address(leader).ClientUri;
         using Process node = Process.GetProcessById(cluster.Node(leader).GetState().Pid!.Value);

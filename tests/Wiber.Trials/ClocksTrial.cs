@@ -12,7 +12,8 @@ internal static class ClocksTrial
 {
     public static async Task<int> RunAsync(int times)
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(argumentsOf: ClusterClocks.WrongClock);
+        await using TestCluster cluster = await TestCluster.StartAsync(
+            argumentsOf: ClusterClocks.WrongClock, profile: TestProfile.Local);
         await using PublishLoad load = PublishLoad.Start(cluster, "clocks", publishers: 4, messagesPerSecond: 200);
         var failures = new List<string>();
         long boundUsMax = 0;

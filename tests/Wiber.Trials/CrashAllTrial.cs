@@ -8,7 +8,7 @@ internal static class CrashAllTrial
 {
     public static async Task<int> RunAsync(int times)
     {
-        await using TestCluster cluster = await TestCluster.StartAsync();
+        await using TestCluster cluster = await TestCluster.StartAsync(profile: TestProfile.Local);
         await using PublishLoad load = PublishLoad.Start(cluster, "crash-all", publishers: 32);
         for (int round = 1; round <= times; round++)
         {

@@ -18,7 +18,7 @@ internal static class DelaysTrial
 
     public static async Task<int> RunAsync(int messages)
     {
-        await using TestCluster cluster = await TestCluster.StartAsync();
+        await using TestCluster cluster = await TestCluster.StartAsync(profile: TestProfile.Local);
         DateTimeOffset first = DateTimeOffset.UtcNow + RestartTime;
         foreach (int[] numbers in Enumerable.Range(0, messages).Chunk(RequestMax))
         {

@@ -31,9 +31,10 @@ internal static class FullDiskTrial
         SmallDisk? disk = null;
         var surroundings = new NodeSurroundings
         {
-            Prepare = config => disk = SmallDisk.Mount(config.FindNode(Node)!.DataDirectory, DiskMegabytes),
+            Prepare = nodes => disk = SmallDisk.Mount(nodes.Address(Node).DataDirectory, DiskMegabytes),
         };
-        await using TestCluster cluster = await TestCluster.StartAsync(log: Log, surroundings: surroundings);
+        await using TestCluster cluster = await TestCluster.StartAsync(
+            log: Log, surroundings: surroundings, profile: TestProfile.Local);
         try
         {
             return await RunAsync(cluster, disk!);

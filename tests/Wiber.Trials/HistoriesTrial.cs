@@ -17,7 +17,7 @@ internal static class HistoriesTrial
             return HistoryReport.Print(HistoryFile.Read(recorded)) ? 0 : 1;
         }
 
-        await using TestCluster cluster = await TestCluster.StartAsync(options.Nodes);
+        await using TestCluster cluster = await TestCluster.StartAsync(options.Nodes, profile: TestProfile.Local);
         await using HistoryLoad load = HistoryLoad.Start(
             cluster, new HistoryLoadOptions { Consistency = options.Reads, Seed = options.Seed });
         var faults = new FaultInjector(cluster, options.Seed, load.ReadBurstAsync);

@@ -10,7 +10,7 @@ internal static class LeaderKillTrial
 
     public static async Task<int> RunAsync(int times, double messagesPerSecond)
     {
-        await using TestCluster cluster = await TestCluster.StartAsync();
+        await using TestCluster cluster = await TestCluster.StartAsync(profile: TestProfile.Local);
         await using PublishLoad load = PublishLoad.Start(cluster, "leader-kill", publishers: 8, messagesPerSecond);
         var gaps = new List<TimeSpan>();
         for (int round = 1; round <= times; round++)

@@ -13,7 +13,7 @@ internal static class MembersTrial
 
     public static async Task<int> RunAsync(int rounds)
     {
-        await using TestCluster cluster = await TestCluster.StartAsync();
+        await using TestCluster cluster = await TestCluster.StartAsync(profile: TestProfile.Local);
         await using PublishLoad load = PublishLoad.Start(cluster, "members", publishers: 8, MessagesPerSecond);
         var steps = new Dictionary<string, List<TimeSpan>>();
         int last = 3;

@@ -29,9 +29,10 @@ internal static class MirrorTrial
     /// <param name="brokers">Some of the Kafka cluster that they go through; null for the Kafka port of a cluster of its own.</param>
     public static async Task<int> RunAsync(int messages, string? brokers)
     {
-        await using TestCluster first = await TestCluster.StartAsync(hasKafkaPorts: true);
-        await using TestCluster? second = brokers is null ? await TestCluster.StartAsync(hasKafkaPorts: true) : null;
-        await using TestCluster third = await TestCluster.StartAsync();
+        await using TestCluster first = await TestCluster.StartAsync(hasKafkaPorts: true, profile: TestProfile.Local);
+        await using TestCluster? second = brokers is null ? await TestCluster.StartAsync(
+            hasKafkaPorts: true, profile: TestProfile.Local) : null;
+        await using TestCluster third = await TestCluster.StartAsync(profile: TestProfile.Local);
         await FillAsync(first, messages);
         string kafka = second is null ? $"{KafkaPlace.Scheme}{brokers}" : MirrorRun.KafkaOf(second.Config);
         using KafkaBridge? bridge = brokers is null ? null : await KafkaBridge.StartAsync(new KafkaPlace(brokers));

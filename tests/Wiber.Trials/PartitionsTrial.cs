@@ -21,7 +21,8 @@ internal static class PartitionsTrial
         }
 
         using NodeNetwork network = NodeNetwork.Create(Nodes);
-        await using TestCluster cluster = await TestCluster.StartAsync(Nodes, surroundings: network.Surroundings);
+        await using TestCluster cluster = await TestCluster.StartAsync(
+            Nodes, surroundings: network.Surroundings, profile: TestProfile.Local);
         await using HistoryLoad history = HistoryLoad.Start(cluster, new HistoryLoadOptions { Lanes = 2, Seed = options.Seed });
         await using PublishLoad load = PublishLoad.Start(cluster, "partitions", publishers: 4, messagesPerSecond: 200);
         PartitionKind[] kinds = Enum.GetValues<PartitionKind>();

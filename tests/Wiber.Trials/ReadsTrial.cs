@@ -27,7 +27,7 @@ internal static class ReadsTrial
 
     public static async Task<int> RunAsync(int messages, int nodes)
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(nodes);
+        await using TestCluster cluster = await TestCluster.StartAsync(nodes, profile: TestProfile.Local);
         Console.WriteLine($"{nodes} node{(nodes == 1 ? "" : "s")}, {messages} messages of {PayloadBytes} bytes");
         await FillAsync(cluster, messages);
         await cluster.WaitForCatchUpAsync();

@@ -17,7 +17,7 @@ internal static class RestartsTrial
         var catchUps = new List<TimeSpan>();
         for (int number = 0; number < clusters; number++)
         {
-            await using TestCluster cluster = await TestCluster.StartAsync();
+            await using TestCluster cluster = await TestCluster.StartAsync(profile: TestProfile.Local);
             string restless = cluster.NodeIds.ElementAt(number % 3);
             for (int kill = 0; kill < Kills; kill++)
             {

@@ -74,7 +74,7 @@ internal static class ScaleTrial
 
     private static async Task<TestCluster> FillAsync(int messages, int topics)
     {
-        TestCluster cluster = await TestCluster.StartAsync();
+        TestCluster cluster = await TestCluster.StartAsync(profile: TestProfile.Local);
         long began = Stopwatch.GetTimestamp();
         await Parallel.ForEachAsync(
             Enumerable.Range(0, topics),

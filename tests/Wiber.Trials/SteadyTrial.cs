@@ -11,7 +11,7 @@ internal static class SteadyTrial
 
     public static async Task<int> RunAsync(TimeSpan duration, int publishers)
     {
-        await using TestCluster cluster = await TestCluster.StartAsync();
+        await using TestCluster cluster = await TestCluster.StartAsync(profile: TestProfile.Local);
         NodeStatus[] before = await cluster.GetStatusesAsync();
         await using PublishLoad load = PublishLoad.Start(cluster, "steady", publishers);
         long began = Stopwatch.GetTimestamp();

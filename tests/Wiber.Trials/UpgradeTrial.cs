@@ -24,7 +24,7 @@ internal static class UpgradeTrial
     public static async Task<int> RunAsync(string before, string after)
     {
         Use(before);
-        await using TestCluster cluster = await TestCluster.StartAsync();
+        await using TestCluster cluster = await TestCluster.StartAsync(profile: TestProfile.Local);
         await using PublishLoad load = PublishLoad.Start(cluster, "upgrade", publishers: 8, MessagesPerSecond);
         string bootstrap = "";
         foreach (string id in cluster.NodeIds.ToArray())

@@ -49,7 +49,7 @@ public sealed class ProtectionTests : IDisposable
         const UnixFileMode open = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute
             | UnixFileMode.GroupRead | UnixFileMode.GroupExecute | UnixFileMode.OtherRead | UnixFileMode.OtherExecute;
         await using TestCluster cluster = await TestCluster.StartAsync(
-            nodes: 2, prepare: config =>
+            nodes: 2, profile: TestProfile.Local, prepare: config =>
             {
                 Directory.CreateDirectory(config.Nodes[1].DataDirectory);
                 if (!OperatingSystem.IsWindows())
@@ -134,7 +134,7 @@ public sealed class ProtectionTests : IDisposable
     public async Task Peers_without_the_secret_are_refused_and_the_secret_shows_nowhere()
     {
         TestSecurity security = TestSecurity.OfSecrets();
-        await using TestCluster cluster = await TestCluster.StartAsync(nodes: 2, security: security);
+        await using TestCluster cluster = await TestCluster.StartAsync(nodes: 2, security: security, profile: TestProfile.Local);
         NodeConfig node = cluster.Address("n1");
         Assert.Equal(403, await PeerStranger.AskAsync(node, "n2"));
         Assert.Equal(403, await PeerStranger.AskAsync(node, "n2", secret: security.PeerSecret + "x"));

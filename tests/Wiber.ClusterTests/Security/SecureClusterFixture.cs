@@ -16,7 +16,8 @@ public sealed class SecureClusterFixture : IAsyncLifetime
     public string FileOf(string name) => Path.Combine(Path.GetDirectoryName(Authority)!, name);
 
     public async Task InitializeAsync() =>
-        Cluster = await TestCluster.StartAsync(hasLinePorts: true, hasChatPorts: true, security: Security);
+        Cluster = await TestCluster.StartAsync(
+            hasLinePorts: true, hasChatPorts: true, security: Security, profile: TestProfile.Local);
 
     public async Task DisposeAsync() => await Cluster.DisposeAsync();
 }

@@ -31,7 +31,7 @@ public sealed class WaySurroundings : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        Cluster = await TestCluster.StartAsync(nodes: 1, hasLinePorts: true, hasChatPorts: true);
+        Cluster = await TestCluster.StartAsync(nodes: 1, hasLinePorts: true, hasChatPorts: true, profile: TestProfile.Local);
         _gateway = await GatewayHost.StartAsync(new GatewayOptions { Cluster = Cluster.Config, Port = FreePorts.Pick(1)[0] });
     }
 

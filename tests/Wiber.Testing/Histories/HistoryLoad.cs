@@ -24,11 +24,7 @@ public sealed class HistoryLoad : IAsyncDisposable
     private readonly HistoryRecorder _recorder = new();
     private readonly TestCluster _cluster;
     private readonly HistoryLoadOptions _options;
-    private readonly HttpClient _http = new(new SocketsHttpHandler { AllowAutoRedirect = false, UseProxy = false })
-    {
-        Timeout = Timeout.InfiniteTimeSpan,
-    };
-
+    private readonly HttpClient _http;
     private readonly TopicLane[] _lanes;
     private readonly Task _clients;
 
@@ -36,6 +32,8 @@ public sealed class HistoryLoad : IAsyncDisposable
     {
         _cluster = cluster;
         _options = options;
+        _http = cluster.CreateHttpClient(followsRedirects: false);
+        _http.Timeout = Timeout.InfiniteTimeSpan;
         _lanes = [.. Enumerable.Range(0, options.Lanes).Select(number => new TopicLane(options.TopicPrefix, number, options.TopicOperationsMax))];
         _clients = Task.WhenAll(_lanes.SelectMany(lane => StartClients(lane, new Random(options.Seed + lane.Number))));
     }
@@ -133,7 +131,8 @@ public sealed class HistoryLoad : IAsyncDisposable
     private async Task PublishAsync(TopicLane lane, string name, TimeSpan patience, Random random)
     {
         using var client = new WiberClient(
-            _cluster.Config, new WiberClientOptions { CallTimeout = patience, AttemptTimeout = patience / 2 });
+            _cluster.Config,
+            new WiberClientOptions { CallTimeout = patience, AttemptTimeout = patience / 2, Token = _cluster.AdminToken });
         for (int number = 0; !_stop.IsCancellationRequested; number++)
         {
             await _recorder.PublishAsync(client, name, lane.NextTopic(), $"{name} message {number}");

@@ -28,7 +28,7 @@ internal static class SoakTrial
         long began = Stopwatch.GetTimestamp();
         var findings = new List<string>();
         var faults = new Dictionary<FaultKind, int>();
-        await using TestCluster cluster = await TestCluster.StartAsync(argumentsOf: SteppingClock);
+        await using TestCluster cluster = await TestCluster.StartAsync(argumentsOf: SteppingClock, profile: TestProfile.Local);
         await using var watch = new NodeWatch(cluster);
         await using PublishLoad first = PublishLoad.Start(cluster, Topics[0], Publishers, MessagesPerSecond);
         await using PublishLoad second = PublishLoad.Start(cluster, Topics[1], Publishers, MessagesPerSecond);
