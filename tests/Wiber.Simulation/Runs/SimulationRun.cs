@@ -20,7 +20,10 @@ namespace Wiber.Simulation.Runs;
 /// </summary>
 public sealed class SimulationRun
 {
-    /// <summary>Within this time after healing every client must have stored something new and all nodes must be equal.</summary>
+    /// <summary>
+    /// Within this time after healing every client must have stored something new and all nodes must be equal. The time that a
+    /// node spends copying its backlog is added: see <see cref="WaitFor"/>.
+    /// </summary>
     private const int HealedTicksMax = 6_000;
 
     /// <summary>Machines beside the first members, to be added while the cluster runs.</summary>
@@ -171,12 +174,31 @@ public sealed class SimulationRun
         }
     }
 
+    /// <summary>
+    /// Some seeds limit AppendEntries to one entry, so a joining node needs time in proportion to the log, which grows with the
+    /// length of the run. Each backlog entry that a node copies therefore extends the deadline by the mean time of one read, one
+    /// round trip and one write. An entry counts once for each node, so a node that stalls or starts over still fails the check.
+    /// </summary>
     private void WaitFor(Func<bool> condition, string what)
     {
-        for (long end = _tick + HealedTicksMax; !condition(); Tick())
+        ulong backlogEnd = _checker.Committed.Value;
+        ulong[] copied = [.. _nodes.Select(BacklogHeldBy)];
+        long endUs = (_tick + HealedTicksMax) * World.TickUs;
+        for (; !condition(); Tick())
         {
-            Check.That(_tick < end, $"{what}: not within {HealedTicksMax} ticks after everything was healed ({Describe()})");
+            foreach ((int i, SimulatedNode node) in _nodes.Index())
+            {
+                ulong held = Math.Max(copied[i], BacklogHeldBy(node));
+                endUs += (long)(held - copied[i]) * (_world.Plan.DelayUsMax + _world.Plan.DiskDelayUsMax);
+                copied[i] = held;
+            }
+
+            Check.That(
+                _tick * World.TickUs < endUs,
+                $"{what}: not within {HealedTicksMax} ticks, plus the time to copy the log, after everything was healed ({Describe()})");
         }
+
+        ulong BacklogHeldBy(SimulatedNode node) => node.IsUp ? Math.Min(node.Core.LastIndex.Value, backlogEnd) : 0;
     }
 
     private void Deliver(NodeId from, NodeId to, RaftMessage message)
