@@ -12,7 +12,7 @@ namespace Wiber.Benchmarks;
 internal sealed class BenchmarkRun(BenchmarkOptions options, IReadOnlyList<IBenchmarkSystem> systems, Action<string> tell)
 {
     private const string ColdStart = "F";
-    private const string ColdStartTitle = "three processes with empty folders: from their start to the first acknowledged message";
+    private const string ColdStartTitle = "cold start";
 
     private const int WarmUpProducers = 16;
 

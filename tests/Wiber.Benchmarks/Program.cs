@@ -64,14 +64,15 @@ using PosixSignalRegistration terminate = PosixSignalRegistration.Create(PosixSi
 try
 {
     ResultSet results = await new BenchmarkRun(options, systems, Console.WriteLine).RunAsync(stop.Token);
-    foreach ((string heading, IEnumerable<string> table) in ResultText.Tables(results))
+    foreach ((string heading, IEnumerable<string> table) in ResultText.Tables(results).Prepend(("Goals", GoalTable.Write(results))))
     {
         Console.WriteLine($"\n{heading}\n\n{string.Join('\n', table)}");
     }
 
     if (options.MarkdownFile is { } file)
     {
-        File.WriteAllText(file, MarkdownReport.Write(options, string.Join(' ', args), wiber.IsNative, systems, skipped, results));
+        string report = MarkdownReport.Write(options, string.Join(' ', args), wiber.IsNative, systems, skipped, results);
+        File.WriteAllText(file, report + MarkdownReport.ReadOtherMeasurements(file));
     }
 
     return results.CountLost(wiber.Name) == 0 && results.Failures.All(failure => failure.System != wiber.Name) ? 0 : 1;

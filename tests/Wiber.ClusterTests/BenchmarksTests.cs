@@ -15,6 +15,9 @@ public sealed class BenchmarksTests
         string report = Path.GetTempFileName();
         try
         {
+            const string OtherMeasurements = "\n## Other measurements\n\nResults of other programs.\n";
+            await File.WriteAllTextAsync(report, $"# Outdated results\n{OtherMeasurements}");
+
             ProgramRun run = await ProgramRun.OfAsync(program, ["--quick", "--markdown", report], null, Patience);
 
             Assert.True(run.ExitCode == 0, run.Output + run.Errors);
@@ -32,6 +35,10 @@ public sealed class BenchmarksTests
 
             Assert.DoesNotContain("LOST", run.Output, StringComparison.Ordinal);
             Assert.Contains("--quick", written, StringComparison.Ordinal);
+            Assert.Contains("\nGoals", run.Output, StringComparison.Ordinal);
+            Assert.DoesNotContain("Goals", written, StringComparison.Ordinal);
+            Assert.DoesNotContain("Outdated", written, StringComparison.Ordinal);
+            Assert.EndsWith(OtherMeasurements, written, StringComparison.Ordinal);
         }
         finally
         {

@@ -14,8 +14,8 @@ namespace Wiber.Benchmarks.Floor;
 internal sealed class FloorCluster : IDisposable
 {
     public const string Description =
-        "no system, but the least that three synced copies cost: a leader and two followers that do nothing else; answered when "
-        + "on two disks. Nothing is read back";
+        "a baseline for three synced copies: a leader and two followers that only write and sync. Acknowledged when on two disks. "
+        + "Nothing is read back";
 
     private const int FollowerCount = 2;
 

@@ -5,7 +5,7 @@ internal static class GoalTable
 {
     public static IEnumerable<string> Write(ResultSet results) => TextTable.Align(
     [
-        ["", "", "measured", "goal", "met"],
+        ["workload", "metric", "measured", "goal", "met"],
         .. Goal.All.SelectMany(goal => results.Workloads
             .Where(goal.IsFor)
             .Select(workload => Row(goal, workload, goal.Measure(results.Of(workload))))),

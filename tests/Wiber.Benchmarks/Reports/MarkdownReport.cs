@@ -9,6 +9,7 @@ namespace Wiber.Benchmarks.Reports;
 internal static class MarkdownReport
 {
     private const string NodeFolder = "out/native";
+    private const string OtherMeasurements = "\n## Other measurements\n";
 
     /// <summary>Writes the document.</summary>
     /// <param name="options">What was asked for.</param>
@@ -30,14 +31,13 @@ internal static class MarkdownReport
         [
             "# Benchmarks",
             "",
-            "The same load on Wiber and on other systems, in turns. The load generator and the three servers of each system share one",
-            "machine. Figures depend on it and on the day: only ratios within one run mean something.",
-            "[How it is measured](#how-it-is-measured) says what the columns are.",
+            "Wiber and other systems run the same workloads, one system at a time. The load generator and a system's three servers share one",
+            "machine. Results vary by machine and by day, so compare only numbers from the same run. [Method](#method) explains the columns.",
             .. ResultText.Tables(results).SelectMany(table => (string[])["", $"## {table.Heading}", "", .. table.Table]),
             "",
-            "## How it is measured",
+            "## Method",
             "",
-            "`tests/Wiber.Benchmarks` writes this page; do not edit it.",
+            "`tests/Wiber.Benchmarks` generates this page up to the end of this section; do not edit that part.",
             "",
             "```sh",
             .. isNative
@@ -48,29 +48,41 @@ internal static class MarkdownReport
                 : (string[])[command],
             "```",
             "",
-            "| | |",
+            "| Parameter | Value |",
             "|---|---|",
             $"| machine | {MachineDescription.Describe()} |",
-            $"| rounds | {options.Rounds}; tables have medians, and latencies of all rounds together |",
-            $"| A, B, C | {options.Duration.TotalSeconds:0.#} s each, after {2 * options.WarmUp.TotalSeconds:0.#} s of load that do not count |",
+            $"| rounds | {options.Rounds}; tables show medians, and latency percentiles over all rounds |",
+            $"| A, B, C | {options.Duration.TotalSeconds:0.#} s each, after {2 * options.WarmUp.TotalSeconds:0.#} s of warm-up |",
             $"| D | {options.ReadBackMessages:N0} messages, or as many as a system stores in {ReadBackWorkload.FillMax.TotalSeconds:0} s |",
-            $"| E | kills of the leader in each round: {options.Kills} |",
-            "| `cpu s/M` | processor seconds of the three servers, user and system, for a million messages |",
-            "| `flushes/msg` | flushes of the disk, by whatever program, for each message |",
-            "| `idle MB`, `RSS MB` | memory of the three servers: before any load, at the end of the workload |",
-            "| `counting MB/s` | payloads that a client gets which only counts messages |",
-            "| `failed` | not acknowledged |",
-            "| `lost` | acknowledged, and not there when everything was read back afterwards |",
+            "| E | time from a SIGKILL of the leader, at 2,000 messages/s, to the first acknowledgement of a later publish; "
+                + $"kills per round: {options.Kills} |",
+            "| F | time from starting three servers with empty data folders to the first acknowledged message |",
             "",
-            "What was measured, and when a message counts as acknowledged:",
+            "| Column | Meaning |",
+            "|---|---|",
+            "| `cpu s/M` | CPU seconds (user and system) of the three servers per million messages |",
+            "| `flushes/msg` | disk flushes per message, by any process |",
+            "| `idle MB`, `RSS MB` | resident memory of the three servers: before any load, and after the workload |",
+            "| `counting MB/s` | payload throughput of a client that only counts messages |",
+            "| `count` | number of kills or starts measured |",
+            "| `failed` | messages that were not acknowledged |",
+            "| `lost` | acknowledged messages that were missing when everything was read back |",
             "",
-            "| | |",
+            "| System | Configuration and durability |",
             "|---|---|",
             .. measured.Select(system => $"| {system.Name} | {system.Description} |"),
             .. options.HasFloor ? [$"| {SystemNames.Floor} | {FloorCluster.Description} |"] : Array.Empty<string>(),
-            .. skipped.Select(line => $"| | {line} |"),
-            .. results.Failures.Select(failed => $"| {failed.System} | a round was not measured to its end: {failed.Failure} |"),
+            .. skipped.Select(line => $"| skipped | {line} |"),
+            .. results.Failures.Select(failed => $"| {failed.System} | a round did not finish: {failed.Failure} |"),
         ];
         return string.Join('\n', lines) + "\n";
+    }
+
+    /// <summary>Returns the last section of an existing report, which holds the results of other programs, or an empty string.</summary>
+    public static string ReadOtherMeasurements(string file)
+    {
+        string report = File.Exists(file) ? File.ReadAllText(file).ReplaceLineEndings("\n") : "";
+        int start = report.IndexOf(OtherMeasurements, StringComparison.Ordinal);
+        return start < 0 ? "" : report[start..];
     }
 }

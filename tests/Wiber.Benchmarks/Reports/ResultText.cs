@@ -24,14 +24,10 @@ internal static class ResultText
         return $"{letter} {what}{failed}{lost}";
     }
 
-    /// <summary>The table of the goals, and behind it one for each workload.</summary>
-    public static IEnumerable<(string Heading, IEnumerable<string> Table)> Tables(ResultSet results) =>
-    [
-        ("Goals", GoalTable.Write(results)),
-        .. results.Workloads
-            .GroupBy(workload => $"{workload.Letter}: {workload.Title}")
-            .Select(sizes => (sizes.Key, Table(results, sizes))),
-    ];
+    /// <summary>One table for each workload.</summary>
+    public static IEnumerable<(string Heading, IEnumerable<string> Table)> Tables(ResultSet results) => results.Workloads
+        .GroupBy(workload => $"{workload.Letter}: {workload.Title}")
+        .Select(sizes => (sizes.Key, Table(results, sizes)));
 
     /// <summary>The table of a workload, with all sizes of payloads.</summary>
     private static IEnumerable<string> Table(ResultSet results, IEnumerable<WorkloadKey> sizes)
@@ -44,13 +40,13 @@ internal static class ResultText
         return rows.Any(row => row.Figures.Times.Count > 0)
             ? TextTable.Align(
             [
-                ["", "bytes", "median ms", "worst ms", "times", "idle MB", "lost", $"{Reference} is"],
+                ["system", "bytes", "median ms", "worst ms", "count", "idle MB", "lost", $"{Reference} is"],
                 .. rows.Select(TimesRow),
             ])
             : TextTable.Align(
             [
                 [
-                    "", "bytes", "messages", "msg/s", "MB/s", "p50 ms", "p99 ms", "p999 ms", "cpu s/M", "flushes/msg", "RSS MB",
+                    "system", "bytes", "messages", "msg/s", "MB/s", "p50 ms", "p99 ms", "p999 ms", "cpu s/M", "flushes/msg", "RSS MB",
                     "counting MB/s", "failed", "lost", $"{Reference} is",
                 ],
                 .. rows.Select(RateRow),

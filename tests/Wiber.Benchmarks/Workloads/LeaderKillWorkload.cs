@@ -18,7 +18,7 @@ internal sealed class LeaderKillWorkload(int payloadBytes, int kills) : IWorkloa
 
     public string Letter => "E";
 
-    public string Title => "2,000 messages/s, SIGKILL of the leader: time to the first acknowledgement of a later publish";
+    public string Title => "failover";
 
     public int PayloadBytes => payloadBytes;
 

@@ -10,7 +10,7 @@ internal sealed class PipelineWorkload(int payloadBytes, TimeSpan duration) : IW
 
     public string Letter => "C";
 
-    public string Title => "one process, 4,096 messages outstanding";
+    public string Title => "one process, 4,096 messages in flight";
 
     public int PayloadBytes => payloadBytes;
 

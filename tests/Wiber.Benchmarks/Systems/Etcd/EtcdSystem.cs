@@ -9,8 +9,7 @@ internal sealed class EtcdSystem : IBenchmarkSystem
 
     public string Name => SystemNames.Etcd;
 
-    public string Description =>
-        "a put of a key for each message over gRPC, defaults: acknowledged when on the disks of a majority (every write is synced)";
+    public string Description => "one gRPC put per message, defaults. Acknowledged when synced to disk on a majority";
 
     public string? FindObstacle() => ServerProcess.Find(Program) is null ? $"{Program} is not installed" : null;
 

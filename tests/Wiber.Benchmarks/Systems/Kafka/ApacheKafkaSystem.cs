@@ -12,9 +12,9 @@ internal sealed class ApacheKafkaSystem : IBenchmarkSystem
 
     public string Name => SystemNames.Kafka;
 
-    public string Description => $"Apache Kafka {FindVersion()}, three servers with heaps of 1 GB, three replicas of which two must have a message: "
-        + "acknowledged when they have it in memory, and written to disk when the operating system does that. The client of `wiber-kafka`. "
-        + "F: with the formatting of the empty folders";
+    public string Description => $"Apache Kafka {FindVersion()}, three brokers with 1 GB heaps, three replicas, at least two in sync. "
+        + "Acknowledged when in memory; the operating system decides when to write. Same client as `wiber-kafka`. "
+        + "F includes formatting the data folders";
 
     public string? FindObstacle() =>
         !File.Exists(ApacheKafkaCluster.Script(_home, "kafka-server-start")) ? $"{PathVariable} names no folder with Apache Kafka"

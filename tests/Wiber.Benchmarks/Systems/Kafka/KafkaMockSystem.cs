@@ -8,8 +8,8 @@ internal sealed class KafkaMockSystem : IBenchmarkSystem
 {
     public string Name => SystemNames.KafkaMock;
 
-    public string Description => "no system, but the load of `wiber-kafka` on one process that keeps batches in memory and answers at once: what "
-        + "the client takes by itself";
+    public string Description =>
+        "a baseline for the client of `wiber-kafka`: one process that keeps batches in memory and responds immediately";
 
     public bool Measures(string workload) => workload is "A" or "B" or "C" or "D";
 

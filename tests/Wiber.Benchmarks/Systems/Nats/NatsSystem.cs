@@ -19,8 +19,8 @@ internal sealed partial class NatsSystem(bool isSynced) : IBenchmarkSystem
 
     public string Description => $"NATS JetStream {ReadVersion()}, three replicas, file storage, " + (isSynced
         ? "synced on every write (`sync_interval: always`)"
-        : "defaults: acknowledged when a majority has it in memory, synced every 2 minutes. D: stored with one replica, which "
-            + "reads the same");
+        : "defaults. Acknowledged when in memory on a majority; synced every 2 minutes. C: one publish per message. "
+            + "D: stored with one replica, which does not affect reads");
 
     /// <summary>Syncs make no difference to readers.</summary>
     public bool Measures(string workload) => !isSynced || workload != "D";

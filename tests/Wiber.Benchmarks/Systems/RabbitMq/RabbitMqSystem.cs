@@ -8,8 +8,8 @@ internal sealed class RabbitMqSystem : IBenchmarkSystem
     public string Name => SystemNames.RabbitMq;
 
     public string Description =>
-        "a quorum queue with three members, persistent messages, publisher confirms, defaults: confirmed when on the disks of a "
-        + "majority (every write is synced, in groups)";
+        "a quorum queue with three members, persistent messages, publisher confirms, defaults. Confirmed when synced to disk on a "
+        + "majority (group commit)";
 
     public string? FindObstacle() =>
         RabbitMqPrograms.FindMissing() is { } missing ? $"{missing} is not installed" : null;

@@ -23,11 +23,11 @@ internal sealed class WiberSystem(WiberWay way) : IBenchmarkSystem
 
     public string Description => way switch
     {
-        WiberWay.Http => "the same nodes; single messages as POSTs of JSON, on a connection for each producer",
-        WiberWay.Kafka => "the same nodes through `Confluent.Kafka` with its defaults; in A and B without its wait for more messages",
-        _ => $"{(IsNative ? "native" : "portable")} nodes; acknowledged when on the disks of a majority (every write is synced, in "
-            + "groups). A and B: `WiberClient.PublishAsync`, one client for all producers. C: batches of up to 1,024 messages, four on "
-            + "their way. D: `FetchBatchesAsync`. E: `TopicPublisher`, one request on its way",
+        WiberWay.Http => "the same nodes; one JSON POST per message, one connection per producer",
+        WiberWay.Kafka => "the same nodes through `Confluent.Kafka` with its defaults; no linger in A and B",
+        _ => $"{(IsNative ? "native" : "portable")} nodes. Acknowledged when synced to disk on a majority (group commit). "
+            + "A and B: `WiberClient.PublishAsync`, one client for all producers. C: batches of up to 1,024 messages, four in flight. "
+            + "D: `FetchBatchesAsync`. E: `TopicPublisher`, one request in flight",
     };
 
     public bool Measures(string workload) => way switch
