@@ -10,13 +10,15 @@ namespace Wiber.ClusterTests;
 /// <summary>
 /// Goal: what an older build left on a disk is opened by this one, with all that is in it, and what a newer build left is
 /// refused. Method: folders and backups that older builds made (<c>tests/Wiber.Trials -- sample</c>) are kept in Samples; a real
-/// node starts with each of them. <c>format-2</c> is of release 0.1.0, <c>version-2</c> of the cluster's version 2.
+/// node starts with each of them. <c>format-2</c> is of release 0.1.0, <c>version-2</c> of the cluster's version 2, and
+/// <c>0.2.0</c> of that release (commit 9e051f0).
 /// </summary>
 public sealed class UpgradeTests
 {
     [Theory]
     [InlineData("format-2")]
     [InlineData("version-2")]
+    [InlineData("0.2.0")]
     public async Task A_folder_of_an_older_build_opens_with_all_that_is_in_it(string sample)
     {
         await using TestCluster cluster = await TestCluster.StartAsync(
@@ -34,6 +36,7 @@ public sealed class UpgradeTests
     [Theory]
     [InlineData("format-2")]
     [InlineData("version-2")]
+    [InlineData("0.2.0")]
     public async Task A_backup_of_an_older_build_is_restored_with_all_that_is_in_it(string sample)
     {
         await using TestCluster cluster = await TestCluster.StartAsync(prepare: async config =>
@@ -44,6 +47,15 @@ public sealed class UpgradeTests
         });
 
         Assert.Empty(await SampleData.FindProblemsAsync(cluster.Client));
+    }
+
+    [Fact]
+    public async Task Delayed_messages_dead_letters_and_attempts_of_a_release_survive_the_upgrade()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(
+            nodes: 1, prepare: config => UnpackAsync("0.2.0", "folder.zip", config.Nodes[0].DataDirectory));
+
+        Assert.Equal(("next year", "poison", 2), await WorkerSampleData.ReadAsync(cluster.Client));
     }
 
     [Theory]

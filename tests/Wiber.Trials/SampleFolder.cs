@@ -18,8 +18,9 @@ internal static class SampleFolder
     {
         Directory.CreateDirectory(folder);
         await using TestCluster cluster = await TestCluster.StartAsync(
-            nodes: 1, log: new LogOptions { SegmentBytes = LogOptions.SegmentBytesMin }, hasKafkaPorts: true);
+            nodes: 1, log: new LogOptions { SegmentBytes = LogOptions.SegmentBytesMin }, hasKafkaPorts: true, profile: TestProfile.Local);
         await SampleData.FillAsync(cluster.Client);
+        await WorkerSampleData.FillAsync(cluster.Client);
         await FillByKafkaAsync($"{cluster.Address("n1").KafkaAddress}");
         string backup = Path.Combine(Directory.CreateTempSubdirectory("wiber-sample-").FullName, "sample.wiberbackup");
         await cluster.Client.BackupAsync(new BackupFile(backup));
