@@ -100,6 +100,13 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
             yield return _links.Describe(node, advice);
         }
 
+        NodeStatus[] reached = [.. answers.Where(node => _links.IsInTouch(node) && !IsIsolated(node))];
+        foreach (ClusterFinding finding in ClusterLinks.FindBrokenLinks(reached, advice))
+        {
+            isAllUp = false;
+            yield return finding;
+        }
+
         if (isAllUp)
         {
             yield return ClusterFinding.Ok("Node", _cluster, $"all {status.Nodes.Count} nodes answer");
@@ -117,7 +124,8 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
 
         int majority = (voters.Length / 2) + 1;
         NodeStatus[] up = [.. answers.Where(answer => voters.Any(voter => voter.Id == answer.Node))];
-        int spare = up.Count(node => node.Role != "waiting" && node.DiskFull is not true && _links.IsInTouch(node)) - majority;
+        NodeStatus[] usable = [.. up.Where(node => node.Role != "waiting" && node.DiskFull is not true && _links.IsInTouch(node))];
+        int spare = Math.Min(usable.Length - majority, Math.Max(0, ClusterLinks.CountTolerableFailures(usable, majority)));
         string action = up.Length == voters.Length
             ? "All are up: mend what is wrong with them."
             : $"Start the nodes that are down: {advice.StartCluster}";

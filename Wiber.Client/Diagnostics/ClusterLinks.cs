@@ -1,3 +1,4 @@
+using System.Numerics;
 using System.Text.Json;
 using Wiber.Client.Api;
 
@@ -9,6 +10,9 @@ namespace Wiber.Client.Diagnostics;
 /// </summary>
 internal sealed class ClusterLinks
 {
+    /// <summary>The most members that a cluster can have.</summary>
+    private const int VotersMax = 16;
+
     private readonly ClusterStatus _status;
 
     public ClusterLinks(ClusterStatus status, IReadOnlyList<NodeStatus> answers)
@@ -48,6 +52,46 @@ internal sealed class ClusterLinks
             : Warn($"it answers clients, and {center} gets no connection to it", advice.ShowLog(Center.Node));
 
         ClusterFinding Warn(string message, string action) => ClusterFinding.Warning("Node", node.Node, message, action);
+    }
+
+    /// <summary>Warns of each broken link between two of these nodes. A cluster needs such a link only after its leader fails.</summary>
+    public static IEnumerable<ClusterFinding> FindBrokenLinks(IReadOnlyList<NodeStatus> nodes, IClusterAdvice advice) =>
+        from index in Enumerable.Range(0, nodes.Count)
+        let node = nodes[index]
+        from other in nodes.Skip(index + 1)
+        where !AreInTouch(node, other)
+        let problem = ViewOf(node, other)?.Problem ?? ViewOf(other, node)?.Problem
+        select ClusterFinding.Warning(
+            "Node",
+            node.Node,
+            $"its link to {other.Node} does not deliver{(problem is null ? "" : $": {problem}")}",
+            $"Check the network between the two hosts, and their peer_port; {advice.ShowLog(node.Node)}");
+
+    /// <summary>
+    /// How many of these voters may fail, whichever they are, so that one of the others still has links to a majority and can lead.
+    /// Negative if no voter has such links now.
+    /// </summary>
+    public static int CountTolerableFailures(IEnumerable<NodeStatus> voters, int majority)
+    {
+        // Sets of voters are bit masks.
+        NodeStatus[] nodes = [.. voters.Take(VotersMax)];
+        uint[] linked =
+        [
+            .. nodes.Select(node => (uint)nodes.Select((other, index) => AreInTouch(node, other) ? 1 << index : 0).Sum()),
+        ];
+        int fewest = nodes.Length;
+        for (uint failed = 0; failed < 1u << nodes.Length; failed++)
+        {
+            if (BitOperations.PopCount(failed) < fewest && !CanElect(~failed))
+            {
+                fewest = BitOperations.PopCount(failed);
+            }
+        }
+
+        return fewest - 1;
+
+        bool CanElect(uint alive) =>
+            linked.Where((peers, index) => (alive >> index & 1) == 1 && BitOperations.PopCount(peers & alive) >= majority).Any();
     }
 
     private static bool AreInTouch(NodeStatus one, NodeStatus other) =>

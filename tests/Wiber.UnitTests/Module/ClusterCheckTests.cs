@@ -55,6 +55,31 @@ public sealed class ClusterCheckTests
     }
 
     [Fact]
+    public void A_broken_link_between_the_followers_leaves_no_margin()
+    {
+        NodeAnswer[] nodes = Three();
+        nodes[2] = nodes[2] with { Unreached = "n2", Problem = "n2:10102: Connection timed out" };
+
+        WiberFinding[] bad = Bad(nodes);
+
+        Assert.Equal([("Node", "n2"), ("Margin", "test")], bad.Select(finding => (finding.Check, finding.Target)));
+        Assert.Equal("its link to n3 does not deliver: n2:10102: Connection timed out", bad[0].Message);
+        Assert.Equal("one more node that fails stops the cluster", bad[1].Message);
+    }
+
+    [Theory]
+    [InlineData("", "2 more nodes may fail")]
+    [InlineData("n3", "2 more nodes may fail")]
+    [InlineData("n3 n4", "1 more node may fail")]
+    public void The_margin_of_five_voters_assumes_the_worst_failures(string unreached, string margin)
+    {
+        NodeAnswer[] nodes = [.. Three(), new("n4", "follower"), new("n5", "follower")];
+        nodes[1] = nodes[1] with { Unreached = unreached };
+
+        Assert.Equal(margin, Assert.Single(Check(nodes), finding => finding.Check == "Margin").Message);
+    }
+
+    [Fact]
     public void It_does_not_matter_which_end_has_no_connection()
     {
         NodeAnswer[] nodes = Three();
