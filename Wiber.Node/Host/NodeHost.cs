@@ -234,7 +234,12 @@ internal sealed class NodeHost
 
         var settings = new LiveSettings(_cluster, _node, LoadConfig);
         using IDisposable? reloads = SignalWatch.StartReloads(_commandLine.IsDetached, () => Reload(settings, logger));
-        IPAddress[] addresses = await ResolveHostAsync();
+        var listen = new ListenAddresses(_configPath, _cluster, _node, _commandLine.IsDetached);
+        if (await listen.WaitAsync(_end.Task, logger) is not { } addresses)
+        {
+            return ExitCode.Done;
+        }
+
         PlaintextRule.Require(_configPath, _cluster, _node, addresses);
         await using NodeSecurity security = NodeSecurity.Load(_cluster, _node, logger);
         await using NodeServices services = NodeServices.Open(
@@ -332,24 +337,6 @@ internal sealed class NodeHost
             services.Loop,
             loggers.CreateLogger(_node.Id));
         return NodeWebServer.Build(services.Context, addresses, streams, services.PeerClient, loggers);
-    }
-
-    private async Task<IPAddress[]> ResolveHostAsync()
-    {
-        try
-        {
-            return await Dns.GetHostAddressesAsync(_node.Host);
-        }
-        catch (SocketException exception)
-        {
-            int position = _cluster.Nodes.TakeWhile(each => each.Id != _node.Id).Count();
-            throw new ClusterConfigException(
-                _configPath,
-                ClusterConfigLines.Find(_configPath, position, "host"),
-                $"node[{position}].host",
-                $"{_node.Host} cannot be resolved",
-                exception);
-        }
     }
 
     private async Task StartServerAsync(NodeServer server)

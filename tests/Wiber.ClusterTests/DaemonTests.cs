@@ -128,12 +128,22 @@ public sealed class DaemonTests : IDisposable
     }
 
     [Fact]
-    public async Task A_host_that_cannot_be_resolved_is_named_with_file_line_and_key()
+    public async Task A_host_that_cannot_be_resolved_is_named_with_file_line_and_key_while_the_node_waits()
     {
         string file = Write("[cluster]\nname = \"x\"\n[[node]]\nid = \"n1\"\nhost = \"nosuch.invalid\"\nport = 1\n");
-        (int exitCode, string errors) = await RunAsync("--id", "n1", "--config", file);
-        Assert.Equal(2, exitCode);
-        Assert.Equal($"{file}:5: node[0].host: nosuch.invalid cannot be resolved", errors);
+        using Process process = Process.Start(
+            new ProcessStartInfo(NodeExecutable.Locate(), ["--id", "n1", "--config", file, "--detached"]) { RedirectStandardError = true })!;
+        try
+        {
+            string? warning = await process.StandardError.ReadLineAsync().WaitAsync(TimeSpan.FromSeconds(60));
+            Assert.StartsWith($"{file}:5: node[0].host: nosuch.invalid cannot be resolved", warning, StringComparison.Ordinal);
+            Assert.EndsWith("the node waits until the name resolves to this machine", warning, StringComparison.Ordinal);
+        }
+        finally
+        {
+            process.Kill();
+            await process.WaitForExitAsync();
+        }
     }
 
     [Fact]
