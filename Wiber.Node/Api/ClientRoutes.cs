@@ -71,7 +71,7 @@ internal sealed class ClientRoutes(
         var leader = new LeaderEndpoint(node, changes);
         var status = new StatusEndpoint(node);
         var time = new TimeEndpoint(node.Self, node.Clocks);
-        var health = new HealthEndpoints(node.Loop, node.Applier);
+        var health = new HealthEndpoints(node.Loop, node.Applier, node.Peers);
         var messages = new PeerMessagesEndpoint(node.Self, node.Peers.Traffic.Messages);
         var isolation = new IsolationEndpoint(node, logger);
         var reload = new ReloadEndpoint(node.Self, node.Settings, logger);

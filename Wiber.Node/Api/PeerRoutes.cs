@@ -1,6 +1,7 @@
 using Wiber.Node.Api.Cluster;
 using Wiber.Node.Api.Kafka;
 using Wiber.Node.Api.Problems;
+using Wiber.Node.Api.Security;
 using Wiber.Node.Jobs;
 using Wiber.Node.Peers;
 
@@ -23,7 +24,14 @@ internal static class PeerRoutes
         var time = new PeerTimeEndpoint(node.Self, node.Clocks);
         var producerIds = new ProducerIdsEndpoint(node.ProducerIds);
         branch.UseMiddleware<ProblemMiddleware>(node);
-        if (gate is not null)
+        branch.Use(RejectWebPages);
+
+        // As on the client port, credentials replace the check of the Host header: a web page does not have them.
+        if (gate is null)
+        {
+            branch.Use((context, next) => new HostGate(next, node.Settings, [context.Connection.LocalIpAddress!]).InvokeAsync(context));
+        }
+        else
         {
             branch.Use(gate.HandleAsync);
         }
@@ -48,6 +56,12 @@ internal static class PeerRoutes
             _ => RefuseClientAsync(context),
         });
     }
+
+    /// <summary>Only browsers send Origin. Unlike the client port, this one has nothing for the pages of this machine either.</summary>
+    private static Task RejectWebPages(HttpContext context, RequestDelegate next) => context.Request.Headers.Origin.Count == 0
+        ? next(context)
+        : throw new ProblemException(new Problem(
+            StatusCodes.Status403Forbidden, ProblemCode.ForbiddenOrigin, "web pages may not use the peer port; use the client port"));
 
     private static Task RefuseClientAsync(HttpContext context)
     {

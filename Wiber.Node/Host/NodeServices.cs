@@ -83,10 +83,11 @@ internal sealed class NodeServices : IAsyncDisposable
         var installer = new SnapshotInstaller(log, broker, _logger, stopping);
         Applier = new Applier(broker, log, installer.Install, onFatal);
         var isolation = new PeerIsolation();
-        PeerClient = new PeerClient(self, address, isolation, security);
         var messages = new PeerMessageLog(() => Clocks!.Clock.Read().TimeUs, () => Environment.TickCount64);
-        Peers = new PeerNetwork(
-            PeerProtocol.Group, member, addresses, new PeerTraffic(self, isolation, messages), security, _logger, onFatal);
+        var traffic = new PeerTraffic(self, isolation, messages);
+        PeerLiveness liveness = PeerLiveness.For(cluster.Raft.ElectionTimeoutMsMax);
+        Peers = new PeerNetwork(PeerProtocol.Group, member, addresses, traffic, security, liveness, _logger, onFatal);
+        PeerClient = new PeerClient(self, address, isolation, Peers.Connector, security.PeerSecret);
         var output = new NodeOutput(log, _snapshots, Applier, Peers, _roles, _logger, onFatal);
         var synchronized = new SynchronizedClock(clockSource, new DriftLimit(cluster.Clock.DriftPpmMax));
         HybridClock clock = Recovery.CreateClock(log, synchronized.Read);

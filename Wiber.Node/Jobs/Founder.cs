@@ -155,7 +155,7 @@ internal sealed class Founder : IAsyncDisposable
         _network.Update(membership);
         long start = Stopwatch.GetTimestamp();
         while (Stopwatch.GetElapsedTime(start) < ConnectPatience
-            && !membership.Voters.All(id => id == _self || _network.IsConnectedBothWays(id)))
+            && !membership.Voters.All(id => id == _self || _network.IsConnected(id)))
         {
             await Task.Delay(ConnectPoll, _stop.Token);
         }

@@ -13,41 +13,29 @@ internal sealed class PeerClient : IDisposable
 {
     private const int AnswerBytesMax = 256 * 1024;
 
-    /// <summary>Covers name resolution and the TLS handshake, which is slow in a process that has just started.</summary>
-    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
-
     /// <summary>Long enough for the leader to ask the one who asks it, and to commit a change.</summary>
-    private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(8);
+    private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(15);
 
+    /// <summary>Covers a TLS handshake, which is slow in a process that has just started.</summary>
     private static readonly TimeSpan IdentityTimeout = TimeSpan.FromSeconds(5);
+
     private static readonly TimeSpan TimeTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(5);
 
     private readonly HttpClient _http;
-
+    private readonly PeerConnector _connector;
     private readonly PeerSecret? _secret;
 
     /// <param name="self">This node.</param>
     /// <param name="address">Where it is reached itself.</param>
     /// <param name="isolation">Whom it is cut off from.</param>
-    /// <param name="security">What it shows, and to whom.</param>
-    public PeerClient(NodeId self, NodeAddress address, PeerIsolation isolation, NodeSecurity security)
+    /// <param name="connector">Opens the connections.</param>
+    /// <param name="secret">The peer secret; null if the cluster has none.</param>
+    public PeerClient(NodeId self, NodeAddress address, PeerIsolation isolation, PeerConnector connector, PeerSecret? secret)
     {
-        _secret = security.PeerSecret;
-        var handler = new SocketsHttpHandler
-        {
-            ConnectTimeout = ConnectTimeout,
-            PooledConnectionIdleTimeout = TimeSpan.FromSeconds(5),
-            UseProxy = false,
-            UseCookies = false,
-            AllowAutoRedirect = false,
-            ConnectCallback = PeerSocketStream.ConnectAsync,
-        };
-        if (security.Tls is { } tls)
-        {
-            handler.SslOptions = tls.CreateOutgoingOptions();
-        }
-
-        _http = new HttpClient(new IsolatedHttpHandler(isolation, handler))
+        _connector = connector;
+        _secret = secret;
+        _http = new HttpClient(new IsolatedHttpHandler(isolation, connector.CreateHandler(IdleTimeout)))
         {
             MaxResponseContentBufferSize = AnswerBytesMax,
             Timeout = AnswerTimeout,
@@ -61,7 +49,7 @@ internal sealed class PeerClient : IDisposable
     public async Task<PeerIdentity> GetIdentityAsync(Uri peer, CancellationToken cancellationToken)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        timeout.CancelAfter(IdentityTimeout);
+        timeout.CancelAfter(IdentityTimeout + _connector.LookupTime);
         try
         {
             using HttpResponseMessage response = await SendAsync(
@@ -81,7 +69,7 @@ internal sealed class PeerClient : IDisposable
         Uri peer, IClockSource clock, CancellationToken cancellationToken)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        timeout.CancelAfter(TimeTimeout);
+        timeout.CancelAfter(TimeTimeout + _connector.LookupTime);
         try
         {
             var uri = new Uri(peer, PeerProtocol.TimePath);

@@ -46,6 +46,7 @@ internal sealed class PeerConnection(Socket socket, PeerServerOptions options, I
         try
         {
             socket.NoDelay = true;
+            socket.SendTimeout = RequestTimeoutMs;
             if (ServeRequests() is { } stream)
             {
                 options.Streams.Serve(stream, End);
@@ -118,7 +119,7 @@ internal sealed class PeerConnection(Socket socket, PeerServerOptions options, I
 
             if (_hello is { } hello)
             {
-                socket.ReceiveTimeout = 0;
+                socket.ReceiveTimeout = (int)options.Streams.ReadTimeoutOf(hello).TotalMilliseconds;
                 return new PeerStream(hello, input, this, context.Request.Headers.Expect.Count > 0 ? stream : null);
             }
 
@@ -159,8 +160,11 @@ internal sealed class PeerConnection(Socket socket, PeerServerOptions options, I
         features.Set<IHttpResponseFeature>(new HttpResponseFeature());
         features.Set<IHttpResponseBodyFeature>(new StreamResponseBodyFeature(body));
         features.Set<IHttpRequestLifetimeFeature>(this);
-        features.Set<IHttpConnectionFeature>(
-            new HttpConnectionFeature { RemoteIpAddress = (socket.RemoteEndPoint as IPEndPoint)?.Address });
+        features.Set<IHttpConnectionFeature>(new HttpConnectionFeature
+        {
+            RemoteIpAddress = (socket.RemoteEndPoint as IPEndPoint)?.Address,
+            LocalIpAddress = (socket.LocalEndPoint as IPEndPoint)?.Address,
+        });
         features.Set<ITlsConnectionFeature>(
             new TlsConnectionFeature { ClientCertificate = (stream as SslStream)?.RemoteCertificate as X509Certificate2 });
     }

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
+using System.Net.Sockets;
 using System.Threading.Channels;
 using Microsoft.AspNetCore.Http.Features;
 using Wiber.Node.Raft;
@@ -61,6 +62,9 @@ internal sealed class PeerEndpoint(
         }).Run();
     }
 
+    /// <inheritdoc cref="PeerLiveness.ReadTimeoutOf"/>
+    public TimeSpan ReadTimeoutOf(PeerHello hello) => network.Liveness.ReadTimeoutOf(hello);
+
     /// <summary>A stream that was taken did not begin.</summary>
     public void Forget(PeerHello hello) => network.RemoveSender(hello);
 
@@ -112,14 +116,25 @@ internal sealed class PeerEndpoint(
             var events = new List<ReplicaEvent>(messages.Count);
             foreach (RaftMessage message in messages)
             {
-                if (network.Traffic.MayReceive(from, message))
+                if (!TryHandleLiveness(stream.Hello, message) && network.Traffic.MayReceive(from, message))
                 {
                     events.Add(new ReplicaEvent.Received(from, message));
                 }
             }
 
-            loop.Bring(events);
+            if (events.Count > 0)
+            {
+                loop.Bring(events);
+            }
+
             return messages.Count > 0;
+        }
+        catch (IOException exception) when (exception.InnerException is SocketException { SocketErrorCode: SocketError.TimedOut })
+        {
+            // The peer cannot report on the other direction, which has most likely failed too.
+            string reason = $"no data received from it for {ReadTimeoutOf(stream.Hello).TotalMilliseconds:0} ms";
+            logger.LogWarning("closed the stream from peer {Peer}: {Reason}", from, reason);
+            network.FindLink(from)?.Replace(reason);
         }
         catch (PeerFrameException exception)
         {
@@ -137,6 +152,29 @@ internal sealed class PeerEndpoint(
         }
 
         return false;
+    }
+
+    /// <summary>Passes the evidence in a message to the link. Returns true if the message is not meant for the Raft core.</summary>
+    private bool TryHandleLiveness(PeerHello sender, RaftMessage message)
+    {
+        if (PeerPing.TryRead(message, out bool isReceiving))
+        {
+            if (!isReceiving)
+            {
+                network.FindLink(sender.From)?.Replace("it reports that it receives no data from this node");
+            }
+
+            return true;
+        }
+
+        if (sender.SendsPings || message is not (RequestVoteReply or AppendEntriesReply or InstallSnapshotReply))
+        {
+            return false;
+        }
+
+        // The reply to a ping looks like a rejected pre-vote, which only a pre-candidate waits for.
+        network.FindLink(sender.From)?.Confirm();
+        return PeerPing.IsReply(message) && loop.Status.Role != Role.PreCandidate;
     }
 
     private void End(PeerStream stream)
@@ -209,8 +247,16 @@ internal sealed record PeerHello(string Cluster, uint Group, NodeId From, NodeAd
     /// <summary>The newest <see cref="MessageVersion"/> that the sender knows.</summary>
     public ushort Version { get; init; } = MessageVersion.Newest;
 
+    /// <summary>Whether the sender pings this stream. Releases without pings only reply to them.</summary>
+    public bool SendsPings { get; init; } = true;
+
     public void WriteTo(HttpRequestMessage request)
     {
+        if (SendsPings)
+        {
+            Add(request, PeerProtocol.PingsHeader, "1");
+        }
+
         Add(request, PeerProtocol.ClusterHeader, Cluster);
         Add(request, PeerProtocol.GroupHeader, Group.ToString(CultureInfo.InvariantCulture));
         Add(request, PeerProtocol.FromHeader, From.Value);
@@ -241,6 +287,7 @@ internal sealed record PeerHello(string Cluster, uint Group, NodeId From, NodeAd
         hello = new PeerHello(headers[PeerProtocol.ClusterHeader].ToString(), group, from, address, to)
         {
             Version = saysVersion ? Math.Max(version, MessageVersion.First) : MessageVersion.First,
+            SendsPings = headers.ContainsKey(PeerProtocol.PingsHeader),
         };
         return true;
     }

@@ -1,16 +1,17 @@
 using System.Collections.Immutable;
+using System.Diagnostics;
 using System.Net;
 using System.Net.Http.Headers;
 using System.Threading.Channels;
 using Wiber.Client.Transport;
 using Wiber.Node.Raft;
-using Wiber.Node.Replica;
 
 namespace Wiber.Node.Peers;
 
 /// <summary>
 /// The way from this node to one peer: a bounded queue and one long HTTP request whose body never ends. While the peer is away
-/// it is looked for wherever it may be, and messages are dropped; Raft repeats what matters.
+/// it is looked for wherever it may be, and messages are dropped; Raft repeats what matters. A connection that does not
+/// deliver is replaced, see <see cref="PeerLiveness"/>.
 /// </summary>
 internal sealed class PeerLink : IAsyncDisposable
 {
@@ -21,11 +22,6 @@ internal sealed class PeerLink : IAsyncDisposable
     /// a wake-up for every message.
     /// </summary>
     private const long EndlessBytes = 1L << 62;
-
-    /// <summary>
-    /// A node that does not say by then whether it takes the stream is looked for elsewhere: what is there may be something else.
-    /// </summary>
-    private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan RetryDelayMin = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan RetryDelayMax = TimeSpan.FromMilliseconds(500);
@@ -44,6 +40,8 @@ internal sealed class PeerLink : IAsyncDisposable
     private Task _run = Task.CompletedTask;
     private volatile bool _isConnected;
     private volatile PeerFrameWriter? _writer;
+    private volatile Attempt? _attempt;
+    private long _confirmedAt;
     private bool _hasQueued;
     private ushort _version = MessageVersion.First;
 
@@ -64,7 +62,13 @@ internal sealed class PeerLink : IAsyncDisposable
             dropped => traffic.NoteFailure(options.Hello.To, dropped));
     }
 
+    /// <summary>Whether a connection is open. It may be silent, see <see cref="IsDelivering"/>.</summary>
     public bool IsConnected => _isConnected;
+
+    /// <summary>Whether data currently flows in both directions.</summary>
+    public bool IsDelivering => _isConnected
+        && _options.FindInbound() is { } inbound
+        && (inbound.SendsPings || SinceConfirmed < _options.Liveness.SilenceTimeout);
 
     /// <summary>The version of what is said to the peer.</summary>
     public ushort Version
@@ -76,10 +80,13 @@ internal sealed class PeerLink : IAsyncDisposable
     /// <summary>Messages that wait for the connection to take them.</summary>
     public int QueuedMessages => _queue.Reader.Count;
 
-    /// <summary>Why there is no connection; null while there is one, or none was tried yet.</summary>
+    /// <summary>Why the link does not deliver; null while it does, and before the first attempt has failed.</summary>
     public string? Problem => _failures is { IsEmpty: false } failures
         ? string.Join("; ", failures.Select(failure => $"{failure.Key.Authority}: {failure.Value}").Order(StringComparer.Ordinal))
+        : _isConnected && !IsDelivering ? "the connection is open, but no data arrives from the peer"
         : null;
+
+    private TimeSpan SinceConfirmed => Stopwatch.GetElapsedTime(Volatile.Read(ref _confirmedAt));
 
     public void Start() => _run = Task.Run(RunAsync);
 
@@ -107,11 +114,62 @@ internal sealed class PeerLink : IAsyncDisposable
         }
     }
 
+    /// <summary>Sends a ping, or replaces a connection that the peer has not confirmed in time. Called in every ping interval.</summary>
+    public void Ping()
+    {
+        if (_writer is not { } writer)
+        {
+            return;
+        }
+
+        // A peer that pings reports a missing stream itself, and its own stream has a read timeout.
+        PeerHello? inbound = _options.FindInbound();
+        if (inbound is { SendsPings: true })
+        {
+            Confirm();
+        }
+
+        if (SinceConfirmed > _options.Liveness.ReplyTimeout)
+        {
+            Replace($"no reply from it for {_options.Liveness.ReplyTimeout.TotalMilliseconds:0} ms");
+        }
+        else
+        {
+            writer.Ping(isReceiving: inbound is not null);
+        }
+    }
+
+    /// <summary>Records evidence that the peer receives this link's data.</summary>
+    public void Confirm() => Volatile.Write(ref _confirmedAt, Stopwatch.GetTimestamp());
+
+    /// <summary>Closes the connection and reconnects, unless the connection is within its grace period.</summary>
+    public void Replace(string reason) => Abandon(isConnected: true, reason);
+
+    /// <summary>The peer has opened a stream, so it is up: an attempt that still hangs leads to where it was before.</summary>
+    public void NotePeerConnected(PeerHello hello)
+    {
+        Abandon(isConnected: false, "no response in time");
+
+        // Any other peer reports in its first ping whether it receives this link's data.
+        if (!hello.SendsPings)
+        {
+            Replace("it has reconnected, and may have restarted");
+        }
+    }
+
     public async ValueTask DisposeAsync()
     {
         await _stop.CancelAsync();
         await _run;
         _stop.Dispose();
+    }
+
+    private void Abandon(bool isConnected, string reason)
+    {
+        if (_attempt is { } attempt && attempt.IsConnected == isConnected && attempt.Age > _options.Liveness.GracePeriod)
+        {
+            attempt.Abandoned.TrySetResult(reason);
+        }
     }
 
     private async Task RunAsync()
@@ -152,36 +210,38 @@ internal sealed class PeerLink : IAsyncDisposable
     /// <returns>Whether it was.</returns>
     private async Task<bool> TryStreamAsync(NodeAddress address)
     {
-        bool wasConnected = false;
+        var attempt = new Attempt();
+        _attempt = attempt;
         try
         {
-            await StreamAsync(address, () => wasConnected = true);
+            await StreamAsync(address, attempt);
         }
         catch (Exception exception)
             when (exception is not InvariantException && TransportError.IsFailedTry(exception, _stop.Token))
         {
             string reason = exception.InnerException?.Message ?? exception.Message;
-            NoteFailure(address.Peers, exception is OperationCanceledException ? "no answer in time" : reason);
+            NoteFailure(address.Peers, exception is OperationCanceledException ? "no response in time" : reason);
         }
         catch (OperationCanceledException)
         {
             // The link ends.
         }
 
-        return wasConnected;
+        return attempt.IsConnected;
     }
 
-    private async Task StreamAsync(NodeAddress address, Action onConnected)
+    private async Task StreamAsync(NodeAddress address, Attempt attempt)
     {
+        // Whatever accepts the connection and does not respond may not be a node; the next address is tried then.
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
-        ended.CancelAfter(AnswerTimeout);
+        ended.CancelAfter(PeerConnector.ConnectTimeout);
         var content = new StreamContent(
             this,
             address,
             () =>
             {
                 ended.CancelAfter(Timeout.InfiniteTimeSpan);
-                onConnected();
+                attempt.NoteConnected();
             },
             ended);
         using var request = new HttpRequestMessage(HttpMethod.Post, new Uri(address.Peers, PeerProtocol.StreamPath))
@@ -196,11 +256,11 @@ internal sealed class PeerLink : IAsyncDisposable
         // The peer says whether it takes the stream before the first message is on its way.
         request.Headers.ExpectContinue = true;
 
+        Task<string> rejection = SendAsync(request, ended.Token);
         try
         {
-            using HttpResponseMessage response = await _http.SendAsync(request, ended.Token);
-            string reason = await response.Content.ReadAsStringAsync(ended.Token);
-            NoteFailure(address.Peers, $"{(int)response.StatusCode} {reason}");
+            Task<string> first = await Task.WhenAny(rejection, attempt.Abandoned.Task);
+            NoteFailure(address.Peers, await first);
         }
         catch (Exception) when (content.Writing.IsFaulted)
         {
@@ -213,11 +273,37 @@ internal sealed class PeerLink : IAsyncDisposable
             // queue.
             _isConnected = false;
             await ended.CancelAsync();
+            if (attempt.Abandoned.Task.IsCompleted)
+            {
+                AbortConnections(address, attempt);
+            }
+
+            await ((Task)rejection).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await content.Writing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             while (_queue.Reader.TryRead(out _))
             {
                 // What was queued for the broken connection is out of date.
             }
+        }
+    }
+
+    /// <summary>Returns only if the peer rejects the stream, with its reason.</summary>
+    private async Task<string> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+    {
+        using HttpResponseMessage response = await _http.SendAsync(request, cancellationToken);
+        return $"{(int)response.StatusCode} {await response.Content.ReadAsStringAsync(cancellationToken)}";
+    }
+
+    /// <summary>
+    /// The pool would give a hanging connection attempt to the next request. If the stream was open and went silent, so have the
+    /// connections that carry requests to the same node.
+    /// </summary>
+    private void AbortConnections(NodeAddress address, Attempt attempt)
+    {
+        _options.Connector.Abort(address.Peers);
+        if (attempt.IsConnected && address.Clients is { } clients)
+        {
+            _options.Connector.Abort(clients);
         }
     }
 
@@ -228,10 +314,12 @@ internal sealed class PeerLink : IAsyncDisposable
         _options.OnFound(address);
         _logger.LogInformation("connected to peer {Peer} at {Uri}", _options.Hello.To, address.Peers);
         await stream.FlushAsync(cancellationToken);
+        Confirm();
         _writer = writer;
         _isConnected = true;
         try
         {
+            Ping();
             await writer.Ended;
         }
         finally
@@ -247,6 +335,27 @@ internal sealed class PeerLink : IAsyncDisposable
         {
             _failures = _failures.SetItem(place, reason);
             _logger.LogWarning("no connection to peer {Peer} at {Uri}: {Reason}", _options.Hello.To, place, reason);
+        }
+    }
+
+    /// <summary>One attempt to connect, and the connection that results from it.</summary>
+    private sealed class Attempt
+    {
+        private long _since = Stopwatch.GetTimestamp();
+        private volatile bool _isConnected;
+
+        /// <summary>Completes with the reason when the attempt must end.</summary>
+        public TaskCompletionSource<string> Abandoned { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public bool IsConnected => _isConnected;
+
+        /// <summary>The time since the peer accepted the stream; before that, since the attempt began.</summary>
+        public TimeSpan Age => Stopwatch.GetElapsedTime(Volatile.Read(ref _since));
+
+        public void NoteConnected()
+        {
+            Volatile.Write(ref _since, Stopwatch.GetTimestamp());
+            _isConnected = true;
         }
     }
 
@@ -300,147 +409,14 @@ internal sealed class PeerLink : IAsyncDisposable
 /// <param name="FindAddresses">Where the peer may be reached as of now, one place at least, the likeliest first.</param>
 /// <param name="OnFound">Told where it was reached.</param>
 /// <param name="Secret">What it shows there; null for nothing.</param>
+/// <param name="FindInbound">Returns the hello of the peer's stream to this node; null if there is no such stream.</param>
+/// <param name="Connector">Has the sockets of this link, and of requests to the same peer.</param>
+/// <param name="Liveness">The timeouts.</param>
 internal sealed record PeerLinkOptions(
-    PeerHello Hello, Func<IReadOnlyList<NodeAddress>> FindAddresses, Action<NodeAddress> OnFound, PeerSecret? Secret);
-
-/// <summary>
-/// Writes what is queued for a peer to one connection, several messages at a time. It does so on the thread that asks for it for as
-/// long as the connection takes everything at once: to wake another one would take longer.
-/// </summary>
-internal sealed class PeerFrameWriter : IDisposable
-{
-    private const int GatherBytes = 128 * 1024;
-
-    /// <summary>
-    /// A peer that takes nothing for this long is as good as gone: a new connection may reach it where the old one never will.
-    /// </summary>
-    private static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(5);
-
-    private readonly WorkTurn _turn = new();
-    private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly byte[] _buffer = new byte[GatherBytes];
-    private readonly ChannelReader<RaftMessage> _queue;
-    private readonly Stream _stream;
-    private readonly PeerHello _hello;
-    private readonly Func<ushort> _version;
-    private readonly PeerTraffic _traffic;
-    private readonly CancellationTokenSource _slow;
-    private readonly CancellationTokenRegistration _cancelled;
-
-    private int _gathered;
-
-    public PeerFrameWriter(
-        ChannelReader<RaftMessage> queue,
-        Stream stream,
-        PeerHello hello,
-        Func<ushort> version,
-        PeerTraffic traffic,
-        CancellationToken cancellationToken)
-    {
-        _queue = queue;
-        _stream = stream;
-        _hello = hello;
-        _version = version;
-        _traffic = traffic;
-        _slow = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        _cancelled = cancellationToken.Register(() => _ended.TrySetCanceled(cancellationToken));
-    }
-
-    /// <summary>Ends when the connection is broken, with the reason, or when it is given up.</summary>
-    public Task Ended => _ended.Task;
-
-    /// <summary>Writes what is queued.</summary>
-    public void Flush()
-    {
-        if (_turn.Ask())
-        {
-            _ = WriteQueuedAsync();
-        }
-    }
-
-    public void Dispose()
-    {
-        _cancelled.Dispose();
-        _slow.Dispose();
-    }
-
-    private async Task WriteQueuedAsync()
-    {
-        try
-        {
-            do
-            {
-                _turn.Begin();
-                while (!_ended.Task.IsCompleted && _queue.TryRead(out RaftMessage? message))
-                {
-                    if (_traffic.MaySend(_hello.To, message))
-                    {
-                        await AddAsync(message);
-                    }
-                }
-
-                await WriteGatheredAsync();
-                await PaceAsync(new ValueTask(_stream.FlushAsync(_slow.Token)));
-            }
-            while (!_turn.TryEnd());
-        }
-#pragma warning disable CA1031 // Whatever it was ends the connection, whose keeper knows what to do; the turn is never free again.
-        catch (Exception exception)
-#pragma warning restore CA1031
-        {
-            _ended.TrySetException(exception);
-        }
-    }
-
-    private async ValueTask AddAsync(RaftMessage message)
-    {
-        if (_gathered + PeerFrame.HeaderBytes > _buffer.Length)
-        {
-            await WriteGatheredAsync();
-        }
-
-        PeerFrame.WriteHeader(_buffer.AsSpan(_gathered), message, _hello.Group, PeerFrame.PayloadBytes(message), _version());
-        _gathered += PeerFrame.HeaderBytes;
-        foreach (ReadOnlyMemory<byte> part in PeerFrame.PayloadParts(message))
-        {
-            if (_gathered + part.Length > _buffer.Length)
-            {
-                await WriteGatheredAsync();
-            }
-
-            if (part.Length > _buffer.Length)
-            {
-                await PaceAsync(_stream.WriteAsync(part, _slow.Token));
-            }
-            else
-            {
-                part.CopyTo(_buffer.AsMemory(_gathered));
-                _gathered += part.Length;
-            }
-        }
-    }
-
-    private async ValueTask WriteGatheredAsync()
-    {
-        int bytes = _gathered;
-        _gathered = 0;
-        if (bytes > 0)
-        {
-            await PaceAsync(_stream.WriteAsync(_buffer.AsMemory(0, bytes), _slow.Token));
-        }
-    }
-
-    /// <summary>Gives a peer time to take what was written; most take it at once, and no clock is asked.</summary>
-    private async ValueTask PaceAsync(ValueTask write)
-    {
-        if (write.IsCompletedSuccessfully)
-        {
-            write.GetAwaiter().GetResult();
-            return;
-        }
-
-        _slow.CancelAfter(WriteTimeout);
-        await write;
-        _slow.CancelAfter(Timeout.InfiniteTimeSpan);
-    }
-}
+    PeerHello Hello,
+    Func<IReadOnlyList<NodeAddress>> FindAddresses,
+    Action<NodeAddress> OnFound,
+    PeerSecret? Secret,
+    Func<PeerHello?> FindInbound,
+    PeerConnector Connector,
+    PeerLiveness Liveness);

@@ -28,7 +28,7 @@ internal sealed class PeerNetwork : IAsyncDisposable
     private volatile Dictionary<NodeId, PeerLink> _links = [];
     private volatile Membership _members = Membership.Unknown;
     private bool _isStarted;
-    private bool _isDisposed;
+    private volatile bool _isDisposed;
 
     public PeerNetwork(
         uint group,
@@ -36,10 +36,13 @@ internal sealed class PeerNetwork : IAsyncDisposable
         NodeAddresses addresses,
         PeerTraffic traffic,
         NodeSecurity security,
+        PeerLiveness liveness,
         ILogger logger,
         Action<Exception> onFatal)
     {
         Traffic = traffic;
+        Liveness = liveness;
+        Connector = new PeerConnector(security.Tls);
         _cluster = addresses.Cluster;
         _group = group;
         _self = self;
@@ -47,20 +50,12 @@ internal sealed class PeerNetwork : IAsyncDisposable
         _secret = security.PeerSecret;
         _logger = logger;
         _onFatal = onFatal;
-        var handler = new SocketsHttpHandler
-        {
-            ConnectTimeout = TimeSpan.FromSeconds(1),
 
-            // A stream begins when the peer says so; a link does not wait for ever.
-            Expect100ContinueTimeout = Timeout.InfiniteTimeSpan,
-            UseProxy = false,
-            UseCookies = false,
-            AllowAutoRedirect = false,
-            ConnectCallback = PeerSocketStream.ConnectAsync,
-        };
+        // A stream begins only when the peer has accepted it. The pool holds a connection only after a rejection or a timeout.
+        SocketsHttpHandler handler = Connector.CreateHandler(idleTimeout: TimeSpan.FromSeconds(1));
+        handler.Expect100ContinueTimeout = Timeout.InfiniteTimeSpan;
         if (security.Tls is { } tls)
         {
-            handler.SslOptions = tls.CreateOutgoingOptions();
             handler.PlaintextStreamFilter = tls.RequireNamedNodeAsync;
         }
 
@@ -69,6 +64,12 @@ internal sealed class PeerNetwork : IAsyncDisposable
 
     /// <summary>What comes and goes, and whom this node is cut off from.</summary>
     public PeerTraffic Traffic { get; }
+
+    /// <summary>The timeouts that detect silent connections.</summary>
+    public PeerLiveness Liveness { get; }
+
+    /// <summary>Opens the connections to other nodes. It closes those to a node whose link has gone silent.</summary>
+    public PeerConnector Connector { get; }
 
     /// <summary>How nodes are reached, see <see cref="NodeAddresses.Scheme"/>.</summary>
     public string Scheme => _addresses.Scheme;
@@ -105,6 +106,9 @@ internal sealed class PeerNetwork : IAsyncDisposable
                 link.Start();
             }
         }
+
+        // Not a timer: peers would take a starved thread pool for a dead connection.
+        new Thread(PingUntilDisposed) { IsBackground = true, Name = "peer pings" }.Start();
     }
 
     /// <summary>
@@ -135,6 +139,7 @@ internal sealed class PeerNetwork : IAsyncDisposable
 
             // Nothing may ever say that the connection to where it was before is dead.
             Relink(_addresses.NoteSaid(hello.From.Value, hello.FromAddress) ? hello.From : null);
+            FindLink(hello.From)?.NotePeerConnected(hello);
             return true;
         }
     }
@@ -169,25 +174,18 @@ internal sealed class PeerNetwork : IAsyncDisposable
         }
     }
 
-    /// <summary>Whether what is sent to a peer is on its way to it.</summary>
-    public bool IsConnected(NodeId peer) =>
-        _links.TryGetValue(peer, out PeerLink? link) && link.IsConnected && !Isolation.IsFrom(peer);
+    /// <summary>The link to a node; null if it is neither a member nor has a stream to this node.</summary>
+    public PeerLink? FindLink(NodeId peer) => _links.GetValueOrDefault(peer);
 
-    /// <summary>Why there is no connection to a peer; null while there is one, or if none was tried yet.</summary>
-    public string? FindProblem(NodeId peer) => _links.GetValueOrDefault(peer)?.Problem;
+    /// <summary>Whether data currently flows to a peer and back.</summary>
+    public bool IsConnected(NodeId peer) => FindLink(peer) is { IsDelivering: true } && !Isolation.IsFrom(peer);
+
+    /// <inheritdoc cref="PeerLink.Problem"/>
+    public string? FindProblem(NodeId peer) => FindLink(peer)?.Problem;
 
     /// <summary>Messages that wait for the connection of each peer to take them.</summary>
     public IReadOnlyList<(NodeId Peer, int Messages)> Queued =>
         [.. _links.Select(link => (link.Key, link.Value.QueuedMessages))];
-
-    /// <summary>Whether a question to a peer would arrive, and its answer come back.</summary>
-    public bool IsConnectedBothWays(NodeId peer)
-    {
-        lock (_sync)
-        {
-            return IsConnected(peer) && _senders.ContainsKey(peer);
-        }
-    }
 
     public async ValueTask DisposeAsync()
     {
@@ -201,6 +199,27 @@ internal sealed class PeerNetwork : IAsyncDisposable
 
         await Task.WhenAll(ending);
         _http.Dispose();
+    }
+
+    private void PingUntilDisposed()
+    {
+        while (!_isDisposed)
+        {
+            foreach (PeerLink link in _links.Values)
+            {
+                link.Ping();
+            }
+
+            Thread.Sleep(Liveness.PingInterval);
+        }
+    }
+
+    private PeerHello? FindInbound(NodeId peer)
+    {
+        lock (_sync)
+        {
+            return _senders.GetValueOrDefault(peer);
+        }
     }
 
     /// <summary>Makes the links that are wanted and missing, and ends those that nobody wants any more.</summary>
@@ -240,7 +259,10 @@ internal sealed class PeerNetwork : IAsyncDisposable
             new PeerHello(_cluster, _group, _self.Id, own, peer),
             () => _addresses.Of(peer.Value, _members.Find(peer)),
             address => _addresses.NoteFound(peer.Value, address),
-            _secret);
+            _secret,
+            () => FindInbound(peer),
+            Connector,
+            Liveness);
         var link = new PeerLink(options, Traffic, _http, _logger, _onFatal);
         if (_isStarted)
         {

@@ -45,6 +45,9 @@ internal static class PeerProtocol
     /// </summary>
     public const string VersionHeader = "Wiber-Message-Version";
 
+    /// <summary>Present on a stream whose sender sends a <see cref="PeerPing"/> at regular intervals.</summary>
+    public const string PingsHeader = "Wiber-Pings";
+
     /// <summary>With it every request shows the cluster's secret, if there is one.</summary>
     public const string SecretHeader = "Wiber-Peer-Secret";
 }

@@ -13,9 +13,7 @@ namespace Wiber.Node.Api.Forwarding;
 /// <summary>Takes a client's request to another node, once, and its answer back, both as they come.</summary>
 internal sealed class LeaderExchange : IDisposable
 {
-    /// <summary>Long enough for a slow name server; a leader that is gone ends the wait sooner.</summary>
-    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(10);
-
+    private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan GoneCheckInterval = TimeSpan.FromMilliseconds(250);
 
     /// <summary>A leader says itself after five seconds that it does not know the outcome; some requests change two things.</summary>
@@ -34,25 +32,11 @@ internal sealed class LeaderExchange : IDisposable
     private readonly HttpMessageInvoker _http;
 
     /// <param name="self">This node.</param>
-    /// <param name="tls">How it speaks with others; null for in the clear.</param>
-    public LeaderExchange(string self, NodeTls? tls)
+    /// <param name="connector">Opens the connections, and closes those to a node that has gone silent.</param>
+    public LeaderExchange(string self, PeerConnector connector)
     {
         _self = self;
-        var handler = new SocketsHttpHandler
-        {
-            ConnectTimeout = ConnectTimeout,
-            PooledConnectionIdleTimeout = TimeSpan.FromSeconds(30),
-            UseProxy = false,
-            UseCookies = false,
-            AllowAutoRedirect = false,
-            ConnectCallback = PeerSocketStream.ConnectAsync,
-        };
-        if (tls is not null)
-        {
-            handler.SslOptions = tls.CreateOutgoingOptions();
-        }
-
-        _http = new HttpMessageInvoker(handler);
+        _http = new HttpMessageInvoker(connector.CreateHandler(IdleTimeout));
     }
 
     /// <summary>Asks a node and passes its answer on.</summary>

@@ -24,7 +24,7 @@ internal sealed class LeaderForwarder(NodeContext node) : IDisposable
     private static readonly TimeSpan StatusPoll = TimeSpan.FromMilliseconds(10);
 
     // Most nodes never forward, and start faster without.
-    private readonly Lazy<LeaderExchange> _exchange = new(() => new LeaderExchange(node.Self.Value, node.Security.Tls));
+    private readonly Lazy<LeaderExchange> _exchange = new(() => new LeaderExchange(node.Self.Value, node.Peers.Connector));
 
     /// <summary>An endpoint whose requests, or some of them, only the leader can answer.</summary>
     public RequestDelegate ToLeader(RequestDelegate handle) => context =>

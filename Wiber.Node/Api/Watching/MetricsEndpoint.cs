@@ -3,6 +3,8 @@ using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Metrics;
+using Wiber.Node.Peers;
+using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 
 namespace Wiber.Node.Api.Watching;
@@ -20,10 +22,10 @@ internal sealed class MetricsEndpoint(MetricRegistry metrics)
 }
 
 /// <summary>
-/// <c>/healthz</c>: the process works. <c>/readyz</c>: it knows a leader and has applied nearly all that it knows to be
-/// committed.
+/// <c>/healthz</c>: the process works. <c>/readyz</c>: it leads or has a working link to the leader, and has applied nearly all
+/// that it knows to be committed.
 /// </summary>
-internal sealed class HealthEndpoints(ReplicaLoop loop, Applier applier)
+internal sealed class HealthEndpoints(ReplicaLoop loop, Applier applier, PeerNetwork peers)
 {
     public static Task HandleHealthAsync(HttpContext context) => context.Response.WriteAsync("ok\n", context.RequestAborted);
 
@@ -35,9 +37,15 @@ internal sealed class HealthEndpoints(ReplicaLoop loop, Applier applier)
             return ProblemWriter.WriteAsync(context, Problem.NotReady("this node is getting its state from the leader"));
         }
 
-        if (status.Leader is null)
+        if (status.Leader is not { } leader)
         {
             return ProblemWriter.WriteAsync(context, Problem.NotReady("no leader is known"));
+        }
+
+        // A follower that receives heartbeats but cannot reply is of no use to the cluster.
+        if (status.Role != Role.Leader && !peers.IsConnected(leader))
+        {
+            return ProblemWriter.WriteAsync(context, Problem.NotReady("the link between this node and the leader does not deliver"));
         }
 
         ulong applied = applier.AppliedIndex.Value;

@@ -17,6 +17,7 @@ public sealed class PeerNetworkTests : IAsyncLifetime
             "c", "cluster.toml", "data", new Wiber.Client.Configuration.RaftOptions(), [])),
         new PeerTraffic(Self, new PeerIsolation(), new PeerMessageLog(() => 0, () => 0)),
         new NodeSecurity(),
+        new PeerLiveness(),
         NullLogger.Instance,
         exception => Assert.Fail(exception.Message));
 

@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Http;
 using Wiber.Client.Processes;
 using Wiber.Node.Api.Forwarding;
 using Wiber.Node.Api.Problems;
+using Wiber.Node.Peers;
 using Wiber.UnitTests.Client.Failover;
 
 namespace Wiber.UnitTests.Api.Forwarding;
@@ -13,7 +14,7 @@ namespace Wiber.UnitTests.Api.Forwarding;
 /// </summary>
 public sealed class LeaderExchangeTests : IDisposable
 {
-    private readonly LeaderExchange _exchange = new("n1", tls: null);
+    private readonly LeaderExchange _exchange = new("n1", new PeerConnector(tls: null));
 
     public void Dispose() => _exchange.Dispose();
 

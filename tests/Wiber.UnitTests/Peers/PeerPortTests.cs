@@ -1,0 +1,44 @@
+using System.Net;
+using Wiber.Node.Peers;
+using Wiber.UnitTests.Api.OpenApi;
+
+namespace Wiber.UnitTests.Peers;
+
+/// <summary>Goal: the peer port of a node without credentials serves other nodes, and no web page.</summary>
+public sealed class PeerPortTests(SingleNode node) : IClassFixture<SingleNode>
+{
+    private static readonly string[] Paths =
+    [
+        PeerProtocol.StreamPath, PeerProtocol.IdentityPath, PeerProtocol.JoinPath, PeerProtocol.TimePath, PeerProtocol.ProducerIdsPath,
+    ];
+
+    [Theory]
+    [InlineData("Origin", "http://page.example", HttpStatusCode.Forbidden)]
+    [InlineData("Origin", "http://localhost:8080", HttpStatusCode.Forbidden)]
+    [InlineData("Origin", "null", HttpStatusCode.Forbidden)]
+    [InlineData("Host", "rebound.example:10101", HttpStatusCode.MisdirectedRequest)]
+    public async Task Every_path_rejects_a_web_page(string header, string value, HttpStatusCode expected)
+    {
+        foreach (string path in Paths)
+        {
+            Assert.Equal((path, expected), (path, await SendAsync(path, header, value)));
+        }
+    }
+
+    [Theory]
+    [InlineData("127.0.0.1:10101")]
+    [InlineData("localhost:10101")]
+    [InlineData("[::1]:10101")]
+    [InlineData("node1")]
+    public async Task The_host_names_that_nodes_use_are_accepted(string host) =>
+        Assert.Equal(HttpStatusCode.OK, await SendAsync(PeerProtocol.IdentityPath, "Host", host));
+
+    private async Task<HttpStatusCode> SendAsync(string path, string header, string value)
+    {
+        using var request = new HttpRequestMessage(
+            path == PeerProtocol.IdentityPath ? HttpMethod.Get : HttpMethod.Post, new Uri(node.Context.Node.PeerUri, path));
+        request.Headers.TryAddWithoutValidation(header, value);
+        using HttpResponseMessage response = await node.Http.SendAsync(request);
+        return response.StatusCode;
+    }
+}
