@@ -1,4 +1,6 @@
+using System.Net;
 using Wiber.Client.Api;
+using Wiber.Client.Configuration;
 using Wiber.Testing;
 using Wiber.Testing.Histories;
 using Wiber.Testing.Linearizability;
@@ -15,6 +17,7 @@ namespace Wiber.ClusterTests;
 public sealed class PartitionTests
 {
     private const int Nodes = 3;
+    private const string Topic = "partitioned";
 
     [NetworkFact]
     public async Task While_the_network_is_cut_publishes_and_linearizable_reads_are_linearizable_and_nothing_is_lost()
@@ -50,21 +53,40 @@ public sealed class PartitionTests
     [NetworkFact]
     public async Task A_leader_that_cannot_send_stops_leading_and_acknowledges_nothing()
     {
+        // With these timeouts the node still leads when the publish arrives.
+        var raft = new RaftOptions { ElectionTimeoutMsMin = 2_000, ElectionTimeoutMsMax = 2_500 };
         using NodeNetwork network = NodeNetwork.Create(Nodes);
-        await using TestCluster cluster = await TestCluster.StartAsync(Nodes, surroundings: network.Surroundings);
+        await using TestCluster cluster = await TestCluster.StartAsync(Nodes, raft, surroundings: network.Surroundings);
+        using HttpClient http = cluster.CreateHttpClient(followsRedirects: false);
         string leader = await cluster.WaitForLeaderAsync();
+        Assert.Equal(HttpStatusCode.OK, await PublishAsync("before"));
         foreach (string follower in cluster.NodeIds.Where(node => node != leader))
         {
             network.CutOneWay(leader, follower);
         }
 
+        // This status means that the leader appended the message and could not commit it.
+        Assert.Equal(HttpStatusCode.GatewayTimeout, await PublishAsync("isolated"));
+
         await TestCluster.WaitUntilAsync(
-            async () => (await cluster.GetStatusesAsync()).Any(status => status.Role == "leader" && status.Node != leader),
-            "another node to lead");
-        await TestCluster.WaitUntilAsync(
-            async () => (await cluster.GetStatusesAsync()).Single(status => status.Node == leader).Role != "leader",
-            "the node that cannot send to stop leading");
+            async () => (await cluster.GetStatusesAsync()).Where(status => status.Role == "leader").ToArray() is [var only]
+                && only.Node != leader,
+            "another node to be the only leader");
+        Assert.Equal(HttpStatusCode.ServiceUnavailable, await PublishAsync("deposed"));
+        await cluster.Client.PublishAsync(Topic, OutgoingMessage.Text("after"));
         network.Heal();
-        await cluster.WaitForConnectionsAsync();
+        await cluster.WaitForEqualHashesAsync();
+        foreach (string node in cluster.NodeIds)
+        {
+            Assert.Equal(["before", "after"], (await cluster.ReadAllAsync(node, Topic)).Select(message => message.GetText()));
+        }
+
+        async Task<HttpStatusCode> PublishAsync(string text)
+        {
+            using var body = new StringContent(text);
+            using HttpResponseMessage response = await http.PostAsync(
+                new Uri(cluster.Address(leader).ClientUri, $"/v1/topics/{Topic}/messages"), body);
+            return response.StatusCode;
+        }
     }
 }

@@ -1,15 +1,22 @@
+using System.Net;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
 
 namespace Wiber.Testing.Networks;
 
 /// <summary>
-/// A network namespace of its own for each node, all joined by a bridge on which this process is too. A node is cut off from
-/// another one by giving it a wrong hardware address for that one: what it sends then arrives nowhere, silently and in one
-/// direction, while clients still reach both. Needs root and iproute2.
+/// Hosts in network namespaces, one for each node and one for clients, joined by a bridge on which the test process has an address
+/// too. A host is disconnected from another one by a wrong hardware address in its neighbor table: its packets are dropped silently
+/// and in one direction. Programs on the hosts resolve names with <see cref="Names"/>. Needs root and iproute2.
 /// </summary>
 public sealed class NodeNetwork : IDisposable
 {
+    /// <summary>The host for client processes, see <see cref="ProgramOn"/>.</summary>
+    public const string ClientHost = "cl";
+
+    /// <summary>The test process as a host, for <see cref="CutOneWay"/>. It also runs the name server.</summary>
+    public const string TestProcess = "test";
+
     private const int ClientPort = 4000;
     private const int PeerPort = 5000;
     private const int BridgePlace = 254;
@@ -17,10 +24,16 @@ public sealed class NodeNetwork : IDisposable
     private const int LossPercent = 10;
     private const string Nowhere = "02:00:00:00:00:01";
 
+    private static readonly string[] ResolverFiles = ["resolv.conf", "nsswitch.conf"];
+
     private readonly string _prefix;
     private readonly string _subnet;
     private readonly string _folder = Directory.CreateTempSubdirectory("wiber-network-").FullName;
     private readonly string[] _nodes;
+    private readonly string[] _hosts;
+    private readonly Dictionary<string, IPAddress> _addresses = [];
+    private NameServer? _names;
+    private int _lastPlace;
 
     private NodeNetwork(int nodes)
     {
@@ -28,17 +41,24 @@ public sealed class NodeNetwork : IDisposable
         _prefix = $"wb{number}";
         _subnet = $"10.213.{number}";
         _nodes = [.. Enumerable.Range(1, nodes).Select(place => $"n{place}")];
+        _hosts = [.. _nodes, ClientHost];
     }
 
-    /// <summary>For a cluster whose nodes run in it.</summary>
+    /// <summary>Has a record for each host, see <see cref="NameOf"/>.</summary>
+    public NameServer Names => _names!;
+
+    /// <summary>For a <see cref="TestCluster"/> whose nodes run on these hosts, under their IP addresses.</summary>
     public NodeSurroundings Surroundings => new()
     {
         Addresses =
         [
-            .. _nodes.Select(node => new NodeConfig { Id = node, Host = AddressOf(node), Port = ClientPort, PeerPort = PeerPort }),
+            .. _nodes.Select(node => new NodeConfig { Id = node, Host = $"{AddressOf(node)}", Port = ClientPort, PeerPort = PeerPort }),
         ],
-        ExecutableOf = ExecutableOf,
+        ExecutableOf = node => ProgramOn(node, NodeExecutable.Locate()),
     };
+
+    /// <summary>The DNS name of a host.</summary>
+    public static string NameOf(string host) => $"{host}.wiber.test";
 
     /// <summary>Why there can be no such network here; null if there can.</summary>
     public static string? FindObstacle()
@@ -71,11 +91,35 @@ public sealed class NodeNetwork : IDisposable
         }
     }
 
-    /// <summary>Nothing that one node sends reaches the other; the way back is as it was.</summary>
-    public void CutOneWay(string from, string to) => SystemCommand.Run(
-        "ip", "-n", NamespaceOf(from), "neigh", "replace", AddressOf(to), "lladdr", Nowhere, "nud", "permanent", "dev", "eth0");
+    /// <summary>The current address of a host.</summary>
+    public IPAddress AddressOf(string host) => _addresses[host];
 
-    /// <summary>Nothing passes between a node and all others.</summary>
+    /// <summary>Returns the path of a script that runs a program on a host.</summary>
+    public string ProgramOn(string host, string program)
+    {
+        // `ip netns exec` gives the process its own mount namespace, so the machine's files stay as they are.
+        string path = Path.Combine(_folder, $"{host}-{Path.GetFileName(program)}-{Guid.NewGuid():N}");
+        string mounts = string.Concat(ResolverFiles.Select(file => $"mount --bind {_folder}/{file} /etc/{file} && "));
+        File.WriteAllText(path, $"#!/bin/sh\nexec ip netns exec {NamespaceOf(host)} sh -c '{mounts}exec \"$@\"' sh '{program}' \"$@\"\n");
+        SystemCommand.Run("chmod", "700", path);
+        return path;
+    }
+
+    /// <summary>Drops all packets from one host to another; the other direction is not affected.</summary>
+    public void CutOneWay(string from, string to) => SystemCommand.Run(
+        "ip", [.. OptionsFor(from), "neigh", "replace", $"{AddressOf(to)}", "lladdr", Nowhere, "nud", "permanent", "dev", DeviceOf(from)]);
+
+    /// <summary>
+    /// Gives a host a new address, and its name points there. Nothing responds at the old address, and the connections that used
+    /// it are not closed: a process that is killed after the move cannot notify its peers.
+    /// </summary>
+    public void Move(string host)
+    {
+        SystemCommand.Run("ip", "-n", NamespaceOf(host), "address", "delete", $"{AddressOf(host)}/24", "dev", "eth0");
+        AssignAddress(host);
+    }
+
+    /// <summary>Drops all packets between a node and the other nodes; clients still reach it.</summary>
     public void CutOff(string node)
     {
         foreach (string other in _nodes.Where(each => each != node))
@@ -85,13 +129,16 @@ public sealed class NodeNetwork : IDisposable
         }
     }
 
-    /// <summary>Every node reaches every other, at once and for certain.</summary>
+    /// <summary>Restores all paths between hosts.</summary>
     public void Heal()
     {
+        foreach (string host in _hosts.Append(TestProcess))
+        {
+            SystemCommand.Run("ip", [.. OptionsFor(host), "neigh", "flush", "dev", DeviceOf(host), "nud", "permanent"]);
+        }
+
         foreach (string node in _nodes)
         {
-            SystemCommand.Run("ip", "-n", NamespaceOf(node), "neigh", "flush", "all", "nud", "permanent");
-
             // Fails where the ways were never made lossy, which is how they shall be.
             SystemCommand.TryRun("tc", "-n", NamespaceOf(node), "qdisc", "delete", "dev", "eth0", "root");
         }
@@ -122,50 +169,55 @@ public sealed class NodeNetwork : IDisposable
     {
         // What was not made cannot be removed, and that is no matter. With its namespace a cable would go too, but only some time
         // later, and the next network wants its name.
-        foreach (string node in _nodes)
+        foreach (string host in _hosts)
         {
-            SystemCommand.TryRun("ip", "link", "delete", CableOf(node));
-            SystemCommand.TryRun("ip", "netns", "delete", NamespaceOf(node));
+            SystemCommand.TryRun("ip", "link", "delete", CableOf(host));
+            SystemCommand.TryRun("ip", "netns", "delete", NamespaceOf(host));
         }
 
+        _names?.Dispose();
         SystemCommand.TryRun("ip", "link", "delete", _prefix);
         Directory.Delete(_folder, recursive: true);
-    }
-
-    /// <summary>The program that starts the daemon within a node's namespace.</summary>
-    private string ExecutableOf(string node)
-    {
-        string path = Path.Combine(_folder, node);
-        File.WriteAllText(path, $"#!/bin/sh\nexec ip netns exec {NamespaceOf(node)} '{NodeExecutable.Locate()}' \"$@\"\n");
-        SystemCommand.Run("chmod", "700", path);
-        return path;
     }
 
     private string? TryMakeLossy(string node) => SystemCommand.TryRun(
         "tc", "-n", NamespaceOf(node), "qdisc", "replace", "dev", "eth0", "root", "netem",
         "delay", $"{DelayMs}ms", $"{DelayMs / 2}ms", "loss", $"{LossPercent}%");
 
-    private string NamespaceOf(string node) => _prefix + node;
+    private string NamespaceOf(string host) => _prefix + host;
 
-    private string CableOf(string node) => $"{_prefix}v{node}";
+    private string CableOf(string host) => $"{_prefix}v{host}";
 
-    private string AddressOf(string node) => $"{_subnet}.{Array.IndexOf(_nodes, node) + 1}";
+    private string[] OptionsFor(string host) => host == TestProcess ? [] : ["-n", NamespaceOf(host)];
+
+    private string DeviceOf(string host) => host == TestProcess ? _prefix : "eth0";
+
+    private void AssignAddress(string host)
+    {
+        _addresses[host] = IPAddress.Parse($"{_subnet}.{++_lastPlace}");
+        SystemCommand.Run("ip", "-n", NamespaceOf(host), "address", "add", $"{AddressOf(host)}/24", "dev", "eth0");
+        Names.Set(NameOf(host), AddressOf(host));
+    }
 
     private void Build()
     {
+        IPAddress bridge = _addresses[TestProcess] = IPAddress.Parse($"{_subnet}.{BridgePlace}");
         SystemCommand.Run("ip", "link", "add", _prefix, "type", "bridge");
-        SystemCommand.Run("ip", "address", "add", $"{_subnet}.{BridgePlace}/24", "dev", _prefix);
+        SystemCommand.Run("ip", "address", "add", $"{bridge}/24", "dev", _prefix);
         SystemCommand.Run("ip", "link", "set", _prefix, "up");
-        foreach (string node in _nodes)
+        _names = new NameServer(bridge);
+        File.WriteAllText(Path.Combine(_folder, "resolv.conf"), $"nameserver {bridge}\noptions timeout:30\n");
+        File.WriteAllText(Path.Combine(_folder, "nsswitch.conf"), "hosts: files dns\n");
+        foreach (string host in _hosts)
         {
-            string space = NamespaceOf(node);
-            string cable = CableOf(node);
+            string space = NamespaceOf(host);
+            string cable = CableOf(host);
             SystemCommand.Run("ip", "netns", "add", space);
             SystemCommand.Run("ip", "link", "add", cable, "type", "veth", "peer", "name", "eth0", "netns", space);
             SystemCommand.Run("ip", "link", "set", cable, "master", _prefix, "up");
-            SystemCommand.Run("ip", "-n", space, "address", "add", $"{AddressOf(node)}/24", "dev", "eth0");
             SystemCommand.Run("ip", "-n", space, "link", "set", "lo", "up");
             SystemCommand.Run("ip", "-n", space, "link", "set", "eth0", "up");
+            AssignAddress(host);
         }
     }
 }
