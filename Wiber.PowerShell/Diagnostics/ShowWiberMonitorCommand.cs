@@ -24,6 +24,10 @@ namespace Wiber.PowerShell.Diagnostics;
 [Cmdlet(VerbsCommon.Show, "WiberMonitor")]
 public sealed class ShowWiberMonitorCommand : ClusterCommand
 {
+    /// <summary>Disables every command that changes the cluster, including publishing.</summary>
+    [Parameter]
+    public SwitchParameter ReadOnly { get; set; }
+
     internal override void ProcessInput()
     {
         ClusterConnection connection = Connect();
@@ -32,7 +36,11 @@ public sealed class ShowWiberMonitorCommand : ClusterCommand
         start.ArgumentList.Add("monitor");
         start.ArgumentList.Add("--config");
         start.ArgumentList.Add(config);
-        if (EphemeralClusters.Contains(config))
+        if (ReadOnly)
+        {
+            start.ArgumentList.Add("--read-only");
+        }
+        else if (EphemeralClusters.Contains(config))
         {
             start.ArgumentList.Add("--yes");
         }

@@ -1,5 +1,6 @@
 using Wiber.Tui.Monitor.Actions;
 using Wiber.Tui.Monitor.Events;
+using Wiber.Tui.Monitor.Pages;
 using Wiber.Tui.Monitor.Reducing;
 using Wiber.Tui.Monitor.Sources;
 using Wiber.Tui.Monitor.State;
@@ -36,9 +37,15 @@ internal sealed class MonitorLoop(EventQueue queue, Action<Effect> run, Action<M
         show(State);
     }
 
-    /// <summary>What has come since the last time; to be called often.</summary>
+    /// <summary>What has come since the last time; to be called between frames.</summary>
     public void TakeWaiting()
     {
+        // Keys that were typed ahead are processed in the frame that opens the prompt, however long that frame takes.
+        if (State.Top is QuestionPage { ShownAt: null })
+        {
+            Reduce(new MonitorEvent.QuestionShown());
+        }
+
         if (_lastLook != 0 && time.GetElapsedTime(_lastLook) < (_floods > 1 ? FloodInterval : Interval))
         {
             return;

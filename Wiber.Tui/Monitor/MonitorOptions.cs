@@ -11,6 +11,9 @@ internal sealed record MonitorOptions
     /// <summary>Whether nodes are killed and stopped only after a yes.</summary>
     public bool AsksFirst { get; init; } = true;
 
+    /// <summary>Whether the commands that change the cluster are disabled.</summary>
+    public bool IsReadOnly { get; init; }
+
     public bool UsesColor { get; init; }
 
     /// <summary>Nothing but ASCII is written.</summary>

@@ -157,7 +157,7 @@ internal sealed class MonitorSession(ClusterConfig config, MonitorOptions option
 
     private MonitorState Begin() => new()
     {
-        Cluster = new ClusterFacts(config.Name, options.ConfigPath, options.AsksFirst),
+        Cluster = new ClusterFacts(config.Name, options.ConfigPath, options.AsksFirst, options.IsReadOnly),
         Nodes = [.. config.Nodes.Select(node => new NodeState { Id = node.Id, Url = node.ClientUri })],
         Now = _time.GetUtcNow(),
         StartedAt = _time.GetUtcNow(),

@@ -15,20 +15,25 @@ internal static class MonitorVerb
 
     public static Verb Create(CommandRunner runner)
     {
-        var verb = new Verb("monitor", "Watch and steer the cluster on the whole terminal.", """
-            Nodes, logs, topics and groups, live; every action is a key away: ? shows them all. Opened on a cluster that is down,
-            U starts it. Nodes go on when it is left. `wiber` alone in a terminal opens it where there is a cluster.toml. Without
-            a terminal there is `wiber status --watch`, which prints lines.
+        var verb = new Verb("monitor", "Watch and control the cluster in a full-screen terminal UI.", """
+            Shows nodes, logs, topics and consumer groups live. Press ? for the keys. If the cluster is down, U starts it. The nodes
+            keep running when you quit. `wiber` without a command opens the monitor in a folder that has a cluster.toml. Without
+            a terminal, use `wiber status --watch`.
 
             Examples:
               wiber monitor
               wiber up --monitor
-              wiber monitor --yes            # for a cluster to play with
+              wiber monitor --read-only      # for a production cluster
+              wiber monitor --yes            # for a test cluster
             """);
-        var yes = new Option<bool>("--yes", "-y") { Description = "Kill and stop nodes without asking first." };
+        var yes = new Option<bool>("--yes", "-y") { Description = "Kill and stop nodes without confirmation." };
+        var readOnly = new Option<bool>("--read-only")
+        {
+            Description = "Disable every command that changes the cluster, including publishing.",
+        };
         var ascii = new Option<bool>("--ascii")
         {
-            Description = "Write nothing but ASCII. Default: where the locale is not UTF-8.",
+            Description = "Use only ASCII characters. This is the default if the locale is not UTF-8.",
         };
         var picture = new Option<string?>("--picture")
         {
@@ -37,11 +42,13 @@ internal static class MonitorVerb
             Hidden = true,
         };
         verb.Options.Add(yes);
+        verb.Options.Add(readOnly);
         verb.Options.Add(ascii);
         verb.Options.Add(picture);
         runner.Bind(verb, context => RunAsync(context, new MonitorOptions
         {
             AsksFirst = !context.Arguments.GetValue(yes),
+            IsReadOnly = context.Arguments.GetValue(readOnly),
             IsAscii = context.Arguments.GetValue(ascii) || !HasUnicode,
             PicturePath = context.Arguments.GetValue(picture),
         }));

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
+using Wiber.Testing;
 
 namespace Wiber.ClusterTests;
 
@@ -55,7 +56,7 @@ public sealed class MonitorTests : IAsyncLifetime
         // The number of a node is its place in the file.
         await TypeAsync(before[1..], "K");
         await ShowsAsync($"Kill {before}, the leader?");
-        await TypeAsync("y");
+        await ConfirmAsync();
         await ShowsAsync("2/3 up");
         string after = await LeaderAsync(leader => leader is not null && leader != before);
 
@@ -76,9 +77,9 @@ public sealed class MonitorTests : IAsyncLifetime
         await TypeAsync("Enter");
         await ShowsAsync("hello from the monitor");
         await TypeAsync("?");
-        await ShowsAsync("kill it, as a crash would");
+        await ShowsAsync("kill the node (SIGKILL)");
         await TmuxAsync("resize-window", "-t", "m", "-x", "160", "-y", "48");
-        await ShowsAsync("Questions and forms");
+        await ShowsAsync("Prompts and forms");
 
         await TypeAsync("q", "q", "q", "q");
         await ShowsAsync(Prompt, screen => screen.TrimEnd().EndsWith($"{Prompt}>", StringComparison.Ordinal));
@@ -100,7 +101,7 @@ public sealed class MonitorTests : IAsyncLifetime
 
         await TypeAsync(before[1..], "x");
         await ShowsAsync($"Cut {before}, the leader, off from the others?");
-        await TypeAsync("y");
+        await ConfirmAsync();
         string others = string.Join(',', _config.Nodes.Select(node => node.Id).Where(id => id != before));
         await ShowsAsync($"{before[1..]} {before}   cut off from {others}");
         await LeaderAsync(leader => leader is not null && leader != before);
@@ -182,6 +183,16 @@ public sealed class MonitorTests : IAsyncLifetime
         await TypeAsync($"export LC_ALL=C.UTF-8; PS1='{Prompt[..2]}''{Prompt[2..]}> '; cd '{_folder}'; clear", "Enter");
         await ShowsAsync(Prompt);
     }
+
+    /// <summary>A y that comes too early is ignored, so it is repeated until the prompt closes.</summary>
+    private Task ConfirmAsync() => TestCluster.WaitUntilAsync(
+        async () =>
+        {
+            await Task.Delay(TimeSpan.FromMilliseconds(700));
+            await TypeAsync("y");
+            return !(await ScreenAsync()).Contains("Yes (y)", StringComparison.Ordinal);
+        },
+        "the prompt to close");
 
     private async Task<string> LeaderAsync(Func<string?, bool> isRight)
     {

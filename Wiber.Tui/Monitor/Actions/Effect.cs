@@ -7,7 +7,10 @@ namespace Wiber.Tui.Monitor.Actions;
 internal abstract record Effect
 {
     /// <summary>Kills, stops, starts, restarts, halts or resumes a node, or hands it leadership.</summary>
-    public sealed record SteerNode(MonitorCommand Command, string Node) : Effect;
+    /// <param name="Command">The action.</param>
+    /// <param name="Node">The node's id.</param>
+    /// <param name="Resumes">Decided by the state that the user saw, so that a resume never becomes an unconfirmed suspend.</param>
+    public sealed record SteerNode(MonitorCommand Command, string Node, bool Resumes = false) : Effect;
 
     public sealed record StartAll : Effect;
 
@@ -18,7 +21,8 @@ internal abstract record Effect
 
     public sealed record LoadTopics(int Request) : Effect;
 
-    public sealed record LoadGroups(int Request) : Effect;
+    /// <summary>Loads the first groups whose names contain the filter.</summary>
+    public sealed record LoadGroups(int Request, string Filter) : Effect;
 
     /// <summary>Reads a page of a topic, and ends the following of another.</summary>
     /// <param name="Request">Comes back with the answer.</param>

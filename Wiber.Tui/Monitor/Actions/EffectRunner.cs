@@ -10,6 +10,7 @@ using Wiber.Client.Reading;
 using Wiber.Tui.Formatting;
 using Wiber.Tui.Monitor.Events;
 using Wiber.Tui.Monitor.Keys;
+using Wiber.Tui.Monitor.Pages;
 using Wiber.Tui.Monitor.Sources;
 
 namespace Wiber.Tui.Monitor.Actions;
@@ -21,9 +22,6 @@ namespace Wiber.Tui.Monitor.Actions;
 internal sealed class EffectRunner(NodeRoster roster, WiberClient client, EventQueue queue) : IAsyncDisposable
 {
     private const int PageMessages = 100;
-
-    /// <summary>A group's lag takes a request of its own; more groups than this are listed without.</summary>
-    private const int DescribedGroupsMax = 50;
 
     private readonly CancellationTokenSource _ending = new();
     private readonly HashSet<Task> _running = [];
@@ -57,7 +55,7 @@ internal sealed class EffectRunner(NodeRoster roster, WiberClient client, EventQ
                 break;
             case Effect.LoadGroups load:
                 Start(token => LoadAsync(load.Request, async () => new MonitorEvent.GroupsLoaded(
-                    load.Request, await DescribeGroupsAsync(token)), token));
+                    load.Request, await DescribeGroupsAsync(load.Filter, token)), token));
                 break;
             case Effect.LoadMessages load:
                 StopFollowing();
@@ -192,7 +190,7 @@ internal sealed class EffectRunner(NodeRoster roster, WiberClient client, EventQ
             case MonitorCommand.HealNode:
                 return ActionText.Of(await client.HealAsync(node.ClientUri, cancellationToken));
             default:
-                if (process.GetState().State == NodeRunState.Suspended)
+                if (steer.Resumes)
                 {
                     return await process.ResumeAsync(cancellationToken) ? $"{id} goes on" : $"{id} is down";
                 }
@@ -213,10 +211,12 @@ internal sealed class EffectRunner(NodeRoster roster, WiberClient client, EventQ
         return string.Create(CultureInfo.InvariantCulture, $"acknowledged {place} in {ms:0} ms");
     }
 
-    private async Task<IReadOnlyList<GroupDescription>> DescribeGroupsAsync(CancellationToken cancellationToken)
+    private async Task<IReadOnlyList<GroupDescription>> DescribeGroupsAsync(string filter, CancellationToken cancellationToken)
     {
         var groups = new List<GroupDescription>();
-        foreach (GroupSummary summary in (await client.GetGroupsAsync(cancellationToken)).Take(DescribedGroupsMax))
+        IEnumerable<GroupSummary> matching = (await client.GetGroupsAsync(cancellationToken))
+            .Where(summary => summary.Group.Contains(filter, StringComparison.OrdinalIgnoreCase));
+        foreach (GroupSummary summary in matching.Take(GroupsPage.GroupsMax))
         {
             try
             {

@@ -27,8 +27,11 @@ internal abstract record MonitorEvent
     /// <param name="IsOpened">Clicked twice.</param>
     public sealed record RowChosen(int Row, bool IsOpened) : MonitorEvent;
 
-    /// <summary>The name of a command was written, as far as it is.</summary>
-    public sealed record NameTyped(string Text) : MonitorEvent;
+    /// <summary>The confirmation prompt has been drawn.</summary>
+    public sealed record QuestionShown : MonitorEvent;
+
+    /// <summary>The text in the input line changed.</summary>
+    public sealed record TextTyped(string Text) : MonitorEvent;
 
     /// <summary>A line was written to its end: a filter, a search.</summary>
     public sealed record LineWritten(string Text) : MonitorEvent;

@@ -9,7 +9,7 @@ internal enum KeyScope
     /// <summary>The logs of the nodes.</summary>
     Logs = 1,
 
-    /// <summary>A list of topics, groups or events, or of what is in a group.</summary>
+    /// <summary>A list of topics, of groups, or of a group's partitions.</summary>
     List = 2,
 
     /// <summary>The messages of a topic.</summary>
@@ -18,8 +18,8 @@ internal enum KeyScope
     /// <summary>A text that is read: a message, the help.</summary>
     Text = 8,
 
-    /// <summary>A form or a line that is written.</summary>
-    Entry = 16,
+    /// <summary>The input line of a filter or a search.</summary>
+    Line = 16,
 
     /// <summary>A question that waits for its answer.</summary>
     Question = 32,
@@ -27,8 +27,17 @@ internal enum KeyScope
     /// <summary>The list of all commands, with a line in which their names are written.</summary>
     Commands = 64,
 
+    /// <summary>The list of events. Its rows cannot be opened.</summary>
+    Events = 128,
+
+    /// <summary>The publish form.</summary>
+    Form = 256,
+
+    /// <summary>Wherever characters are text instead of commands.</summary>
+    Input = Line | Form | Commands,
+
     /// <summary>Wherever nothing is written and nothing asked.</summary>
-    Anywhere = Logs | List | Topic | Text,
+    Anywhere = Logs | List | Events | Topic | Text,
 }
 
 /// <summary>A row of the key table.</summary>
@@ -46,6 +55,9 @@ internal sealed record KeyBinding(
     public string KeyText => Keys.Length > 2 && Keys.All(key => key.Character.Value is >= '0' and <= '9')
         ? $"{Keys[0]}-{Keys[^1]}"
         : string.Join(" ", Keys);
+
+    /// <summary>False for a command that changes the cluster while the monitor is read-only.</summary>
+    public bool IsEnabled(bool isReadOnly) => !isReadOnly || !Command.ChangesCluster();
 }
 
 /// <summary>All keys of the monitor. Keys, menus, the list of commands, hints, the help and the documentation come from here.</summary>
@@ -54,94 +66,106 @@ internal static class KeyTable
     private const string Node = "Node";
     private const string Cluster = "Cluster";
     private const string Logs = "Logs";
-    private const string Lists = "Topics, messages, groups";
+    private const string Lists = "Lists";
     private const string View = "View";
-    private const string Writing = "Questions and forms";
+    private const string Writing = "Prompts and forms";
 
-    private const KeyScope Always = KeyScope.Anywhere | KeyScope.Entry | KeyScope.Question | KeyScope.Commands;
+    private const KeyScope Always = KeyScope.Anywhere | KeyScope.Input | KeyScope.Question;
 
-    /// <summary>The rows in the order of the help.</summary>
+    /// <summary>The rows in the order of the help. Only the log view shows a selected node, so node keys are bound only there.</summary>
     public static IReadOnlyList<KeyBinding> All { get; } =
     [
-        new(Node, KeyScope.Anywhere, MonitorCommand.FocusNode, null, "choose a node", null,
+        new(Node, KeyScope.Logs, MonitorCommand.FocusNode, null, "select a node", null,
             '1', '2', '3', '4', '5', '6', '7', '8', '9'),
-        new(Node, KeyScope.Anywhere, MonitorCommand.FocusNext, "Next node", "the next node", "node", KeyCode.Tab),
-        new(Node, KeyScope.Anywhere, MonitorCommand.FocusPrevious, "Previous node", "the node before", null, KeyCode.BackTab),
-        new(Node, KeyScope.Anywhere, MonitorCommand.KillNode, "Kill", "kill it, as a crash would (SIGKILL)", "kill", 'K'),
-        new(Node, KeyScope.Anywhere, MonitorCommand.StopNode, "Stop", "stop it in good order", "stop", 'S'),
-        new(Node, KeyScope.Anywhere, MonitorCommand.StartNode, "Start", "start it", "start", 's'),
-        new(Node, KeyScope.Anywhere, MonitorCommand.RestartNode, "Restart", "restart it", "restart", 'R'),
-        new(Node, KeyScope.Anywhere, MonitorCommand.SuspendOrResumeNode, "Halt or resume",
-            "halt it (SIGSTOP), or let it go on", "halt", 'z'),
-        new(Node, KeyScope.Anywhere, MonitorCommand.CutNode, "Cut off", "cut it off from the other nodes", "cut", 'x'),
-        new(Node, KeyScope.Anywhere, MonitorCommand.HealNode, "Heal", "let it reach them again", "heal", 'h'),
-        new(Node, KeyScope.Anywhere, MonitorCommand.TransferLeader, "Make leader", "make it the leader", "lead", 'L'),
+        new(Node, KeyScope.Logs, MonitorCommand.FocusNext, "Next node", "select the next node", "node", KeyCode.Tab),
+        new(Node, KeyScope.Logs, MonitorCommand.FocusPrevious, "Previous node", "select the previous node", null, KeyCode.BackTab),
+        new(Node, KeyScope.Logs, MonitorCommand.KillNode, "Kill", "kill the node (SIGKILL)", "kill", 'K'),
+        new(Node, KeyScope.Logs, MonitorCommand.StopNode, "Stop", "stop the node gracefully", "stop", 'S'),
+        new(Node, KeyScope.Logs, MonitorCommand.StartNode, "Start", "start the node", "start", 's'),
+        new(Node, KeyScope.Logs, MonitorCommand.RestartNode, "Restart", "restart the node", "restart", 'R'),
+        new(Node, KeyScope.Logs, MonitorCommand.SuspendOrResumeNode, "Suspend or resume",
+            "suspend (SIGSTOP) or resume the node", "suspend", 'z'),
+        new(Node, KeyScope.Logs, MonitorCommand.CutNode, "Isolate", "cut the node's links to its peers", "isolate", 'x'),
+        new(Node, KeyScope.Logs, MonitorCommand.HealNode, "Heal", "reconnect an isolated node", "heal", 'h'),
+        new(Node, KeyScope.Logs, MonitorCommand.TransferLeader, "Make leader", "transfer leadership to the node", "lead", 'L'),
 
         new(Cluster, KeyScope.Anywhere, MonitorCommand.Publish, "Publish", "publish a message", "publish", 'p'),
-        new(Cluster, KeyScope.Anywhere, MonitorCommand.BrowseTopics, "Topics", "topics and their messages", "topics", 't'),
-        new(Cluster, KeyScope.Anywhere, MonitorCommand.BrowseGroups, "Groups", "consumer groups and their lag", "groups", 'g'),
-        new(Cluster, KeyScope.Anywhere, MonitorCommand.ShowEvents, "Events",
-            "what happened: elections, actions, failures", "events", 'e'),
-        new(Cluster, KeyScope.Anywhere, MonitorCommand.StartAll, "Start all nodes", "start all nodes that are down", null, 'U'),
-        new(Cluster, KeyScope.Anywhere, MonitorCommand.StopAll, "Stop all nodes", "stop all nodes", null, 'D'),
+        new(Cluster, KeyScope.Anywhere, MonitorCommand.BrowseTopics, "Topics", "list topics and their messages", "topics", 't'),
+        new(Cluster, KeyScope.Anywhere, MonitorCommand.BrowseGroups, "Groups", "list consumer groups and their lag", "groups", 'g'),
+        new(Cluster, KeyScope.Anywhere, MonitorCommand.ShowEvents, "Events", "list elections, actions and failures", "events", 'e'),
+        new(Cluster, KeyScope.Logs, MonitorCommand.StartAll, "Start all nodes", "start all nodes (log view only)", null, 'U'),
+        new(Cluster, KeyScope.Logs, MonitorCommand.StopAll, "Stop all nodes", "stop all nodes (log view only)", null, 'D'),
 
-        new(Logs, KeyScope.Logs, MonitorCommand.ToggleFollow, "Follow", "stand still, or follow the end", "follow", ' '),
-        new(Logs, KeyScope.Logs, MonitorCommand.Filter, "Filter", "show only lines with a text, in all logs", "filter", 'f'),
-        new(Logs, KeyScope.Logs, MonitorCommand.Search, "Search", "mark and count a text in all logs", "search", '/'),
-        new(Logs, KeyScope.Logs, MonitorCommand.SearchOlder, "Match before", "the match before", null, 'n'),
-        new(Logs, KeyScope.Logs, MonitorCommand.SearchNewer, "Match after", "the match after", null, 'N'),
-        new(Logs, KeyScope.Logs, MonitorCommand.ToggleZoom, "One or all", "this log alone, or all of them", "zoom", KeyCode.Enter),
-        new(Logs, KeyScope.Logs, MonitorCommand.ToggleWrap, "Wrap lines", "wrap long lines, or cut them", "wrap", 'w'),
-        new(Logs, KeyScope.Logs, MonitorCommand.ToggleTimestamps, "Times", "times: short, whole, none", "times", 'T'),
-        new(Logs, KeyScope.Logs, MonitorCommand.ScrollLeft, "To the left", "to the start of cut lines", null, KeyCode.Left),
-        new(Logs, KeyScope.Logs, MonitorCommand.ScrollRight, "To the right", "to the end of cut lines", null, KeyCode.Right),
+        new(Logs, KeyScope.Logs, MonitorCommand.ToggleFollow, "Follow", "pause or follow the selected log", "follow", ' '),
+        new(Logs, KeyScope.Logs, MonitorCommand.Filter, "Filter", "show only matching lines", "filter", 'f'),
+        new(Logs, KeyScope.Logs, MonitorCommand.Search, "Search", "highlight and count matches", "search", '/'),
+        new(Logs, KeyScope.Logs, MonitorCommand.SearchOlder, "Older match", "go to the next older match", null, 'n'),
+        new(Logs, KeyScope.Logs, MonitorCommand.SearchNewer, "Newer match", "go to the next newer match", null, 'N'),
+        new(Logs, KeyScope.Logs, MonitorCommand.ToggleZoom, "Zoom", "show the selected log or all logs", "zoom", KeyCode.Enter),
+        new(Logs, KeyScope.Logs, MonitorCommand.ToggleWrap, "Wrap lines", "wrap or truncate long lines", "wrap", 'w'),
+        new(Logs, KeyScope.Logs, MonitorCommand.ToggleTimestamps, "Timestamps", "show short, full or no timestamps", "times", 'T'),
+        new(Logs, KeyScope.Logs, MonitorCommand.ScrollLeft, "Scroll left", "scroll truncated lines left", null, KeyCode.Left),
+        new(Logs, KeyScope.Logs, MonitorCommand.ScrollRight, "Scroll right", "scroll truncated lines right", null, KeyCode.Right),
 
         new(Lists, KeyScope.List | KeyScope.Topic, MonitorCommand.OpenSelected, null,
-            "open what is chosen", "open", KeyCode.Enter),
-        new(Lists, KeyScope.Topic, MonitorCommand.Filter, null,
-            "filter: text, sender= recipient= key= id=", "filter", 'f', '/'),
-        new(Lists, KeyScope.Topic, MonitorCommand.ToggleFollow, null, "stand still, or follow new messages", "follow", ' '),
+            "open the selected topic, group or message", "open", KeyCode.Enter),
+        new(Lists, KeyScope.List | KeyScope.Events | KeyScope.Topic, MonitorCommand.Filter, null,
+            "filter the list", "filter", '/', 'f'),
+        new(Lists, KeyScope.Topic, MonitorCommand.ToggleFollow, null, "pause or follow a topic's messages", "follow", ' '),
 
-        new(View, KeyScope.Anywhere, MonitorCommand.Commands, "Commands", "all commands by name", "commands", ':'),
-        new(View, KeyScope.Anywhere, MonitorCommand.Help, "Help", "this help", "help", '?', KeyCode.F1),
-        new(View, KeyScope.Anywhere, MonitorCommand.NextTheme, "Next theme", "the next theme", null, 'v'),
-        new(View, KeyScope.Anywhere | KeyScope.Commands, MonitorCommand.ScrollUp, null,
-            "up; the mouse wheel does it too", null, KeyCode.Up, 'k'),
-        new(View, KeyScope.Anywhere | KeyScope.Commands, MonitorCommand.ScrollDown, null, "down", null, KeyCode.Down, 'j'),
+        new(View, KeyScope.Anywhere, MonitorCommand.Commands, "Commands", "find a command by name", "commands", ':'),
+        new(View, KeyScope.Anywhere, MonitorCommand.Help, "Help", "show or close the help", "help", '?', KeyCode.F1),
+        new(View, KeyScope.Anywhere, MonitorCommand.NextTheme, "Next theme", "switch to the next theme", null, 'v'),
+        new(View, KeyScope.Anywhere | KeyScope.Commands, MonitorCommand.ScrollUp, null, "scroll up", null, KeyCode.Up, 'k'),
+        new(View, KeyScope.Anywhere | KeyScope.Commands, MonitorCommand.ScrollDown, null, "scroll down", null, KeyCode.Down, 'j'),
         new(View, KeyScope.Anywhere | KeyScope.Commands, MonitorCommand.PageUp, null,
-            "a page up", null, KeyCode.PageUp, KeyStroke.Control('b')),
+            "page up", null, KeyCode.PageUp, KeyStroke.Control('b')),
         new(View, KeyScope.Anywhere | KeyScope.Commands, MonitorCommand.PageDown, null,
-            "a page down", null, KeyCode.PageDown, KeyStroke.Control('f')),
-        new(View, KeyScope.Anywhere, MonitorCommand.ScrollToStart, null, "to the start", null, KeyCode.Home),
-        new(View, KeyScope.Anywhere, MonitorCommand.ScrollToEnd, null, "to the end, and follow", null, KeyCode.End, 'G'),
-        new(View, KeyScope.Anywhere | KeyScope.Question, MonitorCommand.CopyShellLine, "Copy console line",
-            "copy the console line of what was last done", "copy", 'c'),
+            "page down", null, KeyCode.PageDown, KeyStroke.Control('f')),
+        new(View, KeyScope.Anywhere, MonitorCommand.ScrollToStart, null, "go to the start", null, KeyCode.Home),
+        new(View, KeyScope.Anywhere, MonitorCommand.ScrollToEnd, null, "go to the end and follow", null, KeyCode.End, 'G'),
+        new(View, KeyScope.Anywhere | KeyScope.Question, MonitorCommand.CopyShellLine, "Copy CLI command",
+            "copy the last action as a CLI command", "copy", 'c'),
         new(View, KeyScope.Anywhere | KeyScope.Question, MonitorCommand.CopyCmdlet, "Copy cmdlet",
-            "copy the same as a PowerShell line", null, 'C'),
-        new(View, KeyScope.Anywhere, MonitorCommand.ToggleMouse, "Mouse",
-            "mouse to the terminal, to mark text; back", null, 'm'),
-        new(View, KeyScope.Anywhere, MonitorCommand.Redraw, "Draw again", "draw everything again", null, KeyStroke.Control('l')),
-        new(View, KeyScope.Anywhere, MonitorCommand.Back, null, "back; drops search, filter and zoom", null, KeyCode.Escape),
-        new(View, Always, MonitorCommand.SuspendMonitor, "To the shell", "to the shell; fg comes back", null, KeyStroke.Control('z')),
-        new(View, KeyScope.Anywhere, MonitorCommand.Leave, null, "back; from the logs: quit. Nodes go on", "quit", 'q'),
-        new(View, Always, MonitorCommand.Quit, "Quit", "quit from anywhere", null, KeyStroke.Control('c')),
+            "copy the last action as PowerShell", null, 'C'),
+        new(View, KeyScope.Anywhere, MonitorCommand.ToggleMouse, "Mouse", "release or capture the mouse", null, 'm'),
+        new(View, KeyScope.Anywhere, MonitorCommand.Redraw, "Redraw", "redraw the screen", null, KeyStroke.Control('l')),
+        new(View, KeyScope.Anywhere, MonitorCommand.Back, null, "clear search, filter or zoom; go back", null, KeyCode.Escape),
+        new(View, Always, MonitorCommand.SuspendMonitor, "Go to the shell",
+            "go to the shell; fg returns", null, KeyStroke.Control('z')),
+        new(View, KeyScope.Anywhere, MonitorCommand.Leave, null, "go back; in the log view, quit", "quit", 'q'),
+        new(View, Always, MonitorCommand.Quit, "Quit", "quit; the nodes keep running", null, KeyStroke.Control('c')),
 
-        new(Writing, KeyScope.Question, MonitorCommand.Accept, null, "yes", "yes", 'y', 'Y'),
-        new(Writing, KeyScope.Question, MonitorCommand.Decline, null, "no", "no", 'n', 'N', KeyCode.Escape, 'q'),
-        new(Writing, KeyScope.Entry | KeyScope.Commands, MonitorCommand.Confirm, null,
-            "done: publish, filter, search, run", "done", KeyCode.Enter),
-        new(Writing, KeyScope.Entry | KeyScope.Commands, MonitorCommand.Cancel, null, "cancel", "cancel", KeyCode.Escape),
-        new(Writing, KeyScope.Entry, MonitorCommand.NextField, null, "the next field", "field", KeyCode.Tab),
-        new(Writing, KeyScope.Entry, MonitorCommand.PreviousField, null, "the field before", null, KeyCode.BackTab),
-        new(Writing, KeyScope.Entry | KeyScope.Commands, MonitorCommand.EraseField, null,
-            "empty the field", null, KeyStroke.Control('u')),
+        new(Writing, KeyScope.Question, MonitorCommand.Accept, null, "confirm", "yes", 'y', 'Y'),
+        new(Writing, KeyScope.Question, MonitorCommand.Decline, null, "decline", "no", 'n', 'N', KeyCode.Escape, 'q'),
+        new(Writing, KeyScope.Input, MonitorCommand.Confirm, null, "publish, filter, search or run", "submit", KeyCode.Enter),
+        new(Writing, KeyScope.Input, MonitorCommand.Cancel, null, "cancel", "cancel", KeyCode.Escape),
+        new(Writing, KeyScope.Form, MonitorCommand.NextField, null, "go to the next field", "field", KeyCode.Tab),
+        new(Writing, KeyScope.Form, MonitorCommand.PreviousField, null, "go to the previous field", null, KeyCode.BackTab),
+        new(Writing, KeyScope.Input, MonitorCommand.EraseField, null, "clear the field", null, KeyStroke.Control('u')),
     ];
 
-    /// <summary>What a key means where; null if nothing. Where text is written, characters are text.</summary>
-    public static KeyBinding? Find(KeyScope scope, KeyStroke key) =>
-        scope is KeyScope.Entry or KeyScope.Commands && key is { Code: KeyCode.Character, IsControl: false }
-            ? null
-            : All.FirstOrDefault(binding => (binding.Scope & scope) != 0 && binding.Keys.Contains(key));
+    /// <summary>The heading of a section in the help, which states where its keys work.</summary>
+    public static string Heading(string section) => section is Node or Logs ? $"{section} (log view only)" : section;
+
+    /// <summary>
+    /// What a key means where; null if nothing. In an input field, characters are text. At a prompt, an unbound character declines,
+    /// so that the y of a word such as "Stay" does not confirm.
+    /// </summary>
+    public static KeyBinding? Find(KeyScope scope, KeyStroke key)
+    {
+        bool isCharacter = key is { Code: KeyCode.Character, IsControl: false };
+        if (isCharacter && (scope & KeyScope.Input) != 0)
+        {
+            return null;
+        }
+
+        KeyBinding? bound = All.FirstOrDefault(binding => (binding.Scope & scope) != 0 && binding.Keys.Contains(key));
+        return bound is null && isCharacter && scope == KeyScope.Question ? Find(scope, KeyCode.Escape) : bound;
+    }
+
+    public static bool IsBound(KeyScope scope, MonitorCommand command) =>
+        All.Any(binding => binding.Command == command && (binding.Scope & scope) != 0);
 
     /// <summary>The commands whose name, section or help has all words of a text.</summary>
     public static IReadOnlyList<KeyBinding> Search(string text)
@@ -156,8 +180,8 @@ internal static class KeyTable
     /// <summary>
     /// The keys worth a hint where: the way to all others and the way out, then those of this place, then those of all places.
     /// </summary>
-    public static IEnumerable<KeyBinding> Hints(KeyScope scope) => All
-        .Where(binding => binding.Hint is not null && (binding.Scope & scope) != 0)
+    public static IEnumerable<KeyBinding> Hints(KeyScope scope, bool isReadOnly) => All
+        .Where(binding => binding.Hint is not null && (binding.Scope & scope) != 0 && binding.IsEnabled(isReadOnly))
         .OrderBy(binding => binding.Command switch
         {
             MonitorCommand.Commands or MonitorCommand.Help => 0,

@@ -56,3 +56,11 @@ internal enum MonitorCommand
     PreviousField,
     EraseField,
 }
+
+/// <summary>Classifies commands.</summary>
+internal static class MonitorCommands
+{
+    /// <summary>True for the commands that <c>--read-only</c> disables.</summary>
+    public static bool ChangesCluster(this MonitorCommand command) =>
+        command is >= MonitorCommand.KillNode and <= MonitorCommand.Publish;
+}

@@ -1,6 +1,3 @@
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
-using Wiber.Client.Text;
 using Wiber.Tui.Monitor.Keys;
 using Wiber.Tui.Monitor.State;
 
@@ -48,77 +45,44 @@ internal abstract record TextPage(int Top) : Page(KeyScope.Text)
         this with { Top = (int)Math.Clamp((long)Top + lineCount, 0, Math.Max(0, Lines(room.Width).Count - room.Height)) };
 }
 
-/// <summary>The topics.</summary>
-internal sealed record TopicsPage(IReadOnlyList<TopicDescription> Topics, int Selected = 0) : ListPage(KeyScope.List, Selected)
-{
-    public override string Title => "Topics";
-
-    public override int Count => Topics.Count;
-
-    public override string EmptyText => "There are no topics yet: p publishes a first message.";
-}
-
-/// <summary>The consumer groups.</summary>
-internal sealed record GroupsPage(IReadOnlyList<GroupDescription> Groups, int Selected = 0) : ListPage(KeyScope.List, Selected)
-{
-    public override string Title => "Consumer groups";
-
-    public override int Count => Groups.Count;
-
-    public override string EmptyText => "There are no consumer groups: `wiber receive TOPIC --group NAME` makes one.";
-}
-
-/// <summary>How far a consumer group is in each partition.</summary>
-internal sealed record GroupPage(GroupDescription Group, int Selected = 0) : ListPage(KeyScope.List, Selected)
-{
-    public override string Title =>
-        $"Group {TerminalText.Escape(Group.Group)}: {Group.State}, {Group.Members.Count} members, lag {Group.Lag}";
-
-    public override int Count => Group.Partitions.Count;
-
-    public override string EmptyText => "The group reads no partition.";
-}
-
-/// <summary>What has happened since the monitor began.</summary>
-/// <param name="NoteCount">How many there are.</param>
-/// <param name="Selected">The one chosen.</param>
-internal sealed record NotesPage(int NoteCount, int Selected) : ListPage(KeyScope.List, Selected)
-{
-    public override string Title => "Events";
-
-    public override int Count => NoteCount;
-
-    public override string EmptyText => "Nothing has happened yet.";
-}
-
 /// <summary>All that can be done, by name.</summary>
 /// <param name="Commands">Those that have what was written.</param>
+/// <param name="EmptyText">Shown when no command matches.</param>
 /// <param name="Selected">The one chosen.</param>
-internal sealed record CommandsPage(IReadOnlyList<KeyBinding> Commands, int Selected = 0)
+internal sealed record CommandsPage(IReadOnlyList<KeyBinding> Commands, string EmptyText, int Selected = 0)
     : ListPage(KeyScope.Commands, Selected)
 {
     public override string Title => "Commands";
 
     public override int Count => Commands.Count;
 
-    public override string EmptyText => "Nothing has that name.";
+    public override string EmptyText { get; } = EmptyText;
 
-    public static CommandsPage Of(string text) => new(KeyTable.Search(text));
+    /// <summary>The matching commands that can run in <paramref name="below"/>, the state that the page is opened over.</summary>
+    public static CommandsPage Of(string text, MonitorState below)
+    {
+        IReadOnlyList<KeyBinding> found = KeyTable.Search(text);
+        string? rejection = found.Count == 0 ? null : below.FindRejection(found[0].Command);
+        return new(
+            [.. found.Where(binding => below.FindRejection(binding.Command) is null)],
+            rejection is null ? "No command matches." : $"{found[0].Name}: {rejection}.");
+    }
 }
 
 /// <summary>The key table.</summary>
-internal sealed record HelpPage(int Top = 0) : TextPage(Top)
+internal sealed record HelpPage(bool IsReadOnly, int Top = 0) : TextPage(Top)
 {
     private const int KeyColumns = 12;
 
     /// <summary>Two columns of rows need so much.</summary>
     private const int TwoColumnsMin = 110;
 
-    public override string Title => "Keys";
+    public override string Title => IsReadOnly ? "Keys in read-only mode" : "Keys";
 
     public override IReadOnlyList<string> Lines(int width)
     {
-        string[] lines = [.. KeyTable.All.GroupBy(binding => binding.Section).SelectMany(Section)];
+        string[] lines =
+            [.. KeyTable.All.Where(binding => binding.IsEnabled(IsReadOnly)).GroupBy(binding => binding.Section).SelectMany(Section)];
         if (width < TwoColumnsMin)
         {
             return lines;
@@ -129,8 +93,10 @@ internal sealed record HelpPage(int Top = 0) : TextPage(Top)
             (line, i) => (line.PadRight(width / 2) + lines.ElementAtOrDefault(half + i)).TrimEnd())];
     }
 
-    private static IEnumerable<string> Section(IGrouping<string, KeyBinding> section) =>
-        section.Select(binding => $"  {binding.KeyText.PadRight(KeyColumns)} {binding.Help}").Prepend(section.Key).Append("");
+    private static IEnumerable<string> Section(IGrouping<string, KeyBinding> section) => section
+        .Select(binding => $"  {binding.KeyText.PadRight(KeyColumns)} {binding.Help}")
+        .Prepend(KeyTable.Heading(section.Key))
+        .Append("");
 }
 
 /// <summary>Asks before something is done.</summary>
@@ -140,7 +106,11 @@ internal sealed record HelpPage(int Top = 0) : TextPage(Top)
 /// <param name="Node">To which node, whatever has the focus by then.</param>
 /// <param name="Text">The same from a shell.</param>
 internal sealed record QuestionPage(string Question, Outlook Outlook, MonitorCommand Command, string Node, CommandText Text)
-    : Page(KeyScope.Question);
+    : Page(KeyScope.Question)
+{
+    /// <summary>When the prompt was first on the screen; null until it has been drawn.</summary>
+    public DateTimeOffset? ShownAt { get; init; }
+}
 
 /// <summary>What a written line is for.</summary>
 internal enum LinePurpose
@@ -148,13 +118,14 @@ internal enum LinePurpose
     FilterLogs,
     SearchLog,
     FilterMessages,
+    FilterList,
 }
 
 /// <summary>A line that is written below the logs.</summary>
 /// <param name="Purpose">What for.</param>
 /// <param name="Text">What it begins with.</param>
-internal sealed record LinePage(LinePurpose Purpose, string Text) : Page(KeyScope.Entry);
+internal sealed record LinePage(LinePurpose Purpose, string Text) : Page(KeyScope.Line);
 
 /// <summary>A message that is written below the logs.</summary>
 /// <param name="Topic">The topic that it begins with.</param>
-internal sealed record PublishPage(string Topic) : Page(KeyScope.Entry);
+internal sealed record PublishPage(string Topic) : Page(KeyScope.Form);

@@ -19,13 +19,12 @@ internal static class BrowseReducer
         return command switch
         {
             MonitorCommand.ShowEvents => Step.Of(
-                alone.Open(new NotesPage(state.Notes.Count, state.Notes.Count - 1)), new Effect.StopFollowing()),
+                alone.Open(new NotesPage(state.Notes) { Selected = state.Notes.Count - 1 }), new Effect.StopFollowing()),
             MonitorCommand.BrowseTopics => Ask(
                 alone.Open(new TopicsPage([]) { IsLoading = true }) with { LastCommand = CommandTexts.Topics(state.Cluster) },
                 request => new Effect.LoadTopics(request)),
-            _ => Ask(
-                alone.Open(new GroupsPage([]) { IsLoading = true }) with { LastCommand = CommandTexts.Groups(state.Cluster) },
-                request => new Effect.LoadGroups(request)),
+            _ => LoadGroups(
+                alone.Open(new GroupsPage([]) { IsLoading = true }) with { LastCommand = CommandTexts.Groups(state.Cluster) }),
         };
     }
 
@@ -34,15 +33,15 @@ internal static class BrowseReducer
         switch (state.Top)
         {
             case TopicsPage { Count: > 0 } topics:
-                return OpenTopic(state, topics.Topics[topics.Place].Topic, "");
+                return OpenTopic(state, topics.Rows[topics.Place].Topic, "");
             case GroupsPage { Count: > 0 } groups:
-                string group = groups.Groups[groups.Place].Group;
-                return state.Open(new GroupPage(groups.Groups[groups.Place])) with
+                string group = groups.Rows[groups.Place].Group;
+                return state.Open(new GroupPage(groups.Rows[groups.Place])) with
                 {
                     LastCommand = CommandTexts.Group(state.Cluster, group),
                 };
             case GroupPage { Count: > 0 } opened:
-                return OpenTopic(state, opened.Group.Partitions[opened.Place].Topic, "");
+                return OpenTopic(state, opened.Rows[opened.Place].Topic, "");
             case TopicPage { Chosen: { } message }:
                 return state.Open(new MessagePage(message)) with { LastCommand = CommandTexts.Message(state.Cluster, message) };
             default:
@@ -52,6 +51,13 @@ internal static class BrowseReducer
 
     public static Step Filter(MonitorState state, TopicPage topic, string filterText) =>
         OpenTopic(state.Close(), topic.Topic, filterText);
+
+    /// <summary>Sets the filter of the top page. Groups are loaded again, because only the first matching ones are held.</summary>
+    public static Step Filter(MonitorState state, FilterablePage list, string text)
+    {
+        MonitorState filtered = state.ReplaceTop(list.WithFilter(text));
+        return list is GroupsPage ? LoadGroups(filtered) : filtered;
+    }
 
     /// <summary>Stands still, or begins anew at the end.</summary>
     public static Step ToggleFollow(MonitorState state, TopicPage topic) => topic.IsFollowing
@@ -69,8 +75,8 @@ internal static class BrowseReducer
         return state.Top switch
         {
             TopicsPage { IsLoading: false } => Ask(state, request => new Effect.LoadTopics(request)),
-            GroupsPage { IsLoading: false } or GroupPage => Ask(state, request => new Effect.LoadGroups(request)),
-            NotesPage notes => state.ReplaceTop(notes with { NoteCount = state.Notes.Count }),
+            GroupsPage { IsLoading: false } or GroupPage => LoadGroups(state),
+            NotesPage notes => state.ReplaceTop(notes.Show(state.Notes)),
             _ => state,
         };
     }
@@ -78,12 +84,12 @@ internal static class BrowseReducer
     public static Step Take(MonitorState state, MonitorEvent happened) => happened switch
     {
         MonitorEvent.TopicsLoaded loaded when loaded.Request == state.LatestRequest => state.Update<TopicsPage>(
-            view => view with { Topics = loaded.Topics, IsLoading = false, Problem = null }),
+            view => view.Show(loaded.Topics)),
         MonitorEvent.GroupsLoaded loaded when loaded.Request == state.LatestRequest => state
-            .Update<GroupsPage>(view => view with { Groups = loaded.Groups, IsLoading = false, Problem = null })
+            .Update<GroupsPage>(view => view.Show(loaded.Groups))
             .Update<GroupPage>(view =>
                 loaded.Groups.FirstOrDefault(group => group.Group == view.Group.Group) is { } group
-                    ? view with { Group = group, Problem = null }
+                    ? view.Show(group)
                     : view with { Problem = "the group is gone" }),
         MonitorEvent.MessagesLoaded loaded => Take(state, loaded),
         MonitorEvent.MessageArrived arrived => state.Update<TopicPage>(view =>
@@ -133,6 +139,9 @@ internal static class BrowseReducer
         };
         return Step.Of(opened, new Effect.LoadMessages(request, topic, filter, null));
     }
+
+    private static Step LoadGroups(MonitorState state) =>
+        Ask(state, request => new Effect.LoadGroups(request, state.Pages.OfType<GroupsPage>().First().Filter));
 
     private static Step Ask(MonitorState state, Func<int, Effect> load)
     {

@@ -23,9 +23,22 @@ internal static class EntryReducer
         {
             LinePurpose.FilterLogs => left with { LogFilter = given },
             LinePurpose.SearchLog => left with { LogSearch = given },
+            LinePurpose.FilterList => left.Top is FilterablePage list ? BrowseReducer.Filter(left, list, text) : left,
             _ => left.Top is TopicPage topic ? BrowseReducer.Filter(left, topic, text.Trim()) : left,
         };
     }
+
+    /// <summary>Narrows the list above the input line while the user types.</summary>
+    public static MonitorState Type(MonitorState state, string text) => (state.Top, state.Close()) switch
+    {
+        (CommandsPage, var below) => state.ReplaceTop(CommandsPage.Of(text, below)),
+        (LinePage { Purpose: LinePurpose.FilterList } line, { Top: FilterablePage list } below) =>
+            below.ReplaceTop(list.WithFilter(text)).Open(line),
+        _ => state,
+    };
+
+    /// <summary>Closes the input, and restores the filter that a list had before.</summary>
+    public static MonitorState Cancel(MonitorState state) => (state.Top is LinePage line ? Type(state, line.Text) : state).Close();
 
     public static Step Publish(MonitorState state, MonitorEvent.MessageWritten written)
     {

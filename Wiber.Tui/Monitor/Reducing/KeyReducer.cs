@@ -13,19 +13,28 @@ internal static class KeyReducer
         KeyTable.Find(state.Scope, key) is { } binding ? Do(state, binding.Command, key) : state;
 
     /// <summary>Does what was chosen by name. What is meant for the logs leaves what is in their place.</summary>
-    public static Step Run(MonitorState state, MonitorCommand command)
-    {
-        if (KeyTable.All.Any(binding => binding.Command == command && (binding.Scope & state.Scope) != 0))
-        {
-            return Do(state, command, default);
-        }
+    public static Step Run(MonitorState state, MonitorCommand command) =>
+        KeyTable.IsBound(state.Scope, command) || state.FindRejection(command) is not null
+            ? Do(state, command, default)
+            : InLogView(state, logs => Do(logs, command, default));
 
-        Step step = Do(state with { Pages = [] }, command, default);
+    /// <summary>A click on a node selects it and shows the logs. While a prompt is open, the selection stays on its node.</summary>
+    public static Step Click(MonitorState state, int node) => state switch
+    {
+        { Top: QuestionPage } => state,
+        { ShowsSelectedNode: true } => Focus(state, node),
+        _ => (state.Scope & KeyScope.Input) != 0 ? state : InLogView(state, logs => Focus(logs, node)),
+    };
+
+    private static Step InLogView(MonitorState state, Func<MonitorState, Step> reduce)
+    {
+        Step step = reduce(state with { Pages = [] });
         return step with { Effects = step.Effects.Insert(0, new Effect.StopFollowing()) };
     }
 
     private static Step Do(MonitorState state, MonitorCommand command, KeyStroke key) => command switch
     {
+        _ when state.FindRejection(command) is { } rejection => state.Tell(Tone.Warning, rejection),
         MonitorCommand.FocusNode => Focus(state, key.Character.Value - '1'),
         MonitorCommand.FocusNext => Focus(state, (state.Focus + 1) % state.Nodes.Length),
         MonitorCommand.FocusPrevious => Focus(state, (state.Focus + state.Nodes.Length - 1) % state.Nodes.Length),
@@ -33,8 +42,8 @@ internal static class KeyReducer
         MonitorCommand.Publish => state.Open(new PublishPage(state.LastTopic)),
         MonitorCommand.BrowseTopics or MonitorCommand.BrowseGroups or MonitorCommand.ShowEvents =>
             BrowseReducer.Open(state, command),
-        MonitorCommand.Commands => state.Open(CommandsPage.Of("")),
-        MonitorCommand.Help => state.Top is HelpPage ? state.Close() : state.Open(new HelpPage()),
+        MonitorCommand.Commands => state.Open(CommandsPage.Of("", state)),
+        MonitorCommand.Help => state.Top is HelpPage ? state.Close() : state.Open(new HelpPage(state.Cluster.IsReadOnly)),
         MonitorCommand.NextTheme => Step.Of(state, new Effect.ChangeTheme()),
         MonitorCommand.ToggleMouse => Step.Of(ToggleMouse(state), new Effect.UseMouse(!state.UsesMouse)),
         MonitorCommand.Redraw => Step.Of(state, new Effect.Redraw()),
@@ -43,16 +52,18 @@ internal static class KeyReducer
         MonitorCommand.SuspendMonitor => Step.Of(state, new Effect.SuspendMonitor()),
         MonitorCommand.Quit => state with { IsOver = true },
         MonitorCommand.Leave => state.Pages.IsEmpty ? state with { IsOver = true } : Back(state),
+        MonitorCommand.Back when state.Top is FilterablePage { Filter.Length: > 0 } list => BrowseReducer.Filter(state, list, ""),
+        MonitorCommand.Back when state.Top is TopicPage { FilterText.Length: > 0 } topic => BrowseReducer.Filter(state, topic, ""),
         MonitorCommand.Back => Back(state),
         MonitorCommand.Accept => SteerReducer.Accept(state),
-        MonitorCommand.Decline or MonitorCommand.Cancel => state.Close(),
+        MonitorCommand.Decline or MonitorCommand.Cancel => EntryReducer.Cancel(state),
         MonitorCommand.Confirm when state.Top is CommandsPage { Count: > 0 } commands =>
             Run(state.Close(), commands.Commands[commands.Place].Command),
         _ when state.Top is null => LogKeys.Do(state, command),
         _ => PageKeys.Do(state, command),
     };
 
-    public static MonitorState Focus(MonitorState state, int node) => node < 0 || node >= state.Nodes.Length
+    private static MonitorState Focus(MonitorState state, int node) => node < 0 || node >= state.Nodes.Length
         ? state
         : state with { Focus = node, LastCommand = CommandTexts.Logs(state.Cluster, state.Nodes[node].Id) };
 

@@ -20,6 +20,7 @@ internal static class PageKeys
         MonitorCommand.OpenSelected => BrowseReducer.OpenSelected(state),
         MonitorCommand.Filter when state.Top is TopicPage topic =>
             state.Open(new LinePage(LinePurpose.FilterMessages, topic.FilterText)),
+        MonitorCommand.Filter when state.Top is FilterablePage list => state.Open(new LinePage(LinePurpose.FilterList, list.Filter)),
         MonitorCommand.ToggleFollow when state.Top is TopicPage topic => BrowseReducer.ToggleFollow(state, topic),
         _ => state,
     };

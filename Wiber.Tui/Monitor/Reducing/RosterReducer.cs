@@ -26,7 +26,12 @@ internal static class RosterReducer
             }),
         ];
         int focus = nodes.TakeWhile(node => node.Id != focused).Count();
-        MonitorState known = state with { Nodes = next, Focus = Math.Min(focus, next.Length - 1) };
+        MonitorState known = state with
+        {
+            Nodes = next,
+            Focus = Math.Min(focus, next.Length - 1),
+            FocusLostAt = focus == next.Length ? state.Now : state.FocusLostAt,
+        };
         foreach (NodeState gone in state.Nodes.Where(node => known.Find(node.Id) is null))
         {
             known = known.Tell(Tone.Plain, $"{gone.Id} was taken out of the cluster");

@@ -12,22 +12,23 @@ namespace Wiber.Tui.Monitor.Reducing;
 /// </summary>
 internal static class SteerReducer
 {
+    /// <summary>A key that arrives sooner than this after the screen changed was typed before the user could read the change.</summary>
+    public static readonly TimeSpan ReactionTime = TimeSpan.FromMilliseconds(500);
+
     public static Step Ask(MonitorState state, MonitorCommand command)
     {
         NodeState node = state.Focused;
+        if (IsTooSoon(state, state.FocusLostAt))
+        {
+            return state.Tell(Tone.Warning, $"key ignored: the selection has just moved to {node.Id}");
+        }
+
         if (FindProblem(state, command, node) is { } problem)
         {
             return state.Tell(Tone.Warning, problem);
         }
 
-        return state.Cluster.AsksFirst && Question(command, node) is { } question
-            ? state.Open(new QuestionPage(
-                question,
-                command == MonitorCommand.StopAll ? new Outlook(0, state.Nodes.Length) : state.Without(node.Id),
-                command,
-                node.Id,
-                CommandTexts.Of(state, command)!))
-            : Carry(state, command, node);
+        return state.Cluster.AsksFirst && Prompt(state, command, node) is { } prompt ? state.Open(prompt) : Carry(state, command, node);
     }
 
     public static Step Accept(MonitorState state)
@@ -42,11 +43,43 @@ internal static class SteerReducer
             return state.Close().Tell(Tone.Warning, $"{question.Node} is gone");
         }
 
-        // The world may have changed while the question stood.
-        MonitorState answered = state.Close();
-        return FindProblem(answered, question.Command, node) is { } problem
-            ? answered.Tell(Tone.Warning, problem)
-            : Carry(answered, question.Command, node);
+        if (question.ShownAt is not { } shownAt || IsTooSoon(state, shownAt))
+        {
+            return state.Tell(Tone.Warning, "y was typed too early; read the prompt and press y again");
+        }
+
+        // The cluster may have changed while the prompt was open. The user has confirmed only what the prompt stated.
+        MonitorState closed = state.Close();
+        if (FindProblem(closed, question.Command, node) is { } problem)
+        {
+            return closed.Tell(Tone.Warning, problem);
+        }
+
+        if (Prompt(closed, question.Command, node) is not { } current)
+        {
+            return closed.Tell(Tone.Warning, $"{node.Id} is already suspended");
+        }
+
+        bool isWorse = (node.IsLeader && current.Question != question.Question)
+            || (question.Outlook.IsEnough && !current.Outlook.IsEnough);
+        return isWorse
+            ? closed.Open(current).Tell(Tone.Warning, "the cluster changed while the prompt was open; confirm again")
+            : Carry(closed, question.Command, node);
+    }
+
+    /// <summary>The absolute value keeps a wall clock that was set back from blocking keys.</summary>
+    private static bool IsTooSoon(MonitorState state, DateTimeOffset changedAt) => (state.Now - changedAt).Duration() < ReactionTime;
+
+    private static QuestionPage? Prompt(MonitorState state, MonitorCommand command, NodeState node)
+    {
+        if (Question(command, node) is not { } question)
+        {
+            return null;
+        }
+
+        return command == MonitorCommand.StopAll
+            ? new QuestionPage(question, new Outlook(0, state.Nodes.Length), command, node.Id, CommandTexts.StopAll(state.Cluster))
+            : new QuestionPage(question, state.Without(node.Id), command, node.Id, CommandTexts.Steer(state.Cluster, command, node));
     }
 
     private static string? FindProblem(MonitorState state, MonitorCommand command, NodeState node) => command switch
@@ -120,6 +153,6 @@ internal static class SteerReducer
         next = cause is null
             ? next
             : next with { Leadership = next.Leadership.Lose(node.Id, $"{cause} of {node.Id}", state.Now) };
-        return Step.Of(next, new Effect.SteerNode(command, node.Id));
+        return Step.Of(next, new Effect.SteerNode(command, node.Id, activity == NodeActivity.Resuming));
     }
 }

@@ -26,6 +26,7 @@ internal sealed class ClusterLine(Look look) : Panel(look)
         Outlook now = state.Without(null);
         return
         [
+            new Cell(state.Cluster.IsReadOnly ? "READ-ONLY  " : "", Tone.Warning),
             new Cell($"{state.Cluster.Name}  ", Tone.Strong),
             leader is null ? new Cell("no leader", Tone.Bad) : new Cell($"leader {leader.Id}", Tone.Good),
             new Cell($"  term {ShortText.Of(term)}  "),

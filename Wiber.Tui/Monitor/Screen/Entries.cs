@@ -36,6 +36,14 @@ internal abstract class Entry : View
         _ => null,
     };
 
+    /// <summary>Equal for two pages that the same view can show.</summary>
+    public static object? IdentityOf(Page? page) => page switch
+    {
+        QuestionPage question => question with { ShownAt = null },
+        LinePage or PublishPage => page,
+        _ => page?.GetType(),
+    };
+
     /// <summary>Puts the cursor where writing begins.</summary>
     public virtual void Begin()
     {
@@ -62,11 +70,13 @@ internal sealed class LineEntry : Entry
             {
                 LinePurpose.FilterLogs => "Only lines with:",
                 LinePurpose.SearchLog => "Search in all logs:",
+                LinePurpose.FilterList => "Filter:",
                 _ => "Only messages with (sender= recipient= key= id= text):",
             },
             0,
             0);
         _field = new TextField { Text = line.Text, X = Pos.Right(label) + 1, Width = Dim.Fill() };
+        _field.ValueChanged += (_, _) => Tell(new MonitorEvent.TextTyped(_field.Text));
         Add(label, _field);
     }
 
@@ -91,7 +101,7 @@ internal sealed class NameEntry : Entry
     {
         Label label = Caption("Command:", 0, 0);
         _field = new TextField { X = Pos.Right(label) + 1, Width = Dim.Fill() };
-        _field.ValueChanged += (_, _) => Tell(new MonitorEvent.NameTyped(_field.Text));
+        _field.ValueChanged += (_, _) => Tell(new MonitorEvent.TextTyped(_field.Text));
         Add(label, _field);
     }
 

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Wiber.Client.Processes;
 using Wiber.Tui.Formatting;
+using Wiber.Tui.Monitor.Keys;
 using Wiber.Tui.Monitor.State;
 
 namespace Wiber.Tui.Monitor.Screen;
@@ -36,10 +37,14 @@ internal sealed class EventLines(Look look) : Panel(look)
     {
         Outlook now = state.Without(null);
         bool isSteered = state.Nodes.Any(node => node.Run is null || node.Activity != NodeActivity.None);
-        return isSteered || now.IsEnough || state.Nodes.All(node => node.Run != NodeRunState.Down) ? null
-            : state.Nodes.All(node => node.Run == NodeRunState.Down) ? "The cluster is down: U starts all nodes."
-            : string.Create(
-                CultureInfo.InvariantCulture,
-                $"{now.Up} of {now.All} nodes are up, no majority: nothing can be published. U starts those that are down.");
+        if (isSteered || now.IsEnough || state.Nodes.All(node => node.Run != NodeRunState.Down))
+        {
+            return null;
+        }
+
+        string problem = state.Nodes.All(node => node.Run == NodeRunState.Down)
+            ? "The cluster is down."
+            : string.Create(CultureInfo.InvariantCulture, $"No majority ({now.Up} of {now.All} nodes up): publishing fails.");
+        return state.FindRejection(MonitorCommand.StartAll) is null ? $"{problem} U starts all nodes." : problem;
     }
 }

@@ -20,7 +20,7 @@ internal sealed class KeyBar(Look look) : Panel(look)
     {
         _places.Clear();
         int column = 0;
-        foreach (KeyBinding binding in KeyTable.Hints(state.Scope))
+        foreach (KeyBinding binding in KeyTable.Hints(state.Scope, state.Cluster.IsReadOnly))
         {
             string key = binding.Keys[0].ToString();
             string hint = binding.Command == MonitorCommand.Leave && state.Top is not null ? "back" : binding.Hint!;

@@ -34,13 +34,16 @@ internal static class ListRows
 
     public static GridRows Of(ListPage list, MonitorState state) => list switch
     {
-        TopicsPage topics => new GridRows(Topics, topics.Count, row => Topic(topics.Topics[row])),
-        TopicPage topic => new GridRows(Messages, topic.Count, row => Message(topic.Messages[row])),
-        GroupsPage groups => new GridRows(Groups, groups.Count, row => Group(groups.Groups[row])),
-        GroupPage group => new GridRows(Partitions, group.Count, row => Partition(group.Group.Partitions[row])),
-        CommandsPage commands => new GridRows(Commands, commands.Count, row => Command(commands.Commands[row], state)),
-        _ => new GridRows(Notes, Math.Min(list.Count, state.Notes.Count), row => Note(state.Notes[row])),
+        TopicsPage topics => Rows(Topics, topics.Rows, Topic),
+        TopicPage topic => Rows(Messages, topic.Messages, Message),
+        GroupsPage groups => Rows(Groups, groups.Rows, Group),
+        GroupPage group => Rows(Partitions, group.Rows, Partition),
+        CommandsPage commands => Rows(Commands, commands.Commands, binding => Command(binding, state)),
+        _ => Rows(Notes, ((NotesPage)list).Rows, Note),
     };
+
+    private static GridRows Rows<TRow>(GridColumn[] columns, IReadOnlyList<TRow> rows, Func<TRow, Cell[]> cells) =>
+        new(columns, rows.Count, row => cells(rows[row]));
 
     private static Cell[] Command(KeyBinding binding, MonitorState state)
     {

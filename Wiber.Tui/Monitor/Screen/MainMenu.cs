@@ -1,22 +1,44 @@
 using Terminal.Gui.Views;
 using Wiber.Tui.Monitor.Keys;
+using Wiber.Tui.Monitor.State;
 using KeyBinding = Wiber.Tui.Monitor.Keys.KeyBinding;
 
 namespace Wiber.Tui.Monitor.Screen;
 
 /// <summary>The menus: the key table by its sections.</summary>
-internal static class MainMenu
+internal sealed class MainMenu
 {
+    private readonly List<(MenuItem Item, MonitorCommand Command)> _items = [];
+
+    public MainMenu(Action<MonitorCommand> choose)
+    {
+        MenuItem Create(KeyBinding binding)
+        {
+            var item = new MenuItem(binding.Name, binding.Keys[0].ToString(), () => choose(binding.Command));
+            _items.Add((item, binding.Command));
+            return item;
+        }
+
+        Bar = new MenuBar([.. Sections.Select(section => new MenuBarItem($"_{section.Key}", [.. section.Select(Create)]))])
+        {
+            Width = Width,
+        };
+    }
+
     /// <summary>The columns that the headings take.</summary>
     public static int Width { get; } = Sections.Sum(section => section.Key.Length + 2);
+
+    public MenuBar Bar { get; }
 
     private static IEnumerable<IGrouping<string, KeyBinding>> Sections =>
         KeyTable.All.Where(binding => binding.Name is not null).GroupBy(binding => binding.Section);
 
-    public static MenuBar Create(Action<MonitorCommand> choose) => new(Sections.Select(
-        section => new MenuBarItem($"_{section.Key}", section.Select(binding => new MenuItem(
-            binding.Name, binding.Keys[0].ToString(), () => choose(binding.Command))))))
+    /// <summary>Disables the commands that cannot run now.</summary>
+    public void Show(MonitorState state)
     {
-        Width = Width,
-    };
+        foreach ((MenuItem item, MonitorCommand command) in _items)
+        {
+            item.Enabled = state.FindRejection(command) is null;
+        }
+    }
 }

@@ -29,11 +29,11 @@ internal sealed class MonitorWindow : Runnable
     private readonly PagePanel _page;
     private readonly EventLines _events;
     private readonly KeyBar _keys;
-    private MenuBar? _menu;
+    private MainMenu? _menu;
     private MonitorState? _state;
     private Entry? _entry;
     private Entry? _left;
-    private Type? _asked;
+    private object? _asked;
 
     public MonitorWindow(Look look, Action<MonitorEvent> tell)
     {
@@ -66,8 +66,12 @@ internal sealed class MonitorWindow : Runnable
     /// <summary>Adds the menus. They are many views, and nobody misses them in the first frame.</summary>
     public void AddMenus()
     {
-        _menu = MainMenu.Create(command => _tell(new MonitorEvent.Commanded(command)));
-        Add(_menu);
+        _menu = new MainMenu(command => _tell(new MonitorEvent.Commanded(command)));
+        Add(_menu.Bar);
+        if (_state is { } state)
+        {
+            _menu.Show(state);
+        }
     }
 
     /// <summary>What the log in focus, or the page in the place of the logs, has of the screen.</summary>
@@ -80,9 +84,11 @@ internal sealed class MonitorWindow : Runnable
         if (before is null || !ReferenceEquals(before.Pages, state.Pages) || before.Nodes.Length != state.Nodes.Length)
         {
             Arrange(state);
+            _menu?.Show(state);
         }
 
-        if (before is null || before.Nodes != state.Nodes || before.Focus != state.Focus || before.Now.Second != state.Now.Second)
+        if (before is null || before.Nodes != state.Nodes || before.Now.Second != state.Now.Second
+            || (before.Focus, before.ShowsSelectedNode) != (state.Focus, state.ShowsSelectedNode))
         {
             _nodes.Show(NodeTable.Of(_look, state), state.Focus);
         }
@@ -111,7 +117,7 @@ internal sealed class MonitorWindow : Runnable
             return;
         }
 
-        if (_state is not { } state || App?.Popovers?.GetActivePopover() is not null || _menu?.Active is true
+        if (_state is not { } state || App?.Popovers?.GetActivePopover() is not null || _menu?.Bar.Active is true
             || KeyStroke.Of(key) is not { } stroke || KeyTable.Find(state.Scope, stroke) is not { } binding)
         {
             return;
@@ -121,7 +127,7 @@ internal sealed class MonitorWindow : Runnable
         {
             case MonitorCommand.NextField or MonitorCommand.PreviousField:
                 return;
-            case MonitorCommand.Confirm when state.Scope == KeyScope.Entry:
+            case MonitorCommand.Confirm when state.Scope is KeyScope.Line or KeyScope.Form:
                 _entry?.Confirm();
                 break;
             case MonitorCommand.EraseField:
@@ -152,13 +158,14 @@ internal sealed class MonitorWindow : Runnable
     private void Arrange(MonitorState state)
     {
         int eventRows = Frame.Height switch { < 20 => 1, < 36 => 2, < 56 => 4, _ => 8 };
-        bool isNew = state.Top?.GetType() != _asked;
+        object? asked = Entry.IdentityOf(state.Top);
+        bool isNew = !Equals(asked, _asked);
         if (isNew)
         {
             // It may be the one that is telling this: it goes when the next one comes.
             Remove(_entry);
             _left?.Dispose();
-            (_left, _entry, _asked) = (_entry, Entry.Of(state.Top, _look, _tell), state.Top?.GetType());
+            (_left, _entry, _asked) = (_entry, Entry.Of(state.Top, _look, _tell), asked);
         }
 
         int bottom = 1 + eventRows + (_entry?.Rows ?? 0);

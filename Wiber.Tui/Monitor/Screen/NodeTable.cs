@@ -24,7 +24,7 @@ internal static class NodeTable
         // What a node said before it fell silent stays readable, and faint.
         bool isKnown = node.Run is not (null or NodeRunState.Down) && node.Role is not null;
         Tone tone = node.Answers ? Tone.Plain : Tone.Faint;
-        string pointer = index == state.Focus ? look.Pointer : " ";
+        string pointer = index == state.Focus && state.ShowsSelectedNode ? look.Pointer : " ";
         Cell Known(string text) => isKnown ? new Cell(text, tone) : new Cell("-", Tone.Faint);
         long? lag = state.LagOf(node);
         return

@@ -20,6 +20,9 @@ internal sealed record MonitorState
     /// <summary>Index of the node that keys act on.</summary>
     public int Focus { get; init; }
 
+    /// <summary>When the selection last moved by itself, because the selected node left the cluster.</summary>
+    public DateTimeOffset FocusLostAt { get; init; }
+
     /// <summary>What the log in focus, or what is in the place of the logs, has of the screen.</summary>
     public Room Room { get; init; } = new(80, 20);
 
@@ -77,6 +80,9 @@ internal sealed record MonitorState
 
     public NodeState Focused => Nodes[Focus];
 
+    /// <summary>True in the log view and in what was opened over it. Other pages have their own selection, and no node is marked.</summary>
+    public bool ShowsSelectedNode => Pages.All(page => page is LinePage or QuestionPage or PublishPage or CommandsPage);
+
     /// <summary>The node that leads now, of the highest term if several say so; null if none answers as one.</summary>
     public NodeState? Leader => Nodes.Where(node => node.IsLeader).MaxBy(node => node.Term);
 
@@ -104,6 +110,13 @@ internal sealed record MonitorState
     public Outlook Without(string? gone) => new(
         Nodes.Count(node => node is { Answers: true, Run: NodeRunState.Up, IsolatedFrom.Length: 0 } && node.Id != gone),
         Nodes.Length);
+
+    /// <summary>Why a command cannot run now, whether by key, menu, name or click; null if it can.</summary>
+    public string? FindRejection(MonitorCommand command) =>
+        !command.ChangesCluster() ? null
+        : Cluster.IsReadOnly ? "this command is disabled by --read-only"
+        : command == MonitorCommand.Publish || Scope == KeyScope.Logs ? null
+        : "this command works only in the log view";
 
     public NodeState? Find(string id) => Nodes.FirstOrDefault(node => node.Id == id);
 
@@ -176,7 +189,8 @@ internal readonly record struct Outlook(int Up, int All)
 /// <param name="Name">The cluster's name.</param>
 /// <param name="ConfigPath">The file, if its lines have to name it; null for the one that is found without.</param>
 /// <param name="AsksFirst">Whether nodes are killed and stopped only after a yes.</param>
-internal sealed record ClusterFacts(string Name, string? ConfigPath, bool AsksFirst);
+/// <param name="IsReadOnly">Whether the commands that change the cluster are disabled.</param>
+internal sealed record ClusterFacts(string Name, string? ConfigPath, bool AsksFirst, bool IsReadOnly);
 
 /// <summary>The same thing done from a shell.</summary>
 /// <param name="Shell">As a line for sh: <c>wiber</c>, or what does it where that has no verb for it.</param>

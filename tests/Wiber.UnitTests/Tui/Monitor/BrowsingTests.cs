@@ -148,14 +148,14 @@ public sealed class BrowsingTests
     [Fact]
     public void A_command_is_found_by_its_name_and_run()
     {
-        SampleCluster cluster = SampleCluster.Running().Press('t', ':').Happen(new MonitorEvent.NameTyped("make lead"));
+        SampleCluster cluster = SampleCluster.Running().Press(':').Happen(new MonitorEvent.TextTyped("make lead"));
         Assert.Equal(MonitorCommand.TransferLeader, Assert.Single(Assert.IsType<CommandsPage>(cluster.State.Top).Commands).Command);
 
         cluster.Press(KeyCode.Enter);
         Assert.Equal("n1 leads already", cluster.State.Notes[^1].Text);
 
         // What is meant for the logs leaves what is in their place.
-        cluster.Happen(new MonitorEvent.Commanded(MonitorCommand.ToggleZoom));
+        cluster.Press('t').Happen(new MonitorEvent.Commanded(MonitorCommand.ToggleZoom));
         Assert.True(cluster.State is { Top: null, IsZoomed: true });
     }
 

@@ -30,7 +30,7 @@ public sealed class KeyTableTests
     [Fact]
     public void The_help_and_the_documentation_have_every_row()
     {
-        string help = string.Join('\n', new HelpPage().Lines(80));
+        string help = string.Join('\n', new HelpPage(IsReadOnly: false).Lines(80));
         string document = File.ReadAllText(Path.Combine(Root(), "docs", "monitor.md"));
         Assert.All(KeyTable.All, binding =>
         {

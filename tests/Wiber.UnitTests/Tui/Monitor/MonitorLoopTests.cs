@@ -1,5 +1,6 @@
 using Wiber.Tui.Monitor;
 using Wiber.Tui.Monitor.Events;
+using Wiber.Tui.Monitor.Pages;
 using Wiber.Tui.Monitor.Sources;
 using Wiber.Tui.Monitor.State;
 
@@ -36,6 +37,16 @@ public sealed class MonitorLoopTests
     {
         _loop.TakeWaiting();
         Assert.Empty(_shown);
+    }
+
+    [Fact]
+    public void A_prompt_counts_as_shown_only_after_the_frame_that_opened_it()
+    {
+        _loop.Take(new MonitorEvent.KeyPressed('D'));
+        Assert.Null(Assert.IsType<QuestionPage>(_loop.State.Top).ShownAt);
+
+        _loop.TakeWaiting();
+        Assert.NotNull(Assert.IsType<QuestionPage>(_loop.State.Top).ShownAt);
     }
 
     [Fact]

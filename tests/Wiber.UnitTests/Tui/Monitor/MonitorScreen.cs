@@ -90,6 +90,13 @@ internal sealed class MonitorScreen : IDisposable
         return Draw();
     }
 
+    /// <summary>Delivers text as a bracketed paste.</summary>
+    public MonitorScreen Paste(string text)
+    {
+        _app.RaisePasteEvent(text);
+        return Draw();
+    }
+
     /// <summary>Clicks on the first place where a text is.</summary>
     public MonitorScreen Click(string text)
     {

@@ -16,12 +16,12 @@ internal sealed class SampleCluster
 {
     private static readonly DateTimeOffset Start = new(2026, 11, 21, 18, 40, 30, TimeSpan.Zero);
 
-    public SampleCluster(int nodeCount = 3, bool asksFirst = true)
+    public SampleCluster(int nodeCount = 3, bool asksFirst = true, bool isReadOnly = false)
     {
         Now = Start;
         State = new MonitorState
         {
-            Cluster = new ClusterFacts("demo", null, asksFirst),
+            Cluster = new ClusterFacts("demo", null, asksFirst, isReadOnly),
             Nodes =
             [
                 .. Enumerable.Range(1, nodeCount).Select(
@@ -66,6 +66,9 @@ internal sealed class SampleCluster
         return this;
     }
 
+    /// <summary>The prompt is drawn, and the user has time to read it.</summary>
+    public SampleCluster Read() => Happen(new MonitorEvent.QuestionShown()).After(SteerReducer.ReactionTime.TotalMilliseconds);
+
     /// <summary>The screen tells how much room there is.</summary>
     public void Take(Room room) => State = State with { Room = room };
 
@@ -109,9 +112,9 @@ internal sealed class SampleCluster
         node, [.. texts.Select(text => $"{Now.UtcDateTime:yyyy-MM-ddTHH:mm:ss.ffffff}Z INF {node}: [{node}] {text}")]));
 
     /// <summary>Three nodes that work: n1 leads in term 1, and there is something to see everywhere.</summary>
-    public static SampleCluster Running(bool asksFirst = true)
+    public static SampleCluster Running(bool asksFirst = true, bool isReadOnly = false)
     {
-        var cluster = new SampleCluster(3, asksFirst);
+        var cluster = new SampleCluster(3, asksFirst, isReadOnly);
         cluster.Up("n1", "leader", 1).Up("n2", "follower", 1).Up("n3", "follower", 1, applied: 4_709);
         foreach (string node in new[] { "n1", "n2", "n3" })
         {

@@ -22,14 +22,14 @@ public sealed class ScreenTests
     {
         ["logs"] = _ => { },
         ["failover"] = cluster => cluster
-            .Press('K').Press('y')
+            .Press('K').Read().Press('y')
             .After(120).Down("n1").Happen(new MonitorEvent.ActionEnded("n1", "n1 killed", false))
             .After(30).Log("n3", "STATE -> PRE-CANDIDATE (term 1): the leader's connection broke")
             .After(64).Log("n3", "STATE -> LEADER (term 2): won the election with 2 of 3 votes")
             .After(10).Up("n3", "leader", 2).Up("n2", "follower", 2),
         ["down"] = cluster => cluster.Down("n1").Down("n2").Down("n3"),
         ["cut"] = cluster => cluster
-            .Press('x').Press('y')
+            .Press('x').Read().Press('y')
             .After(40).Happen(new MonitorEvent.ActionEnded("n1", "n1 is cut off from n2,n3", false))
             .After(400).Log("n2", "STATE -> LEADER (term 2): won the election with 2 of 3 votes")
             .After(300).Up("n1", "follower", 1, isolatedFrom: ["n2", "n3"]).Up("n2", "leader", 2).Up("n3", "follower", 2),
@@ -42,6 +42,7 @@ public sealed class ScreenTests
         ["commands"] = cluster => cluster.Press(':'),
         ["publish"] = cluster => cluster.Press('p'),
         ["topics"] = cluster => Topics(cluster),
+        ["topics-filtered"] = cluster => Topics(cluster).Press('/').Write("ORD"),
         ["topic"] = cluster => Topic(cluster),
         ["message"] = cluster => Topic(cluster).Press(KeyCode.Enter),
         ["groups"] = cluster => cluster.Press('g').Happen(new MonitorEvent.GroupsLoaded(

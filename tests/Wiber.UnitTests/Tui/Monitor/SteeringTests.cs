@@ -21,7 +21,7 @@ public sealed class SteeringTests
         Assert.IsType<QuestionPage>(cluster.State.Top);
         Assert.DoesNotContain(cluster.Effects, effect => effect is Effect.SteerNode);
 
-        cluster.Press('y');
+        cluster.Read().Press('y');
 
         Assert.Contains(new Effect.SteerNode(MonitorCommand.KillNode, "n2"), cluster.Effects);
         Assert.Null(cluster.State.Top);
@@ -66,7 +66,7 @@ public sealed class SteeringTests
     public void The_answer_is_for_the_node_that_was_asked_about()
     {
         SampleCluster cluster = SampleCluster.Running().Press('3', 'S')
-            .Happen(new MonitorEvent.NodeChosen(0)).Press('y');
+            .Happen(new MonitorEvent.NodeChosen(0)).Read().Press('y');
 
         Assert.Contains(new Effect.SteerNode(MonitorCommand.StopNode, "n3"), cluster.Effects);
     }
@@ -169,7 +169,7 @@ public sealed class SteeringTests
         SampleCluster cluster = SampleCluster.Running().Press('1', 'x');
         Assert.Equal("Cut n1, the leader, off from the others?", Assert.IsType<QuestionPage>(cluster.State.Top).Question);
 
-        cluster.Press('y');
+        cluster.Read().Press('y');
         Assert.Contains(new Effect.SteerNode(MonitorCommand.CutNode, "n1"), cluster.Effects);
         Assert.Equal(("wiber cut n1", "Disconnect-WiberNode n1"), Texts(cluster));
         cluster.After(10).Happen(new MonitorEvent.ActionEnded("n1", "n1 is cut off from n2,n3", false))

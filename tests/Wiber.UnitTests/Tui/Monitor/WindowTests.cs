@@ -25,6 +25,7 @@ public sealed class WindowTests
         // Enter answers nothing.
         screen.Press(Key.Enter);
         Assert.IsType<QuestionPage>(screen.Cluster.State.Top);
+        screen.Cluster.Read();
         screen.Type("y");
         Assert.Contains(new Effect.SteerNode(MonitorCommand.KillNode, "n2"), screen.Cluster.Effects);
     }
@@ -49,7 +50,8 @@ public sealed class WindowTests
 
         screen.Click("S stop").Click("No (n)");
         Assert.Null(screen.Cluster.State.Top);
-        screen.Click("S stop").Click("Yes (y)");
+        screen.Click("S stop").Cluster.Read();
+        screen.Click("Yes (y)");
         Assert.Contains(new Effect.SteerNode(MonitorCommand.StopNode, "n3"), screen.Cluster.Effects);
 
         screen.Click("2 n2 ──");

@@ -1,0 +1,110 @@
+using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
+using Wiber.Client.Text;
+using Wiber.Tui.Monitor.Keys;
+using Wiber.Tui.Monitor.State;
+
+namespace Wiber.Tui.Monitor.Pages;
+
+/// <summary>A list that is filtered in the monitor while the user types. Messages are filtered by the nodes instead.</summary>
+internal abstract record FilterablePage(KeyScope Scope) : ListPage(Scope, 0)
+{
+    /// <summary>The text that a row must contain, ignoring case; empty for all rows.</summary>
+    public string Filter { get; private init; } = "";
+
+    public sealed override string Title => TerminalText.Escape(Filter.Length == 0 ? Name : $"{Name} /{Filter}");
+
+    public sealed override string EmptyText =>
+        Filter.Length == 0 ? NoRowsText : $"Nothing matches \"{TerminalText.Escape(Filter)}\". Esc clears the filter.";
+
+    protected abstract string Name { get; }
+
+    protected abstract string NoRowsText { get; }
+
+    public FilterablePage WithFilter(string text) => text.Trim() == Filter ? this : this with { Filter = text.Trim(), Selected = 0 };
+
+    protected bool Matches(string? text) => (text ?? "").Contains(Filter, StringComparison.OrdinalIgnoreCase);
+
+    /// <summary>The index of the selected row after a refresh, so that the selection stays on the same item.</summary>
+    protected int Reselect<TRow, TKey>(IReadOnlyList<TRow> before, IReadOnlyList<TRow> after, Func<TRow, TKey> keyOf)
+    {
+        int index = before.Count == 0 ? -1 : after.Select(keyOf).ToList().IndexOf(keyOf(before[Place]));
+        return index < 0 ? Place : index;
+    }
+}
+
+/// <summary>The topics.</summary>
+internal sealed record TopicsPage(IReadOnlyList<TopicDescription> Topics) : FilterablePage(KeyScope.List)
+{
+    public IReadOnlyList<TopicDescription> Rows => [.. Topics.Where(topic => Matches(topic.Topic))];
+
+    public override int Count => Rows.Count;
+
+    protected override string Name => "Topics";
+
+    protected override string NoRowsText => "There are no topics yet.";
+
+    public TopicsPage Show(IReadOnlyList<TopicDescription> topics)
+    {
+        TopicsPage next = this with { Topics = topics, IsLoading = false, Problem = null };
+        return next with { Selected = Reselect(Rows, next.Rows, topic => topic.Topic) };
+    }
+}
+
+/// <summary>The consumer groups.</summary>
+internal sealed record GroupsPage(IReadOnlyList<GroupDescription> Groups) : FilterablePage(KeyScope.List)
+{
+    /// <summary>Each group's lag takes a request, so only this many of the matching groups are loaded.</summary>
+    public const int GroupsMax = 50;
+
+    public IReadOnlyList<GroupDescription> Rows => [.. Groups.Where(group => Matches(group.Group))];
+
+    public override int Count => Rows.Count;
+
+    protected override string Name => Groups.Count < GroupsMax ? "Consumer groups" : $"Consumer groups (first {GroupsMax})";
+
+    protected override string NoRowsText => "There are no consumer groups. `wiber receive TOPIC --group NAME` creates one.";
+
+    public GroupsPage Show(IReadOnlyList<GroupDescription> groups)
+    {
+        GroupsPage next = this with { Groups = groups, IsLoading = false, Problem = null };
+        return next with { Selected = Reselect(Rows, next.Rows, group => group.Group) };
+    }
+}
+
+/// <summary>The offsets of a consumer group in each partition.</summary>
+internal sealed record GroupPage(GroupDescription Group) : FilterablePage(KeyScope.List)
+{
+    public IReadOnlyList<GroupPartition> Rows =>
+        [.. Group.Partitions.Where(partition => Matches(partition.Topic) || Matches(partition.Member))];
+
+    public override int Count => Rows.Count;
+
+    protected override string Name => $"Group {Group.Group}: {Group.State}, {Group.Members.Count} members, lag {Group.Lag}";
+
+    protected override string NoRowsText => "The group has no partitions.";
+
+    public GroupPage Show(GroupDescription group)
+    {
+        GroupPage next = this with { Group = group, Problem = null };
+        return next with { Selected = Reselect(Rows, next.Rows, partition => (partition.Topic, partition.Partition)) };
+    }
+}
+
+/// <summary>The events since the monitor started.</summary>
+internal sealed record NotesPage(IReadOnlyList<Note> Notes) : FilterablePage(KeyScope.Events)
+{
+    public IReadOnlyList<Note> Rows => [.. Notes.Where(note => Matches(note.Text))];
+
+    public override int Count => Rows.Count;
+
+    protected override string Name => "Events";
+
+    protected override string NoRowsText => "There are no events yet.";
+
+    public NotesPage Show(IReadOnlyList<Note> notes)
+    {
+        NotesPage next = this with { Notes = notes };
+        return next with { Selected = Reselect(Rows, next.Rows, note => note) };
+    }
+}
