@@ -97,6 +97,33 @@ public sealed class ClusterPageTests(DashboardFixture fixture) : IAsyncLifetime
     }
 
     [BrowserFact]
+    public async Task Buttons_keep_their_positions_on_every_card_in_every_state()
+    {
+        await using GatewayHost gateway = await StartGatewayAsync(FreePorts.Pick(1)[0]);
+        await using DashboardBrowser browser = fixture.Open(gateway.Address);
+        IPage page = await browser.OpenAsync();
+        await page.GetByText("No node is up.").WaitForAsync();
+        string[] whileDown = await MeasureButtonsAsync(page);
+
+        await page.GetByRole(AriaRole.Button, new() { Name = "Start the cluster" }).ClickAsync();
+        string leader = await FindLeaderAsync(page, except: null);
+        Assert.Equal(whileDown, await MeasureButtonsAsync(page));
+
+        string[] followers = [.. _config.Nodes.Select(node => node.Id).Where(id => id != leader)];
+        await ActAsync(page, "Cut off", followers[0], isAsked: true);
+        await ActAsync(page, "Suspend", followers[1], isAsked: true);
+        await page.GetByText("no majority").WaitForAsync();
+        Assert.Equal(whileDown, await MeasureButtonsAsync(page));
+
+        // A button that does not apply does nothing, and the second click of a double click confirms nothing.
+        await page.GetByRole(AriaRole.Button, new() { Name = $"Stop {followers[1]}" }).DispatchEventAsync("click");
+        await Expect(page.GetByRole(AriaRole.Dialog)).ToHaveCountAsync(0);
+        await page.GetByRole(AriaRole.Button, new() { Name = $"Kill {leader}" }).ClickAsync();
+        await page.Locator("dialog .danger").EvaluateAsync("button => button.dispatchEvent(new MouseEvent('click', { detail: 2 }))");
+        Assert.True(await page.GetByRole(AriaRole.Dialog).IsVisibleAsync());
+    }
+
+    [BrowserFact]
     public async Task A_node_whose_port_another_cluster_has_says_so_and_names_no_folder()
     {
         await new ClusterControl(_config).StartAsync(CancellationToken.None);
@@ -182,6 +209,26 @@ public sealed class ClusterPageTests(DashboardFixture fixture) : IAsyncLifetime
         new GatewayOptions { Cluster = _config, Port = port, Client = client ?? new WiberClientOptions() });
 
     private NodeRunState StateOf(string id) => new NodeProcess(_config, _config.FindNode(id)!).GetState().State;
+
+    /// <summary>The name and the box of each button of the nodes panel, on a phone and on a desktop.</summary>
+    private static async Task<string[]> MeasureButtonsAsync(IPage page)
+    {
+        const string script = """
+            buttons => buttons.map(button => {
+              const { x, y, width, height } = button.getBoundingClientRect();
+              return `${button.ariaLabel ?? button.textContent} ${[x + scrollX, y + scrollY, width, height].map(Math.round)}`;
+            })
+            """;
+        var boxes = new List<string>();
+        foreach (int width in (int[])[390, 1280])
+        {
+            await page.SetViewportSizeAsync(width, 800);
+            boxes.AddRange(await page.Locator(".panel:has(.nodes) button").EvaluateAllAsync<string[]>(script));
+        }
+
+        Assert.NotEmpty(boxes);
+        return [.. boxes];
+    }
 
     private static async Task ActAsync(IPage page, string action, string node, bool isAsked)
     {

@@ -46,6 +46,9 @@ const nodeActions = {
   },
 };
 
+/** The buttons of every card in every state, three to a row. No action ever takes the position of another. */
+export const actionNames = ['start', 'stop', 'kill', 'resume', 'suspend', 'restart', 'heal', 'cut', 'lead'];
+
 /** The actions that make sense for a node as it is, by name. */
 export function actionsFor(node, role) {
   if (!node.configured) {

@@ -1,17 +1,17 @@
 // The nodes: role, term, how far each is, and everything that can be done to it.
 
-import { h, keyed, setClass, setHidden, setText } from '../core/dom.js';
+import { h, isAvailable, keyed, setAvailable, setClass, setHidden, setText } from '../core/dom.js';
 import { count, duration, ms, plural, signedUs, us } from '../core/format.js';
 import { panel } from '../core/panel.js';
 import { nodeClass, roleOf, roleText } from '../core/palette.js';
-import { act, actionLabel, actionsFor, startCluster, stopCluster } from './actions.js';
+import { act, actionLabel, actionNames, actionsFor, startCluster, stopCluster } from './actions.js';
 
 const downRoles = ['down', 'suspended', 'silent', 'unknown'];
 
 /** The cards of all nodes, and what their roles mean together. */
 export function nodesPanel(app) {
-  const start = h('button', { type: 'button', class: 'primary', text: 'Start the cluster', on: { click: () => startCluster(start) } });
-  const stop = h('button', { type: 'button', class: 'plain', text: 'Stop the cluster', on: { click: () => stopCluster(stop) } });
+  const start = h('button', { type: 'button', class: 'primary', text: 'Start the cluster', on: { click: () => isAvailable(start) && startCluster(start) } });
+  const stop = h('button', { type: 'button', class: 'plain', text: 'Stop the cluster', on: { click: () => isAvailable(stop) && stopCluster(stop) } });
   const summary = h('p', { class: 'summary', role: 'status' });
   const kafka = h('p', { class: 'node-kafka' });
   const list = h('ul', { class: 'nodes' });
@@ -23,9 +23,8 @@ export function nodesPanel(app) {
       const { nodes } = app.state;
       const roles = nodes.map(roleOf);
       const downCount = roles.filter(role => role === 'down').length;
-      setHidden(start, downCount === 0);
-      setHidden(stop, downCount === nodes.length);
-      setText(start, downCount === nodes.length ? 'Start the cluster' : 'Start what is down');
+      setAvailable(start, downCount > 0);
+      setAvailable(stop, downCount < nodes.length);
       setText(summary, sentence(app.state, roles));
       const addresses = nodes.map(node => node.kafka).filter(Boolean);
       setHidden(kafka, addresses.length === 0);
@@ -42,7 +41,7 @@ function sentence(state, roles) {
   const upCount = roles.filter(role => !downRoles.includes(role)).length;
   const spare = upCount - cutCount - (Math.floor(roles.length / 2) + 1);
   return upCount === 0 ? 'No node is up. Start the cluster to publish and read.'
-    : spare < 0 ? `${upCount - cutCount} of ${roles.length} nodes reach each other: no majority, so nothing can be published.`
+    : spare < 0 ? `${upCount - cutCount} of ${roles.length} nodes are connected: no majority, so publishing fails.`
     : state.leader === null ? 'The nodes are electing a leader.'
     : spare === 0 && roles.length > 1 ? `${state.leader} leads term ${state.term}. No other node may fail now.`
     : `${state.leader} leads term ${state.term}. ${spare === 0 ? 'There is no other node.' : `${plural(spare, 'node')} may fail without harm.`}`;
@@ -57,7 +56,7 @@ function makeCard(node, index) {
     lag: h('dd'),
     clock: h('dd'),
     uptime: h('dd'),
-    buttons: h('div', { class: 'node-buttons' }),
+    buttons: actionNames.map(name => makeButton(node.id, name)),
   };
   const term = (label, value) => h('div', {}, h('dt', { text: label }), value);
   parts.element = h('li', { class: `node ${nodeClass(index)}`, data: { node: node.id } },
@@ -68,7 +67,7 @@ function makeCard(node, index) {
     h('dl', { class: 'node-facts' },
       term('Term', parts.term), term('Commit', parts.commit), term('Lag', parts.lag), term('Clock', parts.clock),
       term('Up for', parts.uptime)),
-    parts.buttons);
+    h('div', { class: 'node-buttons' }, ...parts.buttons));
   return parts;
 }
 
@@ -78,18 +77,20 @@ function showCard(card, node, state) {
   setText(card.role, roleText(role));
   setClass(card.role, `role role-${role}`);
   card.element.dataset.role = role;
-  setText(card.note, noteOf(node, role, status));
+  card.note.title = noteOf(node, role, status);
+  setText(card.note, card.note.title);
   setText(card.term, count(status?.term));
   setText(card.commit, count(status?.commitIndex));
   const lag = state.point.nodes.find(each => each.id === node.id)?.lag;
   setText(card.lag, status ? lag === 0 ? 'none' : count(lag) : '–');
   setText(card.clock, status?.clock ? clockText(status.clock) : '–');
   setText(card.uptime, status ? duration(status.uptimeMs) : '–');
-  showButtons(card, node, role);
+  const available = actionsFor(node, role);
+  actionNames.forEach((name, i) => setAvailable(card.buttons[i], available.includes(name)));
 }
 
 function clockText(clock) {
-  return clock.boundUs === null ? `${signedUs(clock.offsetUs)}, not synchronized` : `${signedUs(clock.offsetUs)} ± ${us(clock.boundUs)}`;
+  return clock.boundUs === null ? `${signedUs(clock.offsetUs)}, not synced` : `${signedUs(clock.offsetUs)} ± ${us(clock.boundUs)}`;
 }
 
 function noteOf(node, role, status) {
@@ -105,25 +106,18 @@ function noteOf(node, role, status) {
     : role === 'leader' ? 'Takes every write.' : status?.leader ? `Follows ${status.leader}.` : 'Knows no leader.';
 }
 
-function showButtons(card, node, role) {
-  const names = actionsFor(node, role);
-  if (card.names === names.join()) {
-    return;
-  }
-
-  card.names = names.join();
-  const isFocused = card.buttons.contains(document.activeElement);
-  card.buttons.replaceChildren(...names.map(name => {
-    const button = h('button', {
-      type: 'button',
-      class: name === 'kill' ? 'danger' : name === 'start' || name === 'resume' || name === 'heal' ? 'primary' : 'plain',
-      text: actionLabel(name),
-      'aria-label': `${actionLabel(name)} ${node.id}`,
-      on: { click: () => act(button, node.id, name) },
-    });
-    return button;
-  }));
-  if (isFocused) {
-    card.buttons.querySelector('button')?.focus();
-  }
+/**
+ * @param {string} id of the node
+ * @param {string} name of the action
+ * @returns {HTMLElement}
+ */
+function makeButton(id, name) {
+  const button = h('button', {
+    type: 'button',
+    class: name === 'kill' ? 'danger' : name === 'start' || name === 'resume' || name === 'heal' ? 'primary' : 'plain',
+    text: actionLabel(name),
+    'aria-label': `${actionLabel(name)} ${id}`,
+    on: { click: () => isAvailable(button) && act(button, id, name) },
+  });
+  return button;
 }

@@ -34,6 +34,14 @@ export function openDialog(title, content, buttons) {
       dialog.close();
     }
   });
+
+  // The second click of a double click must not press a destructive button that has just appeared under the pointer.
+  dialog.addEventListener('click', event => {
+    if (event.detail > 1 && event.target.matches('button.danger')) {
+      event.preventDefault();
+      event.stopPropagation();
+    }
+  }, { capture: true });
   dialog.showModal();
   return dialog;
 }

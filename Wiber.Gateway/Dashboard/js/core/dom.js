@@ -57,6 +57,25 @@ export function setHidden(element, isHidden) {
   }
 }
 
+/**
+ * Marks a button as applicable or not. Unlike a hidden or disabled button, it keeps its position and the keyboard focus.
+ * @param {HTMLElement} button
+ * @param {boolean} isApplicable
+ */
+export function setAvailable(button, isApplicable) {
+  if (isAvailable(button) !== isApplicable) {
+    button.setAttribute('aria-disabled', String(!isApplicable));
+  }
+}
+
+/**
+ * @param {HTMLElement} button
+ * @returns {boolean}
+ */
+export function isAvailable(button) {
+  return button.getAttribute('aria-disabled') !== 'true';
+}
+
 /** Gives a list of elements the children that belong to these items, made once for each key and kept. */
 export function keyed(parent, items, keyOf, make, update) {
   const known = parent.keyedChildren ??= new Map();

@@ -11,7 +11,7 @@ export function showFacts(parent, app) {
   const up = state.nodes.filter(node => !['down', 'suspended', 'silent', 'unknown'].includes(roleOf(node))).length;
   const majority = Math.floor(state.nodes.length / 2) + 1;
   setText(facts.cluster, state.cluster ?? 'cluster');
-  setText(facts.leader, state.leader ?? (up === 0 ? 'none: no node is up' : 'none'));
+  setText(facts.leader, state.leader ?? 'none');
   setText(facts.term, count(state.term));
   setText(facts.up, `${up} of ${state.nodes.length}`);
   setText(facts.rate, rate(history.rate));

@@ -1,7 +1,7 @@
 // Reads in the order of timestamps: what the nodes hold back for them, letting it go, and such a read to look at.
 
 import { path, post, query } from '../core/api.js';
-import { h, keyed, setText } from '../core/dom.js';
+import { h, isAvailable, keyed, setAvailable, setText } from '../core/dom.js';
 import { confirm, perform } from '../core/dialog.js';
 import { beginning, count, moment, ms } from '../core/format.js';
 import { schedule } from '../core/frame.js';
@@ -33,7 +33,11 @@ export function orderingPanel(app) {
     }
 
     frame.ready();
-    keyed(rows, nodes, node => node.node, makeRow, showRow);
+
+    // A node that stops responding keeps its row, so that another node's button does not take its position.
+    const ids = new Set([...app.state?.nodes.map(node => node.id) ?? [], ...nodes.map(node => node.node)]);
+    const all = [...ids].map(id => nodes.find(node => node.node === id) ?? { node: id });
+    keyed(rows, all, node => node.node, makeRow, showRow);
     held.replaceChildren(...nodes.flatMap(node => node.next).slice(0, 12).map(each => h('li', {
       text: `${each.topic}/${each.partition} @ ${each.offset} waits since ${moment(each.timestamp)}`,
     })));
@@ -115,16 +119,17 @@ function line(message) {
 function makeRow(node) {
   const parts = Object.fromEntries(['readers', 'held', 'oldest', 'delivered', 'reordered', 'late'].map(name => [name, h('td', { class: 'number' })]));
   const force = h('button', { type: 'button', class: 'plain', text: 'Force delivery', 'aria-label': `Force delivery at ${node.node}`, on: {
-    click: () => forceDelivery(force, node.node),
+    click: () => isAvailable(force) && forceDelivery(force, node.node),
   } });
   parts.element = h('tr', {}, h('th', { scope: 'row', text: node.node }), ...Object.values(parts), h('td', {}, force));
-  return parts;
+  return { ...parts, force };
 }
 
 function showRow(row, node) {
+  setAvailable(row.force, node.held !== undefined);
   setText(row.readers, count(node.readers));
-  setText(row.held, node.heldMax === 0 ? count(node.held) : `${count(node.held)} of ${count(node.heldMax)}`);
-  setText(row.oldest, node.held === 0 ? '–' : ms(node.oldestAgeMs));
+  setText(row.held, node.heldMax ? `${count(node.held)} of ${count(node.heldMax)}` : count(node.held));
+  setText(row.oldest, node.held ? ms(node.oldestAgeMs) : '–');
   setText(row.delivered, count(node.delivered));
   setText(row.reordered, count(node.reordered));
   setText(row.late, count(node.late));

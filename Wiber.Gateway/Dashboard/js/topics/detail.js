@@ -21,8 +21,10 @@ export function topicDetail(app) {
   const dead = h('a', { class: 'button', text: 'Dead letters' });
   const empty = button('Empty', () => emptyTopic(empty, topic, () => poll.start()), 'danger');
   const forget = button('Delete', () => deleteTopic(forget, topic), 'danger');
+
+  // The link to dead letters appears and disappears, so it is last: it must not shift Empty and Delete.
   const actions = h('div', { class: 'panel-tools' },
-    messages, dead, button('Settings', () => askSettings(topic, () => poll.start())), commandButton(() => topicCommands(name)), empty, forget);
+    messages, button('Settings', () => askSettings(topic, () => poll.start())), commandButton(() => topicCommands(name)), empty, forget, dead);
   const about = facts(['Messages', 'Size on each node', 'Stored', 'Kept', 'Largest message', 'A publish waits for']);
   const partitions = h('tbody');
   const frame = panel({ title: 'Topic', back: ['All topics', addressOf('topics')] }, actions, about.element,
