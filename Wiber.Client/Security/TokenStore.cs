@@ -1,4 +1,5 @@
 using System.Globalization;
+using Wiber.Client.Files;
 
 namespace Wiber.Client.Security;
 
@@ -13,16 +14,16 @@ public sealed class TokenStore : IAsyncDisposable
     private readonly CancellationTokenSource _stop = new();
     private readonly string _path;
     private readonly Action<string> _tell;
+    private readonly WatchedFile _file;
     private readonly Task _watching;
     private volatile Snapshot _current;
-    private (DateTime Written, long Bytes) _seen;
     private string? _lastProblem;
 
     private TokenStore(string path, Action<string> tell)
     {
         _path = path;
         _tell = tell;
-        _seen = Look();
+        _file = new WatchedFile(path);
         _current = Snapshot.Of(TokenFile.Read(path), []);
         _watching = WatchAsync();
     }
@@ -53,9 +54,9 @@ public sealed class TokenStore : IAsyncDisposable
         using var timer = new PeriodicTimer(LookInterval);
         while (await timer.WaitForNextTickAsync(_stop.Token).ConfigureAwait(false))
         {
-            if (Look() is var now && now != _seen)
+            // A failed load is retried even if the file is unchanged: the cause may have been a lack of file descriptors.
+            if (await _file.HasChangedAsync(_stop.Token).ConfigureAwait(false) || _lastProblem is not null)
             {
-                _seen = now;
                 Reload();
             }
         }
@@ -75,7 +76,7 @@ public sealed class TokenStore : IAsyncDisposable
                 $"API tokens: {next.Grants.Count} now, {revoked.Length} revoked or changed"));
             foreach (Grant grant in revoked)
             {
-                grant.Revoke();
+                Revoke(grant);
             }
         }
         catch (SecurityFileException exception)
@@ -88,17 +89,16 @@ public sealed class TokenStore : IAsyncDisposable
         }
     }
 
-    private (DateTime Written, long Bytes) Look()
+    /// <summary>A callback that throws must not end the watch, or no later revocation would take effect.</summary>
+    private void Revoke(Grant grant)
     {
         try
         {
-            var file = new FileInfo(_path);
-            return (file.LastWriteTimeUtc, file.Length);
+            grant.Revoke();
         }
-        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        catch (AggregateException error)
         {
-            // Reading it tells what is wrong.
-            return default;
+            _tell($"API token \"{grant.Name}\" is revoked, but closing one of its connections failed: {error.Message}");
         }
     }
 
