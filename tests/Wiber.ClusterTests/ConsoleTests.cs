@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
+using Wiber.Testing;
 
 namespace Wiber.ClusterTests;
 
@@ -88,17 +89,12 @@ public sealed class ConsoleTests : IAsyncLifetime
             node => Assert.Equal("down", node.GetProperty("state").GetString()));
     }
 
-    [Theory]
+    [UnixTheory("needs /bin/sh to close a standard stream")]
     [InlineData("send", "<&-", 1, "standard input is closed")]
     [InlineData("send", "<&- >&-", 1, "standard input is closed")]
     [InlineData("receive", ">&-", 2, "standard output is closed")]
     public async Task A_standard_stream_that_is_closed_is_told_of_at_once(string verb, string closing, int exitCode, string told)
     {
-        if (OperatingSystem.IsWindows())
-        {
-            return;
-        }
-
         (int ended, _, string errors) = await ProgramRun.OfAsync(
             "/bin/sh",
             ["-c", $"exec \"$0\" {verb} t --config \"$1\" {closing}", ProgramRun.Locate("Wiber.Tui", "wiber"), ConfigPath],

@@ -79,11 +79,13 @@ Describe 'The module' {
 
     It 'ends an ephemeral cluster with its session, which <Name>' -ForEach @(
         @{ Name = 'ends'; End = '' }
-        if (-not $IsWindows) {
-            @{ Name = 'loses its terminal'; End = '/bin/kill -HUP $PID; Start-Sleep 60' }
-            @{ Name = 'is told to end'; End = '/bin/kill -TERM $PID; Start-Sleep 60' }
-        }
+        @{ Name = 'loses its terminal'; End = '/bin/kill -HUP $PID; Start-Sleep 60' }
+        @{ Name = 'is told to end'; End = '/bin/kill -TERM $PID; Start-Sleep 60' }
     ) {
+        if ($IsWindows -and $End) {
+            Set-ItResult -Skipped -Because 'Windows has no SIGHUP or SIGTERM'
+        }
+
         $cluster = Invoke-PowerShell "`$ProgressPreference = 'SilentlyContinue'; Import-Module '$path'; `$c = Start-WiberCluster -Ephemeral -Nodes 1 -Timeout 60 -PassThru; `"`$(`$c.Config)|`$(`$c.Nodes.ProcessId)`"; $End"
         $config, $processId = $cluster -split '\|'
         $processId | Should -Match '^\d+$'

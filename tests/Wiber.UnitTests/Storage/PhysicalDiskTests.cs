@@ -1,5 +1,6 @@
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
+using Wiber.UnitTests.Client.Processes;
 using static Wiber.UnitTests.Storage.StoreFixture;
 
 namespace Wiber.UnitTests.Storage;
@@ -144,15 +145,9 @@ public sealed class PhysicalDiskTests : IDisposable
         Assert.Contains("a record of a later write", damage.Message, StringComparison.Ordinal);
     }
 
-    [Fact]
+    [LinuxFact("other systems may create a sparse file that is larger than the disk")]
     public void Space_that_is_not_there_is_a_full_disk_and_leaves_no_file()
     {
-        if (OperatingSystem.IsWindows() || OperatingSystem.IsMacOS())
-        {
-            // Sparse files there may promise what they do not have.
-            return;
-        }
-
         var disk = new PhysicalDisk(_folder);
         Assert.Throws<DiskFullException>(() => disk.Create("file", 1L << 50));
         Assert.False(disk.Exists("file"));

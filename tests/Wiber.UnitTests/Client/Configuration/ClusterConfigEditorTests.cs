@@ -1,5 +1,7 @@
+using System.Runtime.Versioning;
 using System.Text;
 using Wiber.Client.Configuration;
+using Wiber.Testing;
 
 namespace Wiber.UnitTests.Client.Configuration;
 
@@ -132,14 +134,10 @@ public sealed class ClusterConfigEditorTests : IDisposable
             $"{FilePath}:2: node: the nodes are not written as [[node]] tables; edit the file by hand", error.Message);
     }
 
-    [Fact]
+    [UnixFact("Windows has no Unix file modes")]
+    [UnsupportedOSPlatform("windows")]
     public void A_link_to_the_file_stays_a_link_and_the_file_keeps_its_rights()
     {
-        if (OperatingSystem.IsWindows())
-        {
-            return;
-        }
-
         Write(Head + First);
         File.SetUnixFileMode(FilePath, UnixFileMode.UserRead | UnixFileMode.UserWrite);
         string link = Path.Combine(_directory.FullName, "link.toml");

@@ -2,8 +2,10 @@ using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
+using System.Runtime.Versioning;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
+using Wiber.Testing;
 
 namespace Wiber.UnitTests.Client.Processes;
 
@@ -103,15 +105,11 @@ public sealed class NodeFilesTests : IDisposable
         Assert.Equal(unpacked, NodeExecutable.Locate(null, [], [links, tools]));
     }
 
-    [Fact]
+    [UnixFact("Windows has no Unix file modes")]
+    [UnsupportedOSPlatform("windows")]
     public void An_executable_that_lost_its_right_to_be_one_is_given_it_again()
     {
         string path = Touch(_directory, "wiber-node");
-        if (OperatingSystem.IsWindows())
-        {
-            return;
-        }
-
         File.SetUnixFileMode(path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead);
 
         ProcessStartInfo start = NodeExecutable.StartOf(path);

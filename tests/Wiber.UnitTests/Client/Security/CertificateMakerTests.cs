@@ -1,6 +1,8 @@
 using System.Net.Security;
+using System.Runtime.Versioning;
 using System.Security.Cryptography.X509Certificates;
 using Wiber.Client.Security;
+using Wiber.Testing;
 
 namespace Wiber.UnitTests.Client.Security;
 
@@ -61,14 +63,10 @@ public sealed class CertificateMakerTests : IDisposable
         Assert.Equal(before, Directory.GetFiles(Path.Combine(_folder, "a")).Order().Select(File.ReadAllText));
     }
 
-    [Fact]
+    [UnixFact("Windows has no Unix file modes")]
+    [UnsupportedOSPlatform("windows")]
     public void Keys_are_their_owners_alone_and_one_that_others_can_read_is_refused()
     {
-        if (OperatingSystem.IsWindows())
-        {
-            return;
-        }
-
         Make("a", "n1").Dispose();
         string folder = Path.Combine(_folder, "a");
         string key = Path.Combine(folder, "n1.key");

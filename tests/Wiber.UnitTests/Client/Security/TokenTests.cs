@@ -1,3 +1,4 @@
+using System.Runtime.Versioning;
 using Wiber.Client;
 using Wiber.Client.Security;
 using Wiber.Testing;
@@ -81,14 +82,10 @@ public sealed class TokenTests : IDisposable
         Assert.DoesNotContain("wiber_", error.Message, StringComparison.Ordinal);
     }
 
-    [Fact]
+    [UnixFact("Windows has no Unix file modes")]
+    [UnsupportedOSPlatform("windows")]
     public void A_file_that_others_can_change_is_refused()
     {
-        if (OperatingSystem.IsWindows())
-        {
-            return;
-        }
-
         Write("ana write HASH");
         File.SetUnixFileMode(FilePath, UnixFileMode.UserRead | UnixFileMode.OtherWrite);
         Assert.Contains(
