@@ -1,6 +1,7 @@
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
+using Wiber.Client.Files;
 using Wiber.Client.Processes;
 using Wiber.Tui.Monitor.Actions;
 using Wiber.Tui.Monitor.Events;
@@ -24,9 +25,9 @@ internal sealed class NodeRoster(
     private readonly Lock _sync = new();
     private readonly Dictionary<string, NodeSources> _sources = [];
     private readonly PollSignal _due = new();
+    private readonly WatchedFile _file = new(config.FilePath);
     private volatile ClusterConfig _config = config;
     private volatile IReadOnlyList<ClusterMember> _members = [];
-    private DateTime _readAt = File.GetLastWriteTimeUtc(config.FilePath);
     private List<NodeConfig> _followed = [];
     private string? _problem;
 
@@ -77,13 +78,11 @@ internal sealed class NodeRoster(
 
     private async Task ReadAgainAsync(CancellationToken cancellationToken)
     {
-        DateTime writtenAt = File.GetLastWriteTimeUtc(_config.FilePath);
-        if (writtenAt == _readAt)
+        if (!await _file.HasChangedAsync(cancellationToken))
         {
             return;
         }
 
-        _readAt = writtenAt;
         try
         {
             _config = ClusterConfig.Load(_config.FilePath);
