@@ -86,14 +86,9 @@ public sealed class DaemonTests : IDisposable
         }
     }
 
-    [Fact]
+    [UnixFact("Windows has no systemd")]
     public async Task A_node_tells_systemd_when_it_is_up_and_when_it_stops()
     {
-        if (OperatingSystem.IsWindows())
-        {
-            return;
-        }
-
         NodeConfig node = FreePorts.PickNodes(1).Single();
         string path = Path.Combine(_folder, "notify");
         using var systemd = new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified);

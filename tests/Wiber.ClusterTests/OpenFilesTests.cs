@@ -15,14 +15,9 @@ public sealed class OpenFilesTests
     private const int FilesMax = 600;
     private const int Connections = 700;
 
-    [Fact]
+    [UnixFact("Windows has no ulimit")]
     public async Task Connections_never_take_the_files_that_the_node_needs()
     {
-        if (OperatingSystem.IsWindows())
-        {
-            return;
-        }
-
         string folder = Directory.CreateTempSubdirectory("wiber-files-").FullName;
         try
         {

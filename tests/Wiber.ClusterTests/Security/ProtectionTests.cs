@@ -1,4 +1,5 @@
 using System.Net;
+using System.Runtime.Versioning;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
@@ -38,25 +39,17 @@ public sealed class ProtectionTests : IDisposable
         Assert.Contains("cannot listen on 192.0.2.1", (await RunNodeAsync()).Errors, StringComparison.Ordinal);
     }
 
-    [Fact]
+    [UnixFact("Windows has no Unix file modes")]
+    [UnsupportedOSPlatform("windows")]
     public async Task A_new_data_folder_is_closed_to_others_and_one_that_is_there_stays_as_it_is()
     {
-        if (OperatingSystem.IsWindows())
-        {
-            return;
-        }
-
         const UnixFileMode open = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute
             | UnixFileMode.GroupRead | UnixFileMode.GroupExecute | UnixFileMode.OtherRead | UnixFileMode.OtherExecute;
         await using TestCluster cluster = await TestCluster.StartAsync(
             nodes: 2, profile: TestProfile.Local, prepare: config =>
             {
                 Directory.CreateDirectory(config.Nodes[1].DataDirectory);
-                if (!OperatingSystem.IsWindows())
-                {
-                    File.SetUnixFileMode(config.Nodes[1].DataDirectory, open);
-                }
-
+                File.SetUnixFileMode(config.Nodes[1].DataDirectory, open);
                 return Task.CompletedTask;
             });
         Assert.Equal(UnixFileMode.None, RightsOf("n1") & (UnixFileMode.OtherRead | UnixFileMode.OtherWrite | UnixFileMode.OtherExecute));
