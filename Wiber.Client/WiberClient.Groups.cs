@@ -72,7 +72,7 @@ public sealed partial class WiberClient
         string query = string.Create(CultureInfo.InvariantCulture, $"waitMs={(long)wait.TotalMilliseconds}");
         byte[] body = JsonSerializer.SerializeToUtf8Bytes(heartbeat, WiberJsonContext.Default.GroupHeartbeat);
         ApiRequest request = Change(HttpMethod.Post, $"{MemberPath(group, member)}/heartbeat?{query}", body);
-        request = request with { Timeout = request.Timeout + wait, AttemptTimeout = request.AttemptTimeout + wait };
+        request = request with { Timeout = request.Timeout + wait, AttemptTimeout = request.AttemptTimeout + wait, Wait = wait };
         byte[] answer = await _sender.SendAsync(request, cancellationToken).ConfigureAwait(false);
         return Read(answer, WiberJsonContext.Default.GroupAssignment);
     }

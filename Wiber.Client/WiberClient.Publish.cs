@@ -343,6 +343,7 @@ public sealed partial class WiberClient
             Headers = request.Headers,
             Timeout = _options.CallTimeout + request.Wait,
             AttemptTimeout = _options.AttemptTimeout + request.Wait,
+            Wait = request.Wait,
             LeavesBody = true,
 
             // The producers of batches are within them, and may be none.

@@ -60,6 +60,12 @@ public sealed partial class WiberClient
             return published;
         }
 
+        if (first.Error is { Status: null } && Environment.TickCount64 - begun.Start >= _options.AttemptTimeout.TotalMilliseconds / 2)
+        {
+            // The connection did not break at once, as it does when a process ends.
+            _exchange.Health[begun.Node].NoteSilence(begun.Start);
+        }
+
         return await SendOpenAsync(
             [message],
             begun.Window,

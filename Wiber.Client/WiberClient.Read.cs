@@ -69,7 +69,8 @@ public sealed partial class WiberClient
 
     /// <summary>
     /// Reads messages of a topic without end, those of a partition in order, each offset once, waiting for new ones, whichever
-    /// nodes come and go. A topic that does not exist is waited for, and is then read from its first message.
+    /// nodes come and go. A topic that does not exist is waited for, and is then read from its first message. While no node has a
+    /// majority, it keeps retrying.
     /// </summary>
     /// <param name="topic">The topic.</param>
     /// <param name="start">Where to start.</param>
@@ -80,12 +81,22 @@ public sealed partial class WiberClient
     /// Refused; or no node answered within the call timeout, unless <see cref="WiberClientOptions.WaitsForCluster"/> says to wait:
     /// reading may be taken up again behind the last message received.
     /// </exception>
-    public async IAsyncEnumerable<Message> ReceiveAsync(
+    public IAsyncEnumerable<Message> ReceiveAsync(
         string topic,
         FetchStart start,
         int? partition = null,
         MessageFilter? filter = null,
-        [EnumeratorCancellation] CancellationToken cancellationToken = default)
+        CancellationToken cancellationToken = default) =>
+        ReceiveAsync(topic, start, partition, filter, waitsForMajority: true, cancellationToken);
+
+    /// <summary>Receives; without <paramref name="waitsForMajority"/> it throws <c>no_leader</c>, for callers that report and retry.</summary>
+    internal async IAsyncEnumerable<Message> ReceiveAsync(
+        string topic,
+        FetchStart start,
+        int? partition,
+        MessageFilter? filter,
+        bool waitsForMajority,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         TopicPosition? position = null;
 
@@ -95,8 +106,8 @@ public sealed partial class WiberClient
         {
             long asked = Environment.TickCount64;
             FetchStart from = position is null ? start : FetchStart.At(position);
-            if (await FetchIfThereAsync(topic, from, wait, partition, filter, null, cancellationToken).ConfigureAwait(false)
-                is not { } answer)
+            if (await FetchIfThereAsync(topic, from, wait, partition, filter, null, waitsForMajority, cancellationToken)
+                .ConfigureAwait(false) is not { } answer)
             {
                 (start, wait) = (start.InNewTopic(), ReceiveWait);
                 continue;
@@ -155,8 +166,8 @@ public sealed partial class WiberClient
         TimeSpan wait = TimeSpan.Zero;
         while (true)
         {
-            if (await FetchIfThereAsync(topic, start, wait, partition, filter, order, cancellationToken).ConfigureAwait(false)
-                is not { } answer)
+            if (await FetchIfThereAsync(topic, start, wait, partition, filter, order, waitsForMajority: true, cancellationToken)
+                .ConfigureAwait(false) is not { } answer)
             {
                 (start, wait) = (start.InNewTopic(), ReceiveWait);
                 continue;
@@ -243,19 +254,27 @@ public sealed partial class WiberClient
         int? partition,
         MessageFilter? filter,
         TimestampOrder? order,
+        bool waitsForMajority,
         CancellationToken cancellationToken)
     {
-        try
+        while (true)
         {
-            return await WaitForClusterAsync(
-                () => FetchSurelyAsync(
-                    topic, start, ReceiveLimit, wait, partition, filter, order: order, cancellationToken: cancellationToken),
-                cancellationToken).ConfigureAwait(false);
-        }
-        catch (WiberApiException error) when (error.Code == WiberErrorCodes.UnknownTopic)
-        {
-            await Task.Delay(ReceivePause, cancellationToken).ConfigureAwait(false);
-            return null;
+            try
+            {
+                return await WaitForClusterAsync(
+                    () => FetchSurelyAsync(
+                        topic, start, ReceiveLimit, wait, partition, filter, order: order, cancellationToken: cancellationToken),
+                    cancellationToken).ConfigureAwait(false);
+            }
+            catch (WiberApiException error) when (error.Code == WiberErrorCodes.UnknownTopic)
+            {
+                await Task.Delay(ReceivePause, cancellationToken).ConfigureAwait(false);
+                return null;
+            }
+            catch (WiberApiException error) when (error.Code == WiberErrorCodes.NoLeader && waitsForMajority && wait > TimeSpan.Zero)
+            {
+                await Task.Delay(ClusterPause, cancellationToken).ConfigureAwait(false);
+            }
         }
     }
 
@@ -378,5 +397,17 @@ public sealed partial class WiberClient
             Scheme = node.Scheme == Uri.UriSchemeHttps ? Uri.UriSchemeWss : Uri.UriSchemeWs,
         };
         return _exchange.ConnectAsync(target.Uri, cancellationToken);
+    }
+
+    /// <summary>
+    /// Completes when a node has stopped responding to health checks while another node responds. Use it to end a stream whose
+    /// connection shows no error, such as when the node's process is suspended or its host has vanished.
+    /// </summary>
+    /// <param name="node">Base address of its client API.</param>
+    /// <param name="cancellationToken">Ends the watch.</param>
+    public Task WaitUntilSilentAsync(Uri node, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(node);
+        return _probe.WaitUntilSilentAsync(node, ReceiveWait, Environment.TickCount64, cancellationToken);
     }
 }

@@ -28,6 +28,7 @@ public sealed partial class WiberClient : IDisposable
     private readonly NodeDirectory _directory;
     private readonly ClusterGuard? _guard;
     private readonly NodeExchange _exchange;
+    private readonly LivenessProbe _probe;
     private readonly FailoverSender _sender;
     private readonly AttemptReport _report;
     private volatile PublishWindow _window = new();
@@ -69,7 +70,8 @@ public sealed partial class WiberClient : IDisposable
             Speaker = _options.Kafka,
         };
         _report = new AttemptReport(_options.Report);
-        _sender = new FailoverSender(_directory, _exchange, _report);
+        _probe = new LivenessProbe(_directory, _exchange, _options.ConnectTimeout);
+        _sender = new FailoverSender(_directory, _exchange, _report, _probe);
         _publishLimit = new SemaphoreSlim(RequestsAtOnceMax);
         _readLimit = new SemaphoreSlim(RequestsAtOnceMax);
     }
@@ -81,7 +83,8 @@ public sealed partial class WiberClient : IDisposable
         _directory = other._directory;
         _exchange = other._exchange.WithToken(token);
         _report = other._report;
-        _sender = new FailoverSender(_directory, _exchange, _report);
+        _probe = other._probe;
+        _sender = new FailoverSender(_directory, _exchange, _report, _probe);
         _publishLimit = other._publishLimit;
         _readLimit = other._readLimit;
     }
@@ -148,6 +151,7 @@ public sealed partial class WiberClient : IDisposable
         PathAndQuery = pathAndQuery,
         Timeout = _options.CallTimeout + waiting,
         AttemptTimeout = _options.AttemptTimeout + waiting,
+        Wait = waiting,
         Limit = waiting > TimeSpan.Zero ? null : _readLimit,
     };
 }
@@ -164,7 +168,10 @@ public sealed record WiberClientOptions
     /// <summary>How long one node may take to answer before the next is tried. Default 3 s.</summary>
     public TimeSpan AttemptTimeout { get; init; } = TimeSpan.FromSeconds(3);
 
-    /// <summary>How long a connection may take to open. Default 1 s.</summary>
+    /// <summary>
+    /// How much longer than another node a node may take to accept a connection or pass a health check before the call moves to the
+    /// next node. A connection that is slow for every node may take 10 s, or this time if it is longer. Default 1 s.
+    /// </summary>
     public TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
@@ -173,7 +180,10 @@ public sealed record WiberClientOptions
     /// </summary>
     public bool CorrectTimestamps { get; init; }
 
-    /// <summary>How long each node may take to answer a question for its status. Default 1 s.</summary>
+    /// <summary>
+    /// How long each node may take to respond to a status request. Name resolution does not count, and a new connection adds up to 2 s.
+    /// Default 1 s.
+    /// </summary>
     public TimeSpan StatusTimeout { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>

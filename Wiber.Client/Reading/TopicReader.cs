@@ -218,5 +218,5 @@ public sealed class ClusterSource(
             cancellationToken: cancellationToken);
 
     public IAsyncEnumerable<Message> ReceiveAsync(FetchStart start, CancellationToken cancellationToken) =>
-        client.ReceiveAsync(topic, start, partition, filter, cancellationToken);
+        client.ReceiveAsync(topic, start, partition, filter, waitsForMajority: false, cancellationToken);
 }

@@ -23,22 +23,26 @@ internal sealed class AttemptReport(Action<string>? tell, TimeProvider? clock = 
     private long? _toldAt;
     private TimeSpan _interval;
     private bool _isTold;
-    private Uri? _leader;
+    private (Uri? Leader, Uri? Through) _route;
 
     /// <summary>A node named the leader. It is told once, however many calls are sent there.</summary>
-    public void NoteRedirect(Uri leader)
+    /// <param name="leader">The leader.</param>
+    /// <param name="through">The follower that forwards to it, if this client cannot reach the leader.</param>
+    public void NoteRedirect(Uri leader, Uri? through = null)
     {
         lock (_sync)
         {
-            if (leader == _leader)
+            if ((leader, through) == _route)
             {
                 return;
             }
 
-            _leader = leader;
+            _route = (leader, through);
         }
 
-        tell?.Invoke($"redirected to the leader at {leader.Authority}");
+        tell?.Invoke(through is null
+            ? $"redirected to the leader at {leader.Authority}"
+            : $"cannot reach the leader at {leader.Authority}; sending through {through.Authority}");
     }
 
     /// <summary>An attempt failed, and another one is made.</summary>

@@ -29,10 +29,9 @@ internal sealed class ClusterGuard(ClusterConfig config, SslClientAuthentication
     /// <exception cref="WiberApiException">Another cluster answers there.</exception>
     public async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken)
     {
-        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        Socket socket = await AttemptTimer.ConnectAsync(context, cancellationToken).ConfigureAwait(false);
         try
         {
-            await socket.ConnectAsync(context.DnsEndPoint, cancellationToken).ConfigureAwait(false);
             await RequireOwnAsync(socket, context, cancellationToken).ConfigureAwait(false);
             return new NetworkStream(socket, ownsSocket: true);
         }

@@ -12,8 +12,13 @@ namespace Wiber.Client.Transport;
 /// <param name="directory">The nodes.</param>
 /// <param name="exchange">The connections to them.</param>
 /// <param name="report">Told of redirects, failed attempts and answers; null for nobody.</param>
-internal sealed class FailoverSender(NodeDirectory directory, NodeExchange exchange, AttemptReport? report = null)
+/// <param name="probe">Ends attempts at silent nodes early; null to wait for their timeouts.</param>
+internal sealed class FailoverSender(
+    NodeDirectory directory, NodeExchange exchange, AttemptReport? report = null, LivenessProbe? probe = null)
 {
+    /// <summary>Followers stop naming a dead leader sooner, so one that is still named after this time is unreachable only from here.</summary>
+    private static readonly TimeSpan ForwardAfter = TimeSpan.FromSeconds(1);
+
     private static readonly TimeSpan LeaderWaitMax = TimeSpan.FromMilliseconds(500);
 
     /// <summary>With less than this left a write that is known not to be stored is not sent again; of a short call a quarter.</summary>
@@ -37,8 +42,9 @@ internal sealed class FailoverSender(NodeDirectory directory, NodeExchange excha
 
         // Where the search over the list stands, and the node to send to, which is another one after a redirect: a node that
         // keeps naming a dead leader must not keep the search from the rest of the list.
-        Uri position = request.First?.Node ?? directory.Preferred;
+        Uri position = request.First?.Node ?? SkipSilent(directory.Preferred, justFailed: null);
         Uri node = position;
+        Uri? leader = null;
         WiberApiException? last = null;
         WiberApiException? other = null;
         bool mayBeDone = false;
@@ -49,7 +55,7 @@ internal sealed class FailoverSender(NodeDirectory directory, NodeExchange excha
             while (true)
             {
                 Attempt attempt = asked.First?.Attempt ?? await TryAsync(asked, node, deadline.Token).ConfigureAwait(false);
-                asked = asked with { First = null };
+                bool isToForward = false;
                 if (attempt.Outcome is AttemptOutcome.Answered or AttemptOutcome.Refused)
                 {
                     report?.NoteAnswer(node);
@@ -57,7 +63,9 @@ internal sealed class FailoverSender(NodeDirectory directory, NodeExchange excha
 
                 if (attempt.Outcome == AttemptOutcome.Answered)
                 {
-                    directory.Prefer(node);
+                    // The response of a stalled node is valid, but the next call is to see what the majority has.
+                    bool isStalled = attempt.Headers?.NonValidated.Contains(WiberHeaders.Stalled) == true;
+                    directory.Prefer(isStalled ? After(node, justFailed: node) : node);
                     return attempt;
                 }
 
@@ -70,7 +78,9 @@ internal sealed class FailoverSender(NodeDirectory directory, NodeExchange excha
                     case AttemptOutcome.Refused:
                         throw Refused(attempt.Error!, request.IsWrite && mayBeDone);
                     case AttemptOutcome.Redirected:
-                        node = attempt.Leader!;
+                        leader = attempt.Leader!;
+                        isToForward = !asked.IsToForward && IsUnreachable(leader);
+                        node = isToForward ? node : leader;
                         break;
                     case AttemptOutcome.Unknown when request is { IsWrite: true, IsRepeatable: false }:
                         throw GaveUp(start, attempt.Error, mayBeDone: true);
@@ -86,8 +96,8 @@ internal sealed class FailoverSender(NodeDirectory directory, NodeExchange excha
 
                         (last, other) = attempt.Error!.Code == WiberErrorCodes.OtherCluster
                             ? (last, attempt.Error)
-                            : (attempt.Error, other);
-                        position = directory.After(position, justFailed: node);
+                            : (Explain(request, attempt.Error, last, node == leader), other);
+                        position = After(position, justFailed: node);
                         node = position;
                         break;
                 }
@@ -102,10 +112,15 @@ internal sealed class FailoverSender(NodeDirectory directory, NodeExchange excha
                     throw GaveUp(start, WithOther(last, other), request.IsResend || (request.IsWrite && mayBeDone));
                 }
 
-                asked = request.IsWrite ? request with { First = null, LeaderWait = LeaderWait(request, left - pause) } : request;
+                asked = request with
+                {
+                    First = null,
+                    IsToForward = isToForward,
+                    LeaderWait = request.IsWrite ? LeaderWait(request, left - pause) : TimeSpan.Zero,
+                };
                 if (attempt.Outcome == AttemptOutcome.Redirected)
                 {
-                    report?.NoteRedirect(node);
+                    report?.NoteRedirect(leader!, isToForward ? node : null);
                 }
                 else
                 {
@@ -127,7 +142,7 @@ internal sealed class FailoverSender(NodeDirectory directory, NodeExchange excha
     {
         if (request.Limit is not { } limit)
         {
-            return await exchange.TryAsync(request, node, cancellationToken).ConfigureAwait(false);
+            return await TryWatchedAsync(request, node, cancellationToken).ConfigureAwait(false);
         }
 
         try
@@ -148,12 +163,73 @@ internal sealed class FailoverSender(NodeDirectory directory, NodeExchange excha
 
         try
         {
-            return await exchange.TryAsync(request, node, cancellationToken).ConfigureAwait(false);
+            return await TryWatchedAsync(request, node, cancellationToken).ConfigureAwait(false);
         }
         finally
         {
             limit.Release();
         }
+    }
+
+    /// <summary>Sends a request once, and abandons it if its node goes silent while there are others to try.</summary>
+    private async Task<Attempt> TryWatchedAsync(ApiRequest request, Uri node, CancellationToken cancellationToken)
+    {
+        bool isOnlyNode = directory.Nodes is [var only] && only == node;
+        using AttemptWatch? watch = probe is null || isOnlyNode ? null : new AttemptWatch(probe, node, request.Wait, cancellationToken);
+        return await exchange.TryAsync(request, node, watch?.Token ?? cancellationToken).ConfigureAwait(false);
+    }
+
+    private Uri After(Uri position, Uri justFailed) => SkipSilent(directory.After(position, justFailed), justFailed);
+
+    /// <summary>Returns the first node from this one on that is not known to be silent, or this one if all are.</summary>
+    /// <remarks>Skipped nodes are checked in the background, so they are used again as soon as they respond.</remarks>
+    private Uri SkipSilent(Uri first, Uri? justFailed)
+    {
+        Uri node = first;
+        for (int i = 0; probe is not null && i <= directory.Nodes.Count; i++)
+        {
+            if (!exchange.Health[node].IsSilent)
+            {
+                return node;
+            }
+
+            _ = probe.CheckAsync(node);
+            node = directory.After(node, justFailed ?? node);
+        }
+
+        return first;
+    }
+
+    /// <summary>Whether requests for the leader have to go through a follower. A background check ends that state.</summary>
+    private bool IsUnreachable(Uri leader)
+    {
+        if (probe is null || exchange.Health[leader].FailingFor < ForwardAfter)
+        {
+            return false;
+        }
+
+        _ = probe.CheckAsync(leader);
+        return true;
+    }
+
+    /// <summary>Returns the error to report if the call fails after this attempt.</summary>
+    private static WiberApiException Explain(ApiRequest request, WiberApiException error, WiberApiException? last, bool isOfLeader)
+    {
+        if (error.Code != WiberErrorCodes.Unreachable)
+        {
+            return error;
+        }
+
+        // A reader keeps waiting for a cluster that has nodes but no majority.
+        if (request.Wait > TimeSpan.Zero && last?.Code == WiberErrorCodes.NoLeader)
+        {
+            return last;
+        }
+
+        return isOfLeader
+            ? new WiberApiException(
+                error.Code, null, $"this client reaches a follower, but not the leader that it names: {error.Detail}", error)
+            : error;
     }
 
     /// <summary>

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Http.Headers;
 using System.Net.Security;
+using System.Net.Sockets;
 using System.Net.WebSockets;
 using System.Security.Authentication;
 using System.Text.Json;
@@ -12,6 +13,12 @@ namespace Wiber.Client.Transport;
 /// <summary>Sends a request to one node and judges the answer. Holds the connections to all nodes.</summary>
 internal sealed class NodeExchange : IDisposable
 {
+    /// <summary>How long a connection may take to open at most: a resolver waits 5 s before it asks its second name server.</summary>
+    public static readonly TimeSpan SetupTimeMax = TimeSpan.FromSeconds(10);
+
+    /// <summary>How long an unused connection stays open.</summary>
+    public static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(1);
+
     /// <summary>The largest answer that is read.</summary>
     private const int AnswerBytesMax = 64 << 20;
 
@@ -28,7 +35,7 @@ internal sealed class NodeExchange : IDisposable
     private volatile bool _isDisposed;
 
     /// <summary>Makes connections of its own.</summary>
-    /// <param name="connectTimeout">How long a connection may take to open.</param>
+    /// <param name="connectTimeout">Raises <see cref="SetupTimeMax"/> if it is longer.</param>
     /// <param name="tls">Whom to trust where TLS is spoken; null for whom the system trusts.</param>
     /// <param name="token">The API token; null or empty for none.</param>
     /// <param name="guard">Opens the connections; null if any node will do that answers.</param>
@@ -47,8 +54,12 @@ internal sealed class NodeExchange : IDisposable
     {
         _invoker = invoker;
         _owner = owner;
+        Health = owner?.Health ?? new NodeHealth();
         _authorization = string.IsNullOrEmpty(token) ? null : new AuthenticationHeaderValue("Bearer", token);
     }
+
+    /// <summary>What the requests over these connections showed about the nodes.</summary>
+    public NodeHealth Health { get; }
 
     /// <summary>For whom the nodes speak, if not for themselves; errors then name that.</summary>
     public string? Speaker { get; init; }
@@ -99,31 +110,39 @@ internal sealed class NodeExchange : IDisposable
     public async Task<Attempt> TryAsync(ApiRequest request, Uri node, CancellationToken cancellationToken)
     {
         ThrowIfDisposed();
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        patience.CancelAfter(request.AttemptTimeout);
+        long start = Environment.TickCount64;
+        NodeContact contact = Health[node];
         using HttpRequestMessage message = request.ToHttp(node);
+        using var timer = new AttemptTimer(message, contact, request.AttemptTimeout, cancellationToken);
         message.Headers.Authorization = _authorization;
         try
         {
-            HttpResponseMessage response = await _invoker.SendAsync(message, patience.Token).ConfigureAwait(false);
+            HttpResponseMessage response = await _invoker.SendAsync(message, timer.Token).ConfigureAwait(false);
+            contact.NoteResponse();
             if (request.LeavesBody && response.IsSuccessStatusCode)
             {
-                return new Attempt(AttemptOutcome.Answered) { Response = response };
+                return new Attempt(AttemptOutcome.Answered) { Response = response, Headers = response.Headers };
             }
 
             using (response)
             {
-                byte[] body = await ReadBodyAsync(response, patience.Token).ConfigureAwait(false);
+                byte[] body = await ReadBodyAsync(response, timer.Token).ConfigureAwait(false);
                 return Judge(response, body, node, Speaker);
             }
         }
         catch (OperationCanceledException error)
         {
+            if (!cancellationToken.IsCancellationRequested)
+            {
+                contact.NoteSilence(start);
+            }
+
             return Failed(message, new WiberApiException(
                 WiberErrorCodes.Unreachable, null, $"{node.Authority} did not answer in time", error));
         }
         catch (Exception error) when (error is not WiberApiException)
         {
+            contact.NoteFailure();
             return Failed(message, Unreachable(node, error));
         }
     }
@@ -150,10 +169,11 @@ internal sealed class NodeExchange : IDisposable
             AllowAutoRedirect = false,
             UseCookies = false,
             UseProxy = false,
-            ConnectTimeout = connectTimeout,
-            PooledConnectionIdleTimeout = TimeSpan.FromMinutes(1),
+            ConnectTimeout = connectTimeout > TimeSpan.Zero && connectTimeout < SetupTimeMax ? SetupTimeMax : connectTimeout,
+            PooledConnectionIdleTimeout = IdleTimeout,
             PooledConnectionLifetime = TimeSpan.FromMinutes(5),
-            ConnectCallback = guard is null ? null : guard.ConnectAsync,
+            ConnectCallback = guard is null ? ConnectAsync : guard.ConnectAsync,
+            PlaintextStreamFilter = AttemptTimer.EndConnect,
         };
         if (tls is not null)
         {
@@ -162,6 +182,9 @@ internal sealed class NodeExchange : IDisposable
 
         return handler;
     }
+
+    private static async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken) =>
+        new NetworkStream(await AttemptTimer.ConnectAsync(context, cancellationToken).ConfigureAwait(false), ownsSocket: true);
 
     private static Attempt Failed(HttpRequestMessage message, WiberApiException error)
     {
@@ -326,6 +349,12 @@ internal sealed record ApiRequest
     /// <summary>How long a node without a leader may wait for one; nothing for not at all.</summary>
     public TimeSpan LeaderWait { get; init; }
 
+    /// <summary>How long the node may hold a long poll; zero for other requests.</summary>
+    public TimeSpan Wait { get; init; }
+
+    /// <summary>True if a follower is to forward the request, because this client cannot reach the leader.</summary>
+    public bool IsToForward { get; init; }
+
     /// <summary>True if an answer is handed over with its body unread, and not read to its end first.</summary>
     public bool LeavesBody { get; init; }
 
@@ -363,7 +392,12 @@ internal sealed record ApiRequest
             message.Headers.Add(WiberHeaders.Sequence, identity.Sequence.ToString(CultureInfo.InvariantCulture));
         }
 
-        if (LeaderWait > TimeSpan.Zero)
+        if (IsToForward)
+        {
+            message.Headers.Add(WiberHeaders.Forward, "true");
+        }
+
+        if (LeaderWait > TimeSpan.Zero || Wait > TimeSpan.Zero)
         {
             message.Headers.Add(
                 WiberHeaders.LeaderWait, ((int)LeaderWait.TotalMilliseconds).ToString(CultureInfo.InvariantCulture));

@@ -19,8 +19,6 @@ internal sealed class PublishConnections(
     /// <summary>A node that has no such connections may be of a later build by then.</summary>
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(10);
 
-    private static readonly TimeSpan OpenTimeout = TimeSpan.FromSeconds(3);
-
     private readonly ConcurrentDictionary<Uri, Way> _ways = new();
     private volatile bool _isDisposed;
 
@@ -52,7 +50,7 @@ internal sealed class PublishConnections(
 
     private async Task OpenAsync(Uri node, Way way)
     {
-        using var timeout = new CancellationTokenSource(OpenTimeout);
+        using var timeout = new CancellationTokenSource(NodeExchange.SetupTimeMax);
         PublishConnection? connection = null;
         TimeSpan pause = TimeSpan.Zero;
         try

@@ -30,6 +30,20 @@ internal sealed class ApiProxy(GatewayContext gateway)
             return;
         }
 
+        try
+        {
+            await RelayAsync(context);
+        }
+        catch (WiberApiException error) when (error.Code == WiberErrorCodes.NoLeader && context.Request.Headers.Accept == EventStream)
+        {
+            // An EventSource reconnects after the end of a stream, but never after an error status.
+            context.Response.ContentType = EventStream;
+            await context.Response.WriteAsync($": {error.Code}\n\n", context.RequestAborted);
+        }
+    }
+
+    private async Task RelayAsync(HttpContext context)
+    {
         using HttpResponseMessage answer = await gateway.Client.RelayAsync(await ReadAsync(context), context.RequestAborted);
         if (answer.IsSuccessStatusCode && HeadsAnswer.CharsMaxOf(context.Request) is { } charsMax)
         {
@@ -54,9 +68,26 @@ internal sealed class ApiProxy(GatewayContext gateway)
             // What the node told proxies was told to this one; those behind it must not hold events back either.
             response.Headers.CacheControl = "no-cache";
             response.Headers["X-Accel-Buffering"] = "no";
+            await CopyEventsAsync(answer, response, context.RequestAborted);
+            return;
         }
 
         await CopyAsync(answer, response, context.RequestAborted);
+    }
+
+    /// <summary>Ends the stream when its node goes silent, so that the reader resumes at another node.</summary>
+    private async Task CopyEventsAsync(HttpResponseMessage answer, HttpResponse response, CancellationToken aborted)
+    {
+        var node = new Uri(answer.RequestMessage!.RequestUri!, "/");
+        await using var watch = new SilenceWatch(gateway.Client, node, aborted);
+        try
+        {
+            await CopyAsync(answer, response, watch.Token);
+        }
+        catch (OperationCanceledException) when (!aborted.IsCancellationRequested)
+        {
+            // The reader discards an event that is incomplete.
+        }
     }
 
     private static async Task<RelayRequest> ReadAsync(HttpContext context)

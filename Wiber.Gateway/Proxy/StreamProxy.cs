@@ -9,21 +9,25 @@ namespace Wiber.Gateway.Proxy;
 
 /// <summary>
 /// <c>/v1/topics/{topic}/stream</c> as WebSocket: connects to a node that answers and lets its messages through. Where the node
-/// fails, the stream ends with 1013, and whoever reads takes it up again behind the last message, as with a node itself.
+/// fails or goes silent, the stream ends with 1013, and the reader resumes after its last message, as with a node itself.
 /// </summary>
 internal sealed class StreamProxy(GatewayContext gateway)
 {
     private const WebSocketCloseStatus TryAgainLater = (WebSocketCloseStatus)1013;
 
-    private static readonly TimeSpan ConnectPatience = TimeSpan.FromSeconds(2);
+    /// <summary>Long enough for a slow name server; a silent node is skipped sooner.</summary>
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(10);
+
     private static readonly TimeSpan ClosePatience = TimeSpan.FromSeconds(2);
 
     public async Task HandleAsync(HttpContext context)
     {
-        using WebSocket node = await ConnectAsync(context);
+        (WebSocket connected, Uri address) = await ConnectAsync(context);
+        using WebSocket node = connected;
         using WebSocket page = await context.WebSockets.AcceptWebSocketAsync();
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, gateway.Ending);
-        Task there = PumpAsync(node, page, ending.Token);
+        await using var watch = new SilenceWatch(gateway.Client, address, ending.Token);
+        Task there = PumpAsync(node, page, watch.Token);
         Task back = PumpAsync(page, node, ending.Token);
         await Task.WhenAny(there, back);
 
@@ -34,17 +38,18 @@ internal sealed class StreamProxy(GatewayContext gateway)
         await Task.WhenAll(there, back);
     }
 
-    private async Task<WebSocket> ConnectAsync(HttpContext context)
+    private async Task<(WebSocket Socket, Uri Address)> ConnectAsync(HttpContext context)
     {
         string pathAndQuery = PassedPath.Of(context.Request);
         string last = "no node answers";
         foreach (Uri address in gateway.Cluster.Nodes.Select(node => node.ClientUri))
         {
             using var patience = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
-            patience.CancelAfter(ConnectPatience);
+            patience.CancelAfter(ConnectTimeout);
+            await using var watch = new SilenceWatch(gateway.Client, address, patience.Token);
             try
             {
-                return await gateway.Client.OpenWebSocketAsync(address, pathAndQuery, patience.Token);
+                return (await gateway.Client.OpenWebSocketAsync(address, pathAndQuery, watch.Token), address);
             }
             catch (WiberApiException error)
                 when (error.Status is >= StatusCodes.Status400BadRequest and < StatusCodes.Status500InternalServerError)

@@ -64,7 +64,12 @@ internal static class NodeWebServer
             listeners.AddRaw(node.Node.ChatPort, "chat", node.Limits.ChatConnections, chat.HandleAsync);
             if (kafka is not null)
             {
-                listeners.AddRaw(node.Node.KafkaPort, "kafka", node.Limits.KafkaConnections, kafka.Connections.HandleAsync);
+                var eviction = new KafkaEviction(node);
+                listeners.AddRaw(
+                    node.Node.KafkaPort,
+                    "kafka",
+                    node.Limits.KafkaConnections,
+                    connection => eviction.HandleAsync(connection, kafka.Connections.HandleAsync));
             }
         });
 
@@ -105,6 +110,7 @@ internal static class NodeWebServer
         }
 
         app.Use(ConnectedClients.NoteRequest);
+        app.Use(StalledReads.MarkResponses(node.Stall));
         app.UseMiddleware<PackedBody>();
         var forwarder = new LeaderForwarder(node);
         var routes = new ClientRoutes(node, proposer, gate, kinds, forwarder);

@@ -19,6 +19,9 @@ internal sealed class FakeApiNode : IAsyncDisposable
     /// <summary>What to do with a request.</summary>
     public Func<HttpContext, string, Task> Answer { get; set; } = (_, _) => Task.CompletedTask;
 
+    /// <summary>Handles health checks, which are not recorded.</summary>
+    public Func<HttpContext, Task> Health { get; set; } = _ => Task.CompletedTask;
+
     /// <summary>Requests in the order of their arrival.</summary>
     public ConcurrentQueue<Recorded> Requests { get; } = new();
 
@@ -81,6 +84,12 @@ internal sealed class FakeApiNode : IAsyncDisposable
         {
             // A node of the release before there were such connections; who asks for one is not the test's call.
             context.Response.StatusCode = StatusCodes.Status404NotFound;
+            return;
+        }
+
+        if (context.Request.Path == "/healthz")
+        {
+            await Health(context);
             return;
         }
 

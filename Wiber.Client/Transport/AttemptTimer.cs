@@ -1,0 +1,103 @@
+using System.Diagnostics;
+using System.Net;
+using System.Net.Sockets;
+
+namespace Wiber.Client.Transport;
+
+/// <summary>
+/// The timeout of one attempt. If the attempt has to open a connection, name resolution does not count, and the handshake gets extra
+/// time once the host has accepted the connection. A host that drops packets gets no extra time, and neither does a node that is
+/// known to be silent.
+/// </summary>
+/// <remarks>
+/// <see cref="SocketsHttpHandler"/> continues to open a connection after its request has timed out, and pools it for the next attempt.
+/// </remarks>
+internal sealed class AttemptTimer : IDisposable
+{
+    private static readonly HttpRequestOptionsKey<AttemptTimer> Key = new(nameof(AttemptTimer));
+    private static readonly TimeSpan HandshakeTime = TimeSpan.FromSeconds(2);
+
+    private readonly CancellationTokenSource _source;
+    private readonly NodeContact _node;
+    private readonly TimeSpan _timeout;
+    private readonly object _sync = new();
+    private long _connectStart;
+    private bool _isDisposed;
+
+    public AttemptTimer(HttpRequestMessage request, NodeContact node, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        _node = node;
+        _timeout = timeout;
+        _source = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        _source.CancelAfter(timeout);
+        request.Options.Set(Key, this);
+    }
+
+    public CancellationToken Token => _source.Token;
+
+    /// <summary>Opens a TCP connection for <see cref="SocketsHttpHandler.ConnectCallback"/>.</summary>
+    /// <exception cref="SocketException">The name is unknown, or the host refuses the connection.</exception>
+    public static async Task<Socket> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken)
+    {
+        context.InitialRequestMessage.Options.TryGetValue(Key, out AttemptTimer? timer);
+        timer?.BeginConnect();
+        IPAddress[] addresses = await ResolveAsync(context.DnsEndPoint.Host, cancellationToken).ConfigureAwait(false);
+        timer?.Restart(TimeSpan.Zero);
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        try
+        {
+            await socket.ConnectAsync(addresses, context.DnsEndPoint.Port, cancellationToken).ConfigureAwait(false);
+            timer?.Restart(HandshakeTime);
+            return socket;
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>Records how long a connection took to open, as <see cref="SocketsHttpHandler.PlaintextStreamFilter"/>.</summary>
+    public static ValueTask<Stream> EndConnect(SocketsHttpPlaintextStreamFilterContext context, CancellationToken cancellationToken)
+    {
+        if (context.InitialRequestMessage.Options.TryGetValue(Key, out AttemptTimer? timer))
+        {
+            timer._node.SetupTime = Stopwatch.GetElapsedTime(timer._connectStart);
+        }
+
+        return new ValueTask<Stream>(context.PlaintextStream);
+    }
+
+    public void Dispose()
+    {
+        lock (_sync)
+        {
+            _isDisposed = true;
+        }
+
+        _source.Dispose();
+    }
+
+    /// <summary>The system's resolver cannot be canceled on every platform, and it rejects the address 0.0.0.0.</summary>
+    private static Task<IPAddress[]> ResolveAsync(string host, CancellationToken cancellationToken) =>
+        IPAddress.TryParse(host, out IPAddress? address)
+            ? Task.FromResult<IPAddress[]>([address])
+            : Dns.GetHostAddressesAsync(host, cancellationToken).WaitAsync(cancellationToken);
+
+    private void BeginConnect()
+    {
+        _connectStart = Stopwatch.GetTimestamp();
+        Restart(NodeExchange.SetupTimeMax);
+    }
+
+    private void Restart(TimeSpan extra)
+    {
+        lock (_sync)
+        {
+            if (!_isDisposed && !_node.IsSilent && _timeout != Timeout.InfiniteTimeSpan)
+            {
+                _source.CancelAfter(_timeout + extra);
+            }
+        }
+    }
+}

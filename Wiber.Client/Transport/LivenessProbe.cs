@@ -1,0 +1,189 @@
+using Wiber.Client.Api;
+
+namespace Wiber.Client.Transport;
+
+/// <summary>
+/// Tells a silent node from a slow request. When a node has sent nothing for a while, it gets a <c>GET /healthz</c> on another
+/// connection. The node counts as silent only if it misses that check while another node passes the same one, so a slow name server
+/// or an overloaded client, which delays all nodes alike, ends no request.
+/// </summary>
+/// <param name="directory">The nodes.</param>
+/// <param name="exchange">The connections to them.</param>
+/// <param name="margin">How much longer than another node a node may take.</param>
+internal sealed class LivenessProbe(NodeDirectory directory, NodeExchange exchange, TimeSpan margin)
+{
+    /// <summary>The delay before the first check of a node that may have no open connection, and before other nodes are checked.</summary>
+    private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(250);
+
+    private static readonly TimeSpan QuietMin = TimeSpan.FromSeconds(1);
+
+    /// <summary>The long polls of readers and group members end before this time, so idle readers send no checks.</summary>
+    private static readonly TimeSpan QuietMax = TimeSpan.FromSeconds(2) + Step;
+
+    private static readonly ApiRequest Check = new()
+    {
+        Method = HttpMethod.Get,
+        PathAndQuery = "/healthz",
+        Timeout = TimeSpan.FromSeconds(5),
+        AttemptTimeout = TimeSpan.FromSeconds(5),
+    };
+
+    private readonly Dictionary<Uri, Task<bool>> _checks = [];
+
+    /// <summary>How long a request may be in flight before its node is checked.</summary>
+    /// <param name="node">The node.</param>
+    /// <param name="wait">How long the request allows the node to delay its response.</param>
+    public TimeSpan QuietTime(Uri node, TimeSpan wait) =>
+        IsResponsive(node) ? TimeSpan.FromTicks(Math.Clamp((wait + Step).Ticks, QuietMin.Ticks, QuietMax.Ticks)) : Step;
+
+    /// <summary>Completes when the node is silent and another one is not.</summary>
+    /// <param name="node">The node.</param>
+    /// <param name="wait">How long the node may delay its response.</param>
+    /// <param name="since">When the caller began to wait, in <see cref="Environment.TickCount64"/> milliseconds.</param>
+    /// <param name="cancellationToken">Ends the watch.</param>
+    public async Task WaitUntilSilentAsync(Uri node, TimeSpan wait, long since, CancellationToken cancellationToken)
+    {
+        NodeContact contact = exchange.Health[node];
+        while (true)
+        {
+            since = Math.Max(since, contact.LastResponse);
+            long now = Environment.TickCount64;
+            TimeSpan left = QuietTime(node, wait) - TimeSpan.FromMilliseconds(now - since);
+            if (left > TimeSpan.Zero)
+            {
+                await Task.Delay(left, cancellationToken).ConfigureAwait(false);
+            }
+            else if (await MissesCheckAsync(node, cancellationToken).ConfigureAwait(false) && contact.LastResponse < now)
+            {
+                contact.NoteSilence(now);
+                return;
+            }
+            else
+            {
+                since = Environment.TickCount64;
+            }
+        }
+    }
+
+    /// <summary>Checks a node, or joins the check in flight, which updates <see cref="NodeHealth"/>. Never throws.</summary>
+    /// <returns>Whether the node responded.</returns>
+    public Task<bool> CheckAsync(Uri node)
+    {
+        lock (_checks)
+        {
+            return _checks.TryGetValue(node, out Task<bool>? check) && !check.IsCompleted
+                ? check
+                : _checks[node] = Task.Run(() => SendCheckAsync(node));
+        }
+    }
+
+    /// <summary>The request occupies its connection, so a check may need a new one while the other nodes have idle ones.</summary>
+    private TimeSpan Limit(Uri node) => margin == Timeout.InfiniteTimeSpan ? margin : margin + exchange.Health[node].SetupTime;
+
+    private bool IsResponsive(Uri node) => exchange.Health[node] is { IsSilent: false } contact
+        && Environment.TickCount64 - contact.LastResponse < NodeExchange.IdleTimeout.TotalMilliseconds;
+
+    private async Task<bool> MissesCheckAsync(Uri node, CancellationToken cancellationToken)
+    {
+        Task<bool> own = CheckAsync(node);
+        if (IsResponsive(node) && await PassesAsync(own, Step, cancellationToken).ConfigureAwait(false))
+        {
+            return false;
+        }
+
+        long start = Environment.TickCount64;
+        Dictionary<Uri, Task<bool>> others = directory.Nodes.Where(other => other != node).Distinct().ToDictionary(other => other, CheckAsync);
+        if (!await AnyPassesAsync([own, .. others.Values], cancellationToken).ConfigureAwait(false))
+        {
+            return false;
+        }
+
+        if (await PassesAsync(own, Limit(node), cancellationToken).ConfigureAwait(false))
+        {
+            return false;
+        }
+
+        // The call is not to move to a node that has missed the same check.
+        foreach (Uri other in others.Keys.Where(other => !others[other].IsCompleted))
+        {
+            exchange.Health[other].NoteSilence(start);
+        }
+
+        return true;
+    }
+
+    private static async Task<bool> AnyPassesAsync(List<Task<bool>> checks, CancellationToken cancellationToken)
+    {
+        while (checks.Count > 0)
+        {
+            Task<bool> first = await Task.WhenAny(checks).WaitAsync(cancellationToken).ConfigureAwait(false);
+            if (await first.ConfigureAwait(false))
+            {
+                return true;
+            }
+
+            checks.Remove(first);
+        }
+
+        return false;
+    }
+
+    private static async Task<bool> PassesAsync(Task<bool> check, TimeSpan limit, CancellationToken cancellationToken)
+    {
+        await ((Task)check.WaitAsync(limit, cancellationToken)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        cancellationToken.ThrowIfCancellationRequested();
+        return check.IsCompleted && await check.ConfigureAwait(false);
+    }
+
+    private async Task<bool> SendCheckAsync(Uri node)
+    {
+        long start = Environment.TickCount64;
+        try
+        {
+            await exchange.TryAsync(Check, node, CancellationToken.None).ConfigureAwait(false);
+        }
+        catch (Exception error) when (error is ObjectDisposedException or WiberApiException)
+        {
+            // The client was disposed, or the response was too large; the status code is all that matters.
+        }
+
+        return exchange.Health[node].LastResponse >= start;
+    }
+}
+
+/// <summary>Cancels one attempt when its node goes silent. Until the attempt is overdue, it costs only a timer.</summary>
+internal sealed class AttemptWatch : IDisposable
+{
+    private readonly long _start = Environment.TickCount64;
+    private readonly CancellationTokenSource _source;
+    private readonly Timer _timer;
+
+    public AttemptWatch(LivenessProbe probe, Uri node, TimeSpan wait, CancellationToken cancellationToken)
+    {
+        _source = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        Token = _source.Token;
+        _timer = new Timer(state => _ = WatchAsync(probe, node, wait), null, probe.QuietTime(node, wait), Timeout.InfiniteTimeSpan);
+    }
+
+    public CancellationToken Token { get; }
+
+    public void Dispose()
+    {
+        _timer.Dispose();
+        _source.Cancel();
+        _source.Dispose();
+    }
+
+    private async Task WatchAsync(LivenessProbe probe, Uri node, TimeSpan wait)
+    {
+        try
+        {
+            await probe.WaitUntilSilentAsync(node, wait, _start, Token).ConfigureAwait(false);
+            await _source.CancelAsync().ConfigureAwait(false);
+        }
+        catch (Exception error) when (error is OperationCanceledException or ObjectDisposedException)
+        {
+            // The attempt ended first.
+        }
+    }
+}

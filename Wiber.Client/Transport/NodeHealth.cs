@@ -1,0 +1,65 @@
+using System.Collections.Concurrent;
+
+namespace Wiber.Client.Transport;
+
+/// <summary>What recent requests showed about each node. Times are in <see cref="Environment.TickCount64"/> milliseconds.</summary>
+internal sealed class NodeHealth
+{
+    private readonly ConcurrentDictionary<Uri, NodeContact> _nodes = new();
+
+    public NodeContact this[Uri node] => _nodes.GetOrAdd(node, static _ => new NodeContact());
+}
+
+/// <summary>This client's contact with one node.</summary>
+internal sealed class NodeContact
+{
+    private const long Never = long.MinValue / 2;
+
+    private long _lastResponse = Never;
+    private long _failingSince = Never;
+    private long _setupMs;
+    private volatile bool _isSilent;
+
+    /// <summary>When the node last responded to any request.</summary>
+    public long LastResponse => Volatile.Read(ref _lastResponse);
+
+    /// <summary>Whether the node has stopped responding without closing or refusing connections, so that every attempt costs a timeout.</summary>
+    public bool IsSilent => _isSilent;
+
+    /// <summary>For how long every attempt has failed; zero if the last one reached the node.</summary>
+    public TimeSpan FailingFor => Volatile.Read(ref _failingSince) is var since and not Never
+        ? TimeSpan.FromMilliseconds(Environment.TickCount64 - since)
+        : TimeSpan.Zero;
+
+    /// <summary>How long the last connection took to open, including name resolution and the TLS handshake.</summary>
+    public TimeSpan SetupTime
+    {
+        get => TimeSpan.FromMilliseconds(Volatile.Read(ref _setupMs));
+        set => Volatile.Write(ref _setupMs, (long)value.TotalMilliseconds);
+    }
+
+    public void NoteResponse()
+    {
+        Volatile.Write(ref _lastResponse, Environment.TickCount64);
+        Volatile.Write(ref _failingSince, Never);
+        _isSilent = false;
+    }
+
+    /// <summary>A connection was refused, reset or not trusted.</summary>
+    public void NoteFailure()
+    {
+        Interlocked.CompareExchange(ref _failingSince, Environment.TickCount64, Never);
+        _isSilent = false;
+    }
+
+    /// <summary>A request timed out. That counts only if no other request got a response meanwhile.</summary>
+    /// <param name="since">When the request was sent.</param>
+    public void NoteSilence(long since)
+    {
+        if (LastResponse < since)
+        {
+            Interlocked.CompareExchange(ref _failingSince, since, Never);
+            _isSilent = true;
+        }
+    }
+}
