@@ -14,7 +14,6 @@ namespace Wiber.Node.Api.Forwarding;
 internal sealed class LeaderExchange : IDisposable
 {
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(30);
-    private static readonly TimeSpan GoneCheckInterval = TimeSpan.FromMilliseconds(250);
 
     /// <summary>A leader says itself after five seconds that it does not know the outcome; some requests change two things.</summary>
     private static readonly TimeSpan AnswerTime = TimeSpan.FromSeconds(15);
@@ -40,18 +39,14 @@ internal sealed class LeaderExchange : IDisposable
     }
 
     /// <summary>Asks a node and passes its answer on.</summary>
-    /// <param name="context">The client's request.</param>
-    /// <param name="leader">The node.</param>
-    /// <param name="isGone">Checked periodically; ends the wait for a node that has gone silent.</param>
     /// <returns>False if it did nothing because it does not lead, and another one can be asked.</returns>
     /// <exception cref="ProblemException">It did nothing and nobody else can be asked, or it is not known what it did.</exception>
-    public async Task<bool> TryAskAsync(HttpContext context, Uri leader, Func<bool>? isGone = null)
+    public async Task<bool> TryAskAsync(HttpContext context, Uri leader)
     {
         HttpRequest request = context.Request;
         TimeSpan answerTime = AnswerTime + TimeSpan.FromMilliseconds(WaitMs(request));
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
         patience.CancelAfter(answerTime);
-        await using Timer? watch = isGone is null ? null : CancelWhen(isGone, patience);
         using ForwardedBody? body = IsRead(request) ? null : new ForwardedBody(request, patience, answerTime);
         try
         {
@@ -88,18 +83,6 @@ internal sealed class LeaderExchange : IDisposable
     /// <summary>Leadership moved, and what was read of the request's body is gone.</summary>
     public static Problem LeaderChanged =>
         Problem.NoLeader() with { Detail = "another node just took over as leader; nothing was changed, send it again" };
-
-    private static Timer CancelWhen(Func<bool> condition, CancellationTokenSource source) => new(
-        state =>
-        {
-            if (condition())
-            {
-                _ = source.CancelAsync();
-            }
-        },
-        null,
-        GoneCheckInterval,
-        GoneCheckInterval);
 
     private static Problem NotReached(Uri leader) => Problem.NoLeader() with
     {

@@ -72,7 +72,7 @@ internal sealed class LeaderForwarder(NodeContext node) : IDisposable
         {
             NodeId leader = await FindLeaderAsync(asked, context.RequestAborted);
             Uri address = node.Leadership.ClientUri(leader) ?? throw new ProblemException(Problem.NoLeader());
-            if (await _exchange.Value.TryAskAsync(context, address, () => IsGone(leader)))
+            if (await _exchange.Value.TryAskAsync(context, address))
             {
                 return;
             }
@@ -82,9 +82,6 @@ internal sealed class LeaderForwarder(NodeContext node) : IDisposable
 
         throw new ProblemException(LeaderExchange.LeaderChanged);
     }
-
-    /// <summary>A leader that only handed over its role is still connected, and still responds.</summary>
-    private bool IsGone(NodeId leader) => node.Loop.Status.Leader != leader && !node.Peers.IsConnected(leader);
 
     /// <summary>The leader; after one that says that it does not lead, the next one.</summary>
     /// <exception cref="ProblemException">There is none, or this node is cut off from it.</exception>
