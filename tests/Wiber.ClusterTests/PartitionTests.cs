@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Http.Json;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Testing;
@@ -83,7 +84,7 @@ public sealed class PartitionTests
 
         async Task<HttpStatusCode> PublishAsync(string text)
         {
-            using var body = new StringContent(text);
+            using var body = JsonContent.Create(new { payload = text });
             using HttpResponseMessage response = await http.PostAsync(
                 new Uri(cluster.Address(leader).ClientUri, $"/v1/topics/{Topic}/messages"), body);
             return response.StatusCode;

@@ -88,9 +88,18 @@ public sealed class ThreeHostTests(ITestOutputHelper output)
 
         await WaitForLinksAsync(cluster, followers[0], [leader]);
         await WaitForLinksAsync(cluster, followers[1], [leader]);
-        ProgramRun doctor = await ProgramRun.OfAsync(
-            CliTraffic.CliOf(cluster), ["doctor", .. cluster.CliOptions], null, TimeSpan.FromSeconds(60));
-        Assert.Contains("one more node that fails stops the cluster", doctor.Output, StringComparison.Ordinal);
+
+        // On a busy machine, doctor may get no response from a node in time.
+        await TestCluster.WaitUntilAsync(
+            async () =>
+            {
+                ProgramRun doctor = await ProgramRun.OfAsync(
+                    CliTraffic.CliOf(cluster), ["doctor", .. cluster.CliOptions], null, TimeSpan.FromSeconds(60));
+                output.WriteLine(doctor.Output);
+                Assert.DoesNotContain("more node may fail", doctor.Output, StringComparison.Ordinal);
+                return doctor.Output.Contains("one more node that fails stops the cluster", StringComparison.Ordinal);
+            },
+            "doctor to report that there is no margin");
         network.Heal();
         await cluster.WaitUntilHealthyAsync();
     }

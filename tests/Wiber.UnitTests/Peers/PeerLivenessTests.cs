@@ -1,7 +1,9 @@
 using System.Diagnostics;
+using System.Net;
 using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
+using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
 
 namespace Wiber.UnitTests.Peers;
@@ -118,6 +120,24 @@ public sealed class PeerLivenessTests(SingleNode node) : IClassFixture<SingleNod
         FakePeer.Repeat(() => network.TryAddSender(HelloOf(sendsPings: false)), until: () => _peer.HasConnection);
 
         Assert.True(PeerPing.TryRead(FakePeer.Read(_peer.AcceptLink()), out _));
+    }
+
+    [Fact]
+    public async Task A_follower_that_cannot_reply_to_its_leader_is_not_ready()
+    {
+        // The peer never accepts the node's link. It raises its term each time, because the node elects itself again.
+        Stream stream = Connect(sendsPings: true);
+
+        await TestCluster.WaitUntilAsync(
+            async () =>
+            {
+                Term term = node.Context.Loop.Status.Term.Next;
+                await stream.WriteAsync(FakePeer.Frame(new AppendEntries(term, LogIndex.Zero, Term.Zero, [], LogIndex.Zero, 0)));
+                using HttpResponseMessage response = await node.Http.GetAsync("/readyz");
+                return response.StatusCode == HttpStatusCode.ServiceUnavailable
+                    && (await response.Content.ReadAsStringAsync()).Contains("does not deliver", StringComparison.Ordinal);
+            },
+            "/readyz to report the link");
     }
 
     private PeerHello HelloOf(bool sendsPings) => _peer.HelloTo(node.Context.Cluster.Name, node.Context.Self, sendsPings);
