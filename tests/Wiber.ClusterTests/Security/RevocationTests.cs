@@ -4,6 +4,7 @@ using System.Text;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
+using Wiber.Client.Processes;
 using Wiber.Client.Security;
 using Wiber.Gateway.Hosting;
 using Wiber.Testing;
