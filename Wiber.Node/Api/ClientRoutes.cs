@@ -1,4 +1,5 @@
 using Wiber.Client.Messages;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Cluster;
 using Wiber.Node.Api.Forwarding;
 using Wiber.Node.Api.Groups;
@@ -18,7 +19,7 @@ internal sealed class ClientRoutes(
     public void MapMessages(IEndpointRouteBuilder routes, Publisher publisher, OrderedReads ordered)
     {
         var publish = new PublishEndpoint(node.Broker, node.Leadership, node.Limits, publisher);
-        var batches = new BatchPublishEndpoint(node.Broker, node.Leadership, node.Limits, publisher);
+        var batches = new BatchPublishEndpoint(node, publisher);
         var fetch = new FetchEndpoint(node, gate, ordered);
         var fetchBatches = new BatchFetchEndpoint(node, gate);
         var stream = new StreamEndpoint(node, gate, ordered);
@@ -36,7 +37,7 @@ internal sealed class ClientRoutes(
 
     public void MapTopics(IEndpointRouteBuilder routes, TopicChanges changes)
     {
-        var topics = new TopicsEndpoint(node.Broker, gate, changes, node.Settings);
+        var topics = new TopicsEndpoint(node.Broker, gate, changes, node.Admission);
         routes.MapDelete("/v1/topics/{topic}/messages/{offset}", ToLeader(topics.HandleDeleteMessageAsync));
         routes.MapDelete("/v1/topics/{topic}/messages", ToLeader(WithoutQuery(topics.HandleEmptyAsync)));
         routes.MapGet("/v1/topics/{topic}", WithoutQuery(topics.HandleOneAsync));

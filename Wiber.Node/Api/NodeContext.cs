@@ -1,4 +1,5 @@
 using Wiber.Client.Configuration;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Kafka;
 using Wiber.Node.Api.Limits;
@@ -50,6 +51,12 @@ internal sealed record NodeContext(
 
     /// <summary>Who is connected.</summary>
     public ConnectedClients Clients { get; } = new();
+
+    /// <summary>Authorizes and validates the operations of every protocol.</summary>
+    public required AdmissionControl Admission { get; init; }
+
+    /// <summary>Proposes admitted entries to the log.</summary>
+    public required LogProposer Proposer { get; init; }
 
     /// <summary>Ids for producers of Kafka.</summary>
     public required ProducerIds ProducerIds { get; init; }

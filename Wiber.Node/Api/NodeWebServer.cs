@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Chat;
 using Wiber.Node.Api.Cluster;
 using Wiber.Node.Api.Connections;
@@ -33,9 +34,8 @@ internal static class NodeWebServer
         builder.Services.AddSingleton(loggers);
         builder.Services.AddRoutingCore();
         var gate = new ReadGate(node.Loop, node.Leadership, node.Applier, node.Stopping);
-        var clusterLimits = new ClusterLimits(node.Limits.Options, node.Broker);
-        var proposer = new LogProposer(node.Loop, node.Leadership, clusterLimits);
-        var publisher = new Publisher(node.Broker, node.Settings, proposer, gate, node.Delays);
+        LogProposer proposer = node.Proposer;
+        var publisher = new Publisher(node.Broker, node.Settings, node.Admission, proposer, gate, node.Delays);
         var relay = new RelayPublisher(node, publisher, gate);
         var linePublisher = new LinePublisher(relay);
         var lines = new ConnectionServer(node, client => new LineSession(client, node, gate, linePublisher));
@@ -104,11 +104,7 @@ internal static class NodeWebServer
         // The seeds' paths have the same rule with an answer of their own.
         app.Use(PageAccess.HandleAsync);
         app.UseWebSockets();
-        if (node.Security.Tokens is { } tokens)
-        {
-            app.UseMiddleware<AccessGate>(tokens, logger);
-        }
-
+        app.UseMiddleware<AccessGate>(node);
         app.Use(ConnectedClients.NoteRequest);
         app.Use(StalledReads.MarkResponses(node.Stall));
         app.UseMiddleware<PackedBody>();
@@ -116,7 +112,8 @@ internal static class NodeWebServer
         var routes = new ClientRoutes(node, proposer, gate, kinds, forwarder);
         var horizon = new LogHorizon(node.Loop, node.Broker, node.Cluster.Raft.ElectionTimeoutMsMax, node.Clocks.Clock.Read);
         var ordered = new OrderedReads(horizon, node.Limits.OrderedBytes);
-        node.Metrics.Add([.. kinds.Metrics, .. KafkaMeter.MetricsOf(kafka?.Meters ?? []), .. LimitMetrics.Of(node.Limits, clusterLimits)]);
+        node.Metrics.Add(
+            [.. kinds.Metrics, .. KafkaMeter.MetricsOf(kafka?.Meters ?? []), .. LimitMetrics.Of(node.Limits, node.Admission.Limits)]);
         IEndpointRouteBuilder paths = HeadRequests.MapAlong(app);
         routes.MapMessages(paths, publisher, ordered);
         routes.MapTopics(paths, topicChanges);

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text;
-using Wiber.Client.Messages;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
 
@@ -9,15 +8,8 @@ namespace Wiber.Node.Api;
 /// <summary>Reads path and query values and names the bad one.</summary>
 internal static class Query
 {
-    /// <summary>The topic in the path.</summary>
-    /// <exception cref="ProblemException">It cannot be a topic's name.</exception>
-    public static string Topic(HttpContext context)
-    {
-        string topic = context.Request.RouteValues["topic"] as string ?? "";
-        return TopicName.TryValidate(topic, out string problem)
-            ? topic
-            : throw new ProblemException(new Problem(StatusCodes.Status400BadRequest, ProblemCode.InvalidTopic, problem));
-    }
+    /// <summary>The topic in the path, which admission has validated.</summary>
+    public static string Topic(HttpContext context) => (string)context.Request.RouteValues["topic"]!;
 
     /// <summary>The offset in the path.</summary>
     /// <exception cref="ProblemException">It is no offset.</exception>

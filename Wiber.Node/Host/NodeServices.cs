@@ -1,5 +1,6 @@
 using Wiber.Client.Configuration;
 using Wiber.Node.Api;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Broker;
@@ -112,13 +113,17 @@ internal sealed class NodeServices : IAsyncDisposable
             broker.Groups, () => Environment.TickCount64, (long)GroupSessionWatch.PauseMax.TotalMilliseconds);
         _delays = new DelayedDelivery(broker, Loop, synchronized, _logger, onFatal);
         var backups = new BackupSource(log, _storage, _brokerStore, broker, identity);
+        var leadership = new Leadership(Loop, addresses, cluster.Raft.ElectionTimeoutMsMax);
+        var admission = new AdmissionControl(
+            security.Tokens is not null, settings, broker, new ClusterLimits(cluster.Limits, broker), _logger);
+        var proposer = new LogProposer(Loop, leadership, admission);
         Context = new NodeContext(
             cluster,
             node,
             self,
             addresses,
             Loop,
-            new Leadership(Loop, addresses, cluster.Raft.ElectionTimeoutMsMax),
+            leadership,
             broker,
             Applier,
             Peers,
@@ -136,7 +141,9 @@ internal sealed class NodeServices : IAsyncDisposable
             IsDiskFull = () => room.IsFull,
             Stall = new StallWatch(() => Loop.Status, () => Applier.AppliedIndex, cluster.Raft.ElectionTimeoutMsMax),
             Delays = _delays,
-            ProducerIds = new ProducerIds(broker, Loop, addresses, PeerClient),
+            Admission = admission,
+            Proposer = proposer,
+            ProducerIds = new ProducerIds(broker, Loop, proposer, addresses, PeerClient),
         };
         Context.Metrics.Add(
         [

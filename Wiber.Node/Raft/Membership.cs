@@ -54,7 +54,8 @@ public sealed class Membership
     public const int MembersMax = 16;
 
     private const byte FormatVersion = 1;
-    private const int TextBytesMax = 255;
+    /// <summary>The maximum length of a member's id or host, in UTF-8.</summary>
+    public const int TextBytesMax = 255;
 
     /// <summary>Of a node that does not know yet who belongs to its cluster: it may vote when asked, and nothing else.</summary>
     public static readonly Membership Unknown = new([]);

@@ -1,26 +1,57 @@
-using Wiber.Client.Messages;
+using System.Text;
+using Wiber.Client.Api;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Topics;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.Groups.Classic;
+using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Topics;
+using Wiber.Node.Jobs;
+using Wiber.Node.Raft;
+using Problem = Wiber.Node.Api.Problems.Problem;
 
 namespace Wiber.Node.Api.Admission;
 
-/// <summary>Validates a command that was built from a request, so that the request cannot reach an invariant.</summary>
-internal static class CommandRules
+/// <summary>
+/// Derives the operation from a command itself, so that authorization does not depend on the handler that built it, and validates
+/// the command, so that no request can reach an invariant.
+/// </summary>
+internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
 {
-    /// <exception cref="ProblemException">The command is not valid.</exception>
-    public static void RequireValid(BrokerCommand command)
+    /// <summary>The operation that a command performs. A command that is not listed here is denied.</summary>
+    public Operation OperationOf(in Caller caller, BrokerCommand command) => command switch
     {
-        string? topic = (command as TopicConfigCommand)?.Name ?? (command as DeleteTopic)?.Name;
-        if (topic is not null && !TopicName.TryValidate(topic, out string problem))
-        {
-            throw new ProblemException(TopicProblems.InvalidSettings(problem));
-        }
+        CreateTopic create => new(caller, ActionOf(create), create.Name),
+        AlterTopic alter => new(caller, ClientAction.ManageTopic, alter.Name),
+        DeleteTopic delete => new(caller, ClientAction.ManageTopic, delete.Name),
+        DeleteMessage delete => new(caller, ClientAction.ManageTopic, broker.FindTopicName(delete.Topic)),
+        TrimPartitions { Beginnings: [var first, ..] } => new(caller, ClientAction.ManageTopic, broker.FindTopicName(first.Topic)),
+        ResetOffsets or ForgetOffsets or DeleteGroup => new(caller, ClientAction.ManageGroup, ((GroupCommand)command).Group),
+        JoinGroup or LeaveGroup or ReleasePartitions or CommitOffsets
+            or CompleteRebalance or RemoveClassicMembers or ReplaceClassicMember or CommitClassicOffsets =>
+            new(caller, ClientAction.Consume, ((GroupCommand)command).Group),
+        ReserveProducerIds => new(caller, ClientAction.Publish),
+        _ => new(caller, ClientAction.None),
+    };
 
-        if (!command.IsValid)
-        {
-            throw new ProblemException(Problem.InvalidArgument($"a value of the {command.GetType().Name} request is out of range"));
-        }
-    }
+    /// <summary>The reason why a command cannot be encoded, or null.</summary>
+    public static Problem? Validate(BrokerCommand command) =>
+        command.IsValid ? null : Problem.InvalidArgument($"a value of the {command.GetType().Name} request is out of range");
+
+    /// <summary>The reason why a change of members cannot be encoded, or null.</summary>
+    public static Problem? Validate(MembershipChange change) =>
+        change is MembershipChange.Add add && Encoding.UTF8.GetByteCount(add.Member.Host) > Membership.TextBytesMax
+            ? new Problem(StatusCodes.Status400BadRequest, ProblemCode.InvalidNode, $"the host is longer than {Membership.TextBytesMax} bytes")
+            : null;
+
+    /// <summary>
+    /// A delayed message creates the topic that it waits in. Topics for dead letters and for the ds_messaging API are created with one
+    /// partition.
+    /// </summary>
+    private ClientAction ActionOf(CreateTopic create) =>
+        create.Name == PlannedDelivery.WaitingTopic && create.Config == TopicConfig.Default ? ClientAction.Publish
+        : create.Config == TopicDefaults.Of(create.Name, settings.Topics.Partitions) || create.Config == TopicDefaults.Of(create.Name, 1)
+            ? ClientAction.AutoCreateTopic
+        : ClientAction.CreateTopic;
 }

@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 using System.Text;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
-using Wiber.Client.Security;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
@@ -106,7 +106,7 @@ internal sealed class ChatSession : ClientSession
     {
         string name = login.Name;
         Access.Show(login.Token);
-        Access.Require(ApiRole.Write);
+        Node.Admission.Require(new Operation(Access.Caller, ClientAction.Publish, Topic));
         MessageSource source = OpenEnd(Topic);
         _name = name;
         Connection.Client?.Name = name;
@@ -123,7 +123,7 @@ internal sealed class ChatSession : ClientSession
 
     private Task StoreAsync(OutgoingMessage message, CancellationToken cancellationToken) =>
         _relay.PublishAsync(
-            Topic, message with { Id = $"chat_{_session}_{_count++}" }, Access.Token, cancellationToken);
+            Topic, message with { Id = $"chat_{_session}_{_count++}" }, Access, cancellationToken);
 
     /// <summary>Who came need not be told that he came.</summary>
     private bool IsForIt(StoredMessage stored) => ChatNotice.FindSession(stored.Open()) != _session;

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Threading.Channels;
 using Wiber.Client.Configuration;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Peers;
@@ -187,11 +188,13 @@ internal sealed class MemberChanges(NodeContext node, PeerClient peers)
 
     private async Task ChangeAsync(HttpRequest request, MembershipChange change, string name, CancellationToken aborted)
     {
+        // A member asks for a replacement of its disk itself, on the peer port.
+        Caller caller = change is MembershipChange.ReplaceDisk ? Caller.Cluster : Caller.Of(request);
         MembershipResult result;
         try
         {
             long start = Stopwatch.GetTimestamp();
-            while ((result = await node.Loop.ChangeMembershipAsync(change, aborted)).Status == MembershipStatus.InProgress
+            while ((result = await node.Proposer.ChangeMembershipAsync(change, caller, aborted)).Status == MembershipStatus.InProgress
                 && Stopwatch.GetElapsedTime(start) < TurnTimeout)
             {
                 await Task.Delay(StatusPoll, aborted);

@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Net;
 using Microsoft.AspNetCore.Connections;
 using Wiber.Client.Security;
-using Wiber.Node.Api.Security;
 
 namespace Wiber.Node.Api.Connections;
 
@@ -37,7 +36,7 @@ internal sealed class ConnectedClients
         if (context.Features.Get<ConnectedClient>() is { } client)
         {
             client.Name = context.Request.Headers.UserAgent;
-            client.Grant = context.Features.Get<RequestAccess>()?.Grant ?? client.Grant;
+            client.Grant = context.Features.Get<Grant>() ?? client.Grant;
         }
 
         return next(context);

@@ -1,9 +1,11 @@
 using Wiber.Client;
 using Wiber.Client.Api;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Reading;
+using Wiber.Node.Api.Security;
 using Wiber.Node.Broker;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
@@ -28,14 +30,14 @@ internal sealed class RelayPublisher(NodeContext node, Publisher publisher, Read
     /// <summary>Stores a message.</summary>
     /// <param name="topic">Its topic.</param>
     /// <param name="message">The message, with an id.</param>
-    /// <param name="token">The token of whoever wants it stored, for the leader; null for none.</param>
+    /// <param name="sender">The client, whose token is passed on to the leader.</param>
     /// <param name="cancellationToken">Ends the waiting for the leader.</param>
     /// <exception cref="ProblemException">It was not stored, or that is not known.</exception>
     /// <exception cref="WiberApiException">The leader says so.</exception>
     public async Task<RelayOutcome> PublishAsync(
-        string topic, OutgoingMessage message, string? token, CancellationToken cancellationToken)
+        string topic, OutgoingMessage message, SessionAccess sender, CancellationToken cancellationToken)
     {
-        if (await TryStoreAsync(topic, message) is { } isDuplicate)
+        if (await TryStoreAsync(sender.Caller, topic, message) is { } isDuplicate)
         {
             return new RelayOutcome(isDuplicate, IsForwarded: false);
         }
@@ -48,7 +50,7 @@ internal sealed class RelayPublisher(NodeContext node, Publisher publisher, Read
         }
 
         using LimitUse use = node.Limits.OpenForwarded();
-        WiberClient client = token is null ? _others.Value : _others.Value.WithToken(token);
+        WiberClient client = sender.Token is { } token ? _others.Value.WithToken(token) : _others.Value;
         PublishAnswer answer = await client.PublishAsync(topic, message, Acks.Quorum, cancellationToken: cancellationToken);
         return new RelayOutcome(answer.Duplicate, IsForwarded: true);
     }
@@ -62,7 +64,7 @@ internal sealed class RelayPublisher(NodeContext node, Publisher publisher, Read
     }
 
     /// <summary>Stores it here and tells whether it was there before; nothing if another node leads, or took over.</summary>
-    private async Task<bool?> TryStoreAsync(string topic, OutgoingMessage message)
+    private async Task<bool?> TryStoreAsync(Caller caller, string topic, OutgoingMessage message)
     {
         if (node.Loop.Status.Role != Role.Leader)
         {
@@ -71,7 +73,7 @@ internal sealed class RelayPublisher(NodeContext node, Publisher publisher, Read
 
         try
         {
-            return await StoreAsync(topic, message);
+            return await StoreAsync(caller, topic, message);
         }
         catch (ProblemException exception) when (exception.Problem.Code == ProblemCode.NotLeader)
         {
@@ -79,11 +81,11 @@ internal sealed class RelayPublisher(NodeContext node, Publisher publisher, Read
         }
     }
 
-    private async Task<bool> StoreAsync(string name, OutgoingMessage message)
+    private async Task<bool> StoreAsync(Caller caller, string name, OutgoingMessage message)
     {
         gate.RequireState();
-        TopicDescription topic = await publisher.FindTopicAsync(name);
-        PublishResult result = await publisher.StoreAsync(topic, message.ToContent());
+        TopicDescription topic = await publisher.FindTopicAsync(name, caller);
+        PublishResult result = await publisher.StoreAsync(caller, topic, message.ToContent());
         IReadOnlyList<ApplyOutcome> outcomes = PublishProblems.RequireApplied(node.Leadership, result);
         PublishProblems.RequireStored(outcomes);
         return outcomes[0][0].Duplicate;

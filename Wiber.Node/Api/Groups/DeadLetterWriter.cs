@@ -4,6 +4,7 @@ using System.Text;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Messages;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Broker;
@@ -76,11 +77,13 @@ internal sealed class DeadLetterWriter(MessageBroker broker, Leadership leadersh
             return null;
         }
 
+        var caller = Caller.Of(request);
+
         // One partition shows all of them in the order in which they failed.
-        TopicDescription topic = await publisher.FindTopicAsync(deadTopic, request, partitions: 1);
+        TopicDescription topic = await publisher.FindTopicAsync(deadTopic, caller, partitions: 1);
         for (int time = 1; ; time++)
         {
-            PublishResult result = await publisher.StoreAsync(Write(topic, message, failed, time), ProposalAcks.Quorum);
+            PublishResult result = await publisher.StoreAsync(caller, topic, Write(topic, message, failed, time), ProposalAcks.Quorum);
             IReadOnlyList<ApplyOutcome> outcomes = PublishProblems.RequireApplied(leadership, result, request);
             PublishProblems.RequireStored(outcomes);
             MessageOutcome stored = outcomes[0][0];

@@ -1,10 +1,10 @@
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Messages;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
-using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Reading;

@@ -36,6 +36,8 @@ internal static class GroupProblems
 
     public static Problem Invalid(string detail) => Problem.InvalidArgument(detail);
 
+    public static Problem InvalidName(string name, string kind) => Invalid($"\"{name}\" cannot be the name of a {kind}; {TopicName.Rule}");
+
     private static string Describe(GroupStatus status, string group, string? member) => status switch
     {
         GroupStatus.UnknownGroup => $"there is no consumer group \"{group}\"",
@@ -64,15 +66,10 @@ internal static class GroupProblems
 /// <summary>The names in the path of a request about a consumer group.</summary>
 internal static class GroupPath
 {
-    public static string Group(HttpContext context) => Read(context, "group");
+    /// <summary>The group, which admission has validated.</summary>
+    public static string Group(HttpContext context) => (string)context.Request.RouteValues["group"]!;
 
-    public static string Member(HttpContext context) => Read(context, "member");
-
-    /// <summary>Refuses a name that a group or a member cannot have.</summary>
-    /// <exception cref="ProblemException">It is one.</exception>
-    public static string Require(string name, string kind) => TopicName.TryValidate(name, out _)
-        ? name
-        : throw new ProblemException(GroupProblems.Invalid($"\"{name}\" cannot be the name of a {kind}; {TopicName.Rule}"));
+    public static string Member(HttpContext context) => RequireMemberName((string)context.Request.RouteValues["member"]!);
 
     /// <summary>Refuses a commit of a member that does not say which one of its name it is.</summary>
     /// <exception cref="ProblemException">It does not, or the name cannot be a member's.</exception>
@@ -80,7 +77,7 @@ internal static class GroupPath
     {
         if (member is not null)
         {
-            Require(member, "member");
+            RequireMemberName(member);
             if (joinedAt is not > 0)
             {
                 throw new ProblemException(GroupProblems.Invalid(
@@ -89,6 +86,6 @@ internal static class GroupPath
         }
     }
 
-    private static string Read(HttpContext context, string key) =>
-        Require(context.Request.RouteValues[key] as string ?? "", key);
+    private static string RequireMemberName(string name) =>
+        GroupName.IsValid(name) ? name : throw new ProblemException(GroupProblems.InvalidName(name, "member"));
 }

@@ -1,8 +1,8 @@
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
-using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;

@@ -2,7 +2,6 @@ using System.Globalization;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Messages;
-using Wiber.Client.Security;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Topics;
@@ -26,7 +25,7 @@ internal sealed class ConfigsAnswer(NodeContext node, KafkaCluster cluster, Topi
     private const string MinInSync = "min.insync.replicas";
 
     public ValueTask<DescribeConfigsResponse> DescribeAsync(DescribeConfigsRequest request, KafkaCall call) =>
-        new(new DescribeConfigsResponse { Results = [.. request.Resources.Select(Describe)] });
+        new(new DescribeConfigsResponse { Results = [.. request.Resources.Select(resource => Describe(resource, call))] });
 
     public async ValueTask<IncrementalAlterConfigsResponse> ChangeAsync(IncrementalAlterConfigsRequest request, KafkaCall call)
     {
@@ -122,26 +121,26 @@ internal sealed class ConfigsAnswer(NodeContext node, KafkaCluster cluster, Topi
                 return (KafkaError.InvalidRequest, "only settings of topics can be changed here; those of nodes are in cluster.toml");
             }
 
-            call.Access.Require(ApiRole.Admin);
+            call.Require(name);
             settings = Read(settings, given);
             if (!isTrial)
             {
-                await topics.AlterAsync(null, name, settings, call.Ended);
+                await topics.AlterAsync(call.Access.Caller, name, settings, call.Ended);
             }
 
             return (KafkaError.None, null);
         }
         catch (KafkaException exception)
         {
-            return (exception.Error, exception.Message);
+            return (exception.Error, call.ErrorMessage(exception.Message));
         }
         catch (ProblemException exception)
         {
-            return (KafkaProblems.OfTopic(exception.Problem), exception.Problem.Detail);
+            return (KafkaProblems.OfTopic(exception.Problem), call.ErrorMessage(exception.Message));
         }
     }
 
-    private Result Describe(DescribeConfigsRequest.DescribeConfigsResource resource)
+    private Result Describe(DescribeConfigsRequest.DescribeConfigsResource resource, KafkaCall call)
     {
         var result = new Result { ResourceType = resource.ResourceType, ResourceName = resource.ResourceName };
         TopicDescription? topic = resource.ResourceType == OfTopic ? node.Broker.FindTopic(resource.ResourceName) : null;
@@ -157,10 +156,11 @@ internal sealed class ConfigsAnswer(NodeContext node, KafkaCluster cluster, Topi
         else
         {
             result.ErrorCode = (short)(resource.ResourceType == OfTopic ? KafkaError.UnknownTopicOrPartition : KafkaError.InvalidRequest);
-            result.ErrorMessage = $"there is no \"{resource.ResourceName}\"";
+            result.ErrorMessage = call.ErrorMessage($"there is no \"{resource.ResourceName}\"");
         }
 
         result.Configs = [.. settings.Where(each => resource.ConfigurationKeys?.Contains(each.Name) ?? true)];
+        call.Memory.ReserveResponse(result.Configs.Count);
         return result;
     }
 

@@ -34,13 +34,12 @@ internal sealed class FetchAnswer(NodeContext node, KafkaCluster cluster)
         while (true)
         {
             var pass = new FetchPass(request, call, cluster.Leader);
+            call.ResponseBuffers = pass;
             await ReadAsync(pass);
             if (pass.Bytes >= request.MinBytes || pass.HasErrors || waiting.IsCancellationRequested
                 || !await IsMoreComingAsync(pass, waiting.Token))
             {
                 call.Ended.ThrowIfCancellationRequested();
-                call.Hold(pass);
-                call.Hold(LimitUse.Of(node.Limits.AnswerBytes, pass.Bytes));
                 return pass.Response;
             }
 
@@ -50,6 +49,7 @@ internal sealed class FetchAnswer(NodeContext node, KafkaCluster cluster)
             }
 
             pass.Dispose();
+            call.Memory.ReleaseResponse();
         }
     }
 
@@ -59,12 +59,11 @@ internal sealed class FetchAnswer(NodeContext node, KafkaCluster cluster)
         foreach (FetchRequest.FetchTopic asked in pass.Request.Topics)
         {
             string? name = pass.Call.Version < 13 ? asked.Topic : cluster.FindTopic(asked.TopicId);
+            KafkaError denied = name is null ? KafkaError.UnknownTopicId : pass.Call.Admit(name);
             var partitions = new List<PartitionAnswer>();
             foreach (FetchRequest.FetchPartition partition in asked.Partitions)
             {
-                partitions.Add(name is null
-                    ? Refuse(partition.Partition, KafkaError.UnknownTopicId)
-                    : await ReadAsync(pass, name, partition));
+                partitions.Add(denied == KafkaError.None ? await ReadAsync(pass, name!, partition) : Refuse(partition.Partition, denied));
             }
 
             topics.Add(new() { Topic = asked.Topic, TopicId = asked.TopicId, Partitions = partitions });
@@ -86,9 +85,9 @@ internal sealed class FetchAnswer(NodeContext node, KafkaCluster cluster)
         }
 
         pass.Waits.Add((topic, asked.Partition, bounds.EndOffset));
-        int bytesLeft = Math.Min(Math.Min(pass.Request.MaxBytes, BytesMax) - pass.Bytes, asked.PartitionMaxBytes);
+        int bytesLeft = Math.Min(Math.Clamp(pass.Request.MaxBytes, 0, BytesMax) - pass.Bytes, asked.PartitionMaxBytes);
         ReadOnlyMemory<byte> records = default;
-        if (asked.FetchOffset < bounds.EndOffset && (bytesLeft > 0 || pass.Bytes == 0))
+        if (asked.FetchOffset < bounds.EndOffset && (bytesLeft > 0 || pass.Bytes == 0) && HasRoom(pass))
         {
             using BatchReadResult read = node.Broker.ReadBatches(topic, asked.Partition, asked.FetchOffset, Math.Max(bytesLeft, 1));
             if (read.Batches.Count > 0)
@@ -102,6 +101,7 @@ internal sealed class FetchAnswer(NodeContext node, KafkaCluster cluster)
 
                 records = writer.Written;
                 pass.Bytes += records.Length;
+                pass.Call.Memory.CountResponse(records.Length);
             }
         }
 
@@ -113,6 +113,13 @@ internal sealed class FetchAnswer(NodeContext node, KafkaCluster cluster)
             LogStartOffset = bounds.FirstOffset,
             Records = records,
         };
+    }
+
+    /// <summary>While the node's responses are at their limit, a consumer gets what was read so far, or waits.</summary>
+    private bool HasRoom(FetchPass pass)
+    {
+        pass.IsThrottled = pass.IsThrottled || !node.Limits.AnswerBytes.HasRoom();
+        return !pass.IsThrottled;
     }
 
     /// <summary>Finds what a partition holds, if this node leads and the client knows that.</summary>
@@ -146,10 +153,23 @@ internal sealed class FetchAnswer(NodeContext node, KafkaCluster cluster)
     /// <summary>Waits until a partition got messages; false if the time is over.</summary>
     private async ValueTask<bool> IsMoreComingAsync(FetchPass pass, CancellationToken waiting)
     {
+        if (pass.IsThrottled)
+        {
+            // Sending what was read frees memory; waiting with it would not.
+            if (pass.Bytes > 0)
+            {
+                return false;
+            }
+
+            await Task.Delay(LookingPause, waiting).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            return !waiting.IsCancellationRequested;
+        }
+
         using var anyCame = CancellationTokenSource.CreateLinkedTokenSource(waiting);
         Task[] waits =
         [
-            .. pass.Waits.Select(each => node.Broker.WaitForMessagesAsync(each.Topic, each.Partition, each.End, anyCame.Token)),
+            .. (pass.Waits.Count > 1 ? pass.Waits.Distinct() : pass.Waits)
+                .Select(each => node.Broker.WaitForMessagesAsync(each.Topic, each.Partition, each.End, anyCame.Token)),
         ];
         if (waits.Length == 0)
         {
@@ -193,12 +213,19 @@ internal sealed class FetchAnswer(NodeContext node, KafkaCluster cluster)
 
         public bool HasErrors { get; set; }
 
+        /// <summary>Messages were left out because the node's responses are at their limit.</summary>
+        public bool IsThrottled { get; set; }
+
         /// <summary>This node has applied everything that was acknowledged before.</summary>
         public bool IsConfirmed { get; set; }
 
         /// <summary>What may get more, and its end so far.</summary>
         public List<(string Topic, int Partition, long End)> Waits { get; } = [];
 
-        public void Dispose() => Writers.ForEach(writer => writer.Dispose());
+        public void Dispose()
+        {
+            Writers.ForEach(writer => writer.Dispose());
+            Writers.Clear();
+        }
     }
 }

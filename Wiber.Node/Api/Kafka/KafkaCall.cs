@@ -1,27 +1,66 @@
+using Wiber.Node.Api.Admission;
+using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Security;
 
 namespace Wiber.Node.Api.Kafka;
 
-/// <summary>A request that is being answered: who asks, in which version, and what lasts as long as that.</summary>
-/// <param name="Client">Who asks.</param>
-/// <param name="Version">The version of the request, and of its answer.</param>
-/// <param name="Access">What the client may do.</param>
-/// <param name="Runs">What came before on the connection.</param>
+/// <summary>A request in flight: its client, its version, and the memory that it holds until its response is sent.</summary>
+/// <param name="Client">The client.</param>
+/// <param name="Version">The version of the request and of its response.</param>
+/// <param name="Access">The client's token.</param>
+/// <param name="Runs">The earlier batches of the connection.</param>
 /// <param name="Ended">Cancelled when the connection ends.</param>
 internal sealed record KafkaCall(
     KafkaClient Client, short Version, SessionAccess Access, ProducerRuns Runs, CancellationToken Ended) : IDisposable
 {
-    private readonly List<IDisposable> _held = [];
+    /// <summary>An error message may quote the request, and the protocol limits a string to 32,767 bytes.</summary>
+    private const int ErrorMessageCharsMax = 1_000;
 
-    /// <summary>Keeps something until the answer is written: an answer may refer to its memory.</summary>
-    public T Hold<T>(T what)
-        where T : IDisposable
+    public required AdmissionControl Admission { get; init; }
+
+    /// <summary>The action that the routing table gives this kind of request.</summary>
+    public required ClientAction Action { get; init; }
+
+    public required KafkaMemory Memory { get; init; }
+
+    /// <summary>The request's buffer, which decoded records refer to.</summary>
+    public KafkaRequest? Request { get; set; }
+
+    /// <summary>Buffers that the response refers to.</summary>
+    public IDisposable? ResponseBuffers { get; set; }
+
+    /// <summary>Submits the request's action on one topic or group to admission.</summary>
+    /// <returns>The error code for that topic or group.</returns>
+    public KafkaError Admit(string? resource) =>
+        Admission.Admit(new Operation(Access.Caller, Action, resource)) is { } problem
+            ? KafkaProblems.OfAdmission(problem, Action)
+            : KafkaError.None;
+
+    /// <summary>Like <see cref="Admit"/>, for responses that have an error message.</summary>
+    /// <exception cref="KafkaException">The operation is rejected.</exception>
+    public void Require(string? resource)
     {
-        _held.Add(what);
-        return what;
+        if (Admission.Admit(new Operation(Access.Caller, Action, resource)) is { } problem)
+        {
+            throw new KafkaException(KafkaProblems.OfAdmission(problem, Action), problem.Detail);
+        }
     }
 
-    public void Dispose() => _held.ForEach(held => held.Dispose());
+    /// <summary>Truncates an error message and counts it as part of the response.</summary>
+    /// <exception cref="KafkaException">The response would exceed a memory limit.</exception>
+    public string ErrorMessage(string text)
+    {
+        string message = text.Length > ErrorMessageCharsMax ? $"{text.AsSpan(0, ErrorMessageCharsMax)}..." : text;
+        Memory.ReserveResponse(items: 0, message.Length * sizeof(char));
+        return message;
+    }
+
+    public void Dispose()
+    {
+        Request?.Dispose();
+        ResponseBuffers?.Dispose();
+        Memory.Dispose();
+    }
 }
 
 /// <summary>Who sent a request.</summary>

@@ -1,3 +1,4 @@
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Kafka.Groups;
 using Wiber.Node.Api.Kafka.Protocol;
@@ -24,13 +25,16 @@ internal sealed class KafkaPort : IAsyncDisposable
         LoginAnswer.AddTo(router);
 
         // Version 12 and below have topics by their names. Where ids would only add work, the versions end there.
-        router.Add<MetadataRequest, MetadataResponse>(MetadataRequest.ApiKey, (0, 12), _metadata.AnswerAsync);
+        router.Add<MetadataRequest, MetadataResponse>(
+            MetadataRequest.ApiKey, (0, 12), ClientAction.DescribeCluster, _metadata.AnswerAsync);
         router.Add(new ProduceAnswer(node, cluster).Api);
-        router.Add<FetchRequest, FetchResponse>(FetchRequest.ApiKey, (4, 16), new FetchAnswer(node, cluster).AnswerAsync);
+        router.Add<FetchRequest, FetchResponse>(
+            FetchRequest.ApiKey, (4, 16), ClientAction.ReadTopic, new FetchAnswer(node, cluster).AnswerAsync);
         router.Add<InitProducerIdRequest, InitProducerIdResponse>(
-            InitProducerIdRequest.ApiKey, (0, 5), new ProducerAnswer(node.ProducerIds).AnswerAsync);
+            InitProducerIdRequest.ApiKey, (0, 5), ClientAction.Publish, new ProducerAnswer(node.ProducerIds).AnswerAsync);
         var offsets = new OffsetsAnswer(node, cluster);
-        router.Add<ListOffsetsRequest, ListOffsetsResponse>(ListOffsetsRequest.ApiKey, (1, 7), offsets.AnswerAsync);
+        router.Add<ListOffsetsRequest, ListOffsetsResponse>(
+            ListOffsetsRequest.ApiKey, (1, 7), ClientAction.ReadTopic, offsets.AnswerAsync);
         var configs = new ConfigsAnswer(node, cluster, topicChanges);
         AddTools(router, offsets, configs);
         AddTopics(router, new TopicsAnswer(node, cluster, topicChanges, configs, proposer));
@@ -61,39 +65,52 @@ internal sealed class KafkaPort : IAsyncDisposable
     private void AddTools(KafkaRouter router, OffsetsAnswer offsets, ConfigsAnswer configs)
     {
         router.Add<OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse>(
-            OffsetForLeaderEpochRequest.ApiKey, (2, 4), offsets.FindEndsAsync);
-        router.Add<DescribeClusterRequest, DescribeClusterResponse>(DescribeClusterRequest.ApiKey, (0, 1), _metadata.DescribeAsync);
-        router.Add<DescribeConfigsRequest, DescribeConfigsResponse>(DescribeConfigsRequest.ApiKey, (1, 4), configs.DescribeAsync);
-        router.Add<AlterConfigsRequest, AlterConfigsResponse>(AlterConfigsRequest.ApiKey, (0, 2), configs.ReplaceAsync);
+            OffsetForLeaderEpochRequest.ApiKey, (2, 4), ClientAction.ReadTopic, offsets.FindEndsAsync);
+        router.Add<DescribeClusterRequest, DescribeClusterResponse>(
+            DescribeClusterRequest.ApiKey, (0, 1), ClientAction.DescribeCluster, _metadata.DescribeAsync);
+        router.Add<DescribeConfigsRequest, DescribeConfigsResponse>(
+            DescribeConfigsRequest.ApiKey, (1, 4), ClientAction.ReadTopic, configs.DescribeAsync);
+        router.Add<AlterConfigsRequest, AlterConfigsResponse>(
+            AlterConfigsRequest.ApiKey, (0, 2), ClientAction.ManageTopic, configs.ReplaceAsync);
         router.Add<IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse>(
-            IncrementalAlterConfigsRequest.ApiKey, (0, 1), configs.ChangeAsync);
+            IncrementalAlterConfigsRequest.ApiKey, (0, 1), ClientAction.ManageTopic, configs.ChangeAsync);
     }
 
     private static void AddTopics(KafkaRouter router, TopicsAnswer topics)
     {
-        router.Add<CreateTopicsRequest, CreateTopicsResponse>(CreateTopicsRequest.ApiKey, (2, 7), topics.CreateAsync);
-        router.Add<DeleteTopicsRequest, DeleteTopicsResponse>(DeleteTopicsRequest.ApiKey, (1, 6), topics.DeleteAsync);
-        router.Add<CreatePartitionsRequest, CreatePartitionsResponse>(CreatePartitionsRequest.ApiKey, (0, 3), topics.GrowAsync);
-        router.Add<DeleteRecordsRequest, DeleteRecordsResponse>(DeleteRecordsRequest.ApiKey, (0, 2), topics.DeleteRecordsAsync);
+        router.Add<CreateTopicsRequest, CreateTopicsResponse>(
+            CreateTopicsRequest.ApiKey, (2, 7), ClientAction.CreateTopic, topics.CreateAsync);
+        router.Add<DeleteTopicsRequest, DeleteTopicsResponse>(
+            DeleteTopicsRequest.ApiKey, (1, 6), ClientAction.ManageTopic, topics.DeleteAsync);
+        router.Add<CreatePartitionsRequest, CreatePartitionsResponse>(
+            CreatePartitionsRequest.ApiKey, (0, 3), ClientAction.ManageTopic, topics.GrowAsync);
+        router.Add<DeleteRecordsRequest, DeleteRecordsResponse>(
+            DeleteRecordsRequest.ApiKey, (0, 2), ClientAction.ManageTopic, topics.DeleteRecordsAsync);
     }
 
     private static void AddMembership(KafkaRouter router, MembershipAnswer members)
     {
-        router.Add<JoinGroupRequest, JoinGroupResponse>(JoinGroupRequest.ApiKey, (0, 9), members.JoinAsync);
-        router.Add<SyncGroupRequest, SyncGroupResponse>(SyncGroupRequest.ApiKey, (0, 5), members.SyncAsync);
-        router.Add<HeartbeatRequest, HeartbeatResponse>(HeartbeatRequest.ApiKey, (0, 4), members.BeatAsync);
-        router.Add<LeaveGroupRequest, LeaveGroupResponse>(LeaveGroupRequest.ApiKey, (0, 5), members.LeaveAsync);
+        router.Add<JoinGroupRequest, JoinGroupResponse>(JoinGroupRequest.ApiKey, (0, 9), ClientAction.Consume, members.JoinAsync);
+        router.Add<SyncGroupRequest, SyncGroupResponse>(SyncGroupRequest.ApiKey, (0, 5), ClientAction.Consume, members.SyncAsync);
+        router.Add<HeartbeatRequest, HeartbeatResponse>(HeartbeatRequest.ApiKey, (0, 4), ClientAction.Consume, members.BeatAsync);
+        router.Add<LeaveGroupRequest, LeaveGroupResponse>(LeaveGroupRequest.ApiKey, (0, 5), ClientAction.Consume, members.LeaveAsync);
     }
 
     private static void AddGroups(KafkaRouter router, GroupOffsetsAnswer offsets, GroupsAnswer groups)
     {
-        router.Add<OffsetCommitRequest, OffsetCommitResponse>(OffsetCommitRequest.ApiKey, (2, 8), offsets.CommitAsync);
-        router.Add<OffsetFetchRequest, OffsetFetchResponse>(OffsetFetchRequest.ApiKey, (1, 8), offsets.FetchAsync);
-        router.Add<OffsetDeleteRequest, OffsetDeleteResponse>(OffsetDeleteRequest.ApiKey, (0, 0), offsets.DeleteAsync);
+        router.Add<OffsetCommitRequest, OffsetCommitResponse>(
+            OffsetCommitRequest.ApiKey, (2, 8), ClientAction.Consume, offsets.CommitAsync);
+        router.Add<OffsetFetchRequest, OffsetFetchResponse>(
+            OffsetFetchRequest.ApiKey, (1, 8), ClientAction.DescribeGroup, offsets.FetchAsync);
+        router.Add<OffsetDeleteRequest, OffsetDeleteResponse>(
+            OffsetDeleteRequest.ApiKey, (0, 0), ClientAction.ManageGroup, offsets.DeleteAsync);
         router.Add<FindCoordinatorRequest, FindCoordinatorResponse>(
-            FindCoordinatorRequest.ApiKey, (0, 4), groups.FindCoordinatorAsync);
-        router.Add<ListGroupsRequest, ListGroupsResponse>(ListGroupsRequest.ApiKey, (0, 5), groups.ListAsync);
-        router.Add<DescribeGroupsRequest, DescribeGroupsResponse>(DescribeGroupsRequest.ApiKey, (0, 5), groups.DescribeAsync);
-        router.Add<DeleteGroupsRequest, DeleteGroupsResponse>(DeleteGroupsRequest.ApiKey, (0, 2), groups.DeleteAsync);
+            FindCoordinatorRequest.ApiKey, (0, 4), ClientAction.DescribeGroup, groups.FindCoordinatorAsync);
+        router.Add<ListGroupsRequest, ListGroupsResponse>(
+            ListGroupsRequest.ApiKey, (0, 5), ClientAction.DescribeCluster, groups.ListAsync);
+        router.Add<DescribeGroupsRequest, DescribeGroupsResponse>(
+            DescribeGroupsRequest.ApiKey, (0, 5), ClientAction.DescribeGroup, groups.DescribeAsync);
+        router.Add<DeleteGroupsRequest, DeleteGroupsResponse>(
+            DeleteGroupsRequest.ApiKey, (0, 2), ClientAction.ManageGroup, groups.DeleteAsync);
     }
 }

@@ -1,5 +1,6 @@
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Broker;
 using Wiber.Node.Replica;
@@ -16,6 +17,19 @@ internal static class KafkaProblems
     /// <summary>For who changes a topic, which only the leader does.</summary>
     public static KafkaError OfTopic(Problem problem) =>
         Of(problem) is var error && error == KafkaError.NotLeaderOrFollower ? KafkaError.NotController : error;
+
+    /// <summary>The code for an operation that admission rejected.</summary>
+    public static KafkaError OfAdmission(Problem problem, ClientAction action) => (problem.Code, ActionRules.KindOf(action)) switch
+    {
+        (ProblemCode.Unauthorized or ProblemCode.Forbidden, ResourceKind.Topic) => KafkaError.TopicAuthorizationFailed,
+        (ProblemCode.Unauthorized or ProblemCode.Forbidden, ResourceKind.Group) => KafkaError.GroupAuthorizationFailed,
+        (ProblemCode.Unauthorized or ProblemCode.Forbidden, _) => KafkaError.ClusterAuthorizationFailed,
+        (ProblemCode.InvalidArgument, ResourceKind.Group) => KafkaError.InvalidGroupId,
+
+        // As in Kafka, a name is invalid only to a client that creates the topic. To the others the topic does not exist.
+        (ProblemCode.InvalidTopic, _) when action != ClientAction.CreateTopic => KafkaError.UnknownTopicOrPartition,
+        _ => Of(problem),
+    };
 
     public static KafkaError Of(WiberApiException exception) => Of(exception.Code);
 
@@ -59,7 +73,7 @@ internal static class KafkaProblems
         ProblemCode.UnknownTopic or ProblemCode.UnknownPartition => KafkaError.UnknownTopicOrPartition,
         ProblemCode.TopicExists => KafkaError.TopicAlreadyExists,
         ProblemCode.InvalidTopic => KafkaError.InvalidTopicException,
-        ProblemCode.TooManyTopics or ProblemCode.TooManyPartitions => KafkaError.PolicyViolation,
+        ProblemCode.TooManyTopics or ProblemCode.TooManyPartitions or ProblemCode.TooManyDelayed => KafkaError.PolicyViolation,
         ProblemCode.InvalidArgument => KafkaError.InvalidConfig,
         ProblemCode.TooLarge => KafkaError.MessageTooLarge,
         ProblemCode.InvalidMessage => KafkaError.InvalidRecord,

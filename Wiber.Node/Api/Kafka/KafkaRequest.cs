@@ -3,6 +3,7 @@ using System.Buffers.Binary;
 using System.IO.Pipelines;
 using Wiber.Client.Measuring;
 using Wiber.Node.Api.Connections;
+using Wiber.Node.Api.Security;
 
 namespace Wiber.Node.Api.Kafka;
 
@@ -45,7 +46,7 @@ internal sealed class KafkaRequest : IDisposable
 }
 
 /// <summary>Reads the requests of a Kafka client: a size of four bytes, and so many bytes.</summary>
-internal sealed class KafkaRequestReader(PipeReader input, TimeSpan requestTimeout, ResourceLimit memory)
+internal sealed class KafkaRequestReader(PipeReader input, TimeSpan requestTimeout, ResourceLimit memory, SessionAccess access)
     : RequestReader<KafkaRequest>(input, requestTimeout, BytesMax, memory)
 {
     /// <summary>
@@ -53,6 +54,9 @@ internal sealed class KafkaRequestReader(PipeReader input, TimeSpan requestTimeo
     /// large as the log takes one.
     /// </summary>
     public const int BytesMax = 32 * 1024 * 1024;
+
+    /// <summary>The limit before login, so that clients without a token cannot use up the memory for requests.</summary>
+    private const int AnonymousBytesMax = 16 * 1024;
 
     private const int SizeBytes = sizeof(int);
 
@@ -72,6 +76,11 @@ internal sealed class KafkaRequestReader(PipeReader input, TimeSpan requestTimeo
         if (bytes is < 0 or > BytesMax)
         {
             return new KafkaRequest(Explain(size));
+        }
+
+        if (bytes > AnonymousBytesMax && !access.IsOpen)
+        {
+            return new KafkaRequest($"a request of {bytes} bytes before login; {KafkaSession.HowToLogIn}");
         }
 
         if (buffer.Length - SizeBytes < bytes)

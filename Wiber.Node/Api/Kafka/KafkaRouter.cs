@@ -1,3 +1,4 @@
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
 
 namespace Wiber.Node.Api.Kafka;
@@ -15,17 +16,18 @@ internal delegate ValueTask<Task<KafkaAnswer?>> KafkaHandler(ref KafkaReader bod
 /// <param name="Key">Its number in the protocol.</param>
 /// <param name="VersionMin">The lowest version that clients are told.</param>
 /// <param name="VersionMax">The highest.</param>
+/// <param name="Action">
+/// What it does. The session admits every request as far as any token allows; a handler whose action needs more calls
+/// <see cref="KafkaCall.Admit"/>, because only it can put the error into the response.
+/// </param>
 /// <param name="Handler">Answers it.</param>
-internal sealed record KafkaApi(short Key, short VersionMin, short VersionMax, KafkaHandler Handler)
+internal sealed record KafkaApi(short Key, short VersionMin, short VersionMax, ClientAction Action, KafkaHandler Handler)
 {
     /// <summary>Counts what is answered.</summary>
     public KafkaMeter Meter { get; } = new(KafkaApis.NameOf(Key));
 
     /// <summary>Whether it may be taken while those before it are not answered yet.</summary>
     public bool IsPipelined { get; init; }
-
-    /// <summary>Whether it is answered to clients that have not shown a token where one is needed.</summary>
-    public bool IsForAnyone { get; init; }
 }
 
 /// <summary>The kinds of requests that a node answers, by their numbers.</summary>
@@ -43,17 +45,17 @@ internal sealed class KafkaRouter
     /// <summary>Adds a kind of request that is answered before the next one is taken.</summary>
     /// <param name="key">Its number in the protocol.</param>
     /// <param name="versions">The lowest and the highest version that clients are told.</param>
+    /// <param name="action">See <see cref="KafkaApi.Action"/>.</param>
     /// <param name="answer">Answers it.</param>
-    /// <param name="isForAnyone">See <see cref="KafkaApi.IsForAnyone"/>.</param>
     public void Add<TRequest, TResponse>(
         short key,
         (short Min, short Max) versions,
-        Func<TRequest, KafkaCall, ValueTask<TResponse>> answer,
-        bool isForAnyone = false)
+        ClientAction action,
+        Func<TRequest, KafkaCall, ValueTask<TResponse>> answer)
         where TRequest : IKafkaMessage<TRequest>
         where TResponse : IKafkaMessage<TResponse>
     {
-        Add(new KafkaApi(key, versions.Min, versions.Max, Handle) { IsForAnyone = isForAnyone });
+        Add(new KafkaApi(key, versions.Min, versions.Max, action, Handle));
 
         ValueTask<Task<KafkaAnswer?>> Handle(ref KafkaReader body, KafkaCall call) =>
             AnswerAsync(TRequest.Read(ref body, call.Version), call);

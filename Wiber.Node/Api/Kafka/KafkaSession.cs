@@ -1,9 +1,9 @@
 using System.Diagnostics;
 using System.IO.Pipelines;
 using System.Net;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Kafka.Protocol;
-using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
 
@@ -18,6 +18,10 @@ namespace Wiber.Node.Api.Kafka;
 /// </remarks>
 internal sealed class KafkaSession : ClientSession
 {
+    /// <summary>The remedy for a client that has not logged in.</summary>
+    public const string HowToLogIn =
+        "set security.protocol to sasl_plaintext or sasl_ssl, sasl.mechanism to PLAIN, and an API token as the password";
+
     /// <summary>Requests that were taken and are not answered; then no more are taken. Clients have 5 on their way.</summary>
     private const int OpenMax = 64;
 
@@ -43,19 +47,23 @@ internal sealed class KafkaSession : ClientSession
     private int _open;
 
     public KafkaSession(ClientConnection connection, NodeContext node, ReadGate gate, KafkaRouter router, ILogger logger)
-        : base(connection, node, gate, "log in with SASL PLAIN and an API token as the password")
+        : base(connection, node, gate, HowToLogIn)
     {
         _router = router;
         _logger = logger;
         _client = connection.Client;
         _host = (connection.RemoteEndPoint as IPEndPoint)?.Address.ToString() ?? "";
-        _input = new KafkaRequestReader(connection.Input, RequestTimeout, node.Limits.RequestBytes);
+        _input = new KafkaRequestReader(connection.Input, RequestTimeout, node.Limits.RequestBytes, Access);
     }
 
     protected override async Task AnswerAllAsync()
     {
-        while (await _input.ReadAsync(Ended) is { } request)
+        using var idle = CancellationTokenSource.CreateLinkedTokenSource(Ended);
+        idle.CancelAfter(Node.Limits.KafkaIdleTimeout);
+        while (await _input.ReadAsync(idle.Token) is { } request)
         {
+            // A client that waits for a response is not idle.
+            idle.CancelAfter(Timeout.InfiniteTimeSpan);
             if (request.Fault is { } fault)
             {
                 LogEnd(fault);
@@ -66,6 +74,8 @@ internal sealed class KafkaSession : ClientSession
             {
                 break;
             }
+
+            idle.CancelAfter(Node.Limits.KafkaIdleTimeout);
         }
 
         await _answered;
@@ -84,18 +94,22 @@ internal sealed class KafkaSession : ClientSession
                 return false;
             }
 
+            _client?.Name = header.ClientId;
+            call = new KafkaCall(new KafkaClient(header.ClientId ?? "", _host), header.ApiVersion, Access, _runs, Ended)
+            {
+                Admission = Node.Admission,
+                Action = api.Action,
+                Memory = new KafkaMemory(Node.Limits),
+            };
+            call.Memory.Reserve(request.Bytes.Length);
             if (!api.IsPipelined || Volatile.Read(ref _open) >= OpenMax)
             {
                 await _answered;
             }
 
-            _client?.Name = header.ClientId;
-            call = new KafkaCall(new KafkaClient(header.ClientId ?? "", _host), header.ApiVersion, Access, _runs, Ended);
-            call.Hold(LimitUse.TryOf(Node.Limits.RequestBytes, request.Bytes.Length)
-                ?? throw new KafkaException(KafkaError.NotEnoughReplicas, "the node holds as much of requests as it may"));
             Task<KafkaAnswer?> answer = await Begin(api, body, call);
             Interlocked.Increment(ref _open);
-            call.Hold(request);
+            call.Request = request;
             _answered = AnswerBehindAsync(_answered, answer, header, call, new Metered(api.Meter, started));
             (call, request) = (null, KafkaRequest.None);
             return true;
@@ -133,12 +147,10 @@ internal sealed class KafkaSession : ClientSession
                 header.ApiVersion,
                 header.ApiKey);
         }
-        else if (!api!.IsForAnyone && !Access.IsOpen)
+        else
         {
-            throw new KafkaException(
-                KafkaError.SaslAuthenticationFailed,
-                "it has not logged in; set security.protocol to sasl_plaintext or sasl_ssl, sasl.mechanism to PLAIN, and an API token as "
-                + "the password");
+            ClientAction action = api!.Action is ClientAction.Handshake or ClientAction.None ? api.Action : ClientAction.DescribeCluster;
+            Node.Admission.Require(new Operation(Access.Caller, action));
         }
 
         return (header, isKnown ? api : null, request.Bytes[^reader.Left..]);
@@ -154,7 +166,7 @@ internal sealed class KafkaSession : ClientSession
 
     private static ValueTask<Task<KafkaAnswer?>> Begin(KafkaApi api, ReadOnlyMemory<byte> body, KafkaCall call)
     {
-        var reader = new KafkaReader(body);
+        var reader = new KafkaReader(body) { Budget = call.Memory };
         return api.Handler(ref reader, call);
     }
 
@@ -171,6 +183,7 @@ internal sealed class KafkaSession : ClientSession
                 write(_writer);
                 _writer.EndResponse();
                 error = _writer.Error;
+                call.Memory.CountResponse(_writer.Written.Length);
                 await Connection.WriteAsync(_writer.Cut(PieceBytes), WritePiece, Ended);
                 _writer = _writer.Written.Length > KeptBytesMax ? NewWriter() : _writer;
                 _writer.Clear();

@@ -1,4 +1,5 @@
 using System.Text;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Problems;
 
@@ -19,9 +20,9 @@ internal static class LoginAnswer
     {
         // The lowest version is followed by tokens without headers, which no client sends that knows the next one. But some of those only
         // log in where they are told of both.
-        router.Add<SaslHandshakeRequest, SaslHandshakeResponse>(SaslHandshakeRequest.ApiKey, (0, 1), Begin, isForAnyone: true);
+        router.Add<SaslHandshakeRequest, SaslHandshakeResponse>(SaslHandshakeRequest.ApiKey, (0, 1), ClientAction.Handshake, Begin);
         router.Add<SaslAuthenticateRequest, SaslAuthenticateResponse>(
-            SaslAuthenticateRequest.ApiKey, (0, 2), LogInAsync, isForAnyone: true);
+            SaslAuthenticateRequest.ApiKey, (0, 2), ClientAction.Handshake, LogInAsync);
     }
 
     private static ValueTask<SaslHandshakeResponse> Begin(SaslHandshakeRequest request, KafkaCall call) => new(new SaslHandshakeResponse

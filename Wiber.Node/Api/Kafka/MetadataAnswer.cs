@@ -1,13 +1,10 @@
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
-using Wiber.Client.Messages;
-using Wiber.Client.Security;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
-using Problem = Wiber.Node.Api.Problems.Problem;
-using ProblemCode = Wiber.Node.Api.Problems.ProblemCode;
 using TopicDescription = Wiber.Node.Broker.Topics.TopicDescription;
 
 namespace Wiber.Node.Api.Kafka;
@@ -43,7 +40,9 @@ internal sealed class MetadataAnswer(NodeContext node, KafkaCluster cluster, Pub
         }
         else
         {
-            foreach (MetadataRequest.MetadataRequestTopic asked in request.Topics!)
+            // As in Kafka, a topic that is named twice is described once.
+            foreach (MetadataRequest.MetadataRequestTopic asked
+                in request.Topics!.DistinctBy(topic => (topic.Name, topic.Name is null ? topic.TopicId : Guid.Empty)))
             {
                 topics.Add(await FindAsync(asked, request.AllowAutoTopicCreation, call));
             }
@@ -66,7 +65,7 @@ internal sealed class MetadataAnswer(NodeContext node, KafkaCluster cluster, Pub
         };
 
         MetadataResponse.MetadataResponseTopic Describe(TopicDescription topic, KafkaLeader led) =>
-            Write(topic, led, request.IncludeTopicAuthorizedOperations);
+            Write(call, topic, led, request.IncludeTopicAuthorizedOperations);
     }
 
     /// <summary>The nodes alone.</summary>
@@ -113,7 +112,7 @@ internal sealed class MetadataAnswer(NodeContext node, KafkaCluster cluster, Pub
 
             if (topic is not null)
             {
-                return Write(topic, cluster.Leader, withOperations: true);
+                return Write(call, topic, cluster.Leader, withOperations: true);
             }
 
             error = mayMake && node.Settings.Topics.AutoCreate ? KafkaError.LeaderNotAvailable : KafkaError.UnknownTopicOrPartition;
@@ -138,15 +137,10 @@ internal sealed class MetadataAnswer(NodeContext node, KafkaCluster cluster, Pub
     /// <summary>Makes a topic here, if this node leads, or through the leader: then it may come to this node a moment later.</summary>
     private async ValueTask<TopicDescription?> MakeAsync(string name, KafkaCall call)
     {
-        if (!TopicName.TryValidate(name, out _))
-        {
-            throw new ProblemException(new Problem(StatusCodes.Status400BadRequest, ProblemCode.InvalidTopic, TopicName.Rule));
-        }
-
-        call.Access.Require(ApiRole.Write);
+        node.Admission.Require(new Operation(call.Access.Caller, ClientAction.AutoCreateTopic, name));
         if (cluster.Leader.IsHere)
         {
-            return await publisher.FindTopicAsync(name);
+            return await publisher.FindTopicAsync(name, call.Access.Caller);
         }
 
         WiberClient client = call.Access.Token is { } token ? _leader.Value.WithToken(token) : _leader.Value;
@@ -154,8 +148,9 @@ internal sealed class MetadataAnswer(NodeContext node, KafkaCluster cluster, Pub
         return node.Broker.FindTopic(name);
     }
 
-    private MetadataResponse.MetadataResponseTopic Write(TopicDescription topic, KafkaLeader leader, bool withOperations)
+    private MetadataResponse.MetadataResponseTopic Write(KafkaCall call, TopicDescription topic, KafkaLeader leader, bool withOperations)
     {
+        call.Memory.ReserveResponse(topic.Partitions.Count + 1, topic.Name.Length);
         int[] replicas = [.. cluster.Nodes.Select(each => each.NodeId)];
         IReadOnlyList<int> inSync = cluster.InSync;
         int[] offline = [.. replicas.Except(inSync)];

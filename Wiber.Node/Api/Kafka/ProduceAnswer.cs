@@ -1,9 +1,9 @@
 using System.Text;
 using Wiber.Client.Messages;
-using Wiber.Client.Security;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Kafka.Records;
-using Wiber.Node.Api.Publishing;
+using Wiber.Node.Api.Problems;
 using Wiber.Node.Broker;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
@@ -25,7 +25,10 @@ internal sealed class ProduceAnswer(NodeContext node, KafkaCluster cluster)
     private const int GrowthBytes = 4;
     private const int HeaderBytesMax = 512;
 
-    public KafkaApi Api => new(ProduceRequest.ApiKey, 0, 11, Handle) { IsPipelined = true };
+    /// <summary>An estimate for the proposal and the result of a batch, beyond its records.</summary>
+    private const int BatchOverheadBytes = 1_024;
+
+    public KafkaApi Api => new(ProduceRequest.ApiKey, 0, 11, ClientAction.Publish, Handle) { IsPipelined = true };
 
     private ValueTask<Task<KafkaAnswer?>> Handle(ref KafkaReader body, KafkaCall call) =>
         BeginAsync(ProduceRequest.Read(ref body, call.Version), call);
@@ -33,12 +36,14 @@ internal sealed class ProduceAnswer(NodeContext node, KafkaCluster cluster)
     /// <summary>Proposes what a request holds; what is awaited here keeps the requests behind it.</summary>
     private async ValueTask<Task<KafkaAnswer?>> BeginAsync(ProduceRequest request, KafkaCall call)
     {
-        KafkaError refusal = await FindRefusalAsync(request, call);
+        KafkaError requestError = await FindRefusalAsync(request, call);
         var parts = new List<ProducedPart>();
-        var proposals = new List<PendingProposal>();
+        var proposals = new List<PendingBatch>();
         int bytesLeft = KafkaRequestReader.BytesMax;
         foreach (ProduceRequest.TopicProduceData topic in request.TopicData)
         {
+            KafkaError denied = call.Admit(topic.Name);
+            KafkaError refusal = denied == KafkaError.None ? requestError : denied;
             TopicDescription? known = refusal == KafkaError.None ? await FindTopicAsync(topic.Name, call) : null;
             foreach (ProduceRequest.PartitionProduceData data in topic.PartitionData)
             {
@@ -49,21 +54,24 @@ internal sealed class ProduceAnswer(NodeContext node, KafkaCluster cluster)
                     : FindPartition(known, data.Index) is null ? KafkaError.UnknownTopicOrPartition
                     : isInTurn ? KafkaError.None
                     : KafkaError.NotLeaderOrFollower;
+                long reserved = call.Memory.Reserved;
                 ProducedPart part = error == KafkaError.None
-                    ? Place(known!, data, numbers, bytesLeft)
+                    ? Place(call, known!, data, numbers, bytesLeft)
                     : new ProducedPart(data.Index, null, error, null);
                 parts.Add(part);
                 if (part.Proposal is { } proposal)
                 {
                     proposals.Add(proposal);
-                    bytesLeft -= proposal.Proposal.BodyBytes;
                 }
+
+                // A rejected batch counts too, or a small request could keep the node decompressing for minutes.
+                bytesLeft -= part.Proposal?.Proposal.BodyBytes ?? (int)(call.Memory.Reserved - reserved);
             }
         }
 
         if (proposals.Count > 0)
         {
-            node.Loop.ProposeEach(proposals);
+            node.Proposer.ProposeEach(proposals);
         }
 
         Task<KafkaAnswer?> answer = EndAsync(request, call.Version, parts);
@@ -96,11 +104,6 @@ internal sealed class ProduceAnswer(NodeContext node, KafkaCluster cluster)
         if (request.TransactionalId is not null)
         {
             return KafkaError.TransactionalIdAuthorizationFailed;
-        }
-
-        if (!call.Access.Allows(ApiRole.Write))
-        {
-            return KafkaError.TopicAuthorizationFailed;
         }
 
         // A request that comes during an election is held, and not sent away to look for a leader that there is not.
@@ -148,36 +151,40 @@ internal sealed class ProduceAnswer(NodeContext node, KafkaCluster cluster)
         return numbers is not null;
     }
 
-    /// <summary>Makes a batch for the log of what came for a partition.</summary>
+    /// <summary>Makes a batch for the log of what came for a partition, and admits it.</summary>
+    /// <param name="call">The request.</param>
     /// <param name="topic">Its topic, which has the partition.</param>
     /// <param name="data">What came.</param>
     /// <param name="numbers">How its producer numbers the messages; nothing if it does not.</param>
     /// <param name="bytesLeft">What a request unpacks to is bounded, however many partitions it is for.</param>
-    private static ProducedPart Place(
-        TopicDescription topic, ProduceRequest.PartitionProduceData data, RecordNumbers? numbers, int bytesLeft)
+    private ProducedPart Place(
+        KafkaCall call, TopicDescription topic, ProduceRequest.PartitionProduceData data, RecordNumbers? numbers, int bytesLeft)
     {
         try
         {
+            call.Memory.Reserve(BatchOverheadBytes);
             using RecordBatch batch = RecordBatch.Open(
-                data.Records ?? default, Math.Clamp(bytesLeft, 0, MessageBatchLimits.BatchBytesMax));
-            return new ProducedPart(
-                data.Index,
-                new PendingProposal(Publisher.Seal(Encode(topic, data.Index, numbers, batch)))
-                {
-                    IsAnsweredAtOnce = true,
-                },
-                KafkaError.None,
-                null);
+                data.Records ?? default, Math.Clamp(bytesLeft, 0, MessageBatchLimits.BatchBytesMax), call.Memory);
+            var admitted = AdmittedBatch.Admit(node.Admission, call.Access.Caller, topic, Encode(topic, data.Index, numbers, batch));
+            return new ProducedPart(data.Index, new PendingBatch(admitted) { IsAnsweredAtOnce = true }, KafkaError.None, null);
         }
         catch (KafkaException exception)
         {
             return new ProducedPart(data.Index, null, exception.Error, exception.Message);
         }
+        catch (ProblemException exception)
+        {
+            return new ProducedPart(data.Index, null, KafkaProblems.Of(exception.Problem), exception.Message);
+        }
     }
 
-    private static MessageBatchWriter Encode(
-        TopicDescription topic, int partition, RecordNumbers? numbers, RecordBatch batch)
+    private static EncodedBatch Encode(TopicDescription topic, int partition, RecordNumbers? numbers, RecordBatch batch)
     {
+        if (batch.Count > MessageBatchLimits.MessagesMax)
+        {
+            throw KafkaProblems.Of(MessageBatchError.TooManyMessages);
+        }
+
         var messages = new MessageBatchWriter(LogRecordHeader.Bytes, batch.Bytes + (batch.Count * GrowthBytes) + HeaderBytesMax);
         if (numbers is not null)
         {
@@ -188,15 +195,10 @@ internal sealed class ProduceAnswer(NodeContext node, KafkaCluster cluster)
             messages.Begin(topic.Name, partition);
         }
 
+        int largestValueBytes = 0;
         foreach (RecordView record in batch)
         {
-            if (record.Value is { } value && value.Length > topic.Config.MessageBytesMax)
-            {
-                throw new KafkaException(
-                    KafkaError.MessageTooLarge,
-                    $"a value has {value.Length} bytes; topic \"{topic.Name}\" takes {topic.Config.MessageBytesMax}");
-            }
-
+            largestValueBytes = Math.Max(largestValueBytes, record.Value?.Length ?? 0);
             if (record.TimestampMs > StoredRecords.TimestampMsMax)
             {
                 throw new KafkaException(KafkaError.InvalidTimestamp, $"{record.TimestampMs} ms since 1970 is after the year 9999");
@@ -216,7 +218,7 @@ internal sealed class ProduceAnswer(NodeContext node, KafkaCluster cluster)
             }
         }
 
-        return messages;
+        return EncodedBatch.Seal(messages, largestValueBytes);
     }
 
     private static MessageField Field(ReadOnlyMemory<byte>? value) => value is { } bytes ? bytes.Span : default(MessageField);
@@ -290,5 +292,5 @@ internal sealed class ProduceAnswer(NodeContext node, KafkaCluster cluster)
     }
 
     /// <summary>A partition's batch, or why it was not proposed.</summary>
-    private sealed record ProducedPart(int Partition, PendingProposal? Proposal, KafkaError Error, string? Text);
+    private sealed record ProducedPart(int Partition, PendingBatch? Proposal, KafkaError Error, string? Text);
 }

@@ -1,4 +1,3 @@
-using Wiber.Client.Security;
 using Wiber.Node.Api.Kafka.Protocol;
 
 namespace Wiber.Node.Api.Kafka;
@@ -14,7 +13,7 @@ internal sealed class ProducerAnswer(ProducerIds ids)
             return Refuse(KafkaError.TransactionalIdAuthorizationFailed);
         }
 
-        if (!call.Access.Allows(ApiRole.Write))
+        if (call.Admit(resource: null) != KafkaError.None)
         {
             return Refuse(KafkaError.ClusterAuthorizationFailed);
         }

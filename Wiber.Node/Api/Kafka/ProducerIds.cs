@@ -1,3 +1,5 @@
+using Wiber.Node.Api.Admission;
+using Wiber.Node.Api.Problems;
 using Wiber.Node.Broker;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
@@ -9,7 +11,7 @@ namespace Wiber.Node.Api.Kafka;
 /// Gives each producer an id that no other one ever gets, on any node. They come in blocks, one entry of the log each, so nearly
 /// all are given from memory. Thread-safe.
 /// </summary>
-internal sealed class ProducerIds(MessageBroker broker, ReplicaLoop loop, NodeAddresses addresses, PeerClient peers)
+internal sealed class ProducerIds(MessageBroker broker, ReplicaLoop loop, LogProposer proposer, NodeAddresses addresses, PeerClient peers)
 {
     private readonly SemaphoreSlim _gate = new(1);
     private ProducerIdBlock _left;
@@ -51,15 +53,16 @@ internal sealed class ProducerIds(MessageBroker broker, ReplicaLoop loop, NodeAd
             return null;
         }
 
-        var pending = new PendingProposal(Proposal.Of(EntryKind.Command, new ReserveProducerIds().Encode()));
-        if (!loop.TryPropose(pending))
+        try
+        {
+            // A block whose outcome is unknown is never used.
+            ApplyOutcome outcome = await proposer.ProposeAsync(new ReserveProducerIds(), Caller.Cluster).WaitAsync(cancellationToken);
+            return ProducerIdBlock.Of(outcome.Entry);
+        }
+        catch (ProblemException)
         {
             return null;
         }
-
-        // What was reserved and not heard of is nobody's.
-        ProposalResult result = await pending.Task.AsTask().WaitAsync(cancellationToken);
-        return result.Outcome is { Status: ApplyStatus.ProducerIdsReserved } outcome ? ProducerIdBlock.Of(outcome.Entry) : null;
     }
 
     private async Task<ProducerIdBlock?> AskLeaderAsync(CancellationToken cancellationToken)

@@ -1,8 +1,7 @@
 using Wiber.Client.Api;
-using Wiber.Client.Security;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Problems;
-using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Topics;
 using Wiber.Node.Broker.Retention;
 using TopicDescription = Wiber.Node.Broker.Topics.TopicDescription;
@@ -22,7 +21,7 @@ internal sealed class TopicsAnswer(
         foreach (CreateTopicsRequest.CreatableTopic topic in request.Topics)
         {
             var result = new CreateTopicsResponse.CreatableTopicResult { Name = topic.Name };
-            (result.ErrorCode, result.ErrorMessage) = await TryAsync(call, async () =>
+            (result.ErrorCode, result.ErrorMessage) = await TryAsync(call, topic.Name, async () =>
             {
                 NewTopic wanted = Read(topic);
                 if (request.ValidateOnly)
@@ -31,7 +30,7 @@ internal sealed class TopicsAnswer(
                     return;
                 }
 
-                (TopicDescription made, bool isNew) = await topics.CreateAsync(null, wanted);
+                (TopicDescription made, bool isNew) = await topics.CreateAsync(call.Access.Caller, wanted);
                 if (!isNew)
                 {
                     RequireNew(topic.Name);
@@ -58,9 +57,9 @@ internal sealed class TopicsAnswer(
         {
             string? name = given ?? cluster.FindTopic(id);
             var result = new DeleteTopicsResponse.DeletableTopicResult { Name = name, TopicId = id };
-            (result.ErrorCode, result.ErrorMessage) = await TryAsync(call, () => name is null
+            (result.ErrorCode, result.ErrorMessage) = await TryAsync(call, name, () => name is null
                 ? throw new KafkaException(KafkaError.UnknownTopicId, $"there is no topic of the id {id}")
-                : topics.DeleteAsync(null, name));
+                : topics.DeleteAsync(call.Access.Caller, name));
             results.Add(result);
         }
 
@@ -73,7 +72,7 @@ internal sealed class TopicsAnswer(
         foreach (CreatePartitionsRequest.CreatePartitionsTopic topic in request.Topics)
         {
             var result = new CreatePartitionsResponse.CreatePartitionsTopicResult { Name = topic.Name };
-            (result.ErrorCode, result.ErrorMessage) = await TryAsync(call, async () =>
+            (result.ErrorCode, result.ErrorMessage) = await TryAsync(call, topic.Name, async () =>
             {
                 int count = node.Broker.FindTopic(topic.Name)?.Partitions.Count ?? 0;
                 if (count >= topic.Count)
@@ -84,7 +83,7 @@ internal sealed class TopicsAnswer(
 
                 if (!request.ValidateOnly)
                 {
-                    await topics.AlterAsync(null, topic.Name, new TopicSettings { Partitions = topic.Count }, call.Ended);
+                    await topics.AlterAsync(call.Access.Caller, topic.Name, new TopicSettings { Partitions = topic.Count }, call.Ended);
                 }
             });
             results.Add(result);
@@ -95,6 +94,7 @@ internal sealed class TopicsAnswer(
 
     public async ValueTask<DeleteRecordsResponse> DeleteRecordsAsync(DeleteRecordsRequest request, KafkaCall call)
     {
+        Task<KafkaError>? confirmed = null;
         var results = new List<DeleteRecordsResponse.DeleteRecordsTopicResult>();
         foreach (DeleteRecordsRequest.DeleteRecordsTopic topic in request.Topics)
         {
@@ -104,8 +104,9 @@ internal sealed class TopicsAnswer(
                 var result = new DeleteRecordsResponse.DeleteRecordsPartitionResult { PartitionIndex = partition.PartitionIndex };
                 (result.ErrorCode, _) = await TryAsync(
                     call,
+                    topic.Name,
                     async () => result.LowWatermark = await DeleteRecordsAsync(
-                        topic.Name, partition.PartitionIndex, partition.Offset, call.Ended));
+                        topic.Name, partition.PartitionIndex, partition.Offset, call, confirmed ??= cluster.ConfirmAsync(call.Ended).AsTask()));
                 partitions.Add(result);
             }
 
@@ -115,9 +116,9 @@ internal sealed class TopicsAnswer(
         return new DeleteRecordsResponse { Topics = results };
     }
 
-    private async Task<long> DeleteRecordsAsync(string topic, int partition, long before, CancellationToken ended)
+    private async Task<long> DeleteRecordsAsync(string topic, int partition, long before, KafkaCall call, Task<KafkaError> confirmed)
     {
-        KafkaError refusal = await cluster.ConfirmAsync(ended);
+        KafkaError refusal = await confirmed;
         if (refusal != KafkaError.None)
         {
             throw new KafkaException(refusal, "this node does not lead, or not yet");
@@ -134,7 +135,12 @@ internal sealed class TopicsAnswer(
             throw new KafkaException(KafkaError.OffsetOutOfRange, $"the partition ends at {bounds.EndOffset}");
         }
 
-        await proposer.ProposeAsync(new TrimPartitions([new PartitionBeginning(known.Number, partition, first)]));
+        if (first <= bounds.FirstOffset)
+        {
+            return bounds.FirstOffset;
+        }
+
+        await proposer.ProposeAsync(new TrimPartitions([new PartitionBeginning(known.Number, partition, first)]), call.Access.Caller);
         return node.Broker.FindBounds(topic, partition)?.FirstOffset ?? first;
     }
 
@@ -174,21 +180,21 @@ internal sealed class TopicsAnswer(
         }
     }
 
-    private static async ValueTask<(short Error, string? Text)> TryAsync(KafkaCall call, Func<Task> change)
+    private static async ValueTask<(short Error, string? Text)> TryAsync(KafkaCall call, string? topic, Func<Task> change)
     {
         try
         {
-            call.Access.Require(ApiRole.Admin);
+            call.Require(topic);
             await change();
             return ((short)KafkaError.None, null);
         }
         catch (KafkaException exception)
         {
-            return ((short)exception.Error, exception.Message);
+            return ((short)exception.Error, call.ErrorMessage(exception.Message));
         }
         catch (ProblemException exception)
         {
-            return ((short)KafkaProblems.OfTopic(exception.Problem), exception.Problem.Detail);
+            return ((short)KafkaProblems.OfTopic(exception.Problem), call.ErrorMessage(exception.Message));
         }
     }
 }

@@ -1,3 +1,4 @@
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
 
 namespace Wiber.Node.Api.Kafka;
@@ -12,7 +13,7 @@ internal static class VersionsAnswer
 
     public static KafkaApi Of(KafkaRouter router)
     {
-        return new KafkaApi(ApiVersionsRequest.ApiKey, 0, VersionMax, Handle) { IsForAnyone = true };
+        return new KafkaApi(ApiVersionsRequest.ApiKey, 0, VersionMax, ClientAction.Handshake, Handle);
 
         ValueTask<Task<KafkaAnswer?>> Handle(ref KafkaReader body, KafkaCall call)
         {

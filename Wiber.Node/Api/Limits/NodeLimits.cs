@@ -39,6 +39,12 @@ internal sealed class NodeLimits(LimitOptions options, OpenFiles? files = null)
 
     public ResourceLimit KafkaConnections { get; } = new(options.ConnectionsMax);
 
+    /// <summary>
+    /// A Kafka connection without a request for this long is closed. It is Kafka's default, and longer than the five minutes after which
+    /// idle clients refresh their metadata.
+    /// </summary>
+    public TimeSpan KafkaIdleTimeout { get; set; } = TimeSpan.FromMinutes(10);
+
     /// <summary>The files of the process; null where the system has no limit for them.</summary>
     public OpenFiles? Files => files;
 

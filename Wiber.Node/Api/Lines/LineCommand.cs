@@ -4,7 +4,6 @@ using System.IO.Pipelines;
 using System.Text;
 using Wiber.Client.Api;
 using Wiber.Client.Measuring;
-using Wiber.Client.Messages;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Problems;
 
@@ -52,17 +51,13 @@ internal abstract record LineCommand
             (id, rest) = SplitWord(rest[5..].TrimStart(' '));
         }
 
-        return topic.Length == 0 || rest.Length == 0 || id?.Length == 0 ? new Refused(Usage)
-            : TopicName.TryValidate(topic, out string problem) ? new Publish(topic, id, rest)
-            : new Refused(problem);
+        return topic.Length == 0 || rest.Length == 0 || id?.Length == 0 ? new Refused(Usage) : new Publish(topic, id, rest);
     }
 
     private static LineCommand ParseSubscribe(string rest)
     {
         (string topic, string more) = SplitWord(rest);
-        return topic.Length == 0 || more.Length > 0 ? new Refused("usage: SUB <topic>")
-            : TopicName.TryValidate(topic, out string problem) ? new Subscribe(topic)
-            : new Refused(problem);
+        return topic.Length == 0 || more.Length > 0 ? new Refused("usage: SUB <topic>") : new Subscribe(topic);
     }
 
     private static LineCommand ParseHistory(string rest)
@@ -74,12 +69,9 @@ internal abstract record LineCommand
             return new Refused("usage: HISTORY <topic> <n>");
         }
 
-        if (!int.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out int count))
-        {
-            return new Refused("n_must_be_int");
-        }
-
-        return TopicName.TryValidate(topic, out string problem) ? new History(topic, count) : new Refused(problem);
+        return int.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out int count)
+            ? new History(topic, count)
+            : new Refused("n_must_be_int");
     }
 
     private static LineCommand ParseTimeSync(string rest) =>
@@ -190,6 +182,7 @@ internal static class LineError
 
     private static string Of(string code, string detail) => code switch
     {
+        ProblemCode.InvalidTopic => $"ERR {detail}",
         ProblemCode.OutcomeUnknown => "ERR timeout_waiting_commit",
         ProblemCode.NoLeader or ProblemCode.Overloaded or ProblemCode.NotReady or WiberErrorCodes.Unreachable =>
             "ERR unavailable",

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
-using Wiber.Client.Security;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
@@ -73,11 +73,7 @@ internal sealed class LineSession : ClientSession
 
     private async Task<bool> DoAsync(LineCommand command)
     {
-        if (RoleOf(command) is { } role)
-        {
-            Access.Require(role);
-        }
-
+        Node.Admission.Require(OperationOf(Access.Caller, command));
         switch (command)
         {
             case LineCommand.Auth auth:
@@ -97,7 +93,7 @@ internal sealed class LineSession : ClientSession
                 // A web page can make its browser send one here, with lines of its own choosing behind it.
                 return false;
             case LineCommand.Publish publish:
-                await AnswerAsync(await _publisher.PublishAsync(publish, Access.Token, Ended));
+                await AnswerAsync(await _publisher.PublishAsync(publish, Access, Ended));
                 break;
             case LineCommand.Subscribe subscribe:
                 await SubscribeAsync(subscribe.Topic);
@@ -113,12 +109,16 @@ internal sealed class LineSession : ClientSession
         return true;
     }
 
-    /// <summary>What a request needs where tokens are on; null for nothing.</summary>
-    private static ApiRole? RoleOf(LineCommand command) => command switch
+    /// <summary>The operation of each command. A command that is missing here is denied.</summary>
+    private static Operation OperationOf(in Caller caller, LineCommand command) => command switch
     {
-        LineCommand.Publish => ApiRole.Write,
-        LineCommand.Subscribe or LineCommand.History or LineCommand.TimeSync => ApiRole.Read,
-        _ => null,
+        LineCommand.Publish publish => new(caller, ClientAction.Publish, publish.Topic),
+        LineCommand.Subscribe subscribe => new(caller, ClientAction.ReadTopic, subscribe.Topic),
+        LineCommand.History history => new(caller, ClientAction.ReadTopic, history.Topic),
+        LineCommand.TimeSync => new(caller, ClientAction.DescribeCluster),
+        LineCommand.Auth or LineCommand.Ping or LineCommand.Quit or LineCommand.Nothing or LineCommand.HttpRequest
+            or LineCommand.Refused => new(caller, ClientAction.Handshake),
+        _ => new(caller, ClientAction.None),
     };
 
     /// <summary>When it came and when the answer leaves, by the synchronized clock.</summary>

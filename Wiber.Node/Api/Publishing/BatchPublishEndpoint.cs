@@ -1,5 +1,6 @@
 using System.Text;
 using Wiber.Client.Messages;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
@@ -22,8 +23,7 @@ namespace Wiber.Node.Api.Publishing;
 /// another one. Errors: 307 not_leader, 400 invalid_message, invalid_argument, 404 unknown_topic, unknown_partition, 413
 /// too_large, 415 unsupported_content_type, 503 no_leader, overloaded, 504 outcome_unknown.
 /// </remarks>
-internal sealed class BatchPublishEndpoint(
-    MessageBroker broker, Leadership leadership, NodeLimits limits, Publisher publisher)
+internal sealed class BatchPublishEndpoint(NodeContext node, Publisher publisher)
 {
     public async Task HandleAsync(HttpContext context)
     {
@@ -31,21 +31,22 @@ internal sealed class BatchPublishEndpoint(
         Query.AllowOnly(request, "acks");
         RequestContentType.Require(request.ContentType, BatchFrame.MediaType);
         _ = AcksText.TryParse(Query.Choice(request, "acks", AcksText.All), out TopicAcks acks);
-        await leadership.RequireAsync(request);
-        using RequestBody body = await RequestBody.ReadAsync(request, limits.RequestBytes, context.RequestAborted);
+        await node.Leadership.RequireAsync(request);
+        using RequestBody body = await RequestBody.ReadAsync(request, node.Limits.RequestBytes, context.RequestAborted);
         List<BatchTarget> targets = ReadTargets(body.Span);
-        targets.ForEach(target => PublishProblems.RequireReadable(target.Version, broker));
-        string[] topics = [.. targets.Select(target => target.Topic).Distinct()];
+        var caller = Caller.Of(request);
+        string[] names = [.. targets.Select(target => target.Topic).Distinct()];
 
-        // First all of them: a request that is refused makes no topic.
-        foreach (string topic in topics)
+        // Check all batches first, so that a rejected request creates no topic.
+        foreach (string name in names)
         {
-            RequireFitting(targets, topic, await publisher.ForeseeAsync(topic, context.RequestAborted));
+            RequireAdmissible(caller, targets, name, await publisher.ForeseeAsync(name, context.RequestAborted));
         }
 
-        foreach (string topic in topics)
+        var topics = new TopicDescription[names.Length];
+        for (int i = 0; i < names.Length; i++)
         {
-            RequireFitting(targets, topic, (await publisher.FindTopicAsync(topic, request)).Config);
+            topics[i] = await publisher.FindTopicAsync(names[i], caller);
         }
 
         if (targets.Count == 0)
@@ -54,8 +55,14 @@ internal sealed class BatchPublishEndpoint(
             return;
         }
 
-        PublishResult result = await publisher.StoreAsync(
-            targets.Select(target => target.Proposal), AcksText.ForProposal(acks));
+        var batches = new PendingBatch[targets.Count];
+        for (int i = 0; i < batches.Length; i++)
+        {
+            TopicDescription topic = topics[Array.IndexOf(names, targets[i].Topic)];
+            batches[i] = new PendingBatch(AdmittedBatch.Admit(node.Admission, caller, topic, targets[i].Batch), AcksText.ForProposal(acks));
+        }
+
+        PublishResult result = await node.Proposer.ProposeAsync(batches);
         if (result.Status == ProposalStatus.Accepted)
         {
             context.Response.StatusCode = StatusCodes.Status202Accepted;
@@ -63,8 +70,8 @@ internal sealed class BatchPublishEndpoint(
             return;
         }
 
-        IReadOnlyList<ApplyOutcome> outcomes = PublishProblems.RequireApplied(leadership, result, request);
-        await JsonAnswer.WriteAsync(context.Response, json => BatchAnswer.Write(json, broker, outcomes));
+        IReadOnlyList<ApplyOutcome> outcomes = PublishProblems.RequireApplied(node.Leadership, result, request);
+        await JsonAnswer.WriteAsync(context.Response, json => BatchAnswer.Write(json, node.Broker, outcomes));
     }
 
     /// <summary>Copies every batch into a record of its own; that is the only time its bytes are copied.</summary>
@@ -91,26 +98,14 @@ internal sealed class BatchPublishEndpoint(
         return targets;
     }
 
-    private static void RequireFitting(List<BatchTarget> targets, string topic, TopicConfig config)
+    private void RequireAdmissible(in Caller caller, List<BatchTarget> targets, string topic, TopicConfig config)
     {
+        var destination = new BatchDestination(topic, config.Partitions, config.MessageBytesMax);
         for (int i = 0; i < targets.Count; i++)
         {
-            BatchTarget target = targets[i];
-            if (target.Topic != topic)
+            if (targets[i].Topic == topic && node.Admission.CheckBatch(caller, destination, targets[i].Batch) is { } problem)
             {
-                continue;
-            }
-
-            if (target.Partition >= config.Partitions)
-            {
-                throw new ProblemException(Problem.UnknownPartition(topic, target.Partition));
-            }
-
-            if (target.PayloadBytesMax > config.MessageBytesMax)
-            {
-                throw new ProblemException(Problem.TooLarge(
-                    $"batch {i}: a payload is larger than {config.MessageBytesMax} bytes, the most that topic \"{topic}\" "
-                    + "takes"));
+                throw new ProblemException(problem with { Detail = $"batch {i}: {problem.Detail}" });
             }
         }
     }
@@ -122,13 +117,13 @@ internal sealed class BatchPublishEndpoint(
 /// <summary>A batch that came in a request, ready to be proposed.</summary>
 /// <param name="Topic">Where it goes.</param>
 /// <param name="Partition">Where in it.</param>
-/// <param name="Version">That of its encoding.</param>
 /// <param name="Count">Its messages.</param>
 /// <param name="PayloadBytesMax">Bytes of its largest payload.</param>
 /// <param name="Proposal">The batch in a record.</param>
-internal sealed record BatchTarget(
-    string Topic, int Partition, int Version, int Count, int PayloadBytesMax, Proposal Proposal)
+internal sealed record BatchTarget(string Topic, int Partition, int Count, int PayloadBytesMax, Proposal Proposal)
 {
+    public EncodedBatch Batch => new(Proposal, PayloadBytesMax);
+
     /// <summary>Takes a copy of a valid batch with its checksum.</summary>
     /// <param name="batch">The batch.</param>
     /// <param name="checksum">Its CRC-32C.</param>
@@ -143,7 +138,6 @@ internal sealed record BatchTarget(
         return new BatchTarget(
             Encoding.ASCII.GetString(reader.Topic),
             reader.Partition,
-            reader.Version,
             reader.Count,
             payloadBytesMax,
             new Proposal(EntryKind.Messages, record, batch.Length, checksum));

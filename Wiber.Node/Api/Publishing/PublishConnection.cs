@@ -4,6 +4,7 @@ using System.IO.Pipelines;
 using System.Text.Json;
 using Microsoft.AspNetCore.Http.Features;
 using Wiber.Client.Messages;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
@@ -38,7 +39,10 @@ internal sealed class PublishConnectionEndpoint(NodeContext node, Publisher publ
         context.Response.Headers.Upgrade = PublishFrame.Protocol;
         Stream stream = await upgrade.UpgradeAsync();
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, node.Stopping);
-        var connection = new PublishConnection(node, publisher, kind, new GatheredOutput(context, stream, ended.Token));
+
+        // A redirect to the leader must not name the path of the upgrade request.
+        Caller caller = Caller.Of(context.Request) with { Request = null };
+        var connection = new PublishConnection(node, publisher, caller, kind, new GatheredOutput(context, stream, ended.Token));
         try
         {
             await connection.RunAsync(stream, ended.Token);
@@ -54,7 +58,7 @@ internal sealed class PublishConnectionEndpoint(NodeContext node, Publisher publ
 /// A connection on which a client publishes without waiting. Its messages are proposed together as they came, and answered by the
 /// thread that applied them.
 /// </summary>
-internal sealed class PublishConnection(NodeContext node, Publisher publisher, RequestKind kind, GatheredOutput output)
+internal sealed class PublishConnection(NodeContext node, Publisher publisher, Caller caller, RequestKind kind, GatheredOutput output)
 {
     private const int InputBytes = 16 * 1024;
 
@@ -133,7 +137,7 @@ internal sealed class PublishConnection(NodeContext node, Publisher publisher, R
 
     private void Publish(IReadOnlyList<PipelinedRequest> requests, CancellationToken ended)
     {
-        var proposals = new List<PendingProposal>(requests.Count);
+        var proposals = new List<PendingBatch>(requests.Count);
         bool isLeader = node.Loop.Status.Role == Role.Leader;
         foreach (PipelinedRequest request in requests)
         {
@@ -156,7 +160,7 @@ internal sealed class PublishConnection(NodeContext node, Publisher publisher, R
 
         if (proposals.Count > 0)
         {
-            node.Loop.ProposeEach(proposals);
+            node.Proposer.ProposeEach(proposals);
         }
 
         output.Flush();
@@ -169,7 +173,7 @@ internal sealed class PublishConnection(NodeContext node, Publisher publisher, R
             return new PipelinedMessage(
                 this,
                 request.Header.Number,
-                publisher.Place(topic, request.Batch, request.Header.HasPartition),
+                publisher.Place(caller, topic, request.Batch, request.Header.HasPartition),
                 AcksText.ForProposal(request.Header.Acks is { } asked ? (TopicAcks)asked : topic.Config.Acks),
                 new PipelinedUse(kind, NodeActivities.StartPublish(kind, request.Topic), held));
         }
@@ -190,10 +194,10 @@ internal sealed class PublishConnection(NodeContext node, Publisher publisher, R
         {
             await node.Leadership.WaitAsync((ulong)request.Header.LeaderWaitMs, ended);
             node.Leadership.Require(null);
-            TopicDescription topic = await publisher.FindTopicAsync(request.Topic);
+            TopicDescription topic = await publisher.FindTopicAsync(request.Topic, caller);
             if (TryPlace(request, topic, held) is { } message)
             {
-                node.Loop.ProposeEach([message]);
+                node.Proposer.ProposeEach([message]);
             }
 
             output.Flush();
@@ -267,7 +271,7 @@ internal sealed class PublishConnection(NodeContext node, Publisher publisher, R
 /// <summary>A message of a <see cref="PublishConnection"/> that was proposed.</summary>
 internal sealed class PipelinedMessage(
     PublishConnection connection, uint number, PlacedMessage placed, ProposalAcks acks, PipelinedUse use)
-    : PendingProposal(placed.Proposal, acks)
+    : PendingBatch(placed.Batch, acks)
 {
     /// <summary>The client's number for it.</summary>
     public uint Number => number;

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Text.Json;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
@@ -40,7 +41,7 @@ internal sealed class PublishEndpoint(
         await leadership.RequireAsync(request);
         using RequestBody body = await RequestBody.ReadAsync(request, limits.RequestBytes, context.RequestAborted);
         bool isLines = RequestContentType.IsLines(request.ContentType);
-        TopicDescription topic = await publisher.FindTopicAsync(name, request);
+        TopicDescription topic = await publisher.FindTopicAsync(name, Caller.Of(request));
         RoutedBatch batch = publisher.Begin(topic, partition, identity);
         AnswerShape shape = ReadMessages(body.Span, isLines, batch);
         if (batch.Count == 0)
@@ -50,7 +51,7 @@ internal sealed class PublishEndpoint(
         }
 
         PublishResult result = await publisher.StoreAsync(
-            batch, asked ?? AcksText.ForProposal(topic.Config.Acks), isAnsweredAtOnce: batch.Count == 1);
+            Caller.Of(request), topic, batch, asked ?? AcksText.ForProposal(topic.Config.Acks), isAnsweredAtOnce: batch.Count == 1);
         if (result.Status == ProposalStatus.Accepted)
         {
             context.Response.StatusCode = StatusCodes.Status202Accepted;

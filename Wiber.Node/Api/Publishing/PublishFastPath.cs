@@ -5,6 +5,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
 using Microsoft.AspNetCore.WebUtilities;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Limits;
@@ -40,13 +41,13 @@ internal sealed class PublishFastPath(NodeContext node, Publisher publisher, Req
             return false;
         }
 
-        if (TryEncode(post, topic) is not { } proposal)
+        if (TryEncode(post, topic) is not { } batch)
         {
             held.Dispose();
             return false;
         }
 
-        node.Loop.ProposeEach([new FastPathProposal(this, connection, proposal, held)]);
+        node.Proposer.ProposeEach([new FastPathProposal(this, connection, batch, held)]);
         return true;
     }
 
@@ -70,7 +71,7 @@ internal sealed class PublishFastPath(NodeContext node, Publisher publisher, Req
     }
 
     /// <summary>The log entry, or null unless the body is one valid message without a delay.</summary>
-    private Proposal? TryEncode(in PlainPost post, TopicDescription topic)
+    private AdmittedBatch? TryEncode(in PlainPost post, TopicDescription topic)
     {
         try
         {
@@ -80,8 +81,8 @@ internal sealed class PublishFastPath(NodeContext node, Publisher publisher, Req
                 return null;
             }
 
-            PublishProblems.RequireReadable(batch.Parts[0].Version, node.Broker);
-            return Publisher.Seal(batch.Parts[0]);
+            // The fast path reads no token, so its caller is anonymous.
+            return AdmittedBatch.Admit(node.Admission, default, topic, batch.Seal(0));
         }
         catch (ProblemException)
         {
@@ -111,8 +112,8 @@ internal sealed class PublishFastPath(NodeContext node, Publisher publisher, Req
 }
 
 /// <summary>A message on the <see cref="PublishFastPath"/>.</summary>
-internal sealed class FastPathProposal(PublishFastPath fastPath, FastPathConnection connection, Proposal proposal, LimitUse held)
-    : PendingProposal(proposal)
+internal sealed class FastPathProposal(PublishFastPath fastPath, FastPathConnection connection, AdmittedBatch batch, LimitUse held)
+    : PendingBatch(batch)
 {
     protected override void GoOn(in ProposalResult result, bool isHere)
     {

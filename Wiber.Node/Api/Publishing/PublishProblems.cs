@@ -63,19 +63,10 @@ internal static class PublishProblems
             : Problem.InvalidMessage(detail);
     }
 
-    /// <summary>Takes a batch of version 2 only when every node of the cluster can read it.</summary>
-    /// <param name="batchVersion">The version of the batch.</param>
-    /// <param name="broker">Knows what the cluster has.</param>
-    /// <exception cref="ProblemException">Not every node can.</exception>
-    public static void RequireReadable(int batchVersion, MessageBroker broker)
-    {
-        if (batchVersion > 1 && broker.ClusterVersion < ClusterVersion.Kafka)
-        {
-            throw new ProblemException(Problem.NotReady(
-                "not all nodes are upgraded yet; until they are, no payload is null, a key is text of at most "
-                + $"{MessageBatchLimits.KeyBytesMax} bytes, and a header one of at most {MessageBatchLimits.HeaderValueBytesMax}"));
-        }
-    }
+    /// <summary>A batch of version 2 is accepted only when every node of the cluster can read it.</summary>
+    public static Problem NotUpgraded() => Problem.NotReady(
+        "not all nodes are upgraded yet; until they are, no payload is null, a key is text of at most "
+        + $"{MessageBatchLimits.KeyBytesMax} bytes, and a header one of at most {MessageBatchLimits.HeaderValueBytesMax}");
 
     /// <summary>No message can be delayed for now.</summary>
     public static Problem TooManyDelayed(int max) => new(

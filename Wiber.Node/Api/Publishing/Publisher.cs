@@ -1,13 +1,10 @@
-using System.Diagnostics;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
-using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Api.Topics;
-using Wiber.Node.Api.Watching;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Jobs;
@@ -24,7 +21,7 @@ namespace Wiber.Node.Api.Publishing;
 /// configuration has that.
 /// </summary>
 internal sealed class Publisher(
-    MessageBroker broker, LiveSettings settings, LogProposer proposer, ReadGate gate, DelayedDelivery delays)
+    MessageBroker broker, LiveSettings settings, AdmissionControl admission, LogProposer proposer, ReadGate gate, DelayedDelivery delays)
 {
     private readonly Func<long> _clusterTimeUs = () => delays.Now.TimeUs;
     private uint _nextKeyless;
@@ -38,10 +35,10 @@ internal sealed class Publisher(
 
     /// <summary>The topic, made if need be.</summary>
     /// <param name="name">Its name.</param>
-    /// <param name="request">What to repeat at the leader, if it was asked by HTTP; its end ends the waiting.</param>
+    /// <param name="caller">The client that needs it. The end of its HTTP request ends the waiting.</param>
     /// <param name="partitions">How many it gets if it is made; by default what the configuration says.</param>
     /// <exception cref="ProblemException">It does not exist and is not made by itself, or could not be made.</exception>
-    public async ValueTask<TopicDescription> FindTopicAsync(string name, HttpRequest? request = null, int? partitions = null)
+    public async ValueTask<TopicDescription> FindTopicAsync(string name, Caller caller, int? partitions = null)
     {
         if (broker.FindTopic(name) is { } known)
         {
@@ -50,13 +47,10 @@ internal sealed class Publisher(
 
         if (!settings.Topics.AutoCreate)
         {
-            return (await ConfirmTopicAsync(name, request?.HttpContext.RequestAborted ?? CancellationToken.None))!;
+            return (await ConfirmTopicAsync(name, caller.Request?.HttpContext.RequestAborted ?? CancellationToken.None))!;
         }
 
-        // Its outcome comes after all entries before it are applied, and tells the topic as it is, whoever made it.
-        ApplyOutcome outcome = await proposer.ProposeAsync(new CreateTopic(name, Made(name, partitions)), request);
-        PublishProblems.RequireStored([outcome]);
-        return outcome.TopicDescription!;
+        return await CreateTopicAsync(new CreateTopic(name, Made(name, partitions)), caller);
     }
 
     /// <summary>An empty request for a topic.</summary>
@@ -70,19 +64,18 @@ internal sealed class Publisher(
             ClusterTimeUs = _clusterTimeUs,
         };
 
-    /// <summary>Puts a message that came encoded into its partition.</summary>
+    /// <summary>Assigns an encoded message to its partition and admits it.</summary>
+    /// <param name="caller">Its sender.</param>
     /// <param name="topic">The topic.</param>
     /// <param name="batch">A batch of one message.</param>
     /// <param name="hasPartition">Whether its partition is the client's choice.</param>
     /// <exception cref="ProblemException">It is none, or not for this topic.</exception>
-    public PlacedMessage Place(TopicDescription topic, ReadOnlySpan<byte> batch, bool hasPartition)
+    public PlacedMessage Place(in Caller caller, TopicDescription topic, ReadOnlySpan<byte> batch, bool hasPartition)
     {
-        if (!MessageBatchValidator.TryValidate(batch, out MessageBatchProblem problem, out int payloadBytes)
-            || payloadBytes > topic.Config.MessageBytesMax)
+        if (!MessageBatchValidator.TryValidate(batch, out MessageBatchProblem problem, out int payloadBytes))
         {
-            MessageBatchError error = problem.Error == MessageBatchError.None ? MessageBatchError.PayloadTooLarge : problem.Error;
-            throw new ProblemException(PublishProblems.Of(
-                problem with { Error = error, Position = MessageBatchProblem.WholeBatch }, topic.Config.MessageBytesMax));
+            throw new ProblemException(
+                PublishProblems.Of(problem with { Position = MessageBatchProblem.WholeBatch }, topic.Config.MessageBytesMax));
         }
 
         MessageBatchReader.TryOpen(batch, out MessageBatchReader reader, out _);
@@ -92,7 +85,6 @@ internal sealed class Publisher(
         }
 
         PublishProblems.RequireOwnNumber(reader);
-        PublishProblems.RequireReadable(reader.Version, broker);
         reader.MoveNext();
         PartitionRoute route = Route(
             topic, hasPartition ? reader.Partition : null, reader.ProducerId == 0 ? null : reader.Sequence);
@@ -110,7 +102,8 @@ internal sealed class Publisher(
             PartitionChoice.Write(batch, body, partition, route.Partitions);
         }
 
-        return new PlacedMessage(partition, new Proposal(EntryKind.Messages, record, bodyBytes, Crc32C.Compute(body)));
+        var encoded = new EncodedBatch(new Proposal(EntryKind.Messages, record, bodyBytes, Crc32C.Compute(body)), payloadBytes);
+        return new PlacedMessage(partition, AdmittedBatch.Admit(admission, caller, topic, encoded));
     }
 
     private PartitionRoute Route(TopicDescription topic, int? partition, ulong? sequence)
@@ -118,7 +111,7 @@ internal sealed class Publisher(
         int partitions = topic.Partitions.Count;
         if (partition >= partitions)
         {
-            // Applying would refuse it too, but only after it is in the log for good.
+            // Admission cannot see this partition if the message is delayed, because it waits in another topic.
             throw new ProblemException(Problem.UnknownPartition(topic.Name, partition.Value));
         }
 
@@ -128,35 +121,50 @@ internal sealed class Publisher(
     }
 
     /// <summary>Stores one message on the disks of a majority, whatever acks its topic has.</summary>
+    /// <param name="caller">Its sender.</param>
     /// <param name="topic">Its topic.</param>
     /// <param name="message">The message.</param>
     /// <param name="partition">The partition that the client wants; none lets the node choose.</param>
     /// <exception cref="ProblemException">It cannot be stored.</exception>
-    public Task<PublishResult> StoreAsync(TopicDescription topic, in MessageContent message, int? partition = null)
+    public Task<PublishResult> StoreAsync(in Caller caller, TopicDescription topic, in MessageContent message, int? partition = null)
     {
         RoutedBatch batch = Begin(topic, partition, identity: null);
         return batch.TryAdd(message, out MessageBatchError error)
-            ? StoreAsync(batch, ProposalAcks.Quorum)
+            ? StoreAsync(caller, topic, batch, ProposalAcks.Quorum)
             : throw new ProblemException(PublishProblems.Of(
                 new MessageBatchProblem(error, MessageBatchProblem.WholeBatch) { IsWide = message.TakesBytes },
                 batch.PayloadBytesMax));
     }
 
     /// <summary>Stores the messages of a request, as safely as it asks.</summary>
+    /// <param name="caller">Their sender.</param>
+    /// <param name="topic">Their topic.</param>
     /// <param name="batch">At least one message. It is used up.</param>
     /// <param name="acks">What to wait for.</param>
     /// <param name="isAnsweredAtOnce">See <see cref="PendingProposal.IsAnsweredAtOnce"/>.</param>
-    /// <exception cref="ProblemException">Not every node could read them.</exception>
-    public Task<PublishResult> StoreAsync(RoutedBatch batch, ProposalAcks acks, bool isAnsweredAtOnce = false)
+    /// <exception cref="ProblemException">They are rejected.</exception>
+    public Task<PublishResult> StoreAsync(
+        in Caller caller, TopicDescription topic, RoutedBatch batch, ProposalAcks acks, bool isAnsweredAtOnce = false)
     {
-        PublishProblems.RequireReadable(batch.Parts.Max(part => part.Version), broker);
-        return batch.HasDelayed
-            ? StoreDelayedAsync(batch)
-            : StoreAsync(batch.Parts.Select(Seal), acks, isAnsweredAtOnce);
+        if (batch.HasDelayed)
+        {
+            return StoreDelayedAsync(caller, topic, batch);
+        }
+
+        var parts = new PendingBatch[batch.Parts.Count];
+        for (int part = 0; part < parts.Length; part++)
+        {
+            parts[part] = new PendingBatch(AdmittedBatch.Admit(admission, caller, topic, batch.Seal(part)), acks)
+            {
+                IsAnsweredAtOnce = isAnsweredAtOnce,
+            };
+        }
+
+        return proposer.ProposeAsync(parts);
     }
 
     /// <summary>Whoever is told of a delay need not think of the message any more: it is on the disks of a majority.</summary>
-    private async Task<PublishResult> StoreDelayedAsync(RoutedBatch batch)
+    private async Task<PublishResult> StoreDelayedAsync(Caller caller, TopicDescription topic, RoutedBatch batch)
     {
         if (broker.ClusterVersion < ClusterVersion.Kafka)
         {
@@ -168,37 +176,23 @@ internal sealed class Publisher(
             throw new ProblemException(Problem.NotReady("this node does not know the cluster's time yet; nothing was stored"));
         }
 
-        if (broker.FindTopic(PlannedDelivery.WaitingTopic) is not { } waiting)
-        {
-            ApplyOutcome outcome = await proposer.ProposeAsync(new CreateTopic(PlannedDelivery.WaitingTopic, TopicConfig.Default));
-            PublishProblems.RequireStored([outcome]);
-        }
-        else if (waiting.Partitions[0].MessageCount >= DelayedDelivery.WaitingMax)
-        {
-            throw new ProblemException(PublishProblems.TooManyDelayed(DelayedDelivery.WaitingMax));
-        }
-
-        PublishResult result = await StoreAsync(batch.Parts.Select(Seal), ProposalAcks.Quorum);
+        TopicDescription waiting = broker.FindTopic(PlannedDelivery.WaitingTopic)
+            ?? await CreateTopicAsync(new CreateTopic(PlannedDelivery.WaitingTopic, TopicConfig.Default), caller);
+        PublishResult result = await proposer.ProposeAsync(
+        [
+            .. Enumerable.Range(0, batch.Parts.Count).Select(part => new PendingBatch(
+                AdmittedBatch.Admit(admission, caller, batch.IsDelayed(part) ? waiting : topic, batch.Seal(part)))),
+        ]);
         delays.Wake();
         return result;
     }
 
-    /// <summary>Stores batches that were encoded already, all or none.</summary>
-    /// <param name="batches">At least one, for partitions that exist.</param>
-    /// <param name="acks">What to wait for.</param>
-    /// <param name="isAnsweredAtOnce">See <see cref="PendingProposal.IsAnsweredAtOnce"/>.</param>
-    public Task<PublishResult> StoreAsync(IEnumerable<Proposal> batches, ProposalAcks acks, bool isAnsweredAtOnce = false) =>
-        proposer.ProposeAsync(
-            [.. batches.Select(batch => new PendingProposal(batch, acks) { IsAnsweredAtOnce = isAnsweredAtOnce })]);
-
-    /// <summary>Makes a proposal of an encoded batch without copying it.</summary>
-    /// <param name="batch">With room for the record's header in front. Its buffer is given away.</param>
-    public static Proposal Seal(MessageBatchWriter batch)
+    /// <summary>The outcome comes after all earlier entries are applied, and describes the topic even if another request created it.</summary>
+    private async Task<TopicDescription> CreateTopicAsync(CreateTopic command, Caller caller)
     {
-        int bodyBytes = batch.BodyBytes;
-        Memory<byte> record = batch.Detach(alignmentBytes: 8);
-        uint checksum = Crc32C.Compute(record.Span.Slice(LogRecordHeader.Bytes, bodyBytes));
-        return new Proposal(EntryKind.Messages, record, bodyBytes, checksum);
+        ApplyOutcome outcome = await proposer.ProposeAsync(command, caller);
+        PublishProblems.RequireStored([outcome]);
+        return outcome.TopicDescription!;
     }
 
     /// <summary>
@@ -240,6 +234,8 @@ internal sealed class RoutedBatch(
     private readonly List<MessageBatchWriter> _parts = [];
     private readonly List<int> _partitions = [];
     private readonly List<MessagePart> _places = [];
+    private int _largestPayloadBytes;
+    private int _largestDelayedPayloadBytes;
 
     /// <summary>Says what time it is, microseconds since 1970, for messages that are to come later.</summary>
     public Func<long> ClusterTimeUs { get; init; } = static () => 0;
@@ -263,6 +259,13 @@ internal sealed class RoutedBatch(
 
     /// <summary>Where each message of the request is, in its order.</summary>
     public IReadOnlyList<MessagePart> Places => _places;
+
+    /// <summary>Whether one of the <see cref="Parts"/> is for the topic of delayed messages.</summary>
+    public bool IsDelayed(int part) => _partitions[part] == Waiting;
+
+    /// <summary>Finishes one of the <see cref="Parts"/>, which gives its buffer away.</summary>
+    public EncodedBatch Seal(int part) =>
+        EncodedBatch.Seal(_parts[part], IsDelayed(part) ? _largestDelayedPayloadBytes : _largestPayloadBytes);
 
     /// <summary>Adds a message, or says why it cannot be; then nothing changed.</summary>
     public bool TryAdd(in MessageContent message, out MessageBatchError error) =>
@@ -301,17 +304,20 @@ internal sealed class RoutedBatch(
         int part = FindPart(partition);
         MessageBatchWriter batch = _parts[part];
         int position = batch.Count;
+        int payloadBytes = message.Payload.MeasureBytes();
         if (_places.Count == MessageBatchLimits.MessagesMax)
         {
             error = MessageBatchError.TooManyMessages;
         }
-        else if (message.Payload.MeasureBytes() > payloadBytesMax)
+        else if (payloadBytes > payloadBytesMax)
         {
             error = MessageBatchError.PayloadTooLarge;
         }
         else if (batch.TryAdd(message, out error))
         {
             _places.Add(new MessagePart(part, position) { DeliverAt = time });
+            ref int largest = ref partition == Waiting ? ref _largestDelayedPayloadBytes : ref _largestPayloadBytes;
+            largest = Math.Max(largest, payloadBytes);
         }
 
         return error == MessageBatchError.None;
@@ -357,8 +363,8 @@ internal readonly record struct PartitionRoute(int Partitions, int? Chosen, int 
 
 /// <summary>A message that is ready to be proposed.</summary>
 /// <param name="Partition">Its partition.</param>
-/// <param name="Proposal">The message in a record.</param>
-internal readonly record struct PlacedMessage(int Partition, Proposal Proposal);
+/// <param name="Batch">The message.</param>
+internal readonly record struct PlacedMessage(int Partition, AdmittedBatch Batch);
 
 /// <summary>Where a message of a request is.</summary>
 /// <param name="Part">The number of its batch.</param>
@@ -367,47 +373,6 @@ internal readonly record struct MessagePart(int Part, int Position)
 {
     /// <summary>When it is delivered, if it waits for that.</summary>
     public DateTimeOffset? DeliverAt { get; init; }
-}
-
-/// <summary>Brings entries into the log and waits for what comes of them.</summary>
-/// <param name="loop">Appends them.</param>
-/// <param name="leadership">Knows who leads instead.</param>
-/// <param name="limits">What the cluster may hold.</param>
-internal sealed class LogProposer(ReplicaLoop loop, Leadership leadership, ClusterLimits limits)
-{
-    /// <summary>Appends proposals all or none and waits until they end.</summary>
-    public async Task<PublishResult> ProposeAsync(IReadOnlyList<PendingProposal> group)
-    {
-        using Activity? span = NodeActivities.StartReplication(group);
-        PublishResult result = loop.TryPropose(group)
-            ? PublishResult.Of(await EndAsync(group))
-            : new PublishResult(ProposalStatus.Overloaded, []);
-        NodeActivities.NoteOutcome(span, result.Status);
-        return result;
-    }
-
-    private static async ValueTask<ProposalResult[]> EndAsync(IReadOnlyList<PendingProposal> group)
-    {
-        var results = new ProposalResult[group.Count];
-        for (int i = 0; i < results.Length; i++)
-        {
-            results[i] = await group[i].Task;
-        }
-
-        return results;
-    }
-
-    /// <summary>Appends a command and waits until it is applied.</summary>
-    /// <param name="command">The command.</param>
-    /// <param name="request">What to repeat at the leader, if it was asked by HTTP.</param>
-    /// <exception cref="ProblemException">It was not, or that is not known.</exception>
-    public async Task<ApplyOutcome> ProposeAsync(BrokerCommand command, HttpRequest? request = null)
-    {
-        CommandRules.RequireValid(command);
-        limits.Require(command);
-        var pending = new PendingProposal(Proposal.Of(EntryKind.Command, command.Encode()));
-        return PublishProblems.RequireApplied(leadership, await ProposeAsync([pending]), request)[0];
-    }
 }
 
 /// <summary>What came of a request to store messages.</summary>

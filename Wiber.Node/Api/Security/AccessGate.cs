@@ -1,65 +1,51 @@
 using System.Collections.Concurrent;
 using Wiber.Client.Security;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Problems;
 
 namespace Wiber.Node.Api.Security;
 
 /// <summary>
-/// Stands in front of every endpoint of the client API where tokens are on: lets in whose token has the role that the endpoint
-/// needs, and cuts them off when it is revoked. Stands behind routing, which says what the endpoint is.
+/// Runs between routing and every endpoint of the client API: authenticates the request, submits its operation to
+/// <see cref="AdmissionControl"/>, and aborts the request when its token is revoked.
 /// </summary>
-internal sealed class AccessGate(RequestDelegate next, TokenStore tokens, ILogger logger)
+internal sealed class AccessGate(RequestDelegate next, NodeContext node)
 {
     private const string Scheme = "Bearer ";
-    private const string HowTo = $"set {ApiToken.Variable}, or send Authorization: Bearer TOKEN";
 
-    private readonly ConcurrentDictionary<Endpoint, ApiRole?> _roles = new();
+    private readonly ConcurrentDictionary<Endpoint, ClientAction> _actions = new();
 
-    public async Task InvokeAsync(HttpContext context)
+    public Task InvokeAsync(HttpContext context)
     {
-        Endpoint? endpoint = context.GetEndpoint();
-        ApiRole? needed = endpoint is null ? AccessRules.RoleOf(null) : _roles.GetOrAdd(endpoint, AccessRules.RoleOf);
-        if (needed is not { } role)
+        HttpRequest request = context.Request;
+        ClientAction action = context.GetEndpoint() is { } endpoint
+            ? _actions.GetOrAdd(endpoint, AccessRules.ActionOf)
+            : AccessRules.ActionOf(null);
+        Grant? grant = null;
+        if (action != ClientAction.Handshake && node.Security.Tokens is { } tokens)
         {
-            await next(context);
-            return;
+            grant = Authenticate(tokens, ReadToken(request), howTo: null);
+            context.Features.Set(grant);
         }
 
-        Grant grant = Find(tokens, ReadToken(context.Request), HowTo);
-        var access = new RequestAccess(grant, logger);
-        access.Require(role, context.Request);
-        context.Features.Set(access);
-        await using CancellationTokenRegistration revoked = grant.Revoked.UnsafeRegister(
-            static request => ((HttpContext)request!).Abort(), context);
-        await next(context);
-    }
-
-    /// <summary>What a token allows.</summary>
-    /// <param name="tokens">The tokens that are known.</param>
-    /// <param name="token">The one that was shown; null for none.</param>
-    /// <param name="howTo">How to show one.</param>
-    /// <exception cref="ProblemException">The token is not known.</exception>
-    public static Grant Find(TokenStore tokens, string? token, string howTo) =>
-        tokens.Find(token) ?? throw new ProblemException(new Problem(
-            StatusCodes.Status401Unauthorized,
-            ProblemCode.Unauthorized,
-            token is null
-                ? $"this cluster wants an API token and none came; {howTo}"
-                : "this API token is not known here: it was revoked, or is for another cluster"));
-
-    /// <exception cref="ProblemException">The token is too weak.</exception>
-    public static void RequireRole(Grant grant, ApiRole needed)
-    {
-        if (grant.Role < needed)
+        string? resource = ActionRules.KindOf(action) switch
         {
-            throw new ProblemException(new Problem(
-                StatusCodes.Status403Forbidden,
-                ProblemCode.Forbidden,
-                $"this needs a token of the role {TokenFile.NameOf(needed)}; "
-                + $"\"{grant.Name}\" has the role {TokenFile.NameOf(grant.Role)}"));
-        }
+            ResourceKind.Topic => request.RouteValues["topic"] as string,
+            ResourceKind.Group => request.RouteValues["group"] as string,
+            _ => null,
+        };
+        node.Admission.Require(new Operation(new Caller { Grant = grant, Request = request }, action, resource));
+        return grant is null ? next(context) : RunUntilRevokedAsync(context, grant);
     }
+
+    /// <summary>Returns what a token allows.</summary>
+    /// <param name="tokens">The known tokens.</param>
+    /// <param name="token">The client's token, or null if it sent none.</param>
+    /// <param name="howTo">See <see cref="Caller.HowToAuthenticate"/>.</param>
+    /// <exception cref="ProblemException">The token is missing or unknown.</exception>
+    public static Grant Authenticate(TokenStore tokens, string? token, string? howTo) =>
+        tokens.Find(token) ?? throw new ProblemException(token is null ? AccessProblems.NoToken(howTo) : AccessProblems.UnknownToken());
 
     /// <summary>The token that a request shows; null if it shows none.</summary>
     public static string? ReadToken(HttpRequest request)
@@ -69,27 +55,39 @@ internal sealed class AccessGate(RequestDelegate next, TokenStore tokens, ILogge
             ? header[Scheme.Length..].Trim()
             : null;
     }
-}
 
-/// <summary>What the token of a request allows. An endpoint finds it among the features, if tokens are on.</summary>
-internal sealed class RequestAccess(Grant grant, ILogger logger)
-{
-    public Grant Grant => grant;
-
-    /// <summary>Refuses what the token does not allow, and logs who does what only an admin may.</summary>
-    /// <exception cref="ProblemException">The token is too weak.</exception>
-    public void Require(ApiRole role, HttpRequest request)
+    private async Task RunUntilRevokedAsync(HttpContext context, Grant grant)
     {
-        AccessGate.RequireRole(grant, role);
-        if (role == ApiRole.Admin)
-        {
-            logger.LogInformation("{Method} {Path} by {Name}", request.Method, request.Path, grant.Name);
-        }
+        await using CancellationTokenRegistration revoked = grant.Revoked.UnsafeRegister(
+            static request => ((HttpContext)request!).Abort(), context);
+        await next(context);
     }
 }
 
+/// <summary>Why a caller is not authenticated or not authorized.</summary>
+internal static class AccessProblems
+{
+    private const string HowToOfHttp = $"set {ApiToken.Variable}, or send Authorization: Bearer TOKEN";
+
+    public static Problem NoToken(string? howTo) => new(
+        StatusCodes.Status401Unauthorized, ProblemCode.Unauthorized, $"this cluster wants an API token and none came; {howTo ?? HowToOfHttp}");
+
+    public static Problem UnknownToken() => new(
+        StatusCodes.Status401Unauthorized,
+        ProblemCode.Unauthorized,
+        "this API token is not known here: it was revoked, or is for another cluster");
+
+    public static Problem WeakRole(Grant grant, ApiRole needed) => new(
+        StatusCodes.Status403Forbidden,
+        ProblemCode.Forbidden,
+        $"this needs a token of the role {TokenFile.NameOf(needed)}; \"{grant.Name}\" has the role {TokenFile.NameOf(grant.Role)}");
+
+    public static Problem NoRule() => new(
+        StatusCodes.Status403Forbidden, ProblemCode.Forbidden, "this request is denied because the node has no access rule for it");
+}
+
 /// <summary>
-/// What a connection may do whose client shows its token once and then asks many things; everything where tokens are off.
+/// The caller of a connection whose client sends its token once and then many requests.
 /// </summary>
 /// <param name="tokens">The tokens; null if they are off.</param>
 /// <param name="howTo">How the protocol takes a token, for the error.</param>
@@ -113,7 +111,7 @@ internal sealed class SessionAccess(
             return;
         }
 
-        Grant grant = AccessGate.Find(tokens, token, howTo);
+        Grant grant = AccessGate.Authenticate(tokens, token, howTo);
         _revoked.Dispose();
         _grant = grant;
         Token = token;
@@ -121,21 +119,10 @@ internal sealed class SessionAccess(
         _revoked = grant.Revoked.UnsafeRegister(static revoked => ((Action)revoked!)(), onRevoked);
     }
 
-    /// <summary>Whether the client may ask anything at all.</summary>
+    /// <summary>Whether the client has logged in, or need not.</summary>
     public bool IsOpen => tokens is null || _grant is not null;
 
-    /// <summary>Whether the client may do what needs this role.</summary>
-    public bool Allows(ApiRole role) => tokens is null || _grant?.Role >= role;
-
-    /// <summary>Refuses what the token that was shown does not allow.</summary>
-    /// <exception cref="ProblemException">None was shown, or it is too weak.</exception>
-    public void Require(ApiRole role)
-    {
-        if (tokens is not null)
-        {
-            AccessGate.RequireRole(_grant ?? AccessGate.Find(tokens, null, howTo), role);
-        }
-    }
+    public Caller Caller => new() { Grant = _grant, HowToAuthenticate = howTo };
 
     public void Dispose() => _revoked.Dispose();
 }

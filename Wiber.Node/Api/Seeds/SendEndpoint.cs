@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Text.Json;
 using Wiber.Client.Messages;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Broker;
@@ -34,7 +35,7 @@ internal sealed class SendEndpoint(
         await node.Leadership.RequireAsync(request);
         string id = message.Id ?? Guid.NewGuid().ToString();
         long started = Stopwatch.GetTimestamp();
-        PublishResult result = await StoreAsync(message, id);
+        PublishResult result = await StoreAsync(Caller.Of(request), message, id);
         if (result.Status == ProposalStatus.OutcomeUnknown)
         {
             await SeedsAnswer.OutcomeUnknownAsync(context, id);
@@ -61,9 +62,9 @@ internal sealed class SendEndpoint(
         });
     }
 
-    private async Task<PublishResult> StoreAsync(SeedMessage message, string id)
+    private async Task<PublishResult> StoreAsync(Caller caller, SeedMessage message, string id)
     {
-        TopicDescription topic = await publisher.FindTopicAsync(SeedsTopic.Name, partitions: 1);
+        TopicDescription topic = await publisher.FindTopicAsync(SeedsTopic.Name, caller, partitions: 1);
         var content = new MessageContent
         {
             Id = id,
@@ -73,7 +74,7 @@ internal sealed class SendEndpoint(
             ContentType = message.IsJson ? JsonContentType : null,
             Payload = message.Payload.Span,
         };
-        return await publisher.StoreAsync(topic, content, SeedsTopic.Partition);
+        return await publisher.StoreAsync(caller, topic, content, SeedsTopic.Partition);
     }
 
     /// <summary>The times of the message; of a duplicate, those of the original, if that is still there.</summary>

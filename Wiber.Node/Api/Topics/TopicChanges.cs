@@ -1,6 +1,6 @@
 using Wiber.Client.Api;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
-using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Retention;
@@ -26,11 +26,11 @@ internal sealed class TopicChanges(
 
     /// <summary>Makes a topic; gives it, and whether it is new.</summary>
     /// <exception cref="ProblemException">Refused, or not known.</exception>
-    public async Task<(TopicDescription Topic, bool IsNew)> CreateAsync(HttpRequest? request, NewTopic wanted)
+    public async Task<(TopicDescription Topic, bool IsNew)> CreateAsync(Caller caller, NewTopic wanted)
     {
-        leadership.Require(request);
+        leadership.Require(caller.Request);
         TopicConfig config = TopicConfigReader.Merge(TopicDefaults.Of(wanted.Topic, settings.Topics.Partitions), wanted);
-        ApplyOutcome outcome = await proposer.ProposeAsync(new CreateTopic(wanted.Topic, config), request);
+        ApplyOutcome outcome = await proposer.ProposeAsync(new CreateTopic(wanted.Topic, config), caller);
         return outcome.Status switch
         {
             ApplyStatus.TopicCreated => (outcome.TopicDescription!, true),
@@ -43,15 +43,15 @@ internal sealed class TopicChanges(
     /// <summary>Alters a topic; what is null in the changes stays as it is.</summary>
     /// <exception cref="ProblemException">Refused, or not known.</exception>
     public async Task<TopicDescription> AlterAsync(
-        HttpRequest? request, string topic, TopicSettings changes, CancellationToken aborted)
+        Caller caller, string topic, TopicSettings changes, CancellationToken aborted)
     {
-        leadership.Require(request);
+        leadership.Require(caller.Request);
         await _altering.WaitAsync(aborted);
         try
         {
             TopicDescription known = await FindAsync(topic, aborted);
             TopicConfig config = TopicConfigReader.Merge(known.Config, changes);
-            ApplyOutcome outcome = await proposer.ProposeAsync(new AlterTopic(topic, config), request);
+            ApplyOutcome outcome = await proposer.ProposeAsync(new AlterTopic(topic, config), caller);
             return outcome.Status == ApplyStatus.TopicAltered
                 ? outcome.TopicDescription!
                 : throw new ProblemException(TopicProblems.Of(outcome, topic));
@@ -64,10 +64,10 @@ internal sealed class TopicChanges(
 
     /// <summary>Deletes a topic with all its messages.</summary>
     /// <exception cref="ProblemException">There is none of that name, or it is not known what came of it.</exception>
-    public async Task DeleteAsync(HttpRequest? request, string topic)
+    public async Task DeleteAsync(Caller caller, string topic)
     {
-        leadership.Require(request);
-        ApplyOutcome outcome = await proposer.ProposeAsync(new DeleteTopic(topic), request);
+        leadership.Require(caller.Request);
+        ApplyOutcome outcome = await proposer.ProposeAsync(new DeleteTopic(topic), caller);
         if (outcome.Status != ApplyStatus.TopicDeleted)
         {
             throw new ProblemException(TopicProblems.Of(outcome, topic));
@@ -76,15 +76,15 @@ internal sealed class TopicChanges(
 
     /// <summary>Deletes the messages that a topic has now; those that come meanwhile stay.</summary>
     /// <exception cref="ProblemException">There is none of that name, or it is not known what came of it.</exception>
-    public async Task EmptyAsync(HttpRequest request, string topic, CancellationToken aborted)
+    public async Task EmptyAsync(Caller caller, string topic, CancellationToken aborted)
     {
-        leadership.Require(request);
+        leadership.Require(caller.Request);
         using IDisposable? held = await HoldDelaysAsync(topic, aborted);
         TopicDescription known = await FindAsync(topic, aborted);
         await proposer.ProposeAsync(
             new TrimPartitions([.. known.Partitions.Select(
                 partition => new PartitionBeginning(known.Number, partition.Partition, partition.EndOffset))]),
-            request);
+            caller);
     }
 
     /// <summary>Deletes a message.</summary>

@@ -2,15 +2,13 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
-using Wiber.Client.Security;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Reading;
-using Wiber.Node.Api.Security;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Topics;
-using Wiber.Node.Jobs;
 using PartitionDescription = Wiber.Node.Broker.Topics.PartitionDescription;
 using Problem = Wiber.Node.Api.Problems.Problem;
 using TopicDescription = Wiber.Node.Broker.Topics.TopicDescription;
@@ -29,7 +27,7 @@ namespace Wiber.Node.Api.Topics;
 /// <c>partitions</c> is their number. Errors: 307 not_leader, 400 invalid_topic, 404 unknown_topic, unknown_partition,
 /// unknown_message, 409 topic_exists, too_many_topics, too_many_partitions, 503 no_leader, overloaded, 504 outcome_unknown.
 /// </remarks>
-internal sealed class TopicsEndpoint(MessageBroker broker, ReadGate gate, TopicChanges changes, LiveSettings settings)
+internal sealed class TopicsEndpoint(MessageBroker broker, ReadGate gate, TopicChanges changes, AdmissionControl admission)
 {
     public Task HandleListAsync(HttpContext context)
     {
@@ -48,18 +46,10 @@ internal sealed class TopicsEndpoint(MessageBroker broker, ReadGate gate, TopicC
     public async Task HandleCreateAsync(HttpContext context)
     {
         NewTopic wanted = await SmallBody.ReadAsync(context.Request, TopicsJsonContext.Default.NewTopic, Invalid);
-        if (!TopicName.TryValidate(wanted.Topic, out string problem))
-        {
-            throw new ProblemException(TopicProblems.InvalidSettings(problem));
-        }
-
-        bool isMadeByPublishing = settings.Topics.AutoCreate && wanted == new NewTopic { Topic = wanted.Topic };
-        if (!isMadeByPublishing)
-        {
-            context.Features.Get<RequestAccess>()?.Require(ApiRole.Admin, context.Request);
-        }
-
-        (TopicDescription topic, bool isNew) = await changes.CreateAsync(context.Request, wanted);
+        var caller = Caller.Of(context.Request);
+        bool hasSettings = wanted != new NewTopic { Topic = wanted.Topic };
+        admission.Require(new Operation(caller, hasSettings ? ClientAction.CreateTopic : ClientAction.AutoCreateTopic, wanted.Topic));
+        (TopicDescription topic, bool isNew) = await changes.CreateAsync(caller, wanted);
         context.Response.StatusCode = isNew ? StatusCodes.Status201Created : StatusCodes.Status200OK;
         await JsonAnswer.WriteAsync(context.Response, json => Write(json, topic));
     }
@@ -68,19 +58,19 @@ internal sealed class TopicsEndpoint(MessageBroker broker, ReadGate gate, TopicC
     {
         string name = Query.Topic(context);
         TopicSettings wanted = await SmallBody.ReadAsync(context.Request, TopicsJsonContext.Default.TopicSettings, Invalid);
-        TopicDescription topic = await changes.AlterAsync(context.Request, name, wanted, context.RequestAborted);
+        TopicDescription topic = await changes.AlterAsync(Caller.Of(context.Request), name, wanted, context.RequestAborted);
         await JsonAnswer.WriteAsync(context.Response, json => Write(json, topic));
     }
 
     public async Task HandleDeleteAsync(HttpContext context)
     {
-        await changes.DeleteAsync(context.Request, Query.Topic(context));
+        await changes.DeleteAsync(Caller.Of(context.Request), Query.Topic(context));
         context.Response.StatusCode = StatusCodes.Status204NoContent;
     }
 
     public async Task HandleEmptyAsync(HttpContext context)
     {
-        await changes.EmptyAsync(context.Request, Query.Topic(context), context.RequestAborted);
+        await changes.EmptyAsync(Caller.Of(context.Request), Query.Topic(context), context.RequestAborted);
         context.Response.StatusCode = StatusCodes.Status204NoContent;
     }
 

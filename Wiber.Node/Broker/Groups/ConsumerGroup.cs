@@ -139,7 +139,10 @@ internal readonly record struct CommittedOffset(long Offset, string Metadata)
     public int Attempts => AttemptCount.Read(Metadata).Attempts;
 
     /// <summary>What the consumer keeps with it; may be empty.</summary>
-    public string Text => AttemptCount.Read(Metadata).Text;
+    public string Text => NegativeOffset.Read(Metadata)?.Text ?? AttemptCount.Read(Metadata).Text;
+
+    /// <summary>The offset as a Kafka client committed it, which may be a <see cref="NegativeOffset"/>.</summary>
+    public long KafkaOffset => NegativeOffset.Read(Metadata)?.Offset ?? Offset;
 
     /// <summary>Bytes of the metadata in UTF-8.</summary>
     public int MetadataBytes => Encoding.UTF8.GetByteCount(Metadata);

@@ -102,7 +102,7 @@ internal sealed class GroupReader(GroupTable table, ITopicPartitions topics)
     {
         // A topic that is just being deleted may be gone already, its offsets not yet.
         PartitionBounds bounds = topics.FindBounds(partition) ?? default;
-        CommittedOffset? committed = group.FindOffset(partition);
+        CommittedOffset? committed = FindPosition(group, partition);
         long next = Math.Max(committed?.Offset ?? bounds.FirstOffset, bounds.FirstOffset);
         return new GroupPartitionDescription(
             NameOf(partition),
@@ -119,9 +119,13 @@ internal sealed class GroupReader(GroupTable table, ITopicPartitions topics)
     /// decide to leave it out.
     /// </summary>
     private CommittedOffset? FindStart(ConsumerGroup group, TopicPartition partition) =>
-        group.FindOffset(partition) is { } committed ? committed with { Offset = Math.Min(committed.Offset, EndOf(partition)) }
+        FindPosition(group, partition) is { } committed ? committed with { Offset = Math.Min(committed.Offset, EndOf(partition)) }
         : IsLater(group, partition) ? new CommittedOffset(0, "")
         : null;
+
+    /// <summary>A negative offset other than "earliest" counts as no offset, as it does for Kafka's own consumers.</summary>
+    private static CommittedOffset? FindPosition(ConsumerGroup group, TopicPartition partition) =>
+        group.FindOffset(partition) is { KafkaOffset: >= 0 or NegativeOffset.Earliest } committed ? committed : null;
 
     /// <summary>Kafka clients may have committed behind it.</summary>
     private long EndOf(TopicPartition partition) => topics.FindBounds(partition)?.EndOffset ?? 0;

@@ -1,11 +1,15 @@
 using System.Text;
+using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Client.Api;
+using Wiber.Client.Configuration;
 using Wiber.Client.Messages;
 using Wiber.Client.Publishing;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Topics;
+using Wiber.Node.Jobs;
 using Wiber.Node.Raft;
 using Wiber.Simulation.Lookups;
 using Wiber.UnitTests.Broker;
@@ -29,7 +33,11 @@ public sealed class SingleMessageTests
     public SingleMessageTests()
     {
         _broker = new MessageBroker(new MemoryBrokerStore(), _log);
-        _publisher = new Publisher(_broker, null!, null!, null!, null!);
+        var node = new NodeConfig { Id = "n1", Host = "127.0.0.1", Port = 9101, PeerPort = 10101 };
+        var cluster = new ClusterConfig("single", Path.GetFullPath(ClusterConfig.DefaultFileName), "data", new(), [node]);
+        var settings = new LiveSettings(cluster, node, () => cluster);
+        var admission = new AdmissionControl(needsTokens: false, settings, _broker, null!, NullLogger.Instance);
+        _publisher = new Publisher(_broker, settings, admission, null!, null!, null!);
     }
 
     public static TheoryData<OutgoingMessage> Messages => new()
@@ -68,14 +76,14 @@ public sealed class SingleMessageTests
             TopicDescription topic = Topic(partitions: 5);
             var single = new MessageBatchWriter();
             Assert.True(SingleMessage.TryEncode("t", message, Identity with { Partition = partition }, single));
-            PlacedMessage placed = _publisher.Place(topic, single.Body.Span, hasPartition: partition is not null);
+            PlacedMessage placed = _publisher.Place(default, topic, single.Body.Span, hasPartition: partition is not null);
 
             RoutedBatch batch = _publisher.Begin(topic, partition, (Identity.Producer, Identity.Sequence));
             MessageJsonReader.ReadDocument(PublishBody.Of(message).Bytes.Span, batch);
-            Assert.Equal((batch.Partitions[0], batch.Parts[0].BodyBytes), (placed.Partition, placed.Proposal.BodyBytes));
+            Assert.Equal((batch.Partitions[0], batch.Parts[0].BodyBytes), (placed.Partition, placed.Batch.Proposal.BodyBytes));
             Assert.Equal(
                 batch.Parts[0].Body.ToArray(),
-                placed.Proposal.Record.Slice(LogRecordHeader.Bytes, placed.Proposal.BodyBytes).ToArray());
+                placed.Batch.Proposal.Record.Slice(LogRecordHeader.Bytes, placed.Batch.Proposal.BodyBytes).ToArray());
         }
     }
 
@@ -84,12 +92,12 @@ public sealed class SingleMessageTests
     {
         var batch = new MessageBatchWriter();
         Assert.True(SingleMessage.TryEncode("t", OutgoingMessage.Text("x") with { KeyBytes = new byte[] { 255 } }, Identity, batch));
-        Problem Refuse() => Assert.Throws<ProblemException>(() => _publisher.Place(Topic(1), batch.Body.Span, false)).Problem;
+        Problem Refuse() => Assert.Throws<ProblemException>(() => _publisher.Place(default, Topic(1), batch.Body.Span, false)).Problem;
 
         Assert.Equal((ProblemCode.NotReady, 503), (Refuse().Code, Refuse().Status));
         Assert.StartsWith("not all nodes are upgraded yet", Refuse().Detail, StringComparison.Ordinal);
         _broker.Apply(_log.AppendCommand(new RaiseVersion(ClusterVersion.Kafka, LogIndex.Zero)));
-        _publisher.Place(Topic(1), batch.Body.Span, false);
+        _publisher.Place(default, Topic(1), batch.Body.Span, false);
 
         batch.Begin("t", 0, new RecordNumbers(1, 0, 0));
         batch.TryAdd(new MessageContent { Payload = "x" }, out _);

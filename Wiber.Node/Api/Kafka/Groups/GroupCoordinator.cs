@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Problems;
-using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
@@ -248,7 +248,7 @@ internal sealed class GroupCoordinator(
     {
         try
         {
-            return (await proposer.ProposeAsync(command)).Group!.Status;
+            return (await proposer.ProposeAsync(command, Caller.Cluster)).Group!.Status;
         }
         catch (ProblemException exception)
         {

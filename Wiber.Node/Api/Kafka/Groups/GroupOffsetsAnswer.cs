@@ -1,7 +1,6 @@
-using Wiber.Client.Security;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Problems;
-using Wiber.Node.Api.Publishing;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.Classic;
@@ -20,6 +19,9 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
     /// <summary>With 4 KiB of metadata for each offset, a command stays well below the maximum size of a log entry.</summary>
     private const int OffsetsPerCommand = 1_000;
 
+    /// <summary>An offset in the copy that the broker returns of a group's offsets.</summary>
+    private const int CopiedOffsetBytes = 32;
+
     public async ValueTask<OffsetCommitResponse> CommitAsync(OffsetCommitRequest request, KafkaCall call)
     {
         KafkaError error = await FindProblemAsync(request, call);
@@ -31,7 +33,7 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
             {
                 string? member = request.MemberId.Length == 0 ? null : request.MemberId;
                 var commit = new CommitClassicOffsets(request.GroupId, member, request.GenerationIdOrMemberEpoch, part);
-                error = error == KafkaError.None ? await ProposeAsync(commit, errors) : error;
+                error = error == KafkaError.None ? await ProposeAsync(commit, call, errors) : error;
             }
         }
 
@@ -53,7 +55,7 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
                         ErrorCode = (short)error,
                         Topics = error != KafkaError.None ? [] :
                         [
-                            .. Fetch(group.GroupId, group.Topics?.Select(topic => (topic.Name, topic.PartitionIndexes)))
+                            .. Fetch(call, group.GroupId, group.Topics?.Select(topic => (topic.Name, topic.PartitionIndexes)))
                                 .Select(topic => new OffsetFetchResponse.OffsetFetchResponseTopics
                                 {
                                     Name = topic.Key,
@@ -62,7 +64,7 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
                                         .. topic.Select(each => new OffsetFetchResponse.OffsetFetchResponsePartitions
                                         {
                                             PartitionIndex = each.Partition,
-                                            CommittedOffset = each.Committed?.Offset ?? -1,
+                                            CommittedOffset = each.Committed?.KafkaOffset ?? -1,
                                             Metadata = each.Committed?.Text ?? "",
                                         }),
                                     ],
@@ -79,7 +81,7 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
             ErrorCode = (short)error,
             Topics =
             [
-                .. Fetch(request.GroupId, request.Topics?.Select(topic => (topic.Name, topic.PartitionIndexes)))
+                .. Fetch(call, request.GroupId, request.Topics?.Select(topic => (topic.Name, topic.PartitionIndexes)))
                     .Select(topic => new OffsetFetchResponse.OffsetFetchResponseTopic
                     {
                         Name = topic.Key,
@@ -88,7 +90,7 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
                             .. topic.Select(each => new OffsetFetchResponse.OffsetFetchResponsePartition
                             {
                                 PartitionIndex = each.Partition,
-                                CommittedOffset = error == KafkaError.None && each.Committed is { } committed ? committed.Offset : -1,
+                                CommittedOffset = error == KafkaError.None && each.Committed is { } committed ? committed.KafkaOffset : -1,
                                 Metadata = error == KafkaError.None && each.Committed is { } kept ? kept.Text : "",
                                 ErrorCode = (short)partitionError,
                             }),
@@ -100,9 +102,8 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
 
     public async ValueTask<OffsetDeleteResponse> DeleteAsync(OffsetDeleteRequest request, KafkaCall call)
     {
-        KafkaError error = call.Access.Allows(ApiRole.Admin)
-            ? await coordinator.EnterAsync(call.Ended)
-            : KafkaError.GroupAuthorizationFailed;
+        KafkaError denied = call.Admit(request.GroupId);
+        KafkaError error = denied == KafkaError.None ? await coordinator.EnterAsync(call.Ended) : denied;
         var errors = new Dictionary<TopicPartition, KafkaError>();
         TopicPartition[] partitions =
         [
@@ -117,7 +118,7 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
             : error;
         foreach (TopicPartition[] part in error == KafkaError.None ? partitions.Chunk(GroupLimits.PartitionsPerCommand) : [])
         {
-            error = error == KafkaError.None ? await ProposeAsync(new ForgetOffsets(request.GroupId, part), errors) : error;
+            error = error == KafkaError.None ? await ProposeAsync(new ForgetOffsets(request.GroupId, part), call, errors) : error;
         }
 
         return new OffsetDeleteResponse
@@ -163,14 +164,9 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
 
     private async ValueTask<KafkaError> FindProblemAsync(OffsetCommitRequest request, KafkaCall call)
     {
-        if (!call.Access.Allows(ApiRole.Write))
+        if (call.Admit(request.GroupId) is not KafkaError.None and var denied)
         {
-            return KafkaError.GroupAuthorizationFailed;
-        }
-
-        if (!GroupName.IsValid(request.GroupId))
-        {
-            return KafkaError.InvalidGroupId;
+            return denied;
         }
 
         KafkaError error = await coordinator.EnterAsync(call.Ended);
@@ -183,11 +179,11 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
 
     /// <summary>Has the log take a command.</summary>
     /// <returns>What was wrong with all of it; of single partitions <paramref name="errors"/> says it.</returns>
-    private async Task<KafkaError> ProposeAsync(GroupCommand command, Dictionary<TopicPartition, KafkaError> errors)
+    private async Task<KafkaError> ProposeAsync(GroupCommand command, KafkaCall call, Dictionary<TopicPartition, KafkaError> errors)
     {
         try
         {
-            GroupOutcome outcome = (await proposer.ProposeAsync(command)).Group!;
+            GroupOutcome outcome = (await proposer.ProposeAsync(command, call.Access.Caller)).Group!;
             foreach (RefusedPartition refused in outcome.Refused)
             {
                 errors[refused.Partition] = GroupErrors.Of(refused.Status, KafkaError.GroupSubscribedToTopic);
@@ -206,11 +202,13 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
             ? []
             : topic.Partitions.Where(IsWithinLimits).Select(partition => new PartitionOffset(
                 new TopicPartition(found.Number, partition.PartitionIndex),
-                partition.CommittedOffset,
+                Math.Max(partition.CommittedOffset, 0),
                 TextOf(partition)));
 
     private static string TextOf(OffsetCommitRequest.OffsetCommitRequestPartition partition) =>
-        AttemptCount.Write(0, partition.CommittedMetadata ?? "");
+        partition.CommittedOffset < 0
+            ? NegativeOffset.Write(partition.CommittedOffset, partition.CommittedMetadata ?? "")
+            : AttemptCount.Write(0, partition.CommittedMetadata ?? "");
 
     private static bool IsWithinLimits(OffsetCommitRequest.OffsetCommitRequestPartition partition) =>
         GroupCommand.IsText(TextOf(partition), ClassicLimits.MetadataBytesMax);
@@ -228,24 +226,32 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
 
     /// <summary>Where a group goes on in the partitions given, or in all where it ever committed, by topic.</summary>
     private ILookup<string, (int Partition, CommittedOffset? Committed)> Fetch(
-        string group, IEnumerable<(string Name, IReadOnlyList<int> Partitions)>? wanted)
+        KafkaCall call, string group, IEnumerable<(string Name, IReadOnlyList<int> Partitions)>? wanted)
     {
         IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets =
             broker.Groups.FindOffsets(group) ?? new Dictionary<TopicPartition, CommittedOffset>();
+        call.Memory.ReserveResponse(items: 0, (long)offsets.Count * CopiedOffsetBytes);
         if (wanted is not null)
         {
             return (from topic in wanted
                     let number = broker.FindTopic(topic.Name)?.Number
                     from partition in topic.Partitions
-                    select (Topic: topic.Name, Partition: partition, Committed: Find(offsets, number, partition)))
+                    select (Topic: topic.Name, Partition: partition, Committed: Reserve(call, Find(offsets, number, partition))))
                 .ToLookup(each => each.Topic, each => (each.Partition, each.Committed));
         }
 
-        Dictionary<int, string> names = broker.ListTopics().ToDictionary(topic => topic.Number, topic => topic.Name);
-        return offsets
-            .Where(pair => names.ContainsKey(pair.Key.Topic))
-            .OrderBy(pair => pair.Key)
-            .ToLookup(pair => names[pair.Key.Topic], pair => (pair.Key.Partition, (CommittedOffset?)pair.Value));
+        return (from pair in offsets
+                let topic = broker.FindTopicName(pair.Key.Topic)
+                where topic is not null
+                orderby pair.Key
+                select (Topic: topic, pair.Key.Partition, Committed: Reserve(call, pair.Value)))
+            .ToLookup(each => each.Topic, each => (each.Partition, each.Committed));
+    }
+
+    private static CommittedOffset? Reserve(KafkaCall call, CommittedOffset? committed)
+    {
+        call.Memory.ReserveResponse(items: 1, committed?.MetadataBytes ?? 0);
+        return committed;
     }
 
     private static CommittedOffset? Find(IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets, int? topic, int partition) =>

@@ -1,8 +1,7 @@
 using Wiber.Client.Configuration;
-using Wiber.Client.Security;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Problems;
-using Wiber.Node.Api.Publishing;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.Classic;
 
@@ -90,7 +89,7 @@ internal sealed class GroupsAnswer(
         DescribeGroupsResponse.DescribedGroup[] described =
         [
             .. request.Groups.Select(group => error == KafkaError.None
-                ? Describe(group)
+                ? Reserve(call, Describe(group))
                 : new DescribeGroupsResponse.DescribedGroup { GroupId = group, ErrorCode = (short)error }),
         ];
         foreach (DescribeGroupsResponse.DescribedGroup group in request.IncludeAuthorizedOperations ? described : [])
@@ -103,17 +102,25 @@ internal sealed class GroupsAnswer(
 
     public async ValueTask<DeleteGroupsResponse> DeleteAsync(DeleteGroupsRequest request, KafkaCall call)
     {
-        KafkaError error = call.Access.Allows(ApiRole.Admin)
-            ? await coordinator.EnterAsync(call.Ended)
-            : KafkaError.GroupAuthorizationFailed;
+        KafkaError error = await coordinator.EnterAsync(call.Ended);
         var results = new List<DeleteGroupsResponse.DeletableGroupResult>();
         foreach (string group in request.GroupsNames)
         {
-            KafkaError result = error == KafkaError.None ? await DeleteAsync(group) : error;
+            KafkaError denied = call.Admit(group);
+            KafkaError result = denied != KafkaError.None ? denied : error != KafkaError.None ? error : await DeleteAsync(group, call);
             results.Add(new DeleteGroupsResponse.DeletableGroupResult { GroupId = group, ErrorCode = (short)result });
         }
 
         return new DeleteGroupsResponse { Results = results };
+    }
+
+    private static DescribeGroupsResponse.DescribedGroup Reserve(KafkaCall call, DescribeGroupsResponse.DescribedGroup group)
+    {
+        call.Memory.ReserveResponse(
+            group.Members.Count + 1,
+            group.Members.Sum(member =>
+                (long)member.MemberId.Length + member.ClientId.Length + member.MemberMetadata.Length + member.MemberAssignment.Length));
+        return group;
     }
 
     private static bool IsWanted(IReadOnlyList<string> filter, string value) =>
@@ -164,13 +171,8 @@ internal sealed class GroupsAnswer(
         : groups.DescribeGroup(group) is { } found ? Describe(found)
         : new DescribeGroupsResponse.DescribedGroup { GroupId = group, GroupState = "Dead" };
 
-    private async Task<KafkaError> DeleteAsync(string group)
+    private async Task<KafkaError> DeleteAsync(string group, KafkaCall call)
     {
-        if (!GroupName.IsValid(group))
-        {
-            return KafkaError.InvalidGroupId;
-        }
-
         if (coordinator.TryAsk(group, (running, _) => running.MemberCount, out int members) && members > 0)
         {
             return KafkaError.NonEmptyGroup;
@@ -178,7 +180,8 @@ internal sealed class GroupsAnswer(
 
         try
         {
-            return GroupErrors.Of((await proposer.ProposeAsync(new DeleteGroup(group))).Group!.Status, KafkaError.NonEmptyGroup);
+            GroupOutcome outcome = (await proposer.ProposeAsync(new DeleteGroup(group), call.Access.Caller)).Group!;
+            return GroupErrors.Of(outcome.Status, KafkaError.NonEmptyGroup);
         }
         catch (ProblemException exception)
         {

@@ -1,4 +1,3 @@
-using Wiber.Client.Security;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Broker.Groups;
 
@@ -14,13 +13,15 @@ internal sealed class MembershipAnswer(GroupCoordinator coordinator)
     private const int InstanceIdBytesMax = 249;
     private const int ProtocolNameBytesMax = 249;
 
+    /// <summary>The assignors that a member may offer. The leader keeps them in memory; clients offer up to five.</summary>
+    private const int ProtocolsMax = 32;
+
     /// <summary>From this version on LeaveGroup names several members.</summary>
     private const short LeaveManyVersion = 3;
 
-    /// <summary>Who may not join has nothing to say afterwards, so only this asks what the client may do.</summary>
     public async ValueTask<JoinGroupResponse> JoinAsync(JoinGroupRequest request, KafkaCall call)
     {
-        KafkaError error = FindProblem(request, call) ?? await coordinator.EnterAsync(call.Ended);
+        KafkaError error = await EnterAsync(call, request.GroupId, FindProblem(request));
         error = error == KafkaError.None && !coordinator.HasRoom(request) ? KafkaError.GroupMaxSizeReached : error;
         if (error != KafkaError.None)
         {
@@ -43,7 +44,7 @@ internal sealed class MembershipAnswer(GroupCoordinator coordinator)
 
     public async ValueTask<SyncGroupResponse> SyncAsync(SyncGroupRequest request, KafkaCall call)
     {
-        KafkaError error = await coordinator.EnterAsync(call.Ended);
+        KafkaError error = await EnterAsync(call, request.GroupId);
         if (error != KafkaError.None)
         {
             return CoordinatedGroup.RefuseSync(error);
@@ -69,7 +70,7 @@ internal sealed class MembershipAnswer(GroupCoordinator coordinator)
 
     public async ValueTask<HeartbeatResponse> BeatAsync(HeartbeatRequest request, KafkaCall call)
     {
-        KafkaError error = await coordinator.EnterAsync(call.Ended);
+        KafkaError error = await EnterAsync(call, request.GroupId);
         if (error == KafkaError.None
             && !coordinator.TryAsk(request.GroupId, (group, nowMs) => group.Beat(request, nowMs), out error))
         {
@@ -81,7 +82,7 @@ internal sealed class MembershipAnswer(GroupCoordinator coordinator)
 
     public async ValueTask<LeaveGroupResponse> LeaveAsync(LeaveGroupRequest request, KafkaCall call)
     {
-        KafkaError error = await coordinator.EnterAsync(call.Ended);
+        KafkaError error = await EnterAsync(call, request.GroupId);
         if (error != KafkaError.None)
         {
             return new LeaveGroupResponse { ErrorCode = (short)error };
@@ -109,16 +110,20 @@ internal sealed class MembershipAnswer(GroupCoordinator coordinator)
         return new LeaveGroupResponse { Members = members };
     }
 
-    private static KafkaError? FindProblem(JoinGroupRequest request, KafkaCall call) =>
-        !call.Access.Allows(ApiRole.Write) ? KafkaError.GroupAuthorizationFailed
-        : !GroupName.IsValid(request.GroupId) ? KafkaError.InvalidGroupId
-        : request.SessionTimeoutMs is < SessionTimeoutMsMin or > SessionTimeoutMsMax ? KafkaError.InvalidSessionTimeout
+    private static KafkaError? FindProblem(JoinGroupRequest request) =>
+        request.SessionTimeoutMs is < SessionTimeoutMsMin or > SessionTimeoutMsMax ? KafkaError.InvalidSessionTimeout
         : request.GroupInstanceId is { } instance && !IsName(instance, InstanceIdBytesMax) ? KafkaError.InvalidRequest
+        : request.Protocols.Count > ProtocolsMax ? KafkaError.InvalidRequest
         : !request.Protocols.All(protocol => IsName(protocol.Name, ProtocolNameBytesMax)) ? KafkaError.InvalidRequest
         : !GroupCommand.IsText(request.ProtocolType, ProtocolNameBytesMax) ? KafkaError.InvalidRequest
         : null;
 
     private static bool IsName(string text, int bytesMax) => text.Length > 0 && GroupCommand.IsText(text, bytesMax);
+
+    private ValueTask<KafkaError> EnterAsync(KafkaCall call, string group, KafkaError? invalid = null) =>
+        call.Admit(group) is not KafkaError.None and var denied ? new(denied)
+        : invalid is { } error ? new(error)
+        : coordinator.EnterAsync(call.Ended);
 
     private KafkaError Leave(string groupId, string id, string? instanceId) =>
         coordinator.TryAsk(groupId, (group, nowMs) => group.Leave(id, instanceId, nowMs), out KafkaError error)

@@ -15,10 +15,19 @@ internal ref struct KafkaReader(ReadOnlyMemory<byte> input)
     /// </summary>
     public const int ItemsMax = 200_000;
 
+    /// <summary>An estimate for a decoded item, which can be encoded in one byte, and for the item of the response that it causes.</summary>
+    private const int ItemBytes = 256;
+
+    /// <summary>The estimate for an item covers a string up to this length.</summary>
+    private const int ShortStringBytes = 32;
+
     private readonly ReadOnlyMemory<byte> _input = input;
     private readonly ReadOnlySpan<byte> _span = input.Span;
     private int _position;
     private int _items;
+
+    /// <summary>Is charged for arrays and strings before they are allocated.</summary>
+    public IMemoryBudget? Budget { get; init; }
 
     /// <summary>Bytes that have not been read.</summary>
     public readonly int Left => _span.Length - _position;
@@ -45,7 +54,7 @@ internal ref struct KafkaReader(ReadOnlyMemory<byte> input)
         {
             < 0 => null,
             > short.MaxValue => throw Fault($"a string of {length} bytes, and {short.MaxValue} are allowed"),
-            _ => Encoding.UTF8.GetString(Take(length)),
+            _ => Decode(Take(length)),
         };
     }
 
@@ -85,7 +94,12 @@ internal ref struct KafkaReader(ReadOnlyMemory<byte> input)
             throw Fault($"more than {ItemsMax} items in a message");
         }
 
-        _items += Math.Max(count, 0);
+        if (count > 0)
+        {
+            _items += count;
+            Budget?.Reserve((long)count * ItemBytes);
+        }
+
         return count;
     }
 
@@ -112,6 +126,16 @@ internal ref struct KafkaReader(ReadOnlyMemory<byte> input)
         {
             EndTag(BeginTag(out _));
         }
+    }
+
+    private readonly string Decode(ReadOnlySpan<byte> text)
+    {
+        if (text.Length > ShortStringBytes)
+        {
+            Budget?.Reserve(text.Length * sizeof(char));
+        }
+
+        return Encoding.UTF8.GetString(text);
     }
 
     private int ReadVarintLength() => ReadVarint(isOneTooHigh: true);
@@ -149,6 +173,17 @@ internal ref struct KafkaReader(ReadOnlyMemory<byte> input)
     private readonly KafkaFormatException UnexpectedNull(string what) => Fault($"{what} is null and must not be");
 
     private readonly KafkaFormatException Fault(string what) => new($"at byte {_position} of {_span.Length}: {what}");
+}
+
+/// <summary>Accounts for the memory that decoding a request takes beyond the request's own bytes.</summary>
+internal interface IMemoryBudget
+{
+    /// <summary>The most that this request could still reserve if no other request held anything.</summary>
+    public long BytesLeft { get; }
+
+    /// <summary>Reserves memory until the response is sent.</summary>
+    /// <exception cref="KafkaException">The node's limit is reached.</exception>
+    public void Reserve(long bytes);
 }
 
 /// <summary>Bytes that are no message of the Kafka protocol; the text says where and why.</summary>

@@ -44,8 +44,9 @@ internal sealed class RecordBatch : IDisposable
     /// <summary>Checks the header and the checksum, and unpacks the records if they are packed.</summary>
     /// <param name="records">What a produce request has for a partition.</param>
     /// <param name="bytesMax">The most that the records may take unpacked.</param>
+    /// <param name="budget">Is charged for decompressed records.</param>
     /// <exception cref="KafkaException">It is not a batch that can be stored.</exception>
-    public static RecordBatch Open(ReadOnlyMemory<byte> records, int bytesMax)
+    public static RecordBatch Open(ReadOnlyMemory<byte> records, int bytesMax, IMemoryBudget? budget = null)
     {
         ReadOnlySpan<byte> batch = records.Span;
         CheckFrame(batch);
@@ -64,7 +65,7 @@ internal sealed class RecordBatch : IDisposable
         int attributes = BinaryPrimitives.ReadInt16BigEndian(batch[RecordBatchFormat.Attributes..]);
         CheckAttributes(attributes);
         var codec = (RecordCodec)(attributes & RecordBatchFormat.CodecMask);
-        UnpackedRecords? unpacked = codec == RecordCodec.None ? null : RecordUnpacker.Unpack(codec, content, bytesMax);
+        UnpackedRecords? unpacked = codec == RecordCodec.None ? null : RecordUnpacker.Unpack(codec, content, bytesMax, budget);
         try
         {
             content = unpacked?.Written ?? content;

@@ -2,7 +2,9 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Kafka.Protocol;
+using Wiber.Node.Api.Problems;
 using Wiber.Node.Jobs.Delays;
+using Wiber.Node.Raft;
 using Wiber.UnitTests.Api.Kafka;
 using Wiber.UnitTests.Api.OpenApi;
 
@@ -33,10 +35,59 @@ public sealed class InvalidInputTests : IAsyncLifetime
 
             var delete = new DeleteTopicsRequest { TopicNames = [name] };
             DeleteTopicsResponse deleted = await wire.CallAsync<DeleteTopicsResponse>(DeleteTopicsRequest.ApiKey, 5, delete.Write);
-            Assert.Equal(KafkaError.InvalidTopicException, (KafkaError)deleted.Responses[0].ErrorCode);
+            Assert.Equal(KafkaError.UnknownTopicOrPartition, (KafkaError)deleted.Responses[0].ErrorCode);
         }
 
         Assert.Equal(0, _node.Context.Broker.TopicCount);
+    }
+
+    [Fact]
+    public async Task An_error_message_that_quotes_a_long_name_fits_the_response()
+    {
+        using KafkaWire wire = await KafkaWire.ConnectAsync(_node);
+        var describe = new DescribeConfigsRequest { Resources = [new() { ResourceType = 2, ResourceName = new('x', short.MaxValue) }] };
+
+        DescribeConfigsResponse response = await wire.CallAsync<DescribeConfigsResponse>(DescribeConfigsRequest.ApiKey, 4, describe.Write);
+
+        Assert.Equal(KafkaError.UnknownTopicOrPartition, (KafkaError)response.Results[0].ErrorCode);
+    }
+
+    [Fact]
+    public async Task Records_that_are_already_deleted_cost_no_log_entry()
+    {
+        using KafkaWire wire = await KafkaWire.ConnectAsync(_node);
+        using var client = new WiberClient([_node.Http.BaseAddress!]);
+        await client.PublishAsync("t", OutgoingMessage.Text("a"));
+        ulong before = _node.Context.Broker.AppliedIndex.Value;
+        var partition = new DeleteRecordsRequest.DeleteRecordsPartition { Offset = 1 };
+        var delete = new DeleteRecordsRequest { Topics = [new() { Name = "t", Partitions = [.. Enumerable.Repeat(partition, 100)] }] };
+
+        DeleteRecordsResponse response = await wire.CallAsync<DeleteRecordsResponse>(DeleteRecordsRequest.ApiKey, 2, delete.Write);
+
+        Assert.All(response.Topics[0].Partitions, each => Assert.Equal((0, 1L), (each.ErrorCode, each.LowWatermark)));
+        Assert.InRange(_node.Context.Broker.AppliedIndex.Value - before, 1ul, 10ul);
+    }
+
+    [Theory]
+    [InlineData("PUB a/b text")]
+    [InlineData("SUB ..")]
+    [InlineData("HISTORY a*b 1")]
+    public async Task Line_commands_with_an_invalid_topic_name_are_rejected(string line)
+    {
+        string? response = await TextWire.CallAsync(_node.Context.Node.LinePort!.Value, line);
+
+        Assert.StartsWith("ERR the topic name", response, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_member_with_a_host_that_the_log_cannot_hold_is_rejected()
+    {
+        var member = new Member(new NodeId("n2", 2), MemberRole.Learner, new string('ü', 200), 1, 2);
+
+        ProblemException rejected = await Assert.ThrowsAsync<ProblemException>(
+            () => _node.Context.Proposer.ChangeMembershipAsync(new MembershipChange.Add(member), default, CancellationToken.None));
+
+        Assert.Equal(ProblemCode.InvalidNode, rejected.Problem.Code);
     }
 
     [Fact]

@@ -50,13 +50,6 @@ public sealed class LineCommandTests
         Assert.Equal(new LineCommand.Refused(reason), LineCommand.Parse(line));
 
     [Theory]
-    [InlineData("PUB ../../pwned x")]
-    [InlineData("SUB a/b")]
-    [InlineData("HISTORY .. 1")]
-    public void A_name_that_no_topic_can_have_is_refused(string line) =>
-        Assert.Contains("topic", Assert.IsType<LineCommand.Refused>(LineCommand.Parse(line)).Reason, StringComparison.Ordinal);
-
-    [Theory]
     [InlineData("POST / HTTP/1.1")]
     [InlineData("GET /v1/topics/a HTTP/1.0")]
     [InlineData("PRI * HTTP/2.0")]

@@ -3,6 +3,7 @@ using System.Net.Http.Headers;
 using System.Text.RegularExpressions;
 using Microsoft.AspNetCore.Http;
 using Wiber.Client.Security;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Security;
 
 namespace Wiber.UnitTests.Api.Security;
@@ -84,9 +85,9 @@ public sealed partial class AccessRulesTests(GuardedNode node) : IClassFixture<G
     }
 
     [Fact]
-    public void An_endpoint_without_a_rule_needs_the_strongest_role() => Assert.Equal(
-        ApiRole.Admin,
-        AccessRules.RoleOf(new Microsoft.AspNetCore.Routing.RouteEndpoint(
+    public void An_endpoint_without_a_rule_has_no_action() => Assert.Equal(
+        ClientAction.None,
+        AccessRules.ActionOf(new Microsoft.AspNetCore.Routing.RouteEndpoint(
             _ => Task.CompletedTask,
             Microsoft.AspNetCore.Routing.Patterns.RoutePatternFactory.Parse("/v1/new"),
             0,

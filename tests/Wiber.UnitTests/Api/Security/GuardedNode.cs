@@ -12,6 +12,8 @@ public sealed class GuardedNode : SingleNode
 {
     private readonly Dictionary<ApiRole, string> _tokens = [];
 
+    public GuardedNode() => HasAllPorts = true;
+
     /// <summary>A token of a role.</summary>
     public string TokenOf(ApiRole role) => _tokens[role];
 

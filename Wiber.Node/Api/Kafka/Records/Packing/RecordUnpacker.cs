@@ -22,9 +22,11 @@ internal static class RecordUnpacker
     private const int UsualRatio = 4;
 
     /// <exception cref="KafkaException">They are damaged, too large, or packed with another codec.</exception>
-    public static UnpackedRecords Unpack(RecordCodec codec, ReadOnlyMemory<byte> packed, int bytesMax)
+    public static UnpackedRecords Unpack(RecordCodec codec, ReadOnlyMemory<byte> packed, int bytesMax, IMemoryBudget? budget)
     {
-        var unpacked = new UnpackedRecords(bytesMax, (int)Math.Min((long)packed.Length * UsualRatio, bytesMax));
+        // Records that can never fit the node's limit are too large. The client must not retry them.
+        bytesMax = (int)Math.Min(bytesMax, budget?.BytesLeft ?? bytesMax);
+        var unpacked = new UnpackedRecords(bytesMax, (int)Math.Min((long)packed.Length * UsualRatio, bytesMax), budget);
         try
         {
             switch (codec)

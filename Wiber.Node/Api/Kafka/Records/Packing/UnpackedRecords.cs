@@ -6,10 +6,12 @@ namespace Wiber.Node.Api.Kafka.Records.Packing;
 /// <summary>What comes out of packed records, in one piece of pooled memory. It grows with what comes, up to a limit.</summary>
 /// <param name="bytesMax">The most that may come.</param>
 /// <param name="bytesExpected">Room to begin with.</param>
-internal sealed class UnpackedRecords(int bytesMax, int bytesExpected) : IBufferWriter<byte>, IDisposable
+/// <param name="budget">Is charged for the records as they grow.</param>
+internal sealed class UnpackedRecords(int bytesMax, int bytesExpected, IMemoryBudget? budget) : IBufferWriter<byte>, IDisposable
 {
     private byte[] _buffer = ArrayPool<byte>.Shared.Rent(Math.Min(bytesExpected, bytesMax));
     private int _bytes;
+    private int _reservedBytes;
 
     public ReadOnlyMemory<byte> Written => _buffer.AsMemory(0, _bytes);
 
@@ -33,6 +35,7 @@ internal sealed class UnpackedRecords(int bytesMax, int bytesExpected) : IBuffer
     {
         RequireRoom(count);
         _bytes += count;
+        Reserve(_bytes);
     }
 
     public Memory<byte> GetMemory(int sizeHint = 0)
@@ -40,6 +43,7 @@ internal sealed class UnpackedRecords(int bytesMax, int bytesExpected) : IBuffer
         int needed = checked(_bytes + Math.Max(sizeHint, 1));
         if (needed > _buffer.Length)
         {
+            Reserve(Math.Min(needed, bytesMax));
             byte[] grown = ArrayPool<byte>.Shared.Rent(Math.Max(needed, Math.Min(2 * _buffer.Length, bytesMax)));
             _buffer.AsSpan(0, _bytes).CopyTo(grown);
             ArrayPool<byte>.Shared.Return(_buffer);
@@ -57,5 +61,14 @@ internal sealed class UnpackedRecords(int bytesMax, int bytesExpected) : IBuffer
         _buffer = [];
         _bytes = 0;
         ArrayPool<byte>.Shared.Return(buffer);
+    }
+
+    private void Reserve(int totalBytes)
+    {
+        if (totalBytes > _reservedBytes)
+        {
+            budget?.Reserve(totalBytes - _reservedBytes);
+            _reservedBytes = totalBytes;
+        }
     }
 }

@@ -2,11 +2,10 @@ using System.Net;
 using System.Net.Http.Json;
 using System.Text.Json;
 using Wiber.Client.Configuration;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka;
 using Wiber.Node.Api.Kafka.Groups;
 using Wiber.Node.Api.Kafka.Protocol;
-using Wiber.Node.Api.Limits;
-using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Api.Security;
 using Wiber.Node.Broker.Groups.Classic;
@@ -33,8 +32,7 @@ public sealed class GroupHandlerTests : IClassFixture<SingleNode>, IAsyncLifetim
     public GroupHandlerTests(SingleNode node)
     {
         _node = node;
-        var proposer = new LogProposer(
-            node.Context.Loop, node.Context.Leadership, new ClusterLimits(node.Context.Limits.Options, node.Context.Broker));
+        LogProposer proposer = node.Context.Proposer;
         var gate = new ReadGate(node.Context.Loop, node.Context.Leadership, node.Context.Applier, CancellationToken.None);
         _coordinator = new GroupCoordinator(node.Context.Broker, node.Context.Loop, proposer, gate, node.Context.OnFatal);
         _membership = new MembershipAnswer(_coordinator);
@@ -184,8 +182,13 @@ public sealed class GroupHandlerTests : IClassFixture<SingleNode>, IAsyncLifetim
         Assert.Contains("no transactions", refused.ErrorMessage, StringComparison.Ordinal);
     }
 
-    private static KafkaCall Call(short version, CancellationToken ended = default) =>
-        new(Client, version, new SessionAccess(null, "", () => { }), new ProducerRuns(), ended);
+    private KafkaCall Call(short version, CancellationToken ended = default) =>
+        new(Client, version, new SessionAccess(null, "", () => { }), new ProducerRuns(), ended)
+        {
+            Admission = _node.Context.Admission,
+            Action = ClientAction.Consume,
+            Memory = new KafkaMemory(_node.Context.Limits),
+        };
 
     private static void Written(Action<KafkaWriter, short> write, short version)
     {

@@ -1,0 +1,132 @@
+using System.Text;
+using Wiber.Client.Api;
+using Wiber.Client.Messages;
+using Wiber.Client.Security;
+using Wiber.Node.Api.Groups;
+using Wiber.Node.Api.Limits;
+using Wiber.Node.Api.Problems;
+using Wiber.Node.Api.Publishing;
+using Wiber.Node.Api.Security;
+using Wiber.Node.Api.Topics;
+using Wiber.Node.Broker;
+using Wiber.Node.Jobs;
+using Wiber.Node.Jobs.Delays;
+using Wiber.Node.Raft;
+using Problem = Wiber.Node.Api.Problems.Problem;
+
+namespace Wiber.Node.Api.Admission;
+
+/// <summary>
+/// The one admission step: authorizes and validates the operations of every protocol, and checks them against the cluster's limits.
+/// A protocol calls <see cref="Admit"/> when a request arrives. <see cref="LogProposer"/> accepts only log entries that have passed
+/// the other methods, so a handler that omits the call still cannot change anything.
+/// </summary>
+/// <param name="needsTokens">Whether the cluster has API tokens. Without them every caller has every role.</param>
+/// <param name="settings">The current settings for topics.</param>
+/// <param name="broker">The state that the limits apply to.</param>
+/// <param name="limits">The configured numbers of topics, partitions and groups.</param>
+/// <param name="logger">Records who performs an operation that needs the admin role.</param>
+internal sealed class AdmissionControl(bool needsTokens, LiveSettings settings, MessageBroker broker, ClusterLimits limits, ILogger logger)
+{
+    private readonly CommandRules _commands = new(settings, broker);
+
+    public ClusterLimits Limits => limits;
+
+    /// <summary>Authorizes an operation and validates the name of its topic or group.</summary>
+    /// <returns>The reason to reject it, or null if it is admitted.</returns>
+    public Problem? Admit(in Operation operation)
+    {
+        Problem? problem = Authorize(operation) ?? ValidateName(operation);
+        if (problem is null && operation.Caller.Grant is { } grant && RoleOf(operation.Action) == ApiRole.Admin)
+        {
+            if (operation.Caller.Request is { } request)
+            {
+                logger.LogInformation("{Method} {Path} by {Name}", request.Method, request.Path, grant.Name);
+            }
+            else
+            {
+                logger.LogInformation("{Action} {Resource} by {Name}", operation.Action, operation.Resource, grant.Name);
+            }
+        }
+
+        return problem;
+    }
+
+    /// <summary>Like <see cref="Admit"/>, but throws.</summary>
+    /// <exception cref="ProblemException">The operation is rejected.</exception>
+    public void Require(in Operation operation) => ThrowIfRejected(Admit(operation));
+
+    /// <summary>Admits a command to the log.</summary>
+    /// <exception cref="ProblemException">The command is rejected.</exception>
+    public void RequireCommand(in Caller caller, BrokerCommand command)
+    {
+        Operation operation = _commands.OperationOf(caller, command);
+        ThrowIfRejected(Authorize(operation) ?? ValidateName(operation) ?? CommandRules.Validate(command));
+        limits.Require(command);
+    }
+
+    /// <summary>Admits a change of the cluster's members to the log.</summary>
+    /// <exception cref="ProblemException">The change is rejected.</exception>
+    public void RequireChange(in Caller caller, MembershipChange change) =>
+        ThrowIfRejected(Authorize(new Operation(caller, ClientAction.ManageCluster)) ?? CommandRules.Validate(change));
+
+    /// <summary>Checks whether a batch of messages would be admitted to the log; see <see cref="AdmittedBatch"/>.</summary>
+    /// <returns>The reason to reject it, or null.</returns>
+    public Problem? CheckBatch(in Caller caller, in BatchDestination destination, in EncodedBatch batch)
+    {
+        if (Authorize(new Operation(caller, ClientAction.Publish, destination.Topic)) is { } denied)
+        {
+            return denied;
+        }
+
+        // Every node would stop at an entry whose header it cannot read.
+        if (!MessageBatchReader.TryOpen(batch.Body, out MessageBatchReader header, out MessageBatchError error))
+        {
+            return destination.ProblemOf(error);
+        }
+
+        Invariant.Require(Ascii.Equals(header.Topic, destination.Topic));
+        return header.Partition >= destination.Partitions ? Problem.UnknownPartition(destination.Topic, header.Partition)
+            : batch.LargestPayloadBytes > destination.PayloadBytesMax ? destination.ProblemOf(MessageBatchError.PayloadTooLarge)
+            : header.Version > 1 && broker.ClusterVersion < ClusterVersion.Kafka ? PublishProblems.NotUpgraded()
+            : destination.Topic == PlannedDelivery.WaitingTopic && CountDelayed() >= DelayedDelivery.WaitingMax
+                ? PublishProblems.TooManyDelayed(DelayedDelivery.WaitingMax)
+            : null;
+    }
+
+    private static void ThrowIfRejected(Problem? problem)
+    {
+        if (problem is not null)
+        {
+            throw new ProblemException(problem);
+        }
+    }
+
+    private static Problem? ValidateName(in Operation operation) =>
+        operation.Resource is not { } name || TopicName.TryValidate(name, out string problem) ? null
+        : ActionRules.KindOf(operation.Action) == ResourceKind.Group ? GroupProblems.InvalidName(name, "group")
+        : TopicProblems.InvalidSettings(problem);
+
+    private Problem? Authorize(in Operation operation)
+    {
+        if (operation.Action == ClientAction.Handshake)
+        {
+            return null;
+        }
+
+        if (RoleOf(operation.Action) is not { } role)
+        {
+            return AccessProblems.NoRule();
+        }
+
+        Caller caller = operation.Caller;
+        return !needsTokens || caller.IsCluster ? null
+            : caller.Grant is not { } grant ? AccessProblems.NoToken(caller.HowToAuthenticate)
+            : grant.Role < role ? AccessProblems.WeakRole(grant, role)
+            : null;
+    }
+
+    private ApiRole? RoleOf(ClientAction action) => ActionRules.RoleOf(action, settings.Topics.AutoCreate);
+
+    private long CountDelayed() => broker.FindTopic(PlannedDelivery.WaitingTopic)?.Partitions[0].MessageCount ?? 0;
+}

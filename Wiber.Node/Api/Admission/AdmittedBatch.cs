@@ -1,0 +1,61 @@
+using Wiber.Client;
+using Wiber.Client.Messages;
+using Wiber.Node.Api.Problems;
+using Wiber.Node.Api.Publishing;
+using Wiber.Node.Broker.Topics;
+using Wiber.Node.Raft;
+using Wiber.Node.Replica;
+
+namespace Wiber.Node.Api.Admission;
+
+/// <summary>
+/// A batch of messages that has passed <see cref="AdmissionControl.CheckBatch"/>. <see cref="LogProposer"/> accepts no other, and
+/// <see cref="Admit"/> is the only way to create one.
+/// </summary>
+internal readonly struct AdmittedBatch
+{
+    private AdmittedBatch(Proposal proposal) => Proposal = proposal;
+
+    public Proposal Proposal { get; }
+
+    /// <exception cref="ProblemException">The batch is rejected.</exception>
+    public static AdmittedBatch Admit(AdmissionControl admission, in Caller caller, TopicDescription topic, in EncodedBatch batch)
+    {
+        var destination = new BatchDestination(topic.Name, topic.Partitions.Count, topic.Config.MessageBytesMax);
+        return admission.CheckBatch(caller, destination, batch) is { } problem
+            ? throw new ProblemException(problem)
+            : new AdmittedBatch(batch.Proposal);
+    }
+}
+
+/// <summary>An admitted batch that waits for its result.</summary>
+internal class PendingBatch(AdmittedBatch batch, ProposalAcks acks = ProposalAcks.Quorum) : PendingProposal(batch.Proposal, acks);
+
+/// <summary>A batch in the log's encoding, written by <see cref="MessageBatchWriter"/> or accepted by <see cref="MessageBatchValidator"/>.</summary>
+/// <param name="Proposal">The batch in a log record.</param>
+/// <param name="LargestPayloadBytes">Measured while the batch was encoded or validated, so that admission need not read it again.</param>
+internal readonly record struct EncodedBatch(Proposal Proposal, int LargestPayloadBytes)
+{
+    public ReadOnlySpan<byte> Body => Proposal.Record.Span.Slice(LogRecordHeader.Bytes, Proposal.BodyBytes);
+
+    /// <summary>Takes over the buffer of a writer without copying it.</summary>
+    /// <param name="writer">It has headroom for the record's header.</param>
+    /// <param name="largestPayloadBytes">The size of the largest payload that was added.</param>
+    public static EncodedBatch Seal(MessageBatchWriter writer, int largestPayloadBytes)
+    {
+        int bodyBytes = writer.BodyBytes;
+        Memory<byte> record = writer.Detach(alignmentBytes: 8);
+        uint checksum = Crc32C.Compute(record.Span.Slice(LogRecordHeader.Bytes, bodyBytes));
+        return new EncodedBatch(new Proposal(EntryKind.Messages, record, bodyBytes, checksum), largestPayloadBytes);
+    }
+}
+
+/// <summary>The topic that a batch is for, as it is or as it would be created.</summary>
+/// <param name="Topic">Its name.</param>
+/// <param name="Partitions">Its number of partitions.</param>
+/// <param name="PayloadBytesMax">The largest payload that it accepts.</param>
+internal readonly record struct BatchDestination(string Topic, int Partitions, int PayloadBytesMax)
+{
+    public Problem ProblemOf(MessageBatchError error) =>
+        PublishProblems.Of(new MessageBatchProblem(error, MessageBatchProblem.WholeBatch), PayloadBytesMax);
+}

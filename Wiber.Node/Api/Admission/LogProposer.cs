@@ -1,0 +1,66 @@
+using System.Diagnostics;
+using Wiber.Node.Api.Problems;
+using Wiber.Node.Api.Publishing;
+using Wiber.Node.Api.Watching;
+using Wiber.Node.Broker;
+using Wiber.Node.Raft;
+using Wiber.Node.Replica;
+
+namespace Wiber.Node.Api.Admission;
+
+/// <summary>
+/// Proposes log entries for clients, each after <see cref="AdmissionControl"/> has admitted it. No other class of the API proposes to
+/// the replica; a test enforces that.
+/// </summary>
+/// <param name="loop">Appends the entries.</param>
+/// <param name="leadership">Finds the leader if this node is not.</param>
+/// <param name="admission">Admits the entries.</param>
+internal sealed class LogProposer(ReplicaLoop loop, Leadership leadership, AdmissionControl admission)
+{
+    /// <summary>Appends all batches or none, and waits for their results.</summary>
+    public Task<PublishResult> ProposeAsync(IReadOnlyList<PendingBatch> batches) => AppendAsync(batches);
+
+    /// <summary>Proposes batches that are appended and completed one by one.</summary>
+    public void ProposeEach(IReadOnlyList<PendingBatch> batches) => loop.ProposeEach(batches);
+
+    /// <inheritdoc cref="ProposeAsync(BrokerCommand, Caller)"/>
+    public Task<ApplyOutcome> ProposeAsync(BrokerCommand command, HttpRequest request) => ProposeAsync(command, Caller.Of(request));
+
+    /// <summary>Appends a command and waits until it is applied.</summary>
+    /// <exception cref="ProblemException">It was rejected or not applied, or the outcome is unknown.</exception>
+    public async Task<ApplyOutcome> ProposeAsync(BrokerCommand command, Caller caller)
+    {
+        admission.RequireCommand(caller, command);
+        var pending = new PendingProposal(Proposal.Of(EntryKind.Command, command.Encode()));
+        return PublishProblems.RequireApplied(leadership, await AppendAsync([pending]), caller.Request)[0];
+    }
+
+    /// <summary>Proposes a change of the cluster's members and waits for its result.</summary>
+    /// <exception cref="ProblemException">It was rejected.</exception>
+    public async Task<MembershipResult> ChangeMembershipAsync(MembershipChange change, Caller caller, CancellationToken aborted)
+    {
+        admission.RequireChange(caller, change);
+        return await loop.ChangeMembershipAsync(change, aborted);
+    }
+
+    private static async ValueTask<ProposalResult[]> WaitAsync(IReadOnlyList<PendingProposal> group)
+    {
+        var results = new ProposalResult[group.Count];
+        for (int i = 0; i < results.Length; i++)
+        {
+            results[i] = await group[i].Task;
+        }
+
+        return results;
+    }
+
+    private async Task<PublishResult> AppendAsync(IReadOnlyList<PendingProposal> group)
+    {
+        using Activity? span = NodeActivities.StartReplication(group);
+        PublishResult result = loop.TryPropose(group)
+            ? PublishResult.Of(await WaitAsync(group))
+            : new PublishResult(ProposalStatus.Overloaded, []);
+        NodeActivities.NoteOutcome(span, result.Status);
+        return result;
+    }
+}

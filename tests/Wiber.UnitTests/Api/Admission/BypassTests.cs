@@ -1,0 +1,112 @@
+using Mono.Cecil;
+using Wiber.Client.Messages;
+using Wiber.Client.Security;
+using Wiber.Node.Api.Admission;
+using Wiber.Node.Api.Problems;
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.Topics;
+using Wiber.Node.Raft;
+using Wiber.Node.Replica;
+using Wiber.UnitTests.Api.Security;
+
+namespace Wiber.UnitTests.Api.Admission;
+
+/// <summary>
+/// Goal: a handler cannot change the cluster without admission. Method: the compiled node is searched for calls that propose to the
+/// replica, and the one class that makes them is called as a handler that checks nothing would call it.
+/// </summary>
+public sealed class BypassTests(GuardedNode node) : IClassFixture<GuardedNode>
+{
+    [Fact]
+    public void Only_the_log_proposer_proposes_to_the_replica() => Assert.Equal(
+        [nameof(LogProposer)],
+        FindCallersInApi(method => method.DeclaringType.Name == nameof(ReplicaLoop) && method.Parameters.Any(parameter =>
+            parameter.ParameterType.FullName.Contains(nameof(Proposal), StringComparison.Ordinal)
+            || parameter.ParameterType.Name == nameof(MembershipChange))));
+
+    [Fact]
+    public void Only_these_classes_act_without_a_token() => Assert.Equal(
+        ["GroupCoordinator", "MemberChanges", "ProducerIds"],
+        FindCallersInApi(method => method.DeclaringType.Name == nameof(Caller) && method.Name == $"get_{nameof(Caller.Cluster)}"));
+
+    [Fact]
+    public async Task A_command_is_authorized_by_what_it_does()
+    {
+        (BrokerCommand Command, ApiRole Role)[] commands =
+        [
+            (new CreateTopic("plain", TopicConfig.Default), ApiRole.Write),
+            (new LeaveGroup("g", "m", LogIndex.Zero, LeaveReason.Left), ApiRole.Write),
+            (new CreateTopic("tuned", TopicConfig.Default with { RetentionMs = 1 }), ApiRole.Admin),
+            (new DeleteTopic("t"), ApiRole.Admin),
+            (new DeleteMessage(99, 0, 0), ApiRole.Admin),
+            (new DeleteGroup("g"), ApiRole.Admin),
+        ];
+        foreach ((BrokerCommand command, ApiRole role) in commands)
+        {
+            Assert.Equal(ProblemCode.Unauthorized, await ProposeAsync(command, default));
+            Assert.Equal(ProblemCode.Forbidden, await ProposeAsync(command, CallerOf(role - 1)));
+            Assert.Null(await ProposeAsync(command, CallerOf(role)));
+        }
+    }
+
+    [Fact]
+    public async Task An_operation_without_a_rule_is_denied_to_everyone()
+    {
+        foreach (Caller caller in (Caller[])[CallerOf(ApiRole.Admin), Caller.Cluster])
+        {
+            Assert.Equal(ProblemCode.Forbidden, node.Context.Admission.Admit(new Operation(caller, ClientAction.None))?.Code);
+            Assert.Equal(ProblemCode.Forbidden, await ProposeAsync(new RaiseVersion(ClusterVersion.First, LogIndex.Zero), caller));
+        }
+    }
+
+    [Theory]
+    [InlineData(ApiRole.Write, 1, 10, null)]
+    [InlineData(ApiRole.Read, 1, 10, ProblemCode.Forbidden)]
+    [InlineData(ApiRole.Write, 2, 10, ProblemCode.UnknownPartition)]
+    [InlineData(ApiRole.Write, 1, 11, ProblemCode.TooLarge)]
+    public void A_batch_needs_a_writer_and_must_fit_its_topic(ApiRole role, int partition, int payloadBytes, string? code)
+    {
+        var writer = new MessageBatchWriter(LogRecordHeader.Bytes);
+        writer.Begin("t", partition);
+        Assert.True(writer.TryAdd(new MessageContent { Payload = new byte[payloadBytes] }, out _));
+
+        Problem? problem = node.Context.Admission.CheckBatch(
+            CallerOf(role), new BatchDestination("t", Partitions: 2, PayloadBytesMax: 10), EncodedBatch.Seal(writer, payloadBytes));
+
+        Assert.Equal(code, problem?.Code);
+    }
+
+    private static string[] FindCallersInApi(Func<MethodReference, bool> isCallee)
+    {
+        using var module = ModuleDefinition.ReadModule(typeof(ReplicaLoop).Assembly.Location);
+        return
+        [
+            .. module.Types
+                .Where(type => type.Namespace.StartsWith("Wiber.Node.Api", StringComparison.Ordinal) && FindCalls(type).Any(isCallee))
+                .Select(type => type.Name)
+                .Order(StringComparer.Ordinal),
+        ];
+    }
+
+    /// <summary>Lambdas and async methods are compiled to nested types.</summary>
+    private static IEnumerable<MethodReference> FindCalls(TypeDefinition type) => type.Methods
+        .Where(method => method.HasBody)
+        .SelectMany(method => method.Body.Instructions.Select(instruction => instruction.Operand).OfType<MethodReference>())
+        .Concat(type.NestedTypes.SelectMany(FindCalls));
+
+    private Caller CallerOf(ApiRole role) => new() { Grant = node.Context.Security.Tokens!.Find(node.TokenOf(role)) };
+
+    private async Task<string?> ProposeAsync(BrokerCommand command, Caller caller)
+    {
+        try
+        {
+            await node.Context.Proposer.ProposeAsync(command, caller);
+            return null;
+        }
+        catch (ProblemException exception)
+        {
+            return exception.Problem.Code;
+        }
+    }
+}
