@@ -16,6 +16,9 @@ internal sealed class FetchAnswer(NodeContext node, KafkaCluster cluster)
     /// <summary>A consumer may ask for all there is; it gets so much at a time.</summary>
     private const int BytesMax = 16 * 1024 * 1024;
 
+    /// <summary>More than a decoded request takes for one partition, even if that has a topic with a long name to itself.</summary>
+    private const int RequestBytesPerPartition = 2 * 1024;
+
     /// <summary>What came is read anew for a consumer that waits for more bytes, so not with every message.</summary>
     private static readonly TimeSpan GatheringPause = TimeSpan.FromMilliseconds(20);
 
@@ -30,7 +33,10 @@ internal sealed class FetchAnswer(NodeContext node, KafkaCluster cluster)
         }
 
         using var waiting = CancellationTokenSource.CreateLinkedTokenSource(call.Ended);
-        waiting.CancelAfter(Math.Clamp(request.MaxWaitMs, 0, ApiLimits.WaitMsMax));
+
+        // A request that is larger than any consumer needs gets its response at once, so that it cannot hold the node's memory.
+        bool mayWait = call.Memory.Reserved <= (node.Broker.PartitionCount + 16L) * RequestBytesPerPartition;
+        waiting.CancelAfter(mayWait ? Math.Clamp(request.MaxWaitMs, 0, ApiLimits.WaitMsMax) : 0);
         while (true)
         {
             var pass = new FetchPass(request, call, cluster.Leader);

@@ -26,6 +26,9 @@ internal sealed class OffsetsAnswer(NodeContext node, KafkaCluster cluster)
     {
         KafkaError refusal = cluster.Leader.IsHere ? await cluster.ConfirmAsync(call.Ended) : KafkaError.None;
         KafkaLeader leader = cluster.Leader;
+
+        // A search by time reads the log, so a partition is searched once. Kafka rejects duplicates too.
+        var seen = new HashSet<(string Topic, int Partition)>();
         return new ListOffsetsResponse
         {
             Topics =
@@ -33,7 +36,11 @@ internal sealed class OffsetsAnswer(NodeContext node, KafkaCluster cluster)
                 .. request.Topics.Select(topic => new ListOffsetsResponse.ListOffsetsTopicResponse
                 {
                     Name = topic.Name,
-                    Partitions = [.. topic.Partitions.Select(each => Find(topic.Name, each, leader, refusal, call.Ended))],
+                    Partitions =
+                    [
+                        .. topic.Partitions.Select(each => Find(
+                            topic.Name, each, leader, seen.Add((topic.Name, each.PartitionIndex)) ? refusal : KafkaError.InvalidRequest, call.Ended)),
+                    ],
                 }),
             ],
         };

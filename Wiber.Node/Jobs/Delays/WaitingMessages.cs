@@ -127,7 +127,8 @@ internal sealed class WaitingMessages(MessageBroker broker, ReplicaLoop loop, Ca
                 return true;
             }
 
-            // The message is at the limit for headers or bytes. It is delivered with the generated id of its copy.
+            // The message is at the limit for headers or bytes. It is delivered with the generated id of its copy, so it is
+            // delivered twice if the trim that follows the copy is lost.
         }
 
         return copies.TryAdd(StoredContent.With(message, null, headers.ToArray()), out _);

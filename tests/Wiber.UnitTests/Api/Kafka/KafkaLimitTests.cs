@@ -86,6 +86,31 @@ public sealed class KafkaLimitTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task An_oversized_fetch_does_not_wait_with_its_memory()
+    {
+        var request = new FetchRequest
+        {
+            MaxWaitMs = int.MaxValue, MinBytes = 1, ForgottenTopicsData = [new() { Topic = "t", Partitions = new int[20_000] }],
+        };
+
+        // A fetch that waited would take the 60 s after which the connection of the test gives up.
+        FetchResponse response = await _wire.CallAsync<FetchResponse>(FetchRequest.ApiKey, 12, request.Write);
+
+        Assert.Empty(response.Responses);
+    }
+
+    [Fact]
+    public async Task A_partition_is_searched_once_in_a_request()
+    {
+        var request = new ListOffsetsRequest { Topics = [new() { Name = "t", Partitions = [new(), new()] }] };
+
+        ListOffsetsResponse response = await _wire.CallAsync<ListOffsetsResponse>(ListOffsetsRequest.ApiKey, 7, request.Write);
+
+        Assert.Equal(
+            [KafkaError.None, KafkaError.InvalidRequest], response.Topics[0].Partitions.Select(partition => (KafkaError)partition.ErrorCode));
+    }
+
+    [Fact]
     public async Task A_response_cannot_grow_without_limit()
     {
         var commit = new OffsetCommitRequest
