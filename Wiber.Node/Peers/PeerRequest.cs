@@ -60,13 +60,17 @@ internal static class PeerRequest
     /// <exception cref="BadHttpRequestException">It is too large, or not what the head says.</exception>
     public static void ReadBody(HttpRequestFeature request, PeerInput input)
     {
-        if (request.Headers.TransferEncoding.Count > 0)
+        // Ambiguous framing would make the body the start of the next request (RFC 9112, 6.3).
+        string? length = request.Headers[HeaderNames.ContentLength];
+        string? encoding = request.Headers.TransferEncoding;
+        if (encoding is not null)
         {
-            request.Body = ReadChunks(input);
+            bool isChunked = length is null && encoding.Equals("chunked", StringComparison.OrdinalIgnoreCase);
+            request.Body = isChunked ? ReadChunks(input) : throw Broken();
             return;
         }
 
-        long bytes = request.Headers.ContentLength ?? 0;
+        long bytes = long.TryParse(length ?? "0", NumberStyles.None, CultureInfo.InvariantCulture, out long declared) ? declared : throw Broken();
         byte[] body = new byte[bytes <= BodyBytesMax ? bytes : throw TooLarge()];
         request.Body = input.TryRead(body) ? new MemoryStream(body) : throw Broken();
     }
@@ -163,7 +167,9 @@ internal static class PeerRequest
         {
             int methodEnd = startLine.IndexOf((byte)' ');
             Method = Encoding.ASCII.GetString(startLine[..methodEnd]);
-            Path = Encoding.ASCII.GetString(startLine.Slice(targetPath.Offset, targetPath.Length));
+            Path = startLine.Slice(targetPath.Offset, targetPath.Length) is [(byte)'/', ..] path
+                ? Encoding.ASCII.GetString(path)
+                : throw new BadHttpRequestException("the request target must be a path that starts with /");
             Protocol = versionAndMethod.Version == HttpVersion.Http11
                 ? HttpProtocol.Http11
                 : throw new BadHttpRequestException("nodes speak HTTP/1.1", StatusCodes.Status505HttpVersionNotsupported);
