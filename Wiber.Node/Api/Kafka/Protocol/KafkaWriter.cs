@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Numerics;
 using System.Text;
+using System.Text.Unicode;
 
 namespace Wiber.Node.Api.Kafka.Protocol;
 
@@ -102,13 +103,17 @@ internal sealed class KafkaWriter(int capacityBytes = 1024)
 
     public void WriteGuid(Guid value) => value.TryWriteBytes(Take(16), bigEndian: true, out _);
 
-    /// <exception cref="ArgumentException">The text is longer than the protocol allows.</exception>
+    /// <summary>
+    /// Truncates a string that exceeds the protocol's limit. A response can echo one: each invalid byte of a name in the request became
+    /// a replacement character of three bytes.
+    /// </summary>
     public void WriteString(string? value, bool isFlexible)
     {
         int length = value is null ? -1 : Encoding.UTF8.GetByteCount(value);
         if (length > short.MaxValue)
         {
-            throw new ArgumentException($"a string of {length} bytes, and Kafka allows {short.MaxValue}", nameof(value));
+            Utf8.FromUtf16(value, new byte[short.MaxValue], out int chars, out length);
+            value = value![..chars];
         }
 
         if (isFlexible)

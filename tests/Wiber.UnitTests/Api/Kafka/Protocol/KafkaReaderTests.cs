@@ -137,8 +137,13 @@ public sealed class KafkaReaderTests
     }
 
     [Fact]
-    public void A_text_that_no_client_could_read_is_not_written() =>
-        Assert.Throws<ArgumentException>(() => new KafkaWriter().WriteString(new string('x', 32_768), isFlexible: true));
+    public void A_string_over_the_limit_is_truncated_between_characters()
+    {
+        var writer = new KafkaWriter();
+        writer.WriteString(new string('\ufffd', short.MaxValue), isFlexible: false);
+        var reader = new KafkaReader(writer.Written);
+        Assert.Equal(new string('\ufffd', short.MaxValue / 3), reader.ReadString(isFlexible: false));
+    }
 
     private static void AssertRefused(string bytes, Reads read)
     {
