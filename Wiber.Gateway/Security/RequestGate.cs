@@ -21,14 +21,28 @@ internal sealed class RequestGate(RequestDelegate next, GatewayContext gateway)
         return next(context);
     }
 
+    /// <summary>Reading <see cref="HttpRequest.Host"/> decodes Punycode, which Kestrel has not validated.</summary>
+    private static string ReadHost(HttpRequest request)
+    {
+        try
+        {
+            return request.Host.Host;
+        }
+        catch (ArgumentException)
+        {
+            throw new ProblemException(GatewayProblem.Invalid($"the Host header \"{request.Headers.Host}\" is not valid Punycode"));
+        }
+    }
+
     private void Require(HttpRequest request)
     {
+        string host = ReadHost(request);
         if (gateway.Security.Certificate is null
-            && !RequestHost.IsAllowed(request.Host.Host, gateway.Cluster)
+            && !RequestHost.IsAllowed(host, gateway.Cluster)
             && !HealthPaths.Contains(request.Path.Value))
         {
             throw new ProblemException(new GatewayProblem(
-                StatusCodes.Status421MisdirectedRequest, "forbidden_host", RequestHost.Refusal(request.Host.Host)));
+                StatusCodes.Status421MisdirectedRequest, "forbidden_host", RequestHost.Refusal(host)));
         }
 
         if (!OriginRule.IsOwn(request))

@@ -27,6 +27,15 @@ public sealed class GatewaySecurityTests(GatewayFixture gateway) : IClassFixture
         Assert.Contains("allowed_hosts", problem, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task A_host_that_is_not_valid_Punycode_is_a_bad_request()
+    {
+        using var request = new HttpRequestMessage(HttpMethod.Get, "/v1/topics");
+        request.Headers.TryAddWithoutValidation("Host", "xn--");
+        using HttpResponseMessage response = await gateway.Http.SendAsync(request);
+        Assert.Equal(HttpStatusCode.BadRequest, response.StatusCode);
+    }
+
     [Theory]
     [InlineData("/healthz", "rebound.example")]
     [InlineData("/v1/topics", "my-pc")]

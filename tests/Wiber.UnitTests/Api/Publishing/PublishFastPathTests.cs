@@ -101,6 +101,7 @@ public sealed partial class PublishFastPathTests(SingleNode node) : IClassFixtur
 
     [Theory]
     [InlineData("local host", "", 0, 400)]
+    [InlineData("xn--", "", 0, 400)]
     [InlineData("localhost:port", "", 0, 400)]
     [InlineData("localhost", "Accept: */*\r\n", 101, 431)]
     [InlineData("localhost", "Content-Type: application/json\r\n", 2, 415)]
