@@ -1,5 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
 using Wiber.Gateway.Hosting;
 using Wiber.Gateway.Problems;
@@ -36,8 +38,25 @@ internal static class JsonAnswer
 
     /// <summary>Reads a body whole.</summary>
     /// <exception cref="ProblemException">It is larger than it may be, or all bodies together are.</exception>
-    public static Task<ReadOnlyMemory<byte>> ReadBodyAsync(HttpContext context, int bytesMax) =>
-        ReadAllAsync(context, context.Request.Body, context.Request.ContentLength, bytesMax);
+    public static async Task<ReadOnlyMemory<byte>> ReadBodyAsync(HttpContext context, int bytesMax)
+    {
+        try
+        {
+            return await ReadAllAsync(context, context.Request.Body, context.Request.ContentLength, bytesMax);
+        }
+        catch (IOException error)
+        {
+            // After a failed read, Kestrel throws and logs if it reads from the connection again.
+            context.Features.Get<IConnectionLifetimeNotificationFeature>()?.RequestClose();
+            if (error is BadHttpRequestException)
+            {
+                throw;
+            }
+
+            context.Abort();
+            throw new ConnectionAbortedException("the client disconnected", error);
+        }
+    }
 
     /// <summary>Reads a body whole, of a request or of a node's answer to it.</summary>
     /// <inheritdoc cref="ReadBodyAsync"/>

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 using Wiber.Client.Api;
@@ -89,8 +90,8 @@ internal sealed partial class ProblemMiddleware(RequestDelegate next, ILogger<Pr
                 await problem.WriteAsync(context);
             }
         }
-        catch (Exception error)
-            when (context.RequestAborted.IsCancellationRequested && error is OperationCanceledException or IOException)
+        catch (Exception error) when (error is ConnectionAbortedException
+            || (context.RequestAborted.IsCancellationRequested && error is OperationCanceledException or IOException))
         {
             // Who asked is gone; there is nobody to tell.
         }

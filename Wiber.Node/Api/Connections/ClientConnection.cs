@@ -33,11 +33,15 @@ internal sealed class ClientConnection : IDisposable
         _connection = connection;
         _output = connection.Transport.Output;
         _socket = connection.Features.Get<IConnectionSocketFeature>()?.Socket;
-        if (_socket is not null)
+        try
         {
             // A client whose machine is gone ends no connection.
-            _socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
-            _socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, KeepAliveSeconds);
+            _socket?.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
+            _socket?.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, KeepAliveSeconds);
+        }
+        catch (Exception error) when (error is SocketException or ObjectDisposedException)
+        {
+            // The client has disconnected already, which the first read reports.
         }
     }
 

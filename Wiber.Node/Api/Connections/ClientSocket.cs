@@ -52,6 +52,7 @@ internal sealed class ClientSocket : DefaultConnectionContext, IConnectionSocket
     private Task<bool> _passing = Task.FromResult(true);
     private Exception? _shutdownReason;
     private bool _isShutDown;
+    private volatile bool _isInputClosed;
     private long _busySince;
     private int _receives;
     private int _receiveBytes = ReceiveBytesMin;
@@ -88,6 +89,9 @@ internal sealed class ClientSocket : DefaultConnectionContext, IConnectionSocket
 
     /// <summary>Whether the output pipe holds bytes that the socket has not accepted yet.</summary>
     public bool HasUnsentOutput => Interlocked.Read(ref _sentBytes) < _lending.PipedBytes;
+
+    /// <summary>Whether the connection was closed or reset. It is set before a read of the input pipe ends.</summary>
+    public bool IsInputClosed => _isInputClosed;
 
     private Task FastPathIdle => FastPath?.Idle ?? Task.CompletedTask;
 
@@ -255,10 +259,13 @@ internal sealed class ClientSocket : DefaultConnectionContext, IConnectionSocket
 
     private void EndReceiving(Exception? error)
     {
-        _input.Complete(_shutdownReason ?? error switch
+        // Kestrel and the sessions recognize a disconnect by these two exception types, whether a receive or a send failed.
+        error = _shutdownReason ?? error;
+        _isInputClosed = true;
+        _input.Complete(error switch
         {
-            null => null,
-            SocketException { SocketErrorCode: SocketError.ConnectionReset } => new ConnectionResetException(error.Message, error),
+            SocketException { SocketErrorCode: SocketError.ConnectionReset or SocketError.Shutdown } =>
+                new ConnectionResetException(error.Message, error),
             SocketException or ObjectDisposedException => new ConnectionAbortedException(error.Message, error),
             _ => error,
         });

@@ -1,6 +1,7 @@
 using System.IO.Compression;
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Http.Features;
+using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Problems;
 
 namespace Wiber.Node.Api.Json;
@@ -73,11 +74,20 @@ internal sealed class LingeringClose(RequestDelegate next)
 
     public async Task InvokeAsync(HttpContext context)
     {
-        await next(context);
-        bool hasBody = context.Features.Get<IHttpRequestBodyDetectionFeature>()?.CanHaveBody ?? false;
-        if (hasBody && context.Response.StatusCode >= StatusCodes.Status300MultipleChoices)
+        try
         {
-            await LingerAsync(context);
+            await next(context);
+            bool hasBody = context.Features.Get<IHttpRequestBodyDetectionFeature>()?.CanHaveBody ?? false;
+            if (hasBody && context.Response.StatusCode >= StatusCodes.Status300MultipleChoices)
+            {
+                await LingerAsync(context);
+            }
+        }
+        catch (Exception exception)
+            when (exception is IOException or OperationCanceledException or InvalidOperationException && ClientDisconnect.HasOccurred(context))
+        {
+            // The error response or the rest of the body was interrupted. Completing a partial response is an invalid operation.
+            ClientDisconnect.CloseConnection(context);
         }
     }
 
@@ -129,9 +139,9 @@ internal sealed class LingeringClose(RequestDelegate next)
                 context.Abort();
             }
         }
-        catch (Exception exception) when (exception is IOException or OperationCanceledException)
+        catch (Exception exception) when (exception is IOException or OperationCanceledException && !ClientDisconnect.HasOccurred(context))
         {
-            // It is gone, or too slow for the server, which ends the connection by itself.
+            // The body is malformed or too slow, and Kestrel closes the connection itself.
         }
     }
 }

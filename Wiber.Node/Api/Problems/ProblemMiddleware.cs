@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
+using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Json;
 
 namespace Wiber.Node.Api.Problems;
@@ -25,9 +26,9 @@ internal sealed class ProblemMiddleware(RequestDelegate next, NodeContext node, 
         {
             await AnswerAsync(context, FromServer(exception));
         }
-        catch (Exception exception)
-            when (context.RequestAborted.IsCancellationRequested && exception is OperationCanceledException or IOException)
+        catch (Exception exception) when (exception is OperationCanceledException or IOException && ClientDisconnect.HasOccurred(context))
         {
+            ClientDisconnect.CloseConnection(context);
             logger.LogDebug("a client went away during {Method} {Path}", context.Request.Method, context.Request.Path);
         }
 #pragma warning disable CA1031 // Nothing may leave without problem details, and what shows damage stops the node.
