@@ -20,6 +20,7 @@ return args switch
     ["histories", .. var rest] when HistoriesOptions.Parse(rest) is { } options => await HistoriesTrial.RunAsync(options),
     ["soak", .. var rest] when SoakOptions.Parse(rest) is { } options => await SoakTrial.RunAsync(options),
     ["partitions", .. var rest] when PartitionsOptions.Parse(rest) is { } options => await PartitionsTrial.RunAsync(options),
+    ["requests", .. var rest] when RequestsTrial.Parse(rest) is var (options, profile) => await RequestsTrial.RunAsync(options, profile),
     ["delays", .. var rest] => await DelaysTrial.RunAsync(messages: Number(rest, 1_000)),
     ["test-clusters", .. var rest] => await TestClustersTrial.RunAsync(times: Number(rest, 20)),
     ["starts", .. { Length: > 0 } folders] => await StartsTrial.RunAsync(folders),
@@ -61,6 +62,9 @@ static int Usage()
           partitions [--seconds N] [--seed N]
                                  three nodes in network namespaces, cut, cut one way, flapping and lossy for N (60) seconds
                                  (root and iproute2)
+          requests [--seconds N] [--seed N] [--first N] [--episodes N] [--plaintext]
+                                 generated HTTP and Kafka requests with odd values for N (1,800) seconds, against three nodes with
+                                 512 MiB of heap each: no node stops, no internal error, no out-of-memory error
           delays [MESSAGES]      MESSAGES (1,000) that are due 20 ms apart, over a restart of all nodes: each within 100 ms
           test-clusters [TIMES]  clusters of Wiber.Client.Testing, TIMES (20) and one to begin with: each within a second
           starts FOLDER ...      builds of the programs, in turns: a cluster's start, its memory, and how long commands take
