@@ -70,7 +70,9 @@ internal static class PeerRequest
             return;
         }
 
-        long bytes = long.TryParse(length ?? "0", NumberStyles.None, CultureInfo.InvariantCulture, out long declared) ? declared : throw Broken();
+        long bytes = long.TryParse(length ?? "0", NumberStyles.None, CultureInfo.InvariantCulture, out long declared)
+            ? declared
+            : throw Broken();
         byte[] body = new byte[bytes <= BodyBytesMax ? bytes : throw TooLarge()];
         request.Body = input.TryRead(body) ? new MemoryStream(body) : throw Broken();
     }

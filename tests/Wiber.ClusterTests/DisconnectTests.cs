@@ -125,6 +125,7 @@ public sealed class DisconnectTests
         const string Messages = $"/v1/topics/{Topic}/messages";
         const string WebSocket = "Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n"
             + "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n";
+        string authorization = token.Length > 0 ? $"Authorization: Bearer {token}\r\n" : "";
         return
         [
             Post("/v1/topics/small/messages", Message),
@@ -145,7 +146,7 @@ public sealed class DisconnectTests
         ];
 
         string Request(string method, string target, string headers = "") =>
-            $"{method} {target} HTTP/1.1\r\nHost: localhost\r\n{(token.Length > 0 ? $"Authorization: Bearer {token}\r\n" : "")}{headers}\r\n";
+            $"{method} {target} HTTP/1.1\r\nHost: localhost\r\n{authorization}{headers}\r\n";
 
         string Post(string target, string body, string headers = "") =>
             Request("POST", target, $"{headers}Content-Length: {body.Length}\r\n") + body;

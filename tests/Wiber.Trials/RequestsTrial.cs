@@ -18,7 +18,7 @@ internal static class RequestsTrial
     {
         RequestRunOptions? options = new();
         string[] rest = [.. arguments.Where(argument => argument != "--plaintext")];
-        for (; options is not null && rest is [var name, var text, ..] && int.TryParse(text, out int number) && number >= 0; rest = rest[2..])
+        while (options is not null && rest is [var name, var text, ..] && int.TryParse(text, out int number) && number >= 0)
         {
             options = name switch
             {
@@ -28,6 +28,7 @@ internal static class RequestsTrial
                 "--episodes" => options with { Episodes = number },
                 _ => null,
             };
+            rest = rest[2..];
         }
 
         return options is null || rest.Length > 0

@@ -2,7 +2,7 @@ using Microsoft.AspNetCore.Connections.Features;
 
 namespace Wiber.Node.Api.Connections;
 
-/// <summary>Recognizes and ends an HTTP request whose client has disconnected, so that neither the node nor Kestrel logs an error.</summary>
+/// <summary>Ends an HTTP request whose client has disconnected, so that neither the node nor Kestrel logs an error.</summary>
 internal static class ClientDisconnect
 {
     /// <summary>A read fails before Kestrel cancels <see cref="HttpContext.RequestAborted"/>, so that token alone is not enough.</summary>

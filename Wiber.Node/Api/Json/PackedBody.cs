@@ -83,8 +83,8 @@ internal sealed class LingeringClose(RequestDelegate next)
                 await LingerAsync(context);
             }
         }
-        catch (Exception exception)
-            when (exception is IOException or OperationCanceledException or InvalidOperationException && ClientDisconnect.HasOccurred(context))
+        catch (Exception exception) when (exception is IOException or OperationCanceledException or InvalidOperationException
+            && ClientDisconnect.HasOccurred(context))
         {
             // The error response or the rest of the body was interrupted. Completing a partial response is an invalid operation.
             ClientDisconnect.CloseConnection(context);

@@ -28,11 +28,13 @@ internal sealed class PeerRequestTarget : FuzzTarget
         $"GET {PeerProtocol.IdentityPath} HTTP/1.1\r\nHost: n1:5001\r\nWiber-From: n2\r\n\r\n",
         $"POST {PeerProtocol.JoinPath} HTTP/1.1\r\nHost: n1\r\nContent-Length: 13\r\n\r\n{{\"node\":\"n2\"}}"
         + $"GET {PeerProtocol.TimePath}?a=1 HTTP/1.1\r\nHost: n1\r\nConnection: close\r\n\r\n",
-        $"POST {PeerProtocol.JoinPath} HTTP/1.1\r\nHost: n1\r\nTransfer-Encoding: chunked\r\n\r\n2\r\n{{}}\r\na;x=y\r\n0123456789\r\n0\r\nA: b\r\n\r\n");
+        $"POST {PeerProtocol.JoinPath} HTTP/1.1\r\nHost: n1\r\nTransfer-Encoding: chunked\r\n\r\n"
+        + "2\r\n{}\r\na;x=y\r\n0123456789\r\n0\r\nA: b\r\n\r\n");
 
     public override IReadOnlyList<byte[]> Words { get; } = SampleTexts.Utf8(
-        "\r\n", "\r\n\r\n", "\n", " ", ":", "\0", "%", "*", "\u00e9", "GET ", " HTTP/1.0", " HTTP/2.0", "http://n1/", "Content-Length: 2\r\n",
-        "Content-Length: -1\r\n", "Transfer-Encoding: chunked\r\n", "Transfer-Encoding: gzip\r\n", "7fffffff\r\n", "ffffffff\r\n", "4001\r\n");
+        "\r\n", "\r\n\r\n", "\n", " ", ":", "\0", "%", "*", "\u00e9", "GET ", " HTTP/1.0", " HTTP/2.0", "http://n1/",
+        "Content-Length: 2\r\n", "Content-Length: -1\r\n", "Transfer-Encoding: chunked\r\n", "Transfer-Encoding: gzip\r\n",
+        "7fffffff\r\n", "ffffffff\r\n", "4001\r\n");
 
     public override Verdict Try(FuzzInput input)
     {
@@ -75,7 +77,8 @@ internal sealed class PeerRequestTarget : FuzzTarget
         Require(body.Length <= PeerRequest.BodyBytesMax, $"a body of {body.Length} bytes");
         Require(
             encoding is null
-                ? long.TryParse(length ?? "0", NumberStyles.None, CultureInfo.InvariantCulture, out long declared) && declared == body.Length
+                ? long.TryParse(length ?? "0", NumberStyles.None, CultureInfo.InvariantCulture, out long declared)
+                    && declared == body.Length
                 : length is null && encoding.Equals("chunked", StringComparison.OrdinalIgnoreCase),
             $"a body of {body.Length} bytes with Content-Length \"{length}\" and Transfer-Encoding \"{encoding}\"");
 

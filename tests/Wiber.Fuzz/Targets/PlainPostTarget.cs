@@ -21,7 +21,8 @@ internal sealed class PlainPostTarget : FuzzTarget
     public override IReadOnlyList<byte[]> Corpus { get; } = SampleTexts.Utf8(
         "POST /v1/topics/t/messages HTTP/1.1\r\nHost: localhost\r\nContent-Length: 14\r\n\r\n{\"payload\": 1}",
         "POST /v1/topics/a.b:c/messages?acks=quorum HTTP/1.1\r\nhost: [::1]:7000\r\nUser-Agent: curl/8.5.0\r\nAccept: */*\r\n"
-        + "Connection: keep-alive\r\nContent-Type: application/json\r\nWiber-Producer: 7\r\nWiber-Sequence: 0\r\nContent-Length: 2\r\n\r\n{}");
+        + "Connection: keep-alive\r\nContent-Type: application/json\r\nWiber-Producer: 7\r\nWiber-Sequence: 0\r\n"
+        + "Content-Length: 2\r\n\r\n{}");
 
     public override IReadOnlyList<byte[]> Words { get; } = SampleTexts.Utf8(
         "\r\n", "\r", "\n", " ", "\t", ":", "\0", "%2e", "..", "?", "Host: a\r\n", "Host:\r\n", "Accept: a\r\n", "Content-Length: 2\r\n",

@@ -40,7 +40,8 @@ internal sealed class PublishFrameTarget : FuzzTarget
                 return;
             }
 
-            BinaryPrimitives.WriteUInt32LittleEndian(rest[ChecksumOffset..], Crc32C.Compute(rest[PublishFrame.RequestHeaderBytes..(int)end]));
+            uint checksum = Crc32C.Compute(rest[PublishFrame.RequestHeaderBytes..(int)end]);
+            BinaryPrimitives.WriteUInt32LittleEndian(rest[ChecksumOffset..], checksum);
             rest = rest[(int)end..];
         }
     };

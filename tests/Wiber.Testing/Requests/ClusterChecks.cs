@@ -39,7 +39,7 @@ internal sealed partial class ClusterChecks(TestCluster cluster, RequestReport r
         }
     }
 
-    /// <summary>After the last request: the cluster stores and returns a message, the nodes agree, and no memory is still reserved.</summary>
+    /// <summary>Checks that the cluster stores and returns a message, the nodes agree, and no memory is still reserved.</summary>
     public async Task CheckRecoveryAsync()
     {
         const string Topic = "after-generated-requests";

@@ -31,7 +31,8 @@ internal sealed class HttpOperation(JsonNode document, string path, string metho
     /// <summary>Every operation of the document that the node serves.</summary>
     public static async Task<IEnumerable<Operation>> ListAsync(NodeClient node, CancellationToken cancellationToken)
     {
-        JsonNode document = JsonNode.Parse(await node.Http.GetStringAsync(new Uri(node.Node.ClientUri, "/openapi.json"), cancellationToken))!;
+        string json = await node.Http.GetStringAsync(new Uri(node.Node.ClientUri, "/openapi.json"), cancellationToken);
+        JsonNode document = JsonNode.Parse(json)!;
 
         // JsonNode creates its children lazily, and concurrent callers share this document.
         Materialize(document);
@@ -43,7 +44,8 @@ internal sealed class HttpOperation(JsonNode document, string path, string metho
 
         static void Materialize(JsonNode? parent)
         {
-            IEnumerable<JsonNode?> children = parent is JsonObject members ? members.Select(member => member.Value) : parent as JsonArray ?? [];
+            IEnumerable<JsonNode?> children =
+                parent is JsonObject members ? members.Select(member => member.Value) : parent as JsonArray ?? [];
             children.ToList().ForEach(Materialize);
         }
     }
@@ -54,8 +56,9 @@ internal sealed class HttpOperation(JsonNode document, string path, string metho
         var headers = new Dictionary<string, string>();
         string target = GenerateTarget(values, choices, headers);
         byte[]? body = GenerateBody(values, episode, choices, headers);
+        bool isText = headers.GetValueOrDefault("Content-Type") is Json or JsonLines;
         string description = $"{method.ToUpperInvariant()} {target} {string.Join(' ', headers)} "
-            + (body is null ? "" : headers["Content-Type"] is Json or JsonLines ? Encoding.UTF8.GetString(body) : Convert.ToHexString(body));
+            + (isText ? Encoding.UTF8.GetString(body!) : Convert.ToHexString(body ?? []));
         if (body is not null && choices.IsPresent(0.1))
         {
             (body, headers["Content-Encoding"]) = (KafkaPayloads.Compress(body), "gzip");
@@ -79,7 +82,8 @@ internal sealed class HttpOperation(JsonNode document, string path, string metho
                 _ = request.Headers.TryAddWithoutValidation(name, value) || request.Content!.Headers.TryAddWithoutValidation(name, value);
             }
 
-            using HttpResponseMessage response = await node.Http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellationToken);
+            using HttpResponseMessage response =
+                await node.Http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellationToken);
             return response.StatusCode == HttpStatusCode.SwitchingProtocols
                 ? await PublishAsync(await response.Content.ReadAsStreamAsync(cancellationToken), frame!, cancellationToken)
                 : await ClassifyAsync(response, episode, cancellationToken);

@@ -141,7 +141,8 @@ internal sealed class JsonValueGenerator(JsonNode document, NodeConfig someNode,
     private string Mutate(string text)
     {
         int position = choices.Between(0, text.Length);
-        return text[..position] + choices.OneOf("", "9", "-", "_", "A", "99999999999999999999") + text[Math.Min(position + 1, text.Length)..];
+        string replacement = choices.OneOf("", "9", "-", "_", "A", "99999999999999999999");
+        return text[..position] + replacement + text[Math.Min(position + 1, text.Length)..];
     }
 
     private string Plausible(JsonNode schema, string name) => name switch

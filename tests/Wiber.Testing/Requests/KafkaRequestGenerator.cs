@@ -89,7 +89,9 @@ internal sealed class KafkaRequestGenerator(KafkaSchema schema, short version, N
 
         int count = choices.Either(IsPlausiblyEmpty(field) ? 0 : 1, OddValues.Count);
         _description.Append(CultureInfo.InvariantCulture, $"{count}x[ ");
-        byte[][] items = count > DistinctItemsMax ? RepeatItem(field, count) : [.. Enumerable.Range(0, count).Select(_ => GenerateItem(field))];
+        byte[][] items = count > DistinctItemsMax
+            ? RepeatItem(field, count)
+            : [.. Enumerable.Range(0, count).Select(_ => GenerateItem(field))];
         _items += items.Length;
         _description.Append("] ");
         encoder.Count(items.Length);

@@ -22,7 +22,8 @@ internal static class OddValues
         (6, Gen.OneOf(
             "", " ", ".", "..", "my orders", "a/b", "a\\b", "a:b", ":", "a,b", "a=b", "%", "%00", "*", "-1", "0", "null", "\0", "a\nb", "\"'",
             "{0}", "\u001b[2J", "\u0085", "\u00e9", "\u0130", "\U0001f600", "\ud800", "\ufeff", "CON", "wiber.delayed", "wiber.replies",
-            "__consumer_offsets", "dm:a:b", "chat", "n1", "AA==", "9223372036854775807", "-9223372036854775808", "18446744073709551616")),
+            "__consumer_offsets", "dm:a:b", "chat", "n1", "AA==", "9223372036854775807",
+            "-9223372036854775808", "18446744073709551616")),
         (2, Gen.Select(Gen.OneOf("t", "g"), Gen.Int[0, Episode.Topics - 1], (prefix, number) => $"{prefix}{number}")),
         (2, Gen.Select(
             Gen.OneOf("x", "x", "\u20ac", "\u0001"),

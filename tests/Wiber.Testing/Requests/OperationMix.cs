@@ -8,7 +8,8 @@ internal sealed class OperationMix
     private OperationMix(Operation[] all)
     {
         All = all;
-        _weightedApis = [.. all.GroupBy(operation => operation.Api).SelectMany(api => Enumerable.Repeat(api.ToArray(), WeightOf(api.First())))];
+        _weightedApis =
+            [.. all.GroupBy(operation => operation.Api).SelectMany(api => Enumerable.Repeat(api.ToArray(), WeightOf(api.First())))];
     }
 
     public IReadOnlyList<Operation> All { get; }
@@ -16,7 +17,8 @@ internal sealed class OperationMix
     public static async Task<OperationMix> ReadAsync(NodeClient node)
     {
         using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(60));
-        return new OperationMix([.. await HttpOperation.ListAsync(node, timeout.Token), .. await KafkaOperation.ListAsync(node, timeout.Token)]);
+        return new OperationMix(
+            [.. await HttpOperation.ListAsync(node, timeout.Token), .. await KafkaOperation.ListAsync(node, timeout.Token)]);
     }
 
     /// <summary>Whether the operation changes the leader, the members or the links between them.</summary>

@@ -76,7 +76,9 @@ public sealed class RequestRun : IDisposable
 
         // An operation that cannot succeed even with plausible values was not tested past its first check.
         await RunEpisodesAsync(CoverageEpisodesMax, () => NotSucceeded.Length > 0, choices =>
-            NotSucceeded.OrderBy(_ => choices.Between(0, short.MaxValue)).Take(RequestsPerCoverageEpisode).Select(operation => (operation, 0.0)));
+            NotSucceeded.OrderBy(_ => choices.Between(0, short.MaxValue))
+                .Take(RequestsPerCoverageEpisode)
+                .Select(operation => (operation, 0.0)));
         if (_checks.CheckProcesses())
         {
             if (NotSucceeded is { Length: > 0 } missing)
