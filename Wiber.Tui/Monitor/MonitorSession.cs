@@ -76,7 +76,7 @@ internal sealed class MonitorSession(ClusterConfig config, MonitorOptions option
         Driver.SizeDetection = SizeDetectionMode.Polling;
         var look = new Look(options.UsesColor, options.IsAscii);
 
-        // The library waits for its reader of keys, which never ends where the terminal is gone: its window was closed.
+        // The library waits for its reader of keys, which never ends where the terminal was closed: its window was closed.
         using var end = new Timer(_ => Environment.Exit(ExitCode.Interrupted));
         using IApplication app = Application.Create();
         app.Init();
@@ -179,7 +179,7 @@ internal sealed class MonitorSession(ClusterConfig config, MonitorOptions option
             // Whoever ignores SIGHUP hears of it in no other way.
             if (!StandardDescriptor.IsTerminal(StandardDescriptor.Input))
             {
-                throw new IOException("the terminal is gone");
+                throw new IOException("the terminal was closed");
             }
 
             await _queue.PostAsync(new MonitorEvent.Ticked(), cancellationToken);

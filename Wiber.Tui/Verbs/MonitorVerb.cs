@@ -37,7 +37,7 @@ internal static class MonitorVerb
         };
         var picture = new Option<string?>("--picture")
         {
-            Description = "Write the last screen as an SVG when it is left.",
+            Description = "On exit, save the last screen as an SVG file.",
             HelpName = "FILE",
             Hidden = true,
         };
@@ -63,10 +63,10 @@ internal static class MonitorVerb
     /// <exception cref="CommandException">There is no terminal to run the monitor on.</exception>
     public static void RequireTerminal(CommandContext context)
     {
-        string? problem = context.IsJson ? "the monitor does not go with --json"
+        string? problem = context.IsJson ? "the monitor does not support --json"
             : !context.Streams.IsInputTerminal || !context.Streams.IsOutputTerminal ? "the monitor needs a terminal"
             : !OperatingSystem.IsWindows() && Environment.GetEnvironmentVariable("TERM") is null or "" or "dumb"
-                ? "the monitor needs a terminal that can place its cursor (TERM says it cannot)"
+                ? "the monitor needs a terminal with cursor addressing, but TERM is unset or dumb"
             : null;
         if (problem is not null)
         {

@@ -100,17 +100,17 @@ public sealed class MonitorTests : IAsyncLifetime
         await ShowsAsync("p99 ");
 
         await TypeAsync(before[1..], "x");
-        await ShowsAsync($"Cut {before}, the leader, off from the others?");
+        await ShowsAsync($"Isolate {before}, the leader?");
         await ConfirmAsync();
         string others = string.Join(',', _config.Nodes.Select(node => node.Id).Where(id => id != before));
-        await ShowsAsync($"{before[1..]} {before}   cut off from {others}");
+        await ShowsAsync($"{before[1..]} {before}   isolated from {others}");
         await LeaderAsync(leader => leader is not null && leader != before);
         await TypeAsync("e");
-        await ShowsAsync($"after the cut of {before}");
+        await ShowsAsync($"after the isolation of {before}");
         await TypeAsync("q", "h");
-        await ShowsAsync($"{before} is healed");
+        await ShowsAsync($"{before} is reconnected");
         await ShowsAsync("3/3 up", screen => !screen.Split('\n')[2..5].Any(
-            row => row.Contains("cut off", StringComparison.Ordinal) || !row.Contains("up", StringComparison.Ordinal)));
+            row => row.Contains("isolated", StringComparison.Ordinal) || !row.Contains("up", StringComparison.Ordinal)));
 
         ProgramRun added = await ProgramRun.OfAsync(
             wiber, ["node", "add", "n4", "--config", _config.FilePath], null, StepTimeout);

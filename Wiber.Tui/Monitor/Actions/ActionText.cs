@@ -10,7 +10,7 @@ internal static class ActionText
 {
     public static string Of(IReadOnlyList<StartedNode> nodes) =>
         nodes.All(node => node.Before != NodeRunState.Down && node.Error is null)
-        ? "all nodes run already"
+        ? "all nodes are already running"
         : string.Join(", ", nodes.Select(node =>
             node.Error is { } error ? $"{node.Node.Id}: {Line(error.LocalMessage)}"
             : node.Before == NodeRunState.Down ? $"{node.Node.Id} started"
@@ -21,14 +21,14 @@ internal static class ActionText
 
     public static string Of(string node, NodeStopOutcome outcome) => outcome switch
     {
-        NodeStopOutcome.WasDown => $"{node} was down",
+        NodeStopOutcome.WasDown => $"{node} was already down",
         NodeStopOutcome.Stopped => $"{node} stopped",
-        _ => $"{node} did not end in time and was killed",
+        _ => $"{node} did not stop in time and was killed",
     };
 
     public static string Of(NodeIsolation node) => node.IsolatedFrom.Count == 0
-        ? $"{node.Node} is healed"
-        : $"{node.Node} is cut off from {string.Join(",", node.IsolatedFrom)}";
+        ? $"{node.Node} is reconnected"
+        : $"{node.Node} is isolated from {string.Join(",", node.IsolatedFrom)}";
 
     /// <summary>A text of any origin on one line.</summary>
     public static string Line(string text) => TerminalText.Escape(text.ReplaceLineEndings(" ").Trim());

@@ -169,16 +169,16 @@ internal sealed class EffectRunner(NodeRoster roster, WiberClient client, EventQ
         string id = steer.Node;
         if (steer.Command == MonitorCommand.TransferLeader)
         {
-            return $"{await client.MoveLeaderAsync(id, cancellationToken)} was handed leadership";
+            return $"leadership transferred to {await client.MoveLeaderAsync(id, cancellationToken)}";
         }
 
         ClusterConfig config = roster.Config;
-        NodeConfig node = config.FindNode(id) ?? throw new IOException($"{id} is not in {config.FilePath} any more");
+        NodeConfig node = config.FindNode(id) ?? throw new IOException($"{id} is no longer in {config.FilePath}");
         var process = new NodeProcess(config, node);
         switch (steer.Command)
         {
             case MonitorCommand.KillNode:
-                return await process.KillAsync(cancellationToken) ? $"{id} killed" : $"{id} was down";
+                return await process.KillAsync(cancellationToken) ? $"{id} killed" : $"{id} was already down";
             case MonitorCommand.StopNode:
                 return ActionText.Of(id, await process.StopAsync(cancellationToken));
             case MonitorCommand.StartNode:
@@ -192,10 +192,10 @@ internal sealed class EffectRunner(NodeRoster roster, WiberClient client, EventQ
             default:
                 if (steer.Resumes)
                 {
-                    return await process.ResumeAsync(cancellationToken) ? $"{id} goes on" : $"{id} is down";
+                    return await process.ResumeAsync(cancellationToken) ? $"{id} resumed" : $"{id} is down";
                 }
 
-                return await process.SuspendAsync(cancellationToken) ? $"{id} halted" : $"{id} is down";
+                return await process.SuspendAsync(cancellationToken) ? $"{id} suspended" : $"{id} is down";
         }
     }
 

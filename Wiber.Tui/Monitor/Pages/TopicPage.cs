@@ -36,8 +36,8 @@ internal sealed record TopicPage(string Topic, string FilterText, int Request, i
 
     public override string EmptyText =>
         FilterText.Length == 0 ? "The topic has no messages."
-        : Before is null ? "No message matches; new ones are shown as they come."
-        : "None of the newest matches; Up looks further back.";
+        : Before is null ? "No message matches. New matches appear as they arrive."
+        : "No recent message matches. Press Up to search further back.";
 
     public Message? Chosen => Messages.IsEmpty ? null : Messages[Place].Message;
 

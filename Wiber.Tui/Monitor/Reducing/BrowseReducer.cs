@@ -90,7 +90,7 @@ internal static class BrowseReducer
             .Update<GroupPage>(view =>
                 loaded.Groups.FirstOrDefault(group => group.Group == view.Group.Group) is { } group
                     ? view.Show(group)
-                    : view with { Problem = "the group is gone" }),
+                    : view with { Problem = "the group no longer exists" }),
         MonitorEvent.MessagesLoaded loaded => Take(state, loaded),
         MonitorEvent.MessageArrived arrived => state.Update<TopicPage>(view =>
             view.Request == arrived.Request && view.IsFollowing ? view.Add(arrived.Message) : view),

@@ -46,7 +46,7 @@ internal static class EntryReducer
         {
             return state.Tell(
                 Tone.Warning,
-                written.Topic.Length == 0 ? "a message needs a topic" : $"\"{written.Topic}\" cannot be a topic; {TopicName.Rule}");
+                written.Topic.Length == 0 ? "enter a topic" : $"\"{written.Topic}\" is not a valid topic name; {TopicName.Rule}");
         }
 
         CommandText text = CommandTexts.Publish(state.Cluster, written.Topic, written.Payload, written.Message);

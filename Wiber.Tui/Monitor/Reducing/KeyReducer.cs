@@ -85,7 +85,7 @@ internal static class KeyReducer
     private static MonitorState ToggleMouse(MonitorState state) =>
         (state with { UsesMouse = !state.UsesMouse }).Tell(
             Tone.Plain,
-            state.UsesMouse ? "the mouse is the terminal's: mark text with it; m takes it back" : "the mouse is used here");
+            state.UsesMouse ? "mouse released: you can select text; m captures it again" : "mouse captured");
 
     private static Step Copy(MonitorState state, Func<CommandText, string> choose)
     {

@@ -45,14 +45,14 @@ internal static class LogKeys
     {
         if (state.LogSearch is not { } text)
         {
-            return state.Tell(Tone.Warning, "nothing is looked for yet: / searches");
+            return state.Tell(Tone.Warning, "there is no search text; press / to search");
         }
 
         NodeState node = state.Focused;
         long from = node.LogView.BottomOf(node.Log) + (node.LogView.IsFollowing && step < 0 ? 0 : step);
         long found = Find(node.Log, state.LogFilter, text, from, step);
         return found < 0
-            ? state.Tell(Tone.Warning, $"no {(step < 0 ? "earlier" : "later")} line of {node.Id} has \"{text}\"")
+            ? state.Tell(Tone.Warning, $"no {(step < 0 ? "earlier" : "later")} line of {node.Id} contains \"{text}\"")
             : state.With(node.Id, each => each with { LogView = new LogView(found) });
     }
 

@@ -34,14 +34,14 @@ internal static class RosterReducer
         };
         foreach (NodeState gone in state.Nodes.Where(node => known.Find(node.Id) is null))
         {
-            known = known.Tell(Tone.Plain, $"{gone.Id} was taken out of the cluster");
+            known = known.Tell(Tone.Plain, $"{gone.Id} was removed from the cluster");
         }
 
         foreach (NodeState added in next.Where(node => state.Find(node.Id) is null))
         {
             known = known.Tell(Tone.Good, added.IsConfigured
                 ? $"{added.Id} was added to cluster.toml"
-                : $"{added.Id} is a member and not in cluster.toml");
+                : $"{added.Id} is a cluster member but is not in cluster.toml");
         }
 
         return known;

@@ -125,8 +125,8 @@ internal static class StatusReducer
         }
 
         return after.IsolatedFrom.Length > 0
-            ? state.Tell(Tone.Warning, $"{after.Id} is cut off from {after.IsolatedFrom}")
-            : state.Tell(Tone.Good, $"{after.Id} is healed");
+            ? state.Tell(Tone.Warning, $"{after.Id} is isolated from {after.IsolatedFrom}")
+            : state.Tell(Tone.Good, $"{after.Id} is reconnected");
     }
 
     private static bool IsOurs(MonitorState state, NodeState node) =>
@@ -142,7 +142,7 @@ internal static class StatusReducer
         string what = after.Run switch
         {
             NodeRunState.Down => "is down",
-            NodeRunState.Suspended => "is halted",
+            NodeRunState.Suspended => "is suspended",
             _ => "is up",
         };
         // What is done from here is told when it has ended.
@@ -150,6 +150,6 @@ internal static class StatusReducer
         MonitorState told = IsOurs(state, after) ? state : state.Tell(tone, $"{after.Id} {what}");
         return after.Run == NodeRunState.Up
             ? told
-            : told with { Leadership = told.Leadership.Lose(after.Id, $"the loss of {after.Id} was seen", state.Now) };
+            : told with { Leadership = told.Leadership.Lose(after.Id, $"{after.Id} was seen to fail", state.Now) };
     }
 }

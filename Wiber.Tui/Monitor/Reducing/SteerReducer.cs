@@ -40,7 +40,7 @@ internal static class SteerReducer
 
         if (state.Find(question.Node) is not { } node)
         {
-            return state.Close().Tell(Tone.Warning, $"{question.Node} is gone");
+            return state.Close().Tell(Tone.Warning, $"{question.Node} is no longer in the cluster");
         }
 
         if (question.ShownAt is not { } shownAt || IsTooSoon(state, shownAt))
@@ -85,20 +85,20 @@ internal static class SteerReducer
     private static string? FindProblem(MonitorState state, MonitorCommand command, NodeState node) => command switch
     {
         MonitorCommand.StartAll or MonitorCommand.StopAll => state.Nodes.Any(each => each.Activity != NodeActivity.None)
-            ? "wait until what is under way has ended"
+            ? "another action is in progress; retry when it has finished"
             : null,
-        MonitorCommand.TransferLeader when node.IsLeader => $"{node.Id} leads already",
-        MonitorCommand.TransferLeader => state.Leader is null ? "there is no leader to take over from" : null,
-        _ when !node.IsConfigured => $"{node.Id} is not in cluster.toml; steer it where it is",
-        _ when node.Activity != NodeActivity.None => $"{node.Id}: {node.Activity.ToString().ToLowerInvariant()} is under way",
-        MonitorCommand.StartNode when node.Run == NodeRunState.Up => $"{node.Id} is up already",
-        MonitorCommand.StartNode when node.Run == NodeRunState.Suspended => $"{node.Id} is halted; z lets it go on",
-        MonitorCommand.CutNode or MonitorCommand.HealNode when !node.Answers => $"{node.Id} does not answer",
-        MonitorCommand.HealNode when node.IsolatedFrom.Length == 0 => $"{node.Id} is cut off from nobody; x cuts it off",
+        MonitorCommand.TransferLeader when node.IsLeader => $"{node.Id} is already the leader",
+        MonitorCommand.TransferLeader => state.Leader is null ? "leadership cannot be transferred: the cluster has no leader" : null,
+        _ when !node.IsConfigured => $"{node.Id} is not in cluster.toml; control it from its own host",
+        _ when node.Activity != NodeActivity.None => $"{node.Id} is busy: {node.Activity.ToString().ToLowerInvariant()}",
+        MonitorCommand.StartNode when node.Run == NodeRunState.Up => $"{node.Id} is already running",
+        MonitorCommand.StartNode when node.Run == NodeRunState.Suspended => $"{node.Id} is suspended; z resumes it",
+        MonitorCommand.CutNode or MonitorCommand.HealNode when !node.Answers => $"{node.Id} is not responding",
+        MonitorCommand.HealNode when node.IsolatedFrom.Length == 0 => $"{node.Id} is not isolated, so there is nothing to heal",
         MonitorCommand.KillNode or MonitorCommand.StopNode or MonitorCommand.SuspendOrResumeNode
             when node.Run == NodeRunState.Down => $"{node.Id} is down; s starts it",
         MonitorCommand.KillNode or MonitorCommand.StopNode or MonitorCommand.SuspendOrResumeNode or MonitorCommand.RestartNode
-            when node is { Run: NodeRunState.Up, Pid: null } => $"{node.Id} runs on another machine; steer it there",
+            when node is { Run: NodeRunState.Up, Pid: null } => $"{node.Id} runs on another host; control it from there",
         _ => null,
     };
 
@@ -110,8 +110,8 @@ internal static class SteerReducer
             MonitorCommand.KillNode => $"Kill {name}?",
             MonitorCommand.StopNode => $"Stop {name}?",
             MonitorCommand.RestartNode => $"Restart {name}?",
-            MonitorCommand.SuspendOrResumeNode when node.Run != NodeRunState.Suspended => $"Halt {name}?",
-            MonitorCommand.CutNode => node.IsLeader ? $"Cut {name}, off from the others?" : $"Cut {name} off from the others?",
+            MonitorCommand.SuspendOrResumeNode when node.Run != NodeRunState.Suspended => $"Suspend {name}?",
+            MonitorCommand.CutNode => $"Isolate {name}?",
             MonitorCommand.StopAll => "Stop all nodes?",
             _ => null,
         };
@@ -134,7 +134,7 @@ internal static class SteerReducer
             string? leader = state.Leader?.Id;
             LeaderWatch watch = leader is null
                 ? begun.Leadership
-                : begun.Leadership.Lose(leader, $"{leader} was asked to hand over", state.Now);
+                : begun.Leadership.Lose(leader, $"the transfer from {leader}", state.Now);
             return Step.Of(begun with { Leadership = watch }, new Effect.SteerNode(command, node.Id));
         }
 
@@ -144,10 +144,10 @@ internal static class SteerReducer
             MonitorCommand.StopNode => (NodeActivity.Stopping, "the stop"),
             MonitorCommand.StartNode => (NodeActivity.Starting, null),
             MonitorCommand.RestartNode => (NodeActivity.Restarting, "the restart"),
-            MonitorCommand.CutNode => (NodeActivity.Cutting, "the cut"),
+            MonitorCommand.CutNode => (NodeActivity.Isolating, "the isolation"),
             MonitorCommand.HealNode => (NodeActivity.Healing, null),
             _ when node.Run == NodeRunState.Suspended => (NodeActivity.Resuming, null),
-            _ => (NodeActivity.Halting, "the halt"),
+            _ => (NodeActivity.Suspending, "the suspension"),
         };
         MonitorState next = begun.With(node.Id, each => each with { Activity = activity });
         next = cause is null

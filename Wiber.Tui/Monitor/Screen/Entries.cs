@@ -68,10 +68,10 @@ internal sealed class LineEntry : Entry
         Label label = Caption(
             line.Purpose switch
             {
-                LinePurpose.FilterLogs => "Only lines with:",
-                LinePurpose.SearchLog => "Search in all logs:",
+                LinePurpose.FilterLogs => "Filter logs:",
+                LinePurpose.SearchLog => "Search logs:",
                 LinePurpose.FilterList => "Filter:",
-                _ => "Only messages with (sender= recipient= key= id= text):",
+                _ => "Filter (text, sender=, recipient=, key=, id=):",
             },
             0,
             0);
@@ -125,8 +125,8 @@ internal sealed class QuestionEntry : Entry
         }
 
         string left = outlook.IsEnough
-            ? string.Create(CultureInfo.InvariantCulture, $"{outlook.Up} of {outlook.All} stay up.")
-            : "No majority will be left: nothing can be published.";
+            ? string.Create(CultureInfo.InvariantCulture, $"{outlook.Up} of {outlook.All} nodes will remain up.")
+            : "No majority will remain: publishing will fail.";
         Add(
             Line(question.Question, 0, Tone.Warning),
             Line(left, 1, outlook.IsEnough ? Tone.Plain : Tone.Strong),

@@ -19,7 +19,7 @@ internal static class ListRows
         [new("TOPIC"), new("MESSAGES", true), new("PARTITIONS", true, 1), new("RETENTION", true, 2), new("ACKS", false, 2)];
 
     private static readonly GridColumn[] Messages =
-        [new("PLACE", true), new("TIME"), new("SENDER", false, 2), new("KEY", false, 1), new("MESSAGE")];
+        [new("OFFSET", true), new("TIME"), new("SENDER", false, 2), new("KEY", false, 1), new("MESSAGE")];
 
     private static readonly GridColumn[] Groups =
         [new("GROUP"), new("STATE"), new("MEMBERS", true), new("LAG", true), new("TOPICS")];
@@ -28,7 +28,7 @@ internal static class ListRows
         [new("TOPIC"), new("PARTITION", true), new("OFFSET", true), new("END", true), new("LAG", true), new("MEMBER")];
 
     private static readonly GridColumn[] Commands =
-        [new("KEY"), new("COMMAND"), new("WHAT IT DOES", false, 3), new("CONSOLE"), new("CMDLET", Least: 24)];
+        [new("KEY"), new("COMMAND"), new("DESCRIPTION", false, 3), new("CLI"), new("CMDLET", Least: 24)];
 
     private static readonly GridColumn[] Notes = [new("TIME"), new("EVENT")];
 
@@ -94,7 +94,7 @@ internal static class ListRows
         new Cell(ShortText.Of(partition.Offset)),
         new Cell(ShortText.Of(partition.EndOffset)),
         Lag(partition.Lag),
-        new Cell(TerminalText.Escape(partition.Member ?? "-") + (partition.Revoking ? " (to let go)" : "")),
+        new Cell(TerminalText.Escape(partition.Member ?? "-") + (partition.Revoking ? " (revoking)" : "")),
     ];
 
     private static Cell Lag(long lag) => new(ShortText.Of(lag), lag > 0 ? Tone.Warning : Tone.Plain);

@@ -70,7 +70,7 @@ internal sealed class LogPane(Look look) : Panel(look)
 
         if (rows.Count == 0)
         {
-            Write(left, 1, node.Log.End == 0 ? "no log yet" : $"no line has \"{state.LogFilter}\"", Tone.Faint);
+            Write(left, 1, node.Log.End == 0 ? "no log yet" : $"no line contains \"{state.LogFilter}\"", Tone.Faint);
         }
     }
 
@@ -93,7 +93,7 @@ internal sealed class LogPane(Look look) : Panel(look)
         string role = node switch
         {
             { Run: NodeRunState.Down } => " down",
-            { IsLeader: true } => string.Create(CultureInfo.InvariantCulture, $" leads term {node.Term}"),
+            { IsLeader: true } => string.Create(CultureInfo.InvariantCulture, $" leader, term {node.Term}"),
             _ => "",
         };
         return string.Create(CultureInfo.InvariantCulture, $"{_index + 1} {node.Id}{role}");

@@ -52,8 +52,8 @@ internal static class NodeTable
         { Run: null } => new Cell("?", Tone.Faint),
         { Run: NodeRunState.Down } => new Cell("down", Tone.Bad),
         { Run: NodeRunState.Suspended } => new Cell("suspended", Tone.Warning),
-        { Answers: false } => new Cell("no answer", Tone.Warning),
-        { IsolatedFrom.Length: > 0 } => new Cell($"cut off from {node.IsolatedFrom}", Tone.Warning),
+        { Answers: false } => new Cell("no response", Tone.Warning),
+        { IsolatedFrom.Length: > 0 } => new Cell($"isolated from {node.IsolatedFrom}", Tone.Warning),
         _ => new Cell("up", Tone.Good),
     };
 

@@ -75,7 +75,7 @@ internal sealed class PagePanel : View
             {
                 { Problem: { } problem, Count: > 0 } => $"{problem}, ",
                 TopicPage { IsLoadingOlder: true } => "loading older, ",
-                TopicPage topic => (topic.IsFollowing ? "following, " : "standing, ") + (topic.Before is null ? "" : "older above, "),
+                TopicPage topic => (topic.IsFollowing ? "following, " : "paused, ") + (topic.Before is null ? "" : "older above, "),
                 _ => "",
             };
             return standing + place;

@@ -35,7 +35,7 @@ internal sealed class PublishForm : Entry
         Label headers = Caption("Headers a=1, b=2", Pos.Right(_sender) + 1, TextRows + 1);
         _headers = new TextField { X = Pos.Right(headers) + 1, Y = TextRows + 1, Width = Dim.Fill() };
         Add(
-            Caption("Topic", 0, 0), _topic, Caption("Alt+Enter: a new line", Pos.Right(_topic) + 1, 0),
+            Caption("Topic", 0, 0), _topic, Caption("Alt+Enter: new line", Pos.Right(_topic) + 1, 0),
             Caption("Text", 0, 1), _payload, Caption("Key", 0, TextRows + 1), _key, sender, _sender, headers, _headers);
     }
 
@@ -97,7 +97,7 @@ internal sealed class PublishForm : Entry
             int equals = part.IndexOf('=', StringComparison.Ordinal);
             if (equals <= 0)
             {
-                problem = $"a header is name=value, and several have commas between: {part}";
+                problem = $"invalid header \"{part}\": use name=value, separated by commas";
                 return null;
             }
 

@@ -29,7 +29,7 @@ internal sealed class LogSource(NodeConfig node, EventQueue queue)
                 {
                     told = error.Message;
                     await queue.PostAsync(
-                        new MonitorEvent.Told($"the log of {node.Id} cannot be read: {told}"), cancellationToken);
+                        new MonitorEvent.Told($"cannot read the log of {node.Id}: {told}"), cancellationToken);
                 }
             }
 

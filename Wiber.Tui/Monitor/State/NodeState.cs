@@ -73,8 +73,8 @@ internal enum NodeActivity
     Stopping,
     Starting,
     Restarting,
-    Halting,
+    Suspending,
     Resuming,
-    Cutting,
+    Isolating,
     Healing,
 }

@@ -152,7 +152,7 @@ public sealed class BrowsingTests
         Assert.Equal(MonitorCommand.TransferLeader, Assert.Single(Assert.IsType<CommandsPage>(cluster.State.Top).Commands).Command);
 
         cluster.Press(KeyCode.Enter);
-        Assert.Equal("n1 leads already", cluster.State.Notes[^1].Text);
+        Assert.Equal("n1 is already the leader", cluster.State.Notes[^1].Text);
 
         // What is meant for the logs leaves what is in their place.
         cluster.Press('t').Happen(new MonitorEvent.Commanded(MonitorCommand.ToggleZoom));

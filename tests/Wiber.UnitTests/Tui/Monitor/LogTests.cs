@@ -105,7 +105,7 @@ public sealed class LogTests
         Assert.Equal("line 49", Bottom(cluster.Press('N')));
 
         cluster.Press('N', 'N');
-        Assert.Equal("no later line of n1 has \"LINE 4\"", cluster.State.Notes[^1].Text);
+        Assert.Equal("no later line of n1 contains \"LINE 4\"", cluster.State.Notes[^1].Text);
     }
 
     [Fact]

@@ -30,7 +30,7 @@ public sealed class ScreenTests
         ["down"] = cluster => cluster.Down("n1").Down("n2").Down("n3"),
         ["cut"] = cluster => cluster
             .Press('x').Read().Press('y')
-            .After(40).Happen(new MonitorEvent.ActionEnded("n1", "n1 is cut off from n2,n3", false))
+            .After(40).Happen(new MonitorEvent.ActionEnded("n1", "n1 is isolated from n2,n3", false))
             .After(400).Log("n2", "STATE -> LEADER (term 2): won the election with 2 of 3 votes")
             .After(300).Up("n1", "follower", 1, isolatedFrom: ["n2", "n3"]).Up("n2", "leader", 2).Up("n3", "follower", 2),
         ["joined"] = cluster => cluster

@@ -75,13 +75,13 @@ public sealed class SteeringTests
     public void What_makes_no_sense_is_said_and_not_done()
     {
         SampleCluster cluster = SampleCluster.Running().Press('s');
-        Assert.Equal("n1 is up already", cluster.State.Notes[^1].Text);
+        Assert.Equal("n1 is already running", cluster.State.Notes[^1].Text);
 
         cluster.Down("n2").Press('2', 'K');
         Assert.Equal("n2 is down; s starts it", cluster.State.Notes[^1].Text);
 
         cluster.Press('s', 's');
-        Assert.Equal("n2: starting is under way", cluster.State.Notes[^1].Text);
+        Assert.Equal("n2 is busy: starting", cluster.State.Notes[^1].Text);
         Assert.Single(cluster.Effects, effect => effect is Effect.SteerNode);
     }
 
@@ -89,9 +89,9 @@ public sealed class SteeringTests
     public void One_key_halts_a_node_and_lets_it_go_on()
     {
         SampleCluster cluster = SampleCluster.Running(asksFirst: false).Press('2', 'z');
-        Assert.Equal(NodeActivity.Halting, cluster.State.Find("n2")!.Activity);
+        Assert.Equal(NodeActivity.Suspending, cluster.State.Find("n2")!.Activity);
 
-        cluster.Happen(new MonitorEvent.ActionEnded("n2", "n2 halted", false))
+        cluster.Happen(new MonitorEvent.ActionEnded("n2", "n2 suspended", false))
             .Happen(new MonitorEvent.NodePolled("n2", new NodeProcessState(NodeRunState.Suspended, 4711), null))
             .Press('z');
 
@@ -167,41 +167,41 @@ public sealed class SteeringTests
     public void A_leader_is_cut_off_after_a_yes_and_the_next_one_is_told_with_how_long_it_took()
     {
         SampleCluster cluster = SampleCluster.Running().Press('1', 'x');
-        Assert.Equal("Cut n1, the leader, off from the others?", Assert.IsType<QuestionPage>(cluster.State.Top).Question);
+        Assert.Equal("Isolate n1, the leader?", Assert.IsType<QuestionPage>(cluster.State.Top).Question);
 
         cluster.Read().Press('y');
         Assert.Contains(new Effect.SteerNode(MonitorCommand.CutNode, "n1"), cluster.Effects);
         Assert.Equal(("wiber cut n1", "Disconnect-WiberNode n1"), Texts(cluster));
-        cluster.After(10).Happen(new MonitorEvent.ActionEnded("n1", "n1 is cut off from n2,n3", false))
+        cluster.After(10).Happen(new MonitorEvent.ActionEnded("n1", "n1 is isolated from n2,n3", false))
             .After(10).Up("n1", "leader", 1, isolatedFrom: ["n2", "n3"])
             .After(500).Log("n2", "STATE -> LEADER (term 2): won the election with 2 of 3 votes");
-        Assert.Equal("n2 leads in term 2, 520 ms after the cut of n1", cluster.State.Notes[^1].Text);
+        Assert.Equal("n2 leads in term 2, 520 ms after the isolation of n1", cluster.State.Notes[^1].Text);
 
         // The cut was told when it was made; that it is seen afterwards is no news.
-        Assert.Single(cluster.State.Notes, note => note.Text.Contains("cut off from", StringComparison.Ordinal));
+        Assert.Single(cluster.State.Notes, note => note.Text.Contains("isolated from", StringComparison.Ordinal));
     }
 
     [Fact]
     public void A_node_that_is_cut_off_is_healed_without_a_question_and_one_that_is_not_has_nothing_to_heal()
     {
         SampleCluster cluster = SampleCluster.Running().Press('2', 'h');
-        Assert.Equal("n2 is cut off from nobody; x cuts it off", cluster.State.Notes[^1].Text);
+        Assert.Equal("n2 is not isolated, so there is nothing to heal", cluster.State.Notes[^1].Text);
 
         cluster.Up("n2", "follower", 1, isolatedFrom: ["n1"]);
-        Assert.Equal("n2 is cut off from n1", cluster.State.Notes[^1].Text);
+        Assert.Equal("n2 is isolated from n1", cluster.State.Notes[^1].Text);
         cluster.Press('h');
         Assert.Contains(new Effect.SteerNode(MonitorCommand.HealNode, "n2"), cluster.Effects);
         Assert.Equal(("wiber heal n2", "Connect-WiberNode n2"), Texts(cluster));
 
-        cluster.Happen(new MonitorEvent.ActionEnded("n2", "n2 is healed", false)).Down("n2").Press('x');
-        Assert.Equal("n2 does not answer", cluster.State.Notes[^1].Text);
+        cluster.Happen(new MonitorEvent.ActionEnded("n2", "n2 is reconnected", false)).Down("n2").Press('x');
+        Assert.Equal("n2 is not responding", cluster.State.Notes[^1].Text);
     }
 
     [Fact]
     public void A_node_that_another_cluster_toml_names_is_not_steered_from_here()
     {
         SampleCluster cluster = Know(SampleCluster.Running(), "n1", "n2", "n3", "other").Up("other", "follower", 1).Press('4', 'K');
-        Assert.Equal("other is not in cluster.toml; steer it where it is", cluster.State.Notes[^1].Text);
+        Assert.Equal("other is not in cluster.toml; control it from its own host", cluster.State.Notes[^1].Text);
         Assert.Null(cluster.State.Top);
     }
 
@@ -213,7 +213,7 @@ public sealed class SteeringTests
         Assert.Equal("n3", cluster.State.Focused.Id);
         Assert.Equal(4_709, cluster.State.Focused.AppliedIndex);
         Assert.Equal(
-            ["n1 was taken out of the cluster", "n0 was added to cluster.toml"],
+            ["n1 was removed from the cluster", "n0 was added to cluster.toml"],
             cluster.State.Notes.TakeLast(2).Select(note => note.Text));
         cluster.Log("n0", "a line").Press('K');
         Assert.Equal(1, cluster.State.Find("n0")!.Log.End);
@@ -221,7 +221,7 @@ public sealed class SteeringTests
         // The node that was asked about goes while the question stands.
         Know(cluster, "n0").Press('y');
         Assert.Null(cluster.State.Top);
-        Assert.Equal("n3 is gone", cluster.State.Notes[^1].Text);
+        Assert.Equal("n3 is no longer in the cluster", cluster.State.Notes[^1].Text);
         Assert.Equal("n0", cluster.State.Focused.Id);
         Assert.DoesNotContain(cluster.Effects, effect => effect is Effect.SteerNode);
     }

@@ -19,7 +19,7 @@ public sealed class WindowTests
         using var screen = new MonitorScreen();
         screen.Type("2K");
         Assert.Contains("Kill n2?", screen.Text, StringComparison.Ordinal);
-        Assert.Contains("2 of 3 stay up.", screen.Text, StringComparison.Ordinal);
+        Assert.Contains("2 of 3 nodes will remain up.", screen.Text, StringComparison.Ordinal);
         Assert.Contains("wiber kill n2   Stop-WiberNode n2 -Force", screen.Text, StringComparison.Ordinal);
 
         // Enter answers nothing.
@@ -37,7 +37,7 @@ public sealed class WindowTests
         screen.Cluster.Down("n3");
         screen.Draw().Type("K");
 
-        int row = Array.FindIndex(screen.Text.Split('\n'), each => each.Contains("No majority will be left", StringComparison.Ordinal));
+        int row = Array.FindIndex(screen.Text.Split('\n'), each => each.Contains("No majority will remain", StringComparison.Ordinal));
         Assert.True(screen.Cells[row, 1].Attribute!.Value.Style.HasFlag(TextStyle.Bold), screen.Text);
     }
 
