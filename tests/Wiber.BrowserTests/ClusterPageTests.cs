@@ -99,26 +99,41 @@ public sealed class ClusterPageTests(DashboardFixture fixture) : IAsyncLifetime
     [BrowserFact]
     public async Task Buttons_keep_their_positions_on_every_card_in_every_state()
     {
+        // No node runs: the state frames of the gateway are changed as they arrive, which also reaches the short-lived states.
+        const string changeStates = """
+            const parse = JSON.parse;
+            JSON.parse = (...values) => {
+              const frame = parse(...values);
+              if (frame?.type === 'state' && window.roles) {
+                frame.leader = frame.nodes[roles.indexOf('leader')]?.id ?? null;
+                frame.nodes.forEach((node, i) => Object.assign(node, {
+                  state: ['down', 'suspended'].includes(roles[i]) ? roles[i] : 'up',
+                  silentMs: roles[i] === 'silent' ? 5000 : 0,
+                  status: { role: roles[i], term: 12, commitIndex: 1234567, uptimeMs: 9e7, clock: { offsetUs: -1500, boundUs: null },
+                    isolatedFrom: roles[i] === 'candidate' ? ['n1', 'n3'] : [] },
+                }));
+              }
+              return frame;
+            };
+            """;
         await using GatewayHost gateway = await StartGatewayAsync(FreePorts.Pick(1)[0]);
         await using DashboardBrowser browser = fixture.Open(gateway.Address);
         IPage page = await browser.OpenAsync();
         await page.GetByText("No node is up.").WaitForAsync();
+        await page.EvaluateAsync($"() => {{ {changeStates} }}");
         string[] whileDown = await MeasureButtonsAsync(page);
 
-        await page.GetByRole(AriaRole.Button, new() { Name = "Start the cluster" }).ClickAsync();
-        string leader = await FindLeaderAsync(page, except: null);
-        Assert.Equal(whileDown, await MeasureButtonsAsync(page));
-
-        string[] followers = [.. _config.Nodes.Select(node => node.Id).Where(id => id != leader)];
-        await ActAsync(page, "Cut off", followers[0], isAsked: true);
-        await ActAsync(page, "Suspend", followers[1], isAsked: true);
-        await page.GetByText("no majority").WaitForAsync();
-        Assert.Equal(whileDown, await MeasureButtonsAsync(page));
+        foreach (string roles in (string[])["follower leader follower", "silent candidate down", "leader follower suspended"])
+        {
+            await page.EvaluateAsync("roles => { window.roles = roles.split(' '); }", roles);
+            await page.Locator($".node[data-node=n1][data-role={roles.Split(' ')[0]}]").WaitForAsync();
+            Assert.Equal(whileDown, await MeasureButtonsAsync(page));
+        }
 
         // A button that does not apply does nothing, and the second click of a double click confirms nothing.
-        await page.GetByRole(AriaRole.Button, new() { Name = $"Stop {followers[1]}" }).DispatchEventAsync("click");
+        await page.GetByRole(AriaRole.Button, new() { Name = "Stop n3" }).DispatchEventAsync("click");
         await Expect(page.GetByRole(AriaRole.Dialog)).ToHaveCountAsync(0);
-        await page.GetByRole(AriaRole.Button, new() { Name = $"Kill {leader}" }).ClickAsync();
+        await page.GetByRole(AriaRole.Button, new() { Name = "Kill n1" }).ClickAsync();
         await page.Locator("dialog .danger").EvaluateAsync("button => button.dispatchEvent(new MouseEvent('click', { detail: 2 }))");
         Assert.True(await page.GetByRole(AriaRole.Dialog).IsVisibleAsync());
     }
