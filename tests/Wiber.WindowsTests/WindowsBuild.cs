@@ -6,16 +6,15 @@ using Wiber.Client.Processes;
 namespace Wiber.WindowsTests;
 
 /// <summary>
-/// The programs as they are built for Windows, published once, and a Windows to run them on: Wine, with a folder of its own.
+/// The programs and the module that deploy/packages.proj has built for Windows, and a Wine prefix to run them in.
 /// </summary>
 public sealed class WindowsBuild : IAsyncLifetime
 {
     private const string WineName = "wine";
-    private static readonly TimeSpan PublishPatience = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
 
-    private readonly string _programs = Path.Combine(AppContext.BaseDirectory, "win-x64");
-    private readonly string _module = Path.Combine(AppContext.BaseDirectory, "module", "Wiber");
+    private readonly string _programs = Path.Combine(FindRoot(), "out", "programs", "win-x64");
+    private readonly string _module = Path.Combine(FindRoot(), "out", "packages", "module", "Wiber");
     private readonly string _wine = Directory.CreateTempSubdirectory("wiber-wine-").FullName;
     private Process? _last;
 
@@ -36,20 +35,11 @@ public sealed class WindowsBuild : IAsyncLifetime
             return;
         }
 
-        string root = FindRoot();
-        foreach (string project in (string[])["Wiber.Tui", "Wiber.Node"])
-        {
-            await SucceedAsync(
-                "dotnet",
-                [
-                    "publish", Path.Combine(root, project), "-c", "Release", "-r", "win-x64", "--self-contained",
-                    "-p:CompilesAheadOfTime=false", "-p:RunAnalyzersDuringBuild=false", "-o", _programs, "-v", "quiet",
-                ],
-                PublishPatience);
-        }
-
-        LayOutModule(root);
-        await SucceedAsync("wineboot", ["--init"], Patience);
+        Assert.True(
+            Directory.Exists(Path.Combine(_module, "node", "win-x64")),
+            "The programs for Windows are missing. Run: dotnet build deploy/packages.proj -t:PackPrograms -p:Systems=win-x64");
+        WindowsRun boot = await RunAsync("wineboot", ["--init"], null, _wine, Patience);
+        Assert.True(boot.ExitCode == 0, $"wineboot: {boot.Output}{boot.Errors}");
 
         // Windows goes on when the last program of a user has ended. Wine does not, and ends its services too.
         _last = Process.Start(CreateStart(WineName, ["cmd.exe"], _wine, Path.Combine(_wine, "errors")))!;
@@ -87,28 +77,6 @@ public sealed class WindowsBuild : IAsyncLifetime
 
     private static string FindRoot() => typeof(WindowsBuild).Assembly.GetCustomAttributes<AssemblyMetadataAttribute>()
         .Single(each => each.Key == "RepoRoot").Value!;
-
-    /// <summary>As an installed one is: with the programs for each system in a folder of its own.</summary>
-    private void LayOutModule(string root)
-    {
-        Directory.CreateDirectory(Path.Combine(_module, "node"));
-        foreach (string file in Directory.EnumerateFiles(Path.Combine(root, "Wiber.PowerShell", "bin", "Release", "net8.0")))
-        {
-            File.Copy(file, Path.Combine(_module, Path.GetFileName(file)), overwrite: true);
-        }
-
-        string programs = Path.Combine(_module, "node", "win-x64");
-        if (!Directory.Exists(programs))
-        {
-            Directory.CreateSymbolicLink(programs, _programs);
-        }
-    }
-
-    private async Task SucceedAsync(string program, string[] arguments, TimeSpan patience)
-    {
-        WindowsRun run = await RunAsync(program, arguments, null, _wine, patience);
-        Assert.True(run.ExitCode == 0, $"{program} {string.Join(' ', arguments)}: {run.Output}{run.Errors}");
-    }
 
     private ProcessStartInfo CreateStart(string program, string[] arguments, string folder, string errors)
     {
