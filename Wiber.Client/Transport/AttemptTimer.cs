@@ -48,6 +48,7 @@ internal sealed class AttemptTimer : IDisposable
         {
             await socket.ConnectAsync(addresses, context.DnsEndPoint.Port, cancellationToken).ConfigureAwait(false);
             timer?.Restart(HandshakeTime);
+            timer?._node.NoteConnection(socket, addresses);
             return socket;
         }
         catch

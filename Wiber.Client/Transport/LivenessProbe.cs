@@ -12,7 +12,10 @@ namespace Wiber.Client.Transport;
 /// <param name="margin">How much longer than another node a node may take.</param>
 internal sealed class LivenessProbe(NodeDirectory directory, NodeExchange exchange, TimeSpan margin)
 {
-    /// <summary>The delay before the first check of a node that may have no open connection, and before other nodes are checked.</summary>
+    /// <summary>A node that has not responded to anything for this long may be gone, so it is checked early.</summary>
+    private const int RecentMs = 5_000;
+
+    /// <summary>The delay before the first check of a node without a recent response, and before other nodes are checked.</summary>
     private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(250);
 
     private static readonly TimeSpan QuietMin = TimeSpan.FromSeconds(1);
@@ -81,7 +84,7 @@ internal sealed class LivenessProbe(NodeDirectory directory, NodeExchange exchan
     private TimeSpan Limit(Uri node) => margin == Timeout.InfiniteTimeSpan ? margin : margin + exchange.Health[node].SetupTime;
 
     private bool IsResponsive(Uri node) => exchange.Health[node] is { IsSilent: false } contact
-        && Environment.TickCount64 - contact.LastResponse < NodeExchange.IdleTimeout.TotalMilliseconds;
+        && Environment.TickCount64 - contact.LastResponse < RecentMs;
 
     private async Task<bool> MissesCheckAsync(Uri node, CancellationToken cancellationToken)
     {

@@ -16,9 +16,6 @@ internal sealed class NodeExchange : IDisposable
     /// <summary>How long a connection may take to open at most: a resolver waits 5 s before it asks its second name server.</summary>
     public static readonly TimeSpan SetupTimeMax = TimeSpan.FromSeconds(10);
 
-    /// <summary>How long an unused connection stays open.</summary>
-    public static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(1);
-
     /// <summary>The largest answer that is read.</summary>
     private const int AnswerBytesMax = 64 << 20;
 
@@ -170,7 +167,7 @@ internal sealed class NodeExchange : IDisposable
             UseCookies = false,
             UseProxy = false,
             ConnectTimeout = connectTimeout > TimeSpan.Zero && connectTimeout < SetupTimeMax ? SetupTimeMax : connectTimeout,
-            PooledConnectionIdleTimeout = IdleTimeout,
+            PooledConnectionIdleTimeout = TimeSpan.FromMinutes(1),
             PooledConnectionLifetime = TimeSpan.FromMinutes(5),
             ConnectCallback = guard is null ? ConnectAsync : guard.ConnectAsync,
             PlaintextStreamFilter = AttemptTimer.EndConnect,

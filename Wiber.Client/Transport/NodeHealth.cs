@@ -1,4 +1,6 @@
 using System.Collections.Concurrent;
+using System.Net;
+using System.Net.Sockets;
 
 namespace Wiber.Client.Transport;
 
@@ -15,6 +17,7 @@ internal sealed class NodeContact
 {
     private const long Never = long.MinValue / 2;
 
+    private readonly ConcurrentDictionary<Socket, IPAddress> _sockets = new();
     private long _lastResponse = Never;
     private long _failingSince = Never;
     private long _setupMs;
@@ -36,6 +39,26 @@ internal sealed class NodeContact
     {
         get => TimeSpan.FromMilliseconds(Volatile.Read(ref _setupMs));
         set => Volatile.Write(ref _setupMs, (long)value.TotalMilliseconds);
+    }
+
+    /// <summary>
+    /// Records a new connection, and closes those to addresses that the node's name no longer has. After a host has moved, they are
+    /// silent although the node passes its health check.
+    /// </summary>
+    /// <param name="socket">The new connection.</param>
+    /// <param name="addresses">The current addresses of the node's name.</param>
+    public void NoteConnection(Socket socket, IPAddress[] addresses)
+    {
+        foreach ((Socket other, IPAddress address) in _sockets)
+        {
+            if (other.SafeHandle.IsClosed || !addresses.Any(current => current.MapToIPv6().Equals(address)))
+            {
+                _sockets.TryRemove(other, out _);
+                other.Dispose();
+            }
+        }
+
+        _sockets[socket] = ((IPEndPoint)socket.RemoteEndPoint!).Address.MapToIPv6();
     }
 
     public void NoteResponse()
