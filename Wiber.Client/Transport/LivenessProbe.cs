@@ -106,6 +106,12 @@ internal sealed class LivenessProbe(NodeDirectory directory, NodeExchange exchan
             return false;
         }
 
+        // A node at its connection limit rejects the check, but it is not silent.
+        if (own.IsCompleted && !exchange.Health[node].IsSilent)
+        {
+            return false;
+        }
+
         // The call is not to move to a node that has missed the same check.
         foreach (Uri other in others.Keys.Where(other => !others[other].IsCompleted))
         {

@@ -139,7 +139,16 @@ internal sealed class NodeExchange : IDisposable
         }
         catch (Exception error) when (error is not WiberApiException)
         {
-            contact.NoteFailure();
+            if (error.GetBaseException() is SocketException
+                { SocketErrorCode: SocketError.HostUnreachable or SocketError.NetworkUnreachable or SocketError.TimedOut })
+            {
+                contact.NoteSilence(start);
+            }
+            else
+            {
+                contact.NoteFailure();
+            }
+
             return Failed(message, Unreachable(node, error));
         }
     }

@@ -64,7 +64,10 @@ internal sealed class StallWatch : IAsyncDisposable
         {
             ReplicaStatus status = _status();
             LogIndex applied = _applied();
-            bool isCurrent = status.Leader is not null && applied >= LogIndex.Max(status.CommitIndex, status.LeaderCommitIndex);
+
+            // No other node serves readers better than a slow leader, and a leader without a majority steps down.
+            bool isCurrent = status.Role == Role.Leader
+                || (status.Leader is not null && applied >= LogIndex.Max(status.CommitIndex, status.LeaderCommitIndex));
             _checksWithoutProgress = isCurrent || applied > _lastApplied
                 ? 0
                 : Math.Min(_checksWithoutProgress + failedChecks, _checksMax);

@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections;
 using Wiber.Node.Raft;
@@ -16,6 +17,7 @@ namespace Wiber.Node.Api.Kafka;
 internal sealed class KafkaEviction(NodeContext node)
 {
     private const int CheckIntervalMs = 1_000;
+    private const int ResolveTimeoutMs = 1_500;
     private const int ConnectTimeoutMs = 250;
 
     /// <summary>Nodes that were down get this long to elect a leader after they have started.</summary>
@@ -104,11 +106,15 @@ internal sealed class KafkaEviction(NodeContext node)
 
     private static async Task<bool> RefusesAsync(Uri address)
     {
-        using var timeout = new CancellationTokenSource(ConnectTimeoutMs);
+        using var timeout = new CancellationTokenSource(ResolveTimeoutMs);
         try
         {
+            IPAddress[] addresses = IPAddress.TryParse(address.IdnHost, out IPAddress? literal)
+                ? [literal]
+                : await Dns.GetHostAddressesAsync(address.IdnHost, timeout.Token).WaitAsync(timeout.Token);
+            timeout.CancelAfter(ConnectTimeoutMs);
             using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
-            await socket.ConnectAsync(address.IdnHost, address.Port, timeout.Token).AsTask().WaitAsync(timeout.Token);
+            await socket.ConnectAsync(addresses, address.Port, timeout.Token);
             return false;
         }
         catch (Exception exception) when (exception is SocketException or OperationCanceledException)
