@@ -43,13 +43,20 @@ function Invoke-DotNet {
     }
 }
 
+# The folder of the last build, which writes the manifest last.
+function Get-BuiltModule {
+    $manifests = Get-ChildItem -LiteralPath $modules -Filter 'Wiber.psd1' -Recurse -Depth 1
+    ($manifests | Sort-Object LastWriteTimeUtc | Select-Object -Last 1).DirectoryName
+}
+
 function Build-Module {
     # Wiber.PowerShell.Help/Module.targets defines the layout of the module.
     Invoke-DotNet build (Join-Path $PSScriptRoot 'Wiber.PowerShell.Help') --configuration $Configuration --nologo --verbosity quiet '-target:LayOutModule'
 
-    # Each commit has its own version, and each version its own folder. Keep only the one that was just built.
-    Get-ChildItem -LiteralPath $modules | Sort-Object LastWriteTime | Select-Object -SkipLast 1 | Remove-Item -Recurse -Force
-    Write-Host "module in $(Get-ChildItem -LiteralPath $modules)"
+    # Each commit has its own version, and each version its own folder. Windows cannot remove one that a session has imported.
+    [string] $built = Get-BuiltModule
+    Get-ChildItem -LiteralPath $modules | Where-Object FullName -NE $built | Remove-Item -Recurse -Force -ErrorAction SilentlyContinue
+    Write-Host "module in $built"
 }
 
 function Test-Module {
@@ -68,7 +75,7 @@ function New-Package {
 }
 
 function Install-Module {
-    & (Join-Path $PSScriptRoot 'deploy' 'Install-WiberModule.ps1') -Path (Get-ChildItem -LiteralPath $modules).FullName
+    & (Join-Path $PSScriptRoot 'deploy' 'Install-WiberModule.ps1') -Path (Get-BuiltModule)
 }
 
 # pwsh -File hands a list over as one text.

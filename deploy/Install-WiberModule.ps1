@@ -27,8 +27,26 @@ else {
 }
 
 $null = New-Item $root -ItemType Directory -Force
-Get-ChildItem -LiteralPath $root -Directory | Where-Object { ($_.Name -as [version]) -ge $version } | Remove-Item -Recurse -Force
 
+# PowerShell ignores a folder whose name is not a version. Only whole folders are renamed, so a failure leaves no partial module.
+[string] $staging = Join-Path $root "staging-$([guid]::NewGuid())"
 [string] $target = Join-Path $root $version
-Copy-Item -LiteralPath $Path -Destination $target -Recurse
+$null = New-Item $staging -ItemType Directory
+try {
+    Copy-Item -LiteralPath $Path -Destination (Join-Path $staging 'new') -Recurse
+    foreach ($old in @(Get-ChildItem -LiteralPath $root -Directory | Where-Object { ($_.Name -as [version]) -ge $version })) {
+        try {
+            [IO.Directory]::Move($old.FullName, (Join-Path $staging $old.Name))
+        }
+        catch {
+            throw "Cannot replace $($old.FullName). Close the sessions that imported it, and install again. $($_.Exception.Message)"
+        }
+    }
+
+    [IO.Directory]::Move((Join-Path $staging 'new'), $target)
+}
+finally {
+    Remove-Item -LiteralPath $staging -Recurse -Force -ErrorAction SilentlyContinue
+}
+
 Write-Host "installed in $target"
