@@ -63,7 +63,7 @@ public sealed class ClusterPageTests(DashboardFixture fixture) : IAsyncLifetime
         await page.Locator($".node[data-node={leader}][data-role=down]").WaitForAsync();
         await page.Locator(".changes").GetByText($"{next} leads term").First.WaitForAsync();
 
-        await page.GetByRole(AriaRole.Button, new() { Name = $"Start {leader}" }).ClickAsync();
+        await page.GetByRole(AriaRole.Button, new() { Name = $"Start {leader}", Exact = true }).ClickAsync();
         await page.Locator($".node[data-node={leader}][data-role=follower]").WaitForAsync();
         Assert.Empty(browser.Complaints);
     }
