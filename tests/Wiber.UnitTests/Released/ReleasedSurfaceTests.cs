@@ -2,10 +2,12 @@ using System.CommandLine;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
 using Wiber.Client.Configuration;
+using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.PowerShell;
 using Wiber.PowerShell.Help;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Terminal;
+using Wiber.UnitTests.Api.Kafka;
 using Wiber.UnitTests.Api.OpenApi;
 
 namespace Wiber.UnitTests.Released;
@@ -50,6 +52,27 @@ public sealed class ReleasedSurfaceTests(SingleNode node) : IClassFixture<Single
         from schema in node.Document.Schemas
         from property in ReadProperties(schema.Value)
         select $"{schema.Key}.{property}");
+
+    [Fact]
+    public async Task The_Kafka_port_advertises_every_released_request_version()
+    {
+        var broker = new SingleNode { HasAllPorts = true };
+        try
+        {
+            await broker.InitializeAsync();
+            using KafkaWire wire = await KafkaWire.ConnectAsync(broker);
+            var response = await wire.CallAsync<ApiVersionsResponse>(ApiVersionsRequest.ApiKey, 0, new ApiVersionsRequest().Write);
+            Hold(
+                "kafka.txt",
+                from api in response.ApiKeys
+                from version in Enumerable.Range(api.MinVersion, api.MaxVersion - api.MinVersion + 1)
+                select $"{KafkaApis.NameOf(api.ApiKey)} v{version}");
+        }
+        finally
+        {
+            await broker.DisposeAsync();
+        }
+    }
 
     [Fact]
     public void Every_released_setting_of_cluster_toml_is_understood()
