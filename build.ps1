@@ -50,8 +50,8 @@ function Get-BuiltModule {
 }
 
 function Build-Module {
-    # Wiber.PowerShell.Help/Module.targets defines the layout of the module.
-    Invoke-DotNet build (Join-Path $PSScriptRoot 'Wiber.PowerShell.Help') --configuration $Configuration --nologo --verbosity quiet '-target:LayOutModule'
+    # eng/HelpWriter/Module.targets defines the layout of the module.
+    Invoke-DotNet build (Join-Path $PSScriptRoot 'eng' 'HelpWriter') --configuration $Configuration --nologo --verbosity quiet '-target:LayOutModule'
 
     # Each commit has its own version, and each version its own folder. Windows cannot remove one that a session has imported.
     [string] $built = Get-BuiltModule

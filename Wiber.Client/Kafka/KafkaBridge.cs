@@ -26,7 +26,7 @@ public sealed class KafkaBridge : IDisposable
     private const int TokenBytes = 32;
 
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(30);
-    private static readonly ProgramFile Program = new("wiber-kafka", "Wiber.Kafka");
+    private static readonly ProgramFile Program = new("wiber-kafka", "extensions/KafkaBridge");
 
     private readonly Process _process;
     private readonly string _token;

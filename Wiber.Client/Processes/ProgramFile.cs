@@ -10,7 +10,7 @@ namespace Wiber.Client.Processes;
 /// output of a source tree the running one lies in, of its own build configuration first; else the portable one, which needs .NET.
 /// </summary>
 /// <param name="name">The program's name on the command line.</param>
-/// <param name="project">The folder of its sources.</param>
+/// <param name="project">The folder of its sources, relative to the root of the tree.</param>
 internal sealed class ProgramFile(string name, string project)
 {
     private const string TargetFramework = "net10.0";
@@ -117,7 +117,7 @@ internal sealed class ProgramFile(string name, string project)
         {
             foreach (string configuration in configurations)
             {
-                yield return Path.Combine(at.FullName, project, "bin", configuration, TargetFramework, FileName);
+                yield return Path.Combine([at.FullName, .. project.Split('/'), "bin", configuration, TargetFramework, FileName]);
             }
         }
 
