@@ -77,9 +77,9 @@ public sealed class ClusterPageTests(DashboardFixture fixture) : IAsyncLifetime
         IPage page = await browser.OpenAsync();
         string leader = await FindLeaderAsync(page, except: null);
 
-        await ActAsync(page, "Cut off", leader, isAsked: true);
+        await ActAsync(page, "Isolate", leader, isAsked: true);
         string next = await FindLeaderAsync(page, except: leader);
-        await page.Locator($".node[data-node={leader}]").GetByText("Cut off from").WaitForAsync();
+        await page.Locator($".node[data-node={leader}]").GetByText("Isolated from").WaitForAsync();
         await ActAsync(page, "Heal", leader, isAsked: false);
         await page.Locator($".node[data-node={leader}][data-role=follower]").GetByText($"Follows {next}").WaitForAsync();
 
@@ -173,7 +173,7 @@ public sealed class ClusterPageTests(DashboardFixture fixture) : IAsyncLifetime
         await Expect(page.Locator("#link")).ToContainTextAsync("live");
 
         await gateway.DisposeAsync();
-        await Expect(page.Locator("#link")).ToContainTextAsync("gateway gone", new() { Timeout = DashboardBrowser.PatienceMs });
+        await Expect(page.Locator("#link")).ToContainTextAsync("disconnected", new() { Timeout = DashboardBrowser.PatienceMs });
 
         await using GatewayHost again = await StartGatewayAsync(port);
         await Expect(page.Locator("#link")).ToContainTextAsync("live", new() { Timeout = DashboardBrowser.PatienceMs });
@@ -192,7 +192,7 @@ public sealed class ClusterPageTests(DashboardFixture fixture) : IAsyncLifetime
 
         // Later each time: who looks often enough sees it.
         await browser.GoAsync(page, "cluster");
-        await page.GetByText("did not come from the gateway; it is asked for again in").WaitForAsync();
+        await page.GetByText("failed to load. Retrying in").WaitForAsync();
         comes = true;
         await page.GetByText("No node is up.").WaitForAsync();
         Assert.Null(await page.EvaluateAsync<string?>("() => sessionStorage.getItem('wiber-start-pause')"));

@@ -67,8 +67,8 @@ internal sealed class DashboardBrowser(IBrowser browser, Uri root) : IAsyncDispo
     /// <summary>Opens the form for writing, which is closed while nobody writes.</summary>
     public static async Task<ILocator> OpenWriteAsync(IPage page)
     {
-        await page.GetByRole(AriaRole.Button, new() { Name = "Write", Exact = true }).ClickAsync();
-        return page.GetByRole(AriaRole.Form, new() { Name = "A message to publish" });
+        await page.GetByRole(AriaRole.Button, new() { Name = "New message", Exact = true }).ClickAsync();
+        return page.GetByRole(AriaRole.Form, new() { Name = "Message to publish" });
     }
 
     /// <summary>Goes to an address, whether the page may be seen or not.</summary>

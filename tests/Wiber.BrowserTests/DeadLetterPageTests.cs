@@ -40,10 +40,10 @@ public sealed class DeadLetterPageTests(DashboardFixture fixture) : DashboardTes
         Message back = Assert.Single(sent.Messages);
         Assert.Equal(("bill 2", "charge"), (back.GetText(), back.Headers![DeadLetterHeaders.SentBackTo]));
 
-        await section.GetByLabel("Choose all that are shown").CheckAsync();
+        await section.GetByLabel("Select all on this page").CheckAsync();
         await section.GetByRole(AriaRole.Button, new() { Name = "Remove" }).ClickAsync();
         await page.GetByRole(AriaRole.Dialog).GetByRole(AriaRole.Button, new() { Name = "Remove" }).ClickAsync();
-        await section.GetByText("bills.dead has no dead letters of the group charge.").WaitForAsync();
+        await section.GetByText("bills.dead has no dead letters from group charge.").WaitForAsync();
 
         await section.GetByRole(AriaRole.Link, new() { Name = "All dead letters" }).ClickAsync();
         await section.GetByRole(AriaRole.Row).Filter(new() { HasText = "archive" }).WaitForAsync();

@@ -27,7 +27,7 @@ public sealed class MessagePageTests(DashboardFixture fixture) : DashboardTests(
         await write.GetByRole(AriaRole.Button, new() { Name = "Publish" }).ClickAsync();
         await page.Locator(".toast").GetByText("stored as orders/0 @ 120").WaitForAsync();
 
-        ILocator find = page.GetByRole(AriaRole.Form, new() { Name = "Which messages" });
+        ILocator find = page.GetByRole(AriaRole.Form, new() { Name = "Message filter" });
         ILocator rows = page.Locator(".messages tbody tr");
         await Expect(rows).ToHaveCountAsync(50);
         await page.GetByRole(AriaRole.Button, new() { Name = "Older" }).ClickAsync();
@@ -59,7 +59,7 @@ public sealed class MessagePageTests(DashboardFixture fixture) : DashboardTests(
         ILocator write = await DashboardBrowser.OpenWriteAsync(page);
         await write.GetByLabel("Topic").FillAsync("prices");
         await write.GetByLabel("Payload", new() { Exact = true }).FillAsync(payload);
-        await write.GetByLabel("Payload is").SelectOptionAsync("json");
+        await write.GetByLabel("Payload type").SelectOptionAsync("json");
         await write.GetByRole(AriaRole.Button, new() { Name = "Publish" }).ClickAsync();
         await page.Locator(".toast").GetByText("stored as prices/0 @ 0").WaitForAsync();
 
@@ -92,7 +92,7 @@ public sealed class MessagePageTests(DashboardFixture fixture) : DashboardTests(
             HeaderList = [new("a", "text"), MessageHeader.OfBytes("a", bytes), MessageHeader.OfBytes("b", null)],
         });
         IPage page = await Browser.OpenAsync("messages");
-        ILocator find = page.GetByRole(AriaRole.Form, new() { Name = "Which messages" });
+        ILocator find = page.GetByRole(AriaRole.Form, new() { Name = "Message filter" });
         await find.GetByLabel("Topic").FillAsync("bytes");
         await find.GetByRole(AriaRole.Button, new() { Name = "Find" }).ClickAsync();
 
@@ -131,12 +131,12 @@ public sealed class MessagePageTests(DashboardFixture fixture) : DashboardTests(
             });
         });
         await Browser.GoAsync(page, "messages");
-        ILocator find = page.GetByRole(AriaRole.Form, new() { Name = "Which messages" });
+        ILocator find = page.GetByRole(AriaRole.Form, new() { Name = "Message filter" });
         await find.GetByLabel("Topic").FillAsync("long");
         await find.GetByLabel("Text in payload").FillAsync("needle");
         await find.GetByRole(AriaRole.Button, new() { Name = "Find" }).ClickAsync();
 
-        await page.GetByText("Nothing found yet; looked through").WaitForAsync();
+        await page.GetByText("Nothing found yet; searched").WaitForAsync();
         Assert.Equal(0, await page.GetByText("No message matches.").CountAsync());
         goOn.SetResult();
         await Expect(page.Locator(".messages tbody tr")).ToHaveCountAsync(1);
@@ -153,10 +153,10 @@ public sealed class MessagePageTests(DashboardFixture fixture) : DashboardTests(
         await Cluster.Client.PublishAsync(
             "numbers", [.. Enumerable.Range(0, 70).Select(i => OutgoingMessage.Text($"number {i}"))]);
         IPage page = await Browser.OpenAsync("messages");
-        ILocator find = page.GetByRole(AriaRole.Form, new() { Name = "Which messages" });
+        ILocator find = page.GetByRole(AriaRole.Form, new() { Name = "Message filter" });
         await find.GetByLabel("Topic").FillAsync("numbers");
         await find.GetByLabel("From").SelectOptionAsync("offset");
-        await find.GetByLabel("Begin at").FillAsync("10");
+        await find.GetByLabel("Start at").FillAsync("10");
         await find.GetByRole(AriaRole.Button, new() { Name = "Find" }).ClickAsync();
 
         ILocator rows = page.Locator(".messages tbody tr");
@@ -199,7 +199,7 @@ public sealed class MessagePageTests(DashboardFixture fixture) : DashboardTests(
         await page.Locator(".deliveries").GetByText("<img src=x").First.WaitForAsync();
 
         await page.GetByRole(AriaRole.Link, new() { Name = "Messages" }).ClickAsync();
-        ILocator find = page.GetByRole(AriaRole.Form, new() { Name = "Which messages" });
+        ILocator find = page.GetByRole(AriaRole.Form, new() { Name = "Message filter" });
         await find.GetByLabel("Topic").FillAsync("markup");
         await find.GetByRole(AriaRole.Button, new() { Name = "Find" }).ClickAsync();
         ILocator rows = page.Locator(".messages tbody tr");
@@ -228,7 +228,7 @@ public sealed class MessagePageTests(DashboardFixture fixture) : DashboardTests(
         var interval = TimeSpan.FromMilliseconds(50);
         await Cluster.Client.CreateTopicAsync(new NewTopic { Topic = "fast" });
         IPage page = await Browser.OpenAsync("messages");
-        ILocator find = page.GetByRole(AriaRole.Form, new() { Name = "Which messages" });
+        ILocator find = page.GetByRole(AriaRole.Form, new() { Name = "Message filter" });
         await find.GetByLabel("Topic").FillAsync("fast");
         await find.GetByLabel("Live").CheckAsync();
         await page.GetByText("Live: waiting").WaitForAsync();

@@ -65,7 +65,7 @@ public sealed class MessageViewTests(DashboardFixture fixture) : DashboardTests(
         await FormOf(page).GetByRole(AriaRole.Button, new() { Name = "Find" }).ClickAsync();
         await Expect(RowsOf(page)).ToHaveCountAsync(1);
         await page.GetByRole(AriaRole.Button, new() { Name = "Saved filters" }).ClickAsync();
-        await page.GetByLabel("Save what is shown as").FillAsync("one trace");
+        await page.GetByLabel("Save the current filter as").FillAsync("one trace");
         await page.GetByRole(AriaRole.Button, new() { Name = "Save", Exact = true }).ClickAsync();
         await page.GetByRole(AriaRole.Button, new() { Name = "Close", Exact = true }).ClickAsync();
         await FormOf(page).GetByRole(AriaRole.Button, new() { Name = "Clear filter" }).ClickAsync();
@@ -112,7 +112,7 @@ public sealed class MessageViewTests(DashboardFixture fixture) : DashboardTests(
         await page.GetByText("Live: waiting").WaitForAsync();
         await RowsOf(page).First.HoverAsync();
         await Cluster.Client.PublishAsync("held", OutgoingMessage.Text("two"));
-        await page.GetByText("1 received, 0.5/s; held while you are at a message").WaitForAsync();
+        await page.GetByText("1 received, 0.5/s; paused while a message has the pointer or focus").WaitForAsync();
         await Expect(RowsOf(page)).ToHaveTextAsync([new Regex("one")]);
 
         await page.GetByRole(AriaRole.Heading, new() { Name = "Messages", Level = 2 }).HoverAsync();
@@ -166,7 +166,7 @@ public sealed class MessageViewTests(DashboardFixture fixture) : DashboardTests(
         await Cluster.Client.PublishAsync("again", Order);
         IPage page = await Browser.OpenAsync("messages/again?open=0@0");
         await page.GetByRole(AriaRole.Button, new() { Name = "Send again" }).ClickAsync();
-        ILocator write = page.GetByRole(AriaRole.Form, new() { Name = "A message to publish" });
+        ILocator write = page.GetByRole(AriaRole.Form, new() { Name = "Message to publish" });
         await Expect(write.GetByLabel("Topic")).ToHaveValueAsync("again");
         await write.GetByRole(AriaRole.Button, new() { Name = "Publish" }).ClickAsync();
         await Expect(RowsOf(page)).ToHaveCountAsync(2);
@@ -183,7 +183,7 @@ public sealed class MessageViewTests(DashboardFixture fixture) : DashboardTests(
         await write.GetByLabel("Payload", new() { Exact = true }).FillAsync("{}");
         await write.GetByLabel("Key").FillAsync("another");
         await write.GetByRole(AriaRole.Button, new() { Name = "Publish" }).ClickAsync();
-        await Expect(page.Locator(".notice")).ToContainTextAsync("hidden here by the filter: key cust-7");
+        await Expect(page.Locator(".notice")).ToContainTextAsync("the filter hides it: key cust-7");
         await page.GetByRole(AriaRole.Button, new() { Name = "Show it" }).ClickAsync();
         await page.GetByRole(AriaRole.Dialog, new() { Name = "again/0 @ 2" }).WaitForAsync();
     }
@@ -230,7 +230,7 @@ public sealed class MessageViewTests(DashboardFixture fixture) : DashboardTests(
 
         await page.Keyboard.PressAsync("n");
         await page.Keyboard.TypeAsync("by hand");
-        ILocator write = page.GetByRole(AriaRole.Form, new() { Name = "A message to publish" });
+        ILocator write = page.GetByRole(AriaRole.Form, new() { Name = "Message to publish" });
         await Expect(write.GetByLabel("Topic")).ToHaveValueAsync("keys");
         await write.GetByRole(AriaRole.Button, new() { Name = "Publish" }).PressAsync("Enter");
         await Expect(RowsOf(page).First).ToContainTextAsync("by hand");
@@ -254,7 +254,7 @@ public sealed class MessageViewTests(DashboardFixture fixture) : DashboardTests(
         Assert.True(share > (width < 1000 ? 0.9 : 0.5), $"the payload has {share:P0} of the width");
         await AxeCheck.PassAsync(page, "the list");
 
-        await page.GetByRole(AriaRole.Button, new() { Name = "Write", Exact = true }).ClickAsync();
+        await page.GetByRole(AriaRole.Button, new() { Name = "New message", Exact = true }).ClickAsync();
         await AxeCheck.PassAsync(page, "the form");
         await RowsOf(page).Last.ClickAsync();
         await page.Locator(".json-number").First.WaitForAsync();
@@ -264,13 +264,13 @@ public sealed class MessageViewTests(DashboardFixture fixture) : DashboardTests(
         await AxeCheck.PassAsync(page, "commands");
     }
 
-    private static ILocator FormOf(IPage page) => page.GetByRole(AriaRole.Form, new() { Name = "Which messages" });
+    private static ILocator FormOf(IPage page) => page.GetByRole(AriaRole.Form, new() { Name = "Message filter" });
 
     private static ILocator RowsOf(IPage page) => page.Locator(".messages tbody tr");
 
     private static async Task<string> SaveAsync(IPage page, string format)
     {
-        await page.GetByRole(AriaRole.Button, new() { Name = "Take out" }).ClickAsync();
+        await page.GetByRole(AriaRole.Button, new() { Name = "Export" }).ClickAsync();
         await page.GetByLabel("Format").SelectOptionAsync(format);
         IDownload file = await page.RunAndWaitForDownloadAsync(
             () => page.GetByRole(AriaRole.Button, new() { Name = "Save as file" }).ClickAsync());
@@ -283,7 +283,7 @@ public sealed class MessageViewTests(DashboardFixture fixture) : DashboardTests(
     /// <summary>In the dialog for it, which is open.</summary>
     private static async Task PublishFileAsync(IPage page, string name, byte[] content, string told)
     {
-        ILocator form = page.GetByRole(AriaRole.Form, new() { Name = "A file to publish" });
+        ILocator form = page.GetByRole(AriaRole.Form, new() { Name = "File to publish" });
         await form.GetByLabel("Topic").FillAsync("in");
         await form.GetByLabel("File", new() { Exact = true }).SetInputFilesAsync(
             new FilePayload { Name = name, MimeType = "", Buffer = content });

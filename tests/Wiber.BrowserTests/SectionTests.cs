@@ -136,7 +136,7 @@ public sealed class SectionTests(DashboardFixture fixture) : DashboardTests(fixt
 
         await group.GetByRole(AriaRole.Button, new() { Name = "Reset offsets" }).ClickAsync();
         ILocator dialog = page.GetByRole(AriaRole.Dialog);
-        await dialog.GetByLabel("Go on at").SelectOptionAsync("latest");
+        await dialog.GetByLabel("Reset to").SelectOptionAsync("latest");
         await dialog.GetByRole(AriaRole.Button, new() { Name = "Reset", Exact = true }).ClickAsync();
         await Expect(group.Locator(".about dd").First).ToHaveTextAsync("0");
     }
@@ -159,14 +159,14 @@ public sealed class SectionTests(DashboardFixture fixture) : DashboardTests(fixt
         await page.GetByRole(AriaRole.Button, new() { Name = "Measure now", Exact = true }).ClickAsync();
         await page.Locator(".toast").GetByText("measured all clocks").WaitForAsync();
 
-        ILocator form = page.GetByRole(AriaRole.Form, new() { Name = "A time to correct" });
-        await form.GetByLabel("A time").FillAsync("2026-01-31T12:00:00Z");
+        ILocator form = page.GetByRole(AriaRole.Form, new() { Name = "Timestamp to correct" });
+        await form.GetByLabel("Timestamp").FillAsync("2026-01-31T12:00:00Z");
         await form.GetByRole(AriaRole.Button, new() { Name = "Correct" }).ClickAsync();
         await Expect(page.Locator(".answer")).ToContainTextAsync("ms");
 
-        ILocator read = page.GetByRole(AriaRole.Form, new() { Name = "A read in the order of timestamps" });
+        ILocator read = page.GetByRole(AriaRole.Form, new() { Name = "Timestamp-ordered read" });
         await read.GetByLabel("Topic").FillAsync("measured");
-        await read.GetByLabel("Hold back for").SelectOptionAsync("30000");
+        await read.GetByLabel("Reorder window").SelectOptionAsync("30000");
         await read.GetByRole(AriaRole.Button, new() { Name = "Read" }).ClickAsync();
         await page.Locator("td", new() { HasTextRegex = new("^1$") }).First.WaitForAsync();
         await Cluster.Client.PublishAsync("measured", OutgoingMessage.Text("held for a while"));
@@ -196,7 +196,7 @@ public sealed class SectionTests(DashboardFixture fixture) : DashboardTests(fixt
         await log.GetByText("[n1] API").WaitForAsync();
         await page.GetByRole(AriaRole.Region, new() { Name = "Log of n1" })
             .GetByRole(AriaRole.Button, new() { Name = "Pause" }).ClickAsync();
-        await page.GetByRole(AriaRole.Button, new() { Name = "Go on" }).WaitForAsync();
+        await page.GetByRole(AriaRole.Button, new() { Name = "Resume" }).WaitForAsync();
     }
 
     [BrowserFact]

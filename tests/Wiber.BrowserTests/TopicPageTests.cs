@@ -26,8 +26,8 @@ public sealed class TopicPageTests(DashboardFixture fixture) : DashboardTests(fi
         await page.Keyboard.PressAsync("Tab");
         await page.Keyboard.TypeAsync("soon");
         await page.Keyboard.PressAsync("Enter");
-        await Expect(dialog.GetByRole(AriaRole.Alert)).ToContainTextAsync("“soon” cannot be read");
-        await dialog.GetByLabel("Keep messages for").PressAsync("Control+a");
+        await Expect(dialog.GetByRole(AriaRole.Alert)).ToContainTextAsync("“soon” is not valid");
+        await dialog.GetByLabel("Retention time").PressAsync("Control+a");
         await page.Keyboard.TypeAsync("7d");
         await page.Keyboard.PressAsync("Enter");
 
@@ -38,10 +38,10 @@ public sealed class TopicPageTests(DashboardFixture fixture) : DashboardTests(fi
         Assert.Equal((3, 604_800_000L), (made.Partitions.Count, made.RetentionMs));
 
         await PressAsync(page, section.GetByRole(AriaRole.Button, new() { Name = "Settings" }));
-        await Expect(dialog.GetByLabel("Keep messages for")).ToHaveValueAsync("7d");
-        await dialog.GetByLabel("Keep in each partition so many messages").FillAsync("1000");
+        await Expect(dialog.GetByLabel("Retention time")).ToHaveValueAsync("7d");
+        await dialog.GetByLabel("Retained messages per partition").FillAsync("1000");
         await page.Keyboard.PressAsync("Enter");
-        await Expect(section.Locator(".about")).ToContainTextAsync("1,000 messages a partition");
+        await Expect(section.Locator(".about")).ToContainTextAsync("1,000 messages per partition");
 
         await Cluster.Client.PublishAsync("invoices", [OutgoingMessage.Text("one"), OutgoingMessage.Text("two")]);
         await Expect(section.Locator(".about dd").First).ToHaveTextAsync("2");

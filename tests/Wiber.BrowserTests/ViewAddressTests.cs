@@ -41,9 +41,9 @@ public sealed class ViewAddressTests(DashboardFixture fixture) : DashboardTests(
     public async Task Charts_logs_and_a_conversation_are_found_again()
     {
         IPage page = await Browser.OpenAsync("cluster");
-        await page.GetByLabel("How far back").First.SelectOptionAsync("21600000");
+        await page.GetByLabel("Time range").First.SelectOptionAsync("21600000");
         await page.ReloadAsync();
-        await Expect(page.GetByLabel("How far back").First).ToHaveValueAsync("21600000");
+        await Expect(page.GetByLabel("Time range").First).ToHaveValueAsync("21600000");
 
         await Browser.GoAsync(page, "logs?n1=STATE");
         ILocator log = page.GetByRole(AriaRole.Log, new() { Name = "Log of n1" });

@@ -64,7 +64,7 @@ internal sealed class AnswersTrial
     private async Task ClusterAsync()
     {
         await _meter.WatchAsync("Cluster");
-        ILocator span = Section.GetByLabel("How far back").First;
+        ILocator span = Section.GetByLabel("Time range").First;
         await _meter.TimeAsync("charts of an hour", () => span.SelectOptionAsync("3600000"), Section.Locator(".plot .tick", new() { HasText = "−1 h" }));
         await _meter.TimeAsync("charts of 6 hours", () => span.SelectOptionAsync("21600000"), Section.Locator(".plot .tick", new() { HasText = "−6 h" }));
         await _meter.TimeAsync("open a delivery", () => Section.Locator(".delivery").First.ClickAsync(), Dialog.Locator(".payload-whole"));
@@ -85,7 +85,7 @@ internal sealed class AnswersTrial
         await FindAsync("from an offset in the middle", async () =>
         {
             await Field("From").SelectOptionAsync("offset");
-            await Field("Begin at").FillAsync("150000");
+            await Field("Start at").FillAsync("150000");
         });
         await Field("From").SelectOptionAsync("latest");
         await FindAsync("a key", () => Field("Key").FillAsync("customer-4711"));
@@ -106,7 +106,7 @@ internal sealed class AnswersTrial
         await _meter.TimeAsync("no live messages", () => Section.GetByLabel("Live").UncheckAsync(), AllFound);
         await _meter.TimeAsync("commands", () => PressAsync("As command"), Dialog.GetByText("Get-WiberMessage"));
         await CloseAsync();
-        await PressAsync("Take out");
+        await PressAsync("Export");
         await _meter.TimeAsync("a file of 1,000 messages", () => Dialog.GetByRole(AriaRole.Button, new() { Name = "Save as file" }).ClickAsync(), Dialog.GetByText("1,000 messages saved"));
         await CloseAsync();
     }
@@ -123,8 +123,8 @@ internal sealed class AnswersTrial
 
     private async Task WritingAsync()
     {
-        await PressAsync("Write");
-        ILocator write = _page.GetByRole(AriaRole.Form, new() { Name = "A message to publish" });
+        await PressAsync("New message");
+        ILocator write = _page.GetByRole(AriaRole.Form, new() { Name = "Message to publish" });
         await write.GetByLabel("Topic").FillAsync("reviews.created");
         await write.GetByLabel("Payload", new() { Exact = true }).FillAsync("by hand");
         await _meter.TimeAsync("publish", () => write.GetByRole(AriaRole.Button, new() { Name = "Publish" }).ClickAsync(), Toast("stored as"));
@@ -159,9 +159,9 @@ internal sealed class AnswersTrial
         await OpenAsync("Topics", Rows);
         await PressAsync("New topic");
         await Dialog.GetByLabel("Name").FillAsync("trial");
-        await _meter.TimeAsync("make a topic", () => Dialog.GetByRole(AriaRole.Button, new() { Name = "Make topic" }).ClickAsync(), Section.GetByRole(AriaRole.Heading, new() { Name = "trial" }).And(_page.Locator(":visible")));
+        await _meter.TimeAsync("make a topic", () => Dialog.GetByRole(AriaRole.Button, new() { Name = "Create topic" }).ClickAsync(), Section.GetByRole(AriaRole.Heading, new() { Name = "trial" }).And(_page.Locator(":visible")));
         await PressAsync("Settings");
-        await Dialog.GetByLabel("Keep messages for").FillAsync("2d");
+        await Dialog.GetByLabel("Retention time").FillAsync("2d");
         await _meter.TimeAsync("change it", () => Dialog.GetByRole(AriaRole.Button, new() { Name = "Save" }).ClickAsync(), Section.Locator(".about", new() { HasText = "2d" }));
         await PressAsync("Empty");
         await _meter.TimeAsync("empty it", () => Dialog.GetByRole(AriaRole.Button, new() { Name = "Delete all messages" }).ClickAsync(), Toast("emptied"));
@@ -189,10 +189,10 @@ internal sealed class AnswersTrial
         await _meter.WatchAsync("Groups");
         await _meter.TimeAsync("open a group", () => Section.GetByRole(AriaRole.Link, new() { Name = "analytics" }).ClickAsync(), Section.Locator(".about dd:visible"));
         await _meter.WatchAsync("A group");
-        await _meter.TimeAsync("its lag of an hour", () => Section.GetByLabel("How far back").SelectOptionAsync("3600000"), Section.Locator(".plot .tick", new() { HasText = "−1 h" }));
+        await _meter.TimeAsync("its lag of an hour", () => Section.GetByLabel("Time range").SelectOptionAsync("3600000"), Section.Locator(".plot .tick", new() { HasText = "−1 h" }));
         await PressAsync("Reset offsets");
-        await Dialog.GetByLabel("Go on at").SelectOptionAsync("latest");
-        await _meter.TimeAsync("reset it", () => Dialog.GetByRole(AriaRole.Button, new() { Name = "Reset", Exact = true }).ClickAsync(), Toast("goes on at"));
+        await Dialog.GetByLabel("Reset to").SelectOptionAsync("latest");
+        await _meter.TimeAsync("reset it", () => Dialog.GetByRole(AriaRole.Button, new() { Name = "Reset", Exact = true }).ClickAsync(), Toast("to latest in"));
     }
 
     private async Task SmallSectionsAsync()
@@ -208,7 +208,7 @@ internal sealed class AnswersTrial
         await _meter.TimeAsync("measure the clocks", () => PressAsync("Measure now"), Toast("measured all clocks"));
         await OpenAsync("Consensus", Section.Locator(".spacetime .tip"));
         await _meter.WatchAsync("Consensus");
-        await _meter.TimeAsync("45 s of consensus", () => Section.GetByLabel("How much time").SelectOptionAsync("45000"), Section.Locator(".spacetime .tip"));
+        await _meter.TimeAsync("45 s of consensus", () => Section.GetByLabel("Time range").SelectOptionAsync("45000"), Section.Locator(".spacetime .tip"));
         await OpenAsync("Logs", Section.Locator(".log-line"));
         await _meter.WatchAsync("Logs");
         await _meter.TimeAsync("filter a log", () => Section.GetByLabel("Filter the log of n1").FillAsync("API"), Section.GetByText("lines").First);
@@ -219,14 +219,14 @@ internal sealed class AnswersTrial
         await OpenAsync("Cluster", Section.Locator(".node[data-role=follower]"));
         string follower = (await Section.Locator(".node[data-role=follower]").First.GetAttributeAsync("data-node"))!;
         foreach ((string action, string done) in ((string, string)[])
-            [("Cut off", "cut off from"), ("Heal", "healed"), ("Suspend", "suspended"), ("Resume", "resumed"), ("Make leader", "made leader")])
+            [("Isolate", "cut off from"), ("Heal", "healed"), ("Suspend", "suspended"), ("Resume", "resumed"), ("Make leader", "made leader")])
         {
             await PressAsync($"{action} {follower}");
             await _meter.TimeAsync(
                 $"{action.ToLowerInvariant()}: a node",
                 async () =>
                 {
-                    if (action is "Cut off" or "Suspend")
+                    if (action is "Isolate" or "Suspend")
                     {
                         await Dialog.GetByRole(AriaRole.Button, new() { Name = action, Exact = true }).ClickAsync();
                     }
@@ -250,7 +250,7 @@ internal sealed class AnswersTrial
     }
 
     private ILocator Field(string label) =>
-        _page.GetByRole(AriaRole.Form, new() { Name = "Which messages" }).GetByLabel(label, new() { Exact = true });
+        _page.GetByRole(AriaRole.Form, new() { Name = "Message filter" }).GetByLabel(label, new() { Exact = true });
 
     private Task PressAsync(string name) => Section.GetByRole(AriaRole.Button, new() { Name = name, Exact = true }).First.ClickAsync();
 

@@ -34,8 +34,8 @@ internal sealed class ClientsFeed(GatewayContext gateway) : ILiveFeed
         catch (WiberApiException error)
         {
             string problem = error.Code == "unknown_path"
-                ? "runs an older release, which does not say who is connected"
-                : "does not answer";
+                ? "runs an older release, which does not report its clients"
+                : "is not responding";
             return new NodeClients(node.Id, 0, [], problem);
         }
     }
@@ -53,7 +53,7 @@ internal sealed class ClientsFeed(GatewayContext gateway) : ILiveFeed
         catch (SecurityFileException)
         {
             // The reason names folders of this machine.
-            problem = "the file of the tokens cannot be read now; `wiber token list` says why";
+            problem = "cannot read the token file; `wiber token list` shows the cause";
             return null;
         }
     }

@@ -33,8 +33,8 @@ export function chatSection(app) {
   const send = h('button', { type: 'submit', class: 'primary', text: 'Send' });
   const who = h('form', { class: 'filter', 'aria-label': 'Conversation and name' },
     field('Conversation', convo, 'grow'), field('Your name', name, 'grow'), h('div', { class: 'filter-buttons' }, join));
-  const say = h('form', { class: 'chat-say', 'aria-label': 'Say something' }, text, send);
-  const frame = panel({ title: 'Chat', hint: 'A conversation is a topic of its name', className: 'chat' }, who, status, log, say);
+  const say = h('form', { class: 'chat-say', 'aria-label': 'Send a chat entry' }, text, send);
+  const frame = panel({ title: 'Chat', hint: 'Each conversation is stored in the topic with the same name', className: 'chat' }, who, status, log, say);
   let isShown = false;
   let asking = null;
   let end = null;
@@ -106,10 +106,10 @@ export function chatSection(app) {
       return;
     }
 
-    setText(status, log.childElementCount + waiting.length === 0 ? 'Nobody has said anything yet.' : '');
+    setText(status, log.childElementCount + waiting.length === 0 ? 'No messages yet.' : '');
     end = app.live.follow('chat', () => ({ topic, payloadCharsMax, ...placeParameters(place) }), received => {
       if (received.type === 'notice') {
-        setText(status, received.hasEnded ? `${received.detail}; trying again …` : received.detail);
+        setText(status, received.hasEnded ? `${received.detail}; retrying …` : received.detail);
         return;
       }
 
@@ -185,7 +185,7 @@ function line(message, own) {
   const { sender, text } = split(message);
   return h('div', { class: sender !== '' && sender === own ? 'said own' : 'said' },
     h('div', { class: 'said-head' },
-      h('strong', { text: sender === '' ? 'somebody' : sender }),
+      h('strong', { text: sender === '' ? 'anonymous' : sender }),
       h('time', { datetime: message.timestamp, text: moment(message.timestamp) })),
     h('p', { text }),
     message.isCut ? h('button', { type: 'button', class: 'quiet', text: 'Show all', on: { click: () => showMessage(message) } }) : null,

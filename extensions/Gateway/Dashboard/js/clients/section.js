@@ -6,7 +6,7 @@ import { count, moment, plural } from '../core/format.js';
 import { panel, showFeed } from '../core/panel.js';
 import { sortedTable } from '../core/table.js';
 
-const protocols = { http: 'HTTP', kafka: 'Kafka', lines: 'lines', chat: 'chat' };
+const protocols = { http: 'HTTP', kafka: 'Kafka', lines: 'line', chat: 'chat' };
 
 export function clientsSection(app) {
   const clients = clientsPanel(app);
@@ -24,7 +24,7 @@ function clientsPanel(app) {
     draw,
     keyOf: client => `${client.node} ${client.protocol} ${client.address} ${client.since}`,
     columns: [
-      { title: 'Client', value: client => client.name ?? '', text: client => client.name ?? 'has not said its name', className: 'name' },
+      { title: 'Client', value: client => client.name ?? '', text: client => client.name ?? 'unnamed', className: 'name' },
       { title: 'Protocol', value: client => protocols[client.protocol] ?? client.protocol },
       { title: 'Address', value: client => client.address ?? '–', className: 'extra place' },
       { title: 'Node', value: client => client.node },
@@ -60,13 +60,13 @@ function tokensPanel(app) {
     columns: [
       { title: 'Token', value: token => token.name, className: 'name' },
       { title: 'Role', value: token => token.role },
-      { title: 'Connections now', value: token => token.connections, className: 'number' },
+      { title: 'Connections', value: token => token.connections, className: 'number' },
     ],
   });
-  const frame = panel({ title: 'Tokens', hint: 'wiber token create and wiber token revoke change them' }, table.element);
+  const frame = panel({ title: 'Tokens', hint: 'Manage tokens with wiber token create and wiber token revoke' }, table.element);
   showFeed(app.live, 'clients', frame, ({ nodes, tokens, tokensProblem }) => {
     if (tokens === null) {
-      frame.say(tokensProblem ? 'error' : 'empty', tokensProblem ?? 'This cluster has no tokens: whoever reaches a node may do everything.');
+      frame.say(tokensProblem ? 'error' : 'empty', tokensProblem ?? 'This cluster does not use tokens: any client that can connect has full access.');
       return;
     }
 

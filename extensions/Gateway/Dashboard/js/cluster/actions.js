@@ -15,34 +15,34 @@ const nodeActions = {
     label: 'Suspend',
     cmdlet: 'Suspend-WiberNode',
     back: 'resume',
-    ask: id => [`Suspend ${id}?`, 'Its process is halted where it is, as by a long pause of the machine. Others elect a leader if it led.'],
+    ask: id => [`Suspend ${id}?`, 'The process is frozen (SIGSTOP) until you resume it. If it is the leader, the other nodes elect a new one.'],
   },
   cut: {
-    label: 'Cut off',
+    label: 'Isolate',
     cmdlet: 'Disconnect-WiberNode',
     isVerb: true,
     back: 'heal',
-    ask: id => [`Cut ${id} off?`, 'Nothing passes between it and the other nodes until it is healed. Clients still reach it.'],
+    ask: id => [`Isolate ${id}?`, 'The node cannot communicate with its peers until you heal it. Clients can still connect to it.'],
   },
   restart: {
     label: 'Restart',
     cmdlet: 'Restart-WiberNode',
     isVerb: true,
-    ask: id => [`Restart ${id}?`, 'It is stopped in good order and started again.'],
+    ask: id => [`Restart ${id}?`, 'The node stops gracefully and starts again.'],
   },
   stop: {
     label: 'Stop',
     cmdlet: 'Stop-WiberNode',
     isVerb: true,
     back: 'start',
-    ask: id => [`Stop ${id}?`, 'It ends in good order; a leader hands over first.'],
+    ask: id => [`Stop ${id}?`, 'The node stops gracefully. A leader transfers leadership first.'],
   },
   kill: {
     label: 'Kill',
     cmdlet: 'Stop-WiberNode -Force',
     isVerb: true,
     back: 'start',
-    ask: id => [`Kill ${id}?`, 'It ends at once, as in a crash (SIGKILL). No acknowledged message is lost while a majority is left.'],
+    ask: id => [`Kill ${id}?`, 'The process ends immediately, as in a crash (SIGKILL). No acknowledged message is lost while a majority remains.'],
   },
 };
 
@@ -124,7 +124,7 @@ export function startCluster(button) {
 export async function stopCluster(button) {
   const isSure = await confirm({
     title: 'Stop the cluster?',
-    text: 'All nodes end in good order, the leader last. Messages stay on disk; nothing can be published or read until it is started again.',
+    text: 'All nodes stop gracefully, the leader last. Messages stay on disk, but clients cannot publish or read until you start the cluster again.',
     action: 'Stop all nodes',
     tools: [commandButton(() => ({ 'Stop the cluster': { curl: curl('POST', '/cluster/stop'), console: 'wiber down', powerShell: 'Stop-WiberCluster' } }))],
   });

@@ -8,12 +8,12 @@ import { panel } from '../core/panel.js';
 import { spanChoice } from '../core/timeaxis.js';
 
 export function chartsPanel(app) {
-  const rates = chart({ title: 'Stored messages', format: rate, mark: value => `${shortCount(value)}/s`, minSpan: 10 });
+  const rates = chart({ title: 'Publish rate', format: rate, mark: value => `${shortCount(value)}/s`, minSpan: 10 });
   const latency = chart({ title: 'Commit latency', format: ms, minSpan: 1 });
   const lag = chart({ title: 'Replication lag', format: count, mark: shortCount, minSpan: 10 });
   const offsets = chart({ title: 'Clock offset, with bound', format: us, isSigned: true, minSpan: 100 });
   const span = spanChoice(app);
-  const frame = panel({ title: 'Over time', className: 'wide', tools: [span.element] },
+  const frame = panel({ title: 'Metrics', className: 'wide', tools: [span.element] },
     h('div', { class: 'charts' }, rates.element, latency.element, lag.element, offsets.element));
   return {
     element: frame.element,

@@ -11,11 +11,11 @@ const payloadCharsMax = 200;
 
 export function deliveriesPanel(app) {
   const list = h('ol', { class: 'deliveries' });
-  const frame = panel({ title: 'Recent deliveries', hint: 'The newest messages of all topics, with their corrected times' }, list);
+  const frame = panel({ title: 'Recent messages', hint: 'The newest messages of all topics, with corrected timestamps' }, list);
   let shown = '';
   showFeed(app.live, 'deliveries', frame, ({ messages }) => {
     if (messages.length === 0) {
-      frame.say('empty', 'No messages yet. Write one under Messages.');
+      frame.say('empty', 'No messages yet. Publish one in the Messages section.');
       return;
     }
 

@@ -28,7 +28,7 @@ export function nodesPanel(app) {
       setText(summary, sentence(app.state, roles));
       const addresses = nodes.map(node => node.kafka).filter(Boolean);
       setHidden(kafka, addresses.length === 0);
-      setText(kafka, `Kafka clients begin with ${addresses.join(',')}`);
+      setText(kafka, `Kafka bootstrap servers: ${addresses.join(',')}`);
       keyed(list, nodes, node => node.id, node => makeCard(node, nodes.indexOf(node)), (card, node) => showCard(card, node, app.state));
     },
   };
@@ -43,8 +43,8 @@ function sentence(state, roles) {
   return upCount === 0 ? 'No node is up. Start the cluster to publish and read.'
     : spare < 0 ? `${upCount - cutCount} of ${roles.length} nodes are connected: no majority, so publishing fails.`
     : state.leader === null ? 'The nodes are electing a leader.'
-    : spare === 0 && roles.length > 1 ? `${state.leader} leads term ${state.term}. No other node may fail now.`
-    : `${state.leader} leads term ${state.term}. ${spare === 0 ? 'There is no other node.' : `${plural(spare, 'node')} may fail without harm.`}`;
+    : spare === 0 && roles.length > 1 ? `${state.leader} leads term ${state.term}. One more failure would lose the majority.`
+    : `${state.leader} leads term ${state.term}. ${spare === 0 ? 'It is the only node.' : `The cluster tolerates ${plural(spare, 'node failure')}.`}`;
 }
 
 function makeCard(node, index) {
@@ -66,7 +66,7 @@ function makeCard(node, index) {
     parts.note,
     h('dl', { class: 'node-facts' },
       term('Term', parts.term), term('Commit', parts.commit), term('Lag', parts.lag), term('Clock', parts.clock),
-      term('Up for', parts.uptime)),
+      term('Uptime', parts.uptime)),
     h('div', { class: 'node-buttons' }, ...parts.buttons));
   return parts;
 }
@@ -96,14 +96,14 @@ function clockText(clock) {
 function noteOf(node, role, status) {
   const cut = status?.isolatedFrom ?? [];
   const missing = (status?.peers ?? []).filter(peer => !peer.connected).map(peer => peer.id);
-  return !node.configured ? 'A member that cluster.toml does not name.'
+  return !node.configured ? 'This member is not listed in cluster.toml.'
     : role === 'down' ? node.occupant ? `Not running: ${node.occupant}.` : 'Not running.'
-    : role === 'suspended' ? 'Halted where it is.'
-    : role === 'silent' ? `No answer for ${ms(node.silentMs)}.`
-    : role === 'unknown' ? 'It runs and has not answered yet.'
-    : cut.length > 0 ? `Cut off from ${cut.join(', ')}.`
+    : role === 'suspended' ? 'The process is suspended.'
+    : role === 'silent' ? `No response for ${ms(node.silentMs)}.`
+    : role === 'unknown' ? 'Running, but has not responded yet.'
+    : cut.length > 0 ? `Isolated from ${cut.join(', ')}.`
     : missing.length > 0 ? `Not connected to ${missing.join(', ')}.`
-    : role === 'leader' ? 'Takes every write.' : status?.leader ? `Follows ${status.leader}.` : 'Knows no leader.';
+    : role === 'leader' ? 'Handles all writes.' : status?.leader ? `Follows ${status.leader}.` : 'No leader is known.';
 }
 
 /**

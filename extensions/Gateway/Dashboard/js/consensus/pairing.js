@@ -48,14 +48,14 @@ export function pair(recordsByNode, now) {
 export function describe({ kind, entries, success, term, index }) {
   const isReply = kind.endsWith('_reply');
   const base = isReply ? kind.slice(0, -'_reply'.length) : kind;
-  const answer = success === null || success === undefined ? 'answer' : success ? 'yes' : 'no';
+  const answer = success === null || success === undefined ? 'response' : success ? 'accepted' : 'rejected';
   const words = {
-    append_entries: isReply ? `${answer} to entries` : entries > 0 ? `${entries} ${entries === 1 ? 'entry' : 'entries'}` : 'heartbeat',
-    pre_vote: isReply ? `${answer} to a pre-vote` : 'asks whether it would get a vote',
-    request_vote: isReply ? `${answer} to a vote` : 'asks for a vote',
-    timeout_now: 'hands leadership over',
-    read_index: isReply ? 'confirms a read' : 'asks to confirm a read',
-    install_snapshot: isReply ? 'answer to a snapshot' : 'snapshot',
+    append_entries: isReply ? `append ${answer}` : entries > 0 ? `${entries} ${entries === 1 ? 'entry' : 'entries'}` : 'heartbeat',
+    pre_vote: isReply ? `pre-vote ${answer}` : 'pre-vote request',
+    request_vote: isReply ? `vote ${answer}` : 'vote request',
+    timeout_now: 'leadership transfer',
+    read_index: isReply ? 'read index response' : 'read index request',
+    install_snapshot: isReply ? 'snapshot response' : 'snapshot',
   };
   return `${words[base] ?? kind}, term ${term}${index === null ? '' : `, index ${index}`}`;
 }

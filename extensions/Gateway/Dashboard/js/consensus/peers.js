@@ -7,7 +7,7 @@ import { panel, scrollBox } from '../core/panel.js';
 
 export function peersPanel(app) {
   const table = h('table', { class: 'matrix' });
-  const frame = panel({ title: 'Peer health', hint: 'What the node of the row says of the node of the column' },
+  const frame = panel({ title: 'Peer health', hint: 'Each row shows one node’s view of its peers' },
     scrollBox('Peers', table));
   let shown = '';
   return {
@@ -43,14 +43,14 @@ function cell(from, to, state) {
 
   const peer = from.status.peers?.find(each => each.id === to.id);
   if ((from.status.isolatedFrom ?? []).includes(to.id)) {
-    return { kind: 'bad', text: 'cut off' };
+    return { kind: 'bad', text: 'isolated' };
   }
 
   if (!peer) {
-    return { kind: 'unknown', text: 'no peer' };
+    return { kind: 'unknown', text: 'not a peer' };
   }
 
   const behind = role === 'leader' && peer.matchIndex !== undefined ? from.status.lastLogIndex - peer.matchIndex : null;
-  const detail = behind === null ? null : behind <= 0 ? 'has all' : `${count(behind)} behind`;
+  const detail = behind === null ? null : behind <= 0 ? 'in sync' : `${count(behind)} behind`;
   return peer.connected ? { kind: 'good', text: 'connected', detail } : { kind: 'bad', text: 'unreachable', detail };
 }

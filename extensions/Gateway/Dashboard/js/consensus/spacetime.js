@@ -20,16 +20,16 @@ const listedMax = 14;
 const usualSpan = '15000';
 
 const kinds = [
-  ['heartbeat', 'heartbeats', true], ['entries', 'entries', true], ['reply', 'answers', false], ['vote', 'votes', true],
-  ['other', 'snapshots, reads', true], ['lost', 'lost or unseen', true],
+  ['heartbeat', 'heartbeats', true], ['entries', 'entries', true], ['reply', 'responses', false], ['vote', 'votes', true],
+  ['other', 'snapshots, reads', true], ['lost', 'lost or unconfirmed', true],
 ];
 
 export function spaceTimePanel(app) {
-  const span = select([['2000', '2 s'], ['5000', '5 s'], ['15000', '15 s'], ['45000', '45 s']], { name: 'span', 'aria-label': 'How much time is shown' });
+  const span = select([['2000', '2 s'], ['5000', '5 s'], ['15000', '15 s'], ['45000', '45 s']], { name: 'span', 'aria-label': 'Time range' });
   span.value = usualSpan;
-  const hold = h('button', { type: 'button', class: 'plain', 'aria-pressed': 'false', text: 'Hold', on: { click: toggleHold } });
+  const hold = h('button', { type: 'button', class: 'plain', 'aria-pressed': 'false', text: 'Pause', on: { click: toggleHold } });
   const shownKinds = new Set(kinds.filter(([, , isShown]) => isShown).map(([id]) => id));
-  const legend = h('div', { class: 'legend kinds', role: 'group', 'aria-label': 'Which messages are drawn' }, ...kinds.map(([id, text, isShown]) => {
+  const legend = h('div', { class: 'legend kinds', role: 'group', 'aria-label': 'Message types to show' }, ...kinds.map(([id, text, isShown]) => {
     const box = h('input', { type: 'checkbox', checked: isShown, on: {
       change: () => {
         shownKinds[box.checked ? 'add' : 'delete'](id);
@@ -40,12 +40,12 @@ export function spaceTimePanel(app) {
   }));
   const plot = s('svg', { class: 'spacetime', role: 'img', 'aria-label': 'Messages between the nodes over time' });
   const box = h('div', { class: 'plot-box' }, plot);
-  const list = h('ol', { class: 'changes spoken', 'aria-label': 'Votes and losses, the newest first' });
+  const list = h('ol', { class: 'changes spoken', 'aria-label': 'Votes and lost messages, newest first' });
   const frame = panel({
-    title: 'Who said what to whom',
-    hint: 'Each line is a message between two nodes, from when it was sent to when it arrived; what was lost ends half way. Nodes record it only while it is watched.',
+    title: 'Raft messages',
+    hint: 'Each line is a message between two nodes, from send to arrival. A lost message ends halfway. The nodes record messages only while this section is open.',
     tools: [span, hold],
-  }, legend, box, h('h3', { text: 'Votes and losses' }), list);
+  }, legend, box, h('h3', { text: 'Votes and lost messages' }), list);
   const records = new Map();
   let newest = 0;
   let newestSeen = 0;
@@ -82,7 +82,7 @@ export function spaceTimePanel(app) {
   function toggleHold() {
     heldAt = heldAt === null ? now() : null;
     hold.setAttribute('aria-pressed', String(heldAt !== null));
-    setText(hold, heldAt === null ? 'Hold' : 'Go on');
+    setText(hold, heldAt === null ? 'Pause' : 'Resume');
     draw();
   }
 
@@ -149,7 +149,7 @@ export function spaceTimePanel(app) {
 
     listed = key;
     list.replaceChildren(...(found.length === 0
-      ? [h('li', { class: 'muted', text: 'None while this was watched. Kill or cut off the leader to see an election.' })]
+      ? [h('li', { class: 'muted', text: 'None recorded yet. Kill or isolate the leader to see an election.' })]
       : found.map(arrow => h('li', {},
         h('span', { class: 'change-time', text: clockMs(arrow.sentAt ?? arrow.receivedAt) }),
         h('strong', { text: `${arrow.from} → ${arrow.to}` }),
@@ -157,7 +157,7 @@ export function spaceTimePanel(app) {
         arrow.fate !== '' ? h('span', { class: 'tag tag-lost', text: fateText(arrow.fate) }) : null))));
   }
 
-  frame.say('loading', 'Waiting for the nodes to tell …');
+  frame.say('loading', 'Waiting for data from the nodes …');
   return {
     element: frame.element,
     update: () => schedule(draw),
@@ -171,7 +171,7 @@ export function spaceTimePanel(app) {
 }
 
 function fateText(fate) {
-  return fate === 'lost' ? 'lost' : 'not seen to arrive';
+  return fate === 'lost' ? 'lost' : 'unconfirmed';
 }
 
 /** Milliseconds since 1970, with their microseconds. */

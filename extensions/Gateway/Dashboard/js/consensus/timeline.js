@@ -15,7 +15,7 @@ const changesMax = 8;
 export function timelinePanel(app) {
   const plot = s('svg', { class: 'timeline', role: 'img', 'aria-label': 'Roles of the nodes over time' });
   const box = h('div', { class: 'plot-box' }, plot);
-  const changes = h('ol', { class: 'changes', 'aria-label': 'Changes of leadership, the newest first' });
+  const changes = h('ol', { class: 'changes', 'aria-label': 'Leader changes, newest first' });
   const legend = h('ul', { class: 'legend' }, ...['leader', 'candidate', 'follower', 'suspended', 'silent', 'down'].map(role =>
     h('li', {}, h('i', { class: `swatch block seg-${role}`, 'aria-hidden': 'true' }), h('span', { text: roleText(role) }))));
   const span = spanChoice(app);
@@ -55,7 +55,7 @@ export function timelinePanel(app) {
 
     shown = key;
     changes.replaceChildren(...(found.length === 0
-      ? [h('li', { class: 'muted', text: 'No change of leadership in this time.' })]
+      ? [h('li', { class: 'muted', text: 'No leader change in this time range.' })]
       : found.map(each => h('li', {},
         h('span', { class: 'change-time', text: clockMs(each.at) }),
         h('span', { text: changeText(each) })))));
@@ -73,7 +73,7 @@ export function timelinePanel(app) {
 
 function changeText({ leader, term, before, withoutMs }) {
   return leader === null ? `${before} no longer leads`
-    : `${leader} leads term ${term}${withoutMs > 0 ? `, ${ms(withoutMs)} without a leader seen` : ''}`;
+    : `${leader} leads term ${term}${withoutMs > 0 ? `, after ${ms(withoutMs)} without a known leader` : ''}`;
 }
 
 function lane(node, index, points, x, now) {

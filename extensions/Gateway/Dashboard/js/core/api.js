@@ -63,7 +63,7 @@ async function ask(method, url, body, signal, read = JSON.parse, headers = {}) {
       throw error;
     }
 
-    throw new ApiError('the gateway does not answer; is it still running?', 'unreachable', 0);
+    throw new ApiError('the gateway is not responding; check that it is running', 'unreachable', 0);
   }
 
   const text = await response.text();

@@ -19,7 +19,7 @@ export function chart({ title, format, mark = format, isSigned = false, minSpan 
   const plot = s('svg', { class: 'plot', height, role: 'img', 'aria-label': title, preserveAspectRatio: 'none' });
   const legend = h('ul', { class: 'legend' });
   const pointed = h('p', { class: 'pointed', 'aria-hidden': 'true' });
-  const empty = h('p', { class: 'plot-empty', text: 'Nothing measured yet' });
+  const empty = h('p', { class: 'plot-empty', text: 'No data yet' });
   const element = h('figure', { class: 'chart' },
     h('figcaption', {}, h('h3', { text: title }), legend), h('div', { class: 'plot-box' }, plot, empty, pointed));
   let width = 0;

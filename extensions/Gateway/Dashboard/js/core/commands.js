@@ -6,7 +6,7 @@ import { sh } from './shell.js';
 
 /** @typedef {{ curl: string, console?: string, powerShell?: string }} Commands the console and the module have none for some */
 
-const shells = [['curl', 'curl'], ['console', 'Console'], ['powerShell', 'PowerShell']];
+const shells = [['curl', 'curl'], ['console', 'CLI'], ['powerShell', 'PowerShell']];
 
 /**
  * A button that shows commands, each to be copied.
@@ -38,7 +38,7 @@ function showCommands(actions) {
 
 /** @param {string} text */
 export function copyText(text) {
-  navigator.clipboard.writeText(text).then(() => toast('copied'), () => toast('the browser does not let pages copy', 'failed'));
+  navigator.clipboard.writeText(text).then(() => toast('copied'), () => toast('the browser denied access to the clipboard', 'failed'));
 }
 
 /**

@@ -33,6 +33,6 @@ function makeFacts(parent) {
     leader: make('leader', 'fact-leader'),
     term: make('term', 'fact-term'),
     up: make('up', 'fact-up'),
-    rate: make('stored', 'fact-rate'),
+    rate: make('rate', 'fact-rate'),
   };
 }

@@ -2,7 +2,7 @@
 // hours before one now and then, and each at which a role or a term had changed.
 
 /** How far charts and timelines can go back. */
-export const spans = [[5 * 60_000, '5 minutes'], [60 * 60_000, 'an hour'], [6 * 60 * 60_000, '6 hours']];
+export const spans = [[5 * 60_000, '5 minutes'], [60 * 60_000, '1 hour'], [6 * 60 * 60_000, '6 hours']];
 
 const recentMs = spans[0][0];
 const longestMs = spans.at(-1)[0];

@@ -5,18 +5,18 @@ import { openDialog } from './dialog.js';
 
 const help = [
   ['1 … 9, 0', 'Go to a section; 0 is the tenth'],
-  ['/', 'Filter what is shown'],
-  ['n', 'Write a message'],
-  ['↑ ↓', 'Go from message to message in a list; Enter opens one'],
-  ['← →', 'From a message that is open to the one above or below it'],
-  ['?', 'These keys'],
-  ['Esc', 'Close what is open'],
+  ['/', 'Go to the filter'],
+  ['n', 'Publish a message'],
+  ['↑ ↓', 'Select a message in a list; Enter opens it'],
+  ['← →', 'Open the message above or below the open one'],
+  ['?', 'Show these shortcuts'],
+  ['Esc', 'Close the dialog'],
 ];
 
 export function bindKeys(button, router) {
   const show = () => {
     const rows = help.map(([keys, text]) => h('tr', {}, h('th', { scope: 'row' }, h('kbd', { text: keys })), h('td', { text })));
-    const dialog = openDialog('Keys', [h('table', { class: 'keys' }, h('tbody', {}, ...rows))], [
+    const dialog = openDialog('Keyboard shortcuts', [h('table', { class: 'keys' }, h('tbody', {}, ...rows))], [
       h('button', { type: 'button', class: 'plain', text: 'Close', on: { click: () => dialog.close() } }),
     ]);
   };

@@ -6,9 +6,9 @@ import { h, setText } from './dom.js';
 export function showLink(live, element) {
   const dot = h('i', { class: 'dot', 'aria-hidden': 'true' });
   const text = h('span');
-  const retry = h('button', { type: 'button', class: 'plain', text: 'Try now', on: { click: () => live.retry() } });
+  const retry = h('button', { type: 'button', class: 'plain', text: 'Retry now', on: { click: () => live.retry() } });
   element.append(dot, text, retry);
-  const words = { open: 'live', connecting: 'connecting …', waiting: 'gateway gone; trying again' };
+  const words = { open: 'live', connecting: 'connecting …', waiting: 'disconnected; retrying' };
   const show = ({ status }) => {
     dot.className = `dot ${status === 'open' ? 'good' : status === 'waiting' ? 'bad' : 'fair'}`;
     setText(text, words[status]);

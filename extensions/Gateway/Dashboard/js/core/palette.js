@@ -16,8 +16,8 @@ const roleWords = {
   waiting: 'waiting',
   down: 'down',
   suspended: 'suspended',
-  silent: 'no answer',
-  unknown: 'being asked',
+  silent: 'no response',
+  unknown: 'connecting',
 };
 
 export function roleText(role) {

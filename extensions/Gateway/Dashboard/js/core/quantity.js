@@ -18,7 +18,7 @@ export function sizeText(bytes) {
  * @param {string} text
  */
 export function parseTime(text) {
-  return parse(text, times, 'a time is a number with ms, s, m, h or d, such as 7d');
+  return parse(text, times, 'enter a number followed by ms, s, m, h or d, such as 7d');
 }
 
 /**
@@ -26,7 +26,7 @@ export function parseTime(text) {
  * @param {string} text
  */
 export function parseSize(text) {
-  return parse(text, sizes, 'a size is a number of bytes, or one with K, M, G or T, such as 10G');
+  return parse(text, sizes, 'enter a number of bytes, optionally followed by K, M, G or T, such as 10G');
 }
 
 /**
@@ -34,7 +34,7 @@ export function parseSize(text) {
  * @param {string} text
  */
 export function parseCount(text) {
-  return parse(text, [['', 1]], 'a number has nothing but digits');
+  return parse(text, [['', 1]], 'enter a whole number');
 }
 
 function write(value, units) {
@@ -52,7 +52,7 @@ function parse(text, units, rule) {
   const found = units.find(([name]) => name.toLowerCase() === unit?.toLowerCase());
   const value = found ? Number(digits) * found[1] : NaN;
   if (!Number.isSafeInteger(value)) {
-    throw new Error(`“${trimmed}” cannot be read: ${rule}`);
+    throw new Error(`“${trimmed}” is not valid: ${rule}`);
   }
 
   return value;

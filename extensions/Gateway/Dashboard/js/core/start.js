@@ -10,7 +10,7 @@
     const pauseMs = Number(sessionStorage.getItem(pauseKey)) || firstPauseMs;
     sessionStorage.setItem(pauseKey, String(Math.min(pauseMs * 2, longestPauseMs)));
     document.getElementById('main').textContent =
-      `A part of this page did not come from the gateway; it is asked for again in ${pauseMs / 1000} s.`;
+      `Part of this page failed to load. Retrying in ${pauseMs / 1000} s.`;
     setTimeout(reload, pauseMs);
   };
 

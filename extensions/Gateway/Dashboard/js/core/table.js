@@ -5,6 +5,7 @@ import { h, keyed, setText } from './dom.js';
 /**
  * @typedef {object} Column
  * @property {string} title
+ * @property {string} [id] the name in URLs, if it differs from the title
  * @property {(item: any) => string | number | null} value by which it is sorted
  * @property {(item: any) => string} [text] what is shown, where that is not the value itself
  * @property {(item: any) => string} [href] where it leads
@@ -75,8 +76,8 @@ export function sortedTable({ label, columns, keyOf, sortBy = 0, isDescending = 
   };
 }
 
-function nameOf({ title }) {
-  return title.toLowerCase().replaceAll(' ', '-');
+function nameOf({ id, title }) {
+  return id ?? title.toLowerCase().replaceAll(' ', '-');
 }
 
 function makeRow(columns) {

@@ -10,7 +10,7 @@ export function bindTheme(button) {
     const isDark = chosen ? chosen === 'dark' : system.matches;
     document.documentElement.dataset.theme = isDark ? 'dark' : 'light';
     button.textContent = isDark ? '☀' : '☾';
-    button.setAttribute('aria-label', isDark ? 'Change to the light theme' : 'Change to the dark theme');
+    button.setAttribute('aria-label', isDark ? 'Switch to the light theme' : 'Switch to the dark theme');
   };
   button.addEventListener('click', () => {
     chosen = document.documentElement.dataset.theme === 'dark' ? 'light' : 'dark';

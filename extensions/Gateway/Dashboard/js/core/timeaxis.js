@@ -1,4 +1,4 @@
-// How far back a chart goes: the choice, and the marks below it.
+// Time range a chart goes: the choice, and the marks below it.
 
 import { note } from './address.js';
 import { s } from './dom.js';
@@ -14,7 +14,7 @@ const markWidth = 62;
  * @param {{ history: import('./history.js').History }} app
  */
 export function spanChoice(app) {
-  const choice = select(spans.map(([value, text]) => [String(value), text]), { 'aria-label': 'How far back' });
+  const choice = select(spans.map(([value, text]) => [String(value), text]), { 'aria-label': 'Time range' });
   choice.addEventListener('change', () => {
     app.history.spanMs = Number(choice.value);
     note({ span: choice.value === String(spans[0][0]) ? '' : timeText(app.history.spanMs) });

@@ -19,7 +19,7 @@ const ownHeaders = 'wiber-dead-';
 
 export function deadLetters() {
   const button = (text, click, className = 'plain') => h('button', { type: 'button', class: className, text, on: { click } });
-  const all = h('input', { type: 'checkbox', 'aria-label': 'Choose all that are shown', on: { change: () => chooseAll(all.checked) } });
+  const all = h('input', { type: 'checkbox', 'aria-label': 'Select all on this page', on: { change: () => chooseAll(all.checked) } });
   const sendBack = button('Send back', () => act(sendBack, 'send-back'), 'primary');
   const forget = button('Remove', () => act(forget, 'remove'), 'danger');
   const status = h('p', { class: 'hint', role: 'status' });
@@ -27,7 +27,7 @@ export function deadLetters() {
   const older = button('Older', () => turn(next));
   const newest = button('Newest', () => turn(''));
   const rows = h('tbody', { role: 'rowgroup' });
-  const heads = ['Given up', 'From', 'By', 'Attempts', 'Reason', 'Payload'];
+  const heads = ['Dead-lettered', 'From', 'Group', 'Attempts', 'Reason', 'Payload'];
 
   // The roles are said, since a narrow page shows rows as blocks, and browsers take a table apart then.
   const head = h('thead', { role: 'rowgroup' }, h('tr', { role: 'row' },
@@ -67,13 +67,13 @@ export function deadLetters() {
 
   function draw(letters) {
     if (letters.length === 0 && place === '' && next === null) {
-      frame.say('empty', group === '' ? `${topic} has no dead letters.` : `${topic} has no dead letters of the group ${group}.`);
+      frame.say('empty', group === '' ? `${topic} has no dead letters.` : `${topic} has no dead letters from group ${group}.`);
       return;
     }
 
     frame.ready();
     boxes = new Map(letters.map(letter => [h('input', {
-      type: 'checkbox', 'aria-label': `Choose ${placeText(letter.message)}`, on: { change: showChosen },
+      type: 'checkbox', 'aria-label': `Select ${placeText(letter.message)}`, on: { change: showChosen },
     }), letter.message]));
     rows.replaceChildren(...letters.map((letter, i) => letterRow(letter, [...boxes.keys()][i])));
     setHidden(older, next === null);
@@ -98,7 +98,7 @@ export function deadLetters() {
     all.checked = number > 0 && number === boxes.size;
     all.indeterminate = number > 0 && number < boxes.size;
     sendBack.disabled = forget.disabled = commands.disabled = number === 0;
-    setText(status, number === 0 ? `${plural(boxes.size, 'letter')} shown; choose some` : `${count(number)} of ${plural(boxes.size, 'letter')} chosen`);
+    setText(status, number === 0 ? `${plural(boxes.size, 'message')} shown, none selected` : `${count(number)} of ${plural(boxes.size, 'message')} selected`);
   }
 
   async function act(pressed, action) {
@@ -106,7 +106,7 @@ export function deadLetters() {
     const what = plural(letters.length, 'dead letter');
     const isSure = action === 'send-back' || await confirm({
       title: `Remove ${what}?`,
-      text: 'They are deleted and cannot be brought back. Their group has passed them and does not get them again.',
+      text: 'The messages are deleted permanently. Their consumer group has moved past them and will not receive them again.',
       action: 'Remove',
     });
     if (isSure) {
@@ -124,7 +124,7 @@ export function deadLetters() {
       }
 
       [topic, group, place] = wanted;
-      setText(frame.heading, group === '' ? topic : `${topic}, given up by ${group}`);
+      setText(frame.heading, group === '' ? topic : `${topic}, group ${group}`);
       frame.say('loading', 'Loading …');
       load();
     },
@@ -139,9 +139,9 @@ export function deadLetters() {
 async function changeLetters(topic, action, letters) {
   const { done, kept, errors } = await post(path`/cluster/dead-letters/${topic}/${action}`, { letters });
   const text = `${action === 'send-back' ? 'sent back' : 'removed'} ${plural(done, 'dead letter')}`
-    + `${kept > 0 ? `; ${count(kept)} of them are still here too, as the gateway’s token may not delete or too many are deleted` : ''}`;
+    + `${kept > 0 ? `; ${count(kept)} of them also remain in this topic, because the gateway’s token may not delete messages or the limit on deleted messages is reached` : ''}`;
   if (errors.length > 0) {
-    throw new Error(`${text}; not ${plural(errors.length, 'other')}: ${errors[0].error}`);
+    throw new Error(`${text}; ${count(errors.length)} failed: ${errors[0].error}`);
   }
 
   return text;

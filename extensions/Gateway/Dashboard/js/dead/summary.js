@@ -18,16 +18,16 @@ export function deadSummary() {
     sortBy: 4,
     isDescending: true,
     columns: [
-      { title: 'From', value: row => row.from, href: row => addressOf('dead', [row.topic], { group: row.group }), className: 'name' },
-      { title: 'Given up by', value: row => row.group },
+      { title: 'Source topic', id: 'from', value: row => row.from, href: row => addressOf('dead', [row.topic], { group: row.group }), className: 'name' },
+      { title: 'Group', id: 'given-up-by', value: row => row.group },
       { title: 'Last reason', value: row => row.reason, text: reasonText, className: 'extra reason' },
-      { title: 'Letters', value: row => row.count, text: row => count(row.count), className: 'number' },
-      { title: 'Last', value: row => row.newest, text: row => moment(row.newest), className: 'time extra' },
+      { title: 'Messages', id: 'letters', value: row => row.count, text: row => count(row.count), className: 'number' },
+      { title: 'Latest', id: 'last', value: row => row.newest, text: row => moment(row.newest), className: 'time extra' },
     ],
   });
   const rest = h('ul', { class: 'hint' });
   const frame = panel({
-    title: 'Dead letters', hint: 'Messages that a consumer group gave up after its last attempt. They wait in topics whose names end with .dead',
+    title: 'Dead letters', hint: 'Messages that failed every attempt of a consumer group. They are stored in topics whose names end in .dead',
     tools: [list.field],
   }, list.table.element, rest);
   const poll = new Poll(signal => get('/cluster/dead-letters', signal), show, error => frame.say('error', error.message));
@@ -41,14 +41,14 @@ export function deadSummary() {
   function show({ topics }) {
     rows = topics.flatMap(topic => topic.groups.map(group => ({ topic: topic.topic, ...group })));
     if (rows.length === 0) {
-      frame.say('empty', 'No message was given up. Consumers do so where they are told to: wiber run TOPIC --group NAME --attempts 5.');
+      frame.say('empty', 'There are no dead letters. A consumer dead-letters messages if it has an attempt limit: wiber run TOPIC --group NAME --attempts 5.');
       return;
     }
 
     frame.ready();
     draw();
     rest.replaceChildren(...topics.filter(topic => topic.count > topic.counted).map(topic =>
-      h('li', { text: `Of ${topic.topic} the last ${count(topic.counted)} of ${count(topic.count)} messages are counted.` })));
+      h('li', { text: `The counts for ${topic.topic} cover only the last ${count(topic.counted)} of ${count(topic.count)} messages.` })));
   }
 
   return {

@@ -17,7 +17,7 @@ import { askReset } from './reset.js';
 const gapMs = 90_000;
 
 const stateText = {
-  stable: 'stable', rebalancing: 'rebalancing: a partition is on its way to another member', empty: 'empty: it goes on where it was when a member joins',
+  stable: 'stable', rebalancing: 'rebalancing: a partition is moving to another member', empty: 'empty: the next member resumes from the committed offsets',
 };
 
 export function groupDetail(app) {
@@ -28,12 +28,12 @@ export function groupDetail(app) {
   const lags = chart({ title: 'Lag', format: count, mark: shortCount, minSpan: 10, isBroken: (before, at) => at - before > gapMs });
   const members = h('tbody');
   const memberTable = scrollBox('Members', h('table', {}, h('caption', { text: 'Members' }),
-    tableHead(['Member', 'Client', 'Topics', 'Partitions', 'May be silent for']), members));
+    tableHead(['Member', 'Client', 'Topics', 'Partitions', 'Session timeout']), members));
   const partitions = h('tbody');
   const frame = panel({ title: 'Group', back: ['All groups', addressOf('groups')], tools: [span.element, reset, commandButton(() => groupCommands(name)), forget] },
     about.element, lags.element, memberTable,
     scrollBox('Partitions', h('table', {}, h('caption', { text: 'Partitions' }),
-      tableHead(['Topic', 'Partition', 'Next offset', 'End', 'Lag', 'Member']), partitions)));
+      tableHead(['Topic', 'Partition', 'Next offset', 'End offset', 'Lag', 'Member']), partitions)));
   let name = null;
   let group = null;
 
@@ -47,7 +47,7 @@ export function groupDetail(app) {
   function draw({ described, past }) {
     group = described;
     frame.ready();
-    about.show([count(group.lag), stateText[group.state] ?? group.state, group.kind === 'kafka' ? 'Kafka clients' : 'Wiber’s consumers']);
+    about.show([count(group.lag), stateText[group.state] ?? group.state, group.kind === 'kafka' ? 'Kafka clients' : 'Wiber clients']);
     const now = Date.now();
     const { spanMs } = app.history;
     span.update();
@@ -62,7 +62,7 @@ export function groupDetail(app) {
       h('td', { class: 'number', text: each.offset === null ? 'none' : count(each.offset) }),
       h('td', { class: 'number', text: count(each.endOffset) }),
       h('td', { class: `number ${each.lag === 0 ? '' : 'fair'}`, text: count(each.lag) }),
-      h('td', { text: each.member ? each.revoking ? `${each.member}, letting go` : each.member : '–' }))));
+      h('td', { text: each.member ? each.revoking ? `${each.member}, revoking` : each.member : '–' }))));
   }
 
   return {
@@ -83,7 +83,7 @@ export function groupDetail(app) {
 async function deleteGroup(button, name) {
   const isSure = await confirm({
     title: `Delete the group ${name}?`,
-    text: 'Its offsets are forgotten. Messages are not touched.',
+    text: 'The committed offsets are deleted. The messages remain.',
     action: 'Delete group',
   });
   if (!isSure) {

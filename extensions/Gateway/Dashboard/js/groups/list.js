@@ -25,7 +25,7 @@ export function groupList(app) {
       { title: 'Topics', value: group => group.topics.map(each => each.topic).join(', '), className: 'extra reason' },
     ],
   });
-  const frame = panel({ title: 'Consumer groups', hint: 'Lag is what a group has still to do', tools: [list.field] }, found, list.table.element);
+  const frame = panel({ title: 'Consumer groups', hint: 'Lag is the number of messages that a group has not committed yet', tools: [list.field] }, found, list.table.element);
   let groups = [];
   let total = 0;
 
@@ -33,14 +33,14 @@ export function groupList(app) {
     const { text } = list;
     const matching = groups.filter(({ group, topics }) => [group, ...topics.map(each => each.topic)].some(name => name.toLowerCase().includes(text)));
     setText(found, `${text === '' ? plural(total, 'group') : `${count(matching.length)} of ${plural(total, 'group')}`}`
-      + `${total > groups.length ? `; those after the first ${count(groups.length)} by name are not listed` : ''}`);
+      + `${total > groups.length ? `; only the first ${count(groups.length)} by name are listed` : ''}`);
     list.table.update(matching);
   }
 
   showFeed(app.live, 'groups', frame, received => {
     ({ groups, count: total } = received);
     if (total === 0) {
-      frame.say('empty', 'No consumer groups yet. One begins with its first member: wiber receive TOPIC --group NAME.');
+      frame.say('empty', 'No consumer groups yet. A group is created when its first member joins: wiber receive TOPIC --group NAME.');
       return;
     }
 

@@ -17,7 +17,7 @@ export function askReset(group, changed) {
   const topic = select(topics.map(each => [each, each]));
   const to = select([['earliest', 'the oldest message'], ['latest', 'the end'], ['offset', 'an offset'], ['time', 'a time']]);
   const place = h('input', { autocomplete: 'off' });
-  const placeField = field('Begin at', place);
+  const placeField = field('Start at', place);
   const showPlace = () => {
     setHidden(placeField, !['offset', 'time'].includes(to.value));
     place.type = to.value === 'time' ? 'datetime-local' : 'text';
@@ -28,8 +28,8 @@ export function askReset(group, changed) {
   openForm({
     title: `Reset ${group.group}`,
     content: [
-      h('p', { text: group.members.length > 0 ? 'The group has members; the cluster refuses a reset until they have left.' : 'Where its next member begins.' }),
-      field('Topic', topic), field('Go on at', to), placeField,
+      h('p', { text: group.members.length > 0 ? 'The group has active members. Stop them first, or the cluster rejects the reset.' : 'Choose where the next member starts reading.' }),
+      field('Topic', topic), field('Reset to', to), placeField,
     ],
     action: 'Reset',
     tools: [commandButton(() => ({ 'Reset the group': resetCommands(group.group, read()) }))],
@@ -37,7 +37,7 @@ export function askReset(group, changed) {
     work: async () => post(path`/v1/groups/${group.group}/reset`, read()),
     done: () => {
       changed();
-      return `${group.group} goes on at ${placeField.hidden ? to.value : place.value} of ${topic.value}`;
+      return `reset ${group.group} to ${placeField.hidden ? to.value : place.value} in ${topic.value}`;
     },
   });
 }
@@ -52,7 +52,7 @@ function target(to, place) {
   }
 
   if (!/^\d+$/.test(place)) {
-    throw new Error('give an offset to begin at');
+    throw new Error('enter an offset');
   }
 
   return { offset: Number(place) };

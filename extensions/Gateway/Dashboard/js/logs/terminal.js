@@ -35,7 +35,7 @@ export class Terminal {
       click: () => {
         this.#isPaused = !this.#isPaused;
         pause.setAttribute('aria-pressed', String(this.#isPaused));
-        setText(pause, this.#isPaused ? 'Go on' : 'Pause');
+        setText(pause, this.#isPaused ? 'Resume' : 'Pause');
         schedule(this.#draw);
       },
     } });
@@ -111,7 +111,7 @@ export class Terminal {
 
   #draw = () => {
     if (this.#isPaused) {
-      setText(this.#status, `${count(this.#waiting.length)} lines wait`);
+      setText(this.#status, `${count(this.#waiting.length)} new lines`);
       return;
     }
 

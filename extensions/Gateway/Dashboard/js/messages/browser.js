@@ -155,7 +155,7 @@ export function browserPanel(app, { tools, sendAgain }) {
       table.show(messages);
     }
 
-    setText(status, `${messages.length === 0 ? 'Nothing found yet' : `${plural(messages.length, 'message')} found`}; looked through ${part} …`);
+    setText(status, `${messages.length === 0 ? 'Nothing found yet' : `${plural(messages.length, 'message')} found`}; searched ${part} …`);
     setHidden(stop, false);
   }
 
@@ -176,14 +176,14 @@ export function browserPanel(app, { tools, sendAgain }) {
 
     const hasPages = view.page !== '' || next !== '';
     if (found.messages.length === 0) {
-      say('empty', isStopped ? 'Stopped before anything was found.' : view.page !== '' ? 'There are no more messages.' : 'No message matches.');
+      say('empty', isStopped ? 'The search was stopped before it found a message.' : view.page !== '' ? 'There are no more messages.' : 'No message matches.');
       setHidden(pages, !hasPages);
       return;
     }
 
     ready();
     setHidden(pages, !hasPages);
-    setText(status, `${plural(found.messages.length, 'message')} of ${topic}, ${isNewest ? 'the newest first' : 'the oldest first'}`
+    setText(status, `${plural(found.messages.length, 'message')} in ${topic}, ${isNewest ? 'newest first' : 'oldest first'}`
       + `${isStopped ? '; the search was stopped' : ''}`);
   }
 
@@ -201,7 +201,7 @@ export function browserPanel(app, { tools, sendAgain }) {
 
   function sayWhyNoTopic() {
     if (app.topicsState === 'known') {
-      say('empty', 'There are no topics yet. The first message that is written makes one.');
+      say('empty', 'There are no topics yet. Publish a message to create one.');
     } else if (app.topicsState === 'failed') {
       say('error', app.topicsFailure);
     } else {
@@ -243,7 +243,7 @@ export function browserPanel(app, { tools, sendAgain }) {
         return;
       }
 
-      hiddenLine.replaceChildren(`Your message is stored, and hidden here by the filter: ${conditions}. `,
+      hiddenLine.replaceChildren(`Your message was stored, but the filter hides it: ${conditions}. `,
         h('button', { type: 'button', class: 'plain', text: 'Show it', on: {
           click: () => go({ ...view, open: placeOf(stored) }, { isOpened: true }),
         } }));

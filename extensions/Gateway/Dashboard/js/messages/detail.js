@@ -57,7 +57,7 @@ export function openMessage(message, { changed = () => {}, closed = () => {}, se
         dialog.close();
         sendAgain(whole);
       }))
-      : button('Show under Messages', () => {
+      : button('Show in Messages', () => {
         dialog.close();
         visit(addressOfView({ ...viewOfTopic(topic), open: `${partition}@${offset}` }));
       }),
@@ -77,7 +77,7 @@ export function openMessage(message, { changed = () => {}, closed = () => {}, se
       ? await get(url, undefined, undefined, headsOf(payloadCharsMax))
       : await get(url, undefined, parseMessages);
     if (answer.messages[0]?.offset !== offset) {
-      throw new Error(`${place} is not there: it was deleted, its time was over, or it was never stored.`);
+      throw new Error(`${place} was not found: it was deleted, has expired, or was never stored.`);
     }
 
     [known] = answer.messages;
@@ -117,7 +117,7 @@ export function openMessage(message, { changed = () => {}, closed = () => {}, se
   async function deleteMessage() {
     const isSure = await confirm({
       title: 'Delete this message?',
-      text: `${place} is shown by no read any more. The offsets of the others stay.`,
+      text: `${place} will no longer be returned by any read. The other messages keep their offsets.`,
       action: 'Delete message',
     });
     if (!isSure) {
@@ -154,7 +154,7 @@ function fieldList(message, find) {
       typeof header.value === 'string' ? { header: `${header.name}:${header.value}` } : null]),
     ['Sender', sender, { sender }], ['Recipient', recipient, { recipient }], ['Id', message.id],
     ['Stored', withBound(message.timestamp, message.timestampBoundMs)],
-    ['Sender’s time', message.clientTimestamp && moment(message.clientTimestamp)],
+    ['Client time', message.clientTimestamp && moment(message.clientTimestamp)],
     ['Corrected time', withBound(message.correctedTimestamp, message.correctedBoundMs)],
     ['Content type', message.contentType ?? (message.encoding ? 'bytes' : 'text')], ['Hybrid clock', message.hlc], ['Term', message.term],
   ].filter(([, value]) => value !== null && value !== undefined && value !== '');

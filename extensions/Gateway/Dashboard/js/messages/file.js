@@ -24,13 +24,13 @@ export function publishFile(shownTopic, stored) {
   const topic = h('input', { name: 'topic', list: 'topics', required: true, autocomplete: 'off', spellcheck: 'false', value: shownTopic });
   const file = h('input', { name: 'file', type: 'file', required: true });
   const kind = select([
-    ['json', 'JSON lines: a message each, as “Take out” writes them'], ['lines', 'text: a message a line'], ['one', 'one message'],
+    ['json', 'JSON Lines, as written by Export'], ['lines', 'text, one message per line'], ['one', 'a single message'],
   ], { name: 'kind' });
   const status = h('p', { class: 'hint', role: 'status' });
   const start = h('button', { type: 'submit', class: 'primary', text: 'Publish file', form: 'publish-file' });
   const close = h('button', { type: 'button', class: 'plain', text: 'Close', on: { click: () => dialog.close() } });
-  const form = h('form', { class: 'stack', id: 'publish-file', 'aria-label': 'A file to publish' },
-    field('Topic', topic), field('File', file), field('It is', kind), status);
+  const form = h('form', { class: 'stack', id: 'publish-file', 'aria-label': 'File to publish' },
+    field('Topic', topic), field('File', file), field('Format', kind), status);
   const dialog = openDialog('Publish a file', [form], [close, start]);
   let isOpen = true;
   dialog.addEventListener('close', () => {
@@ -44,7 +44,7 @@ export function publishFile(shownTopic, stored) {
     start.disabled = true;
     const sum = { sent: 0, duplicates: 0, last: null };
     const words = () => `${plural(sum.sent - sum.duplicates, 'message')} stored`
-      + `${sum.duplicates === 0 ? '' : `, ${count(sum.duplicates)} were there already`}`;
+      + `${sum.duplicates === 0 ? '' : `, ${count(sum.duplicates)} skipped as duplicates`}`;
     try {
       for await (const { body, lines } of bodiesOf(file.files[0], kind.value)) {
         if (!isOpen) {
@@ -60,7 +60,7 @@ export function publishFile(shownTopic, stored) {
 
       setText(status, sum.last === null ? 'The file is empty.' : `${words()}.`);
     } catch (error) {
-      setText(status, `${error.message}. ${words()} before that.`);
+      setText(status, `${error.message}. ${words()} before the error.`);
     }
 
     start.disabled = false;
@@ -116,13 +116,13 @@ function ofLine(line, number) {
   try {
     return publishedLine(line);
   } catch (error) {
-    throw new Error(`line ${count(number)} is no message: ${error.message}`);
+    throw new Error(`line ${count(number)} is not a valid message: ${error.message}`);
   }
 }
 
 async function wholeFile(file) {
   if (file.size > oneBytesMax) {
-    throw new Error(`a message cannot be as long as this file: ${count(file.size)} bytes`);
+    throw new Error(`the file is too large for one message: ${count(file.size)} bytes`);
   }
 
   const bytes = new Uint8Array(await file.arrayBuffer());

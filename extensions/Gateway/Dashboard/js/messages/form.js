@@ -1,4 +1,4 @@
-// Which messages: the fields of the browser's form.
+// Message filter: the fields of the browser's form.
 
 import { h, setHidden, setText } from '../core/dom.js';
 import { count } from '../core/format.js';
@@ -21,11 +21,11 @@ export function viewForm(submitted) {
   const topic = h('input', { name: 'topic', list: 'topics', required: true, autocomplete: 'off', spellcheck: 'false' });
   const from = select([['latest', 'the newest'], ['earliest', 'the oldest'], ['offset', 'an offset']], { name: 'from' });
   const offset = h('input', { name: 'offset', inputmode: 'numeric', pattern: '[0-9]*', title: 'a number' });
-  const offsetField = field('Begin at', offset);
+  const offsetField = field('Start at', offset);
   const text = h('input', { name: 'text', type: 'search', autocomplete: 'off', spellcheck: 'false', 'data-key': 'filter' });
   const live = h('input', { type: 'checkbox', name: 'live', id: 'browse-live' });
   const partition = select([['', 'all']], { name: 'partition' });
-  const limit = select(pageSizes.map(each => [String(each), `${count(each)} a page`]), { name: 'limit', 'aria-label': 'Messages a page' });
+  const limit = select(pageSizes.map(each => [String(each), `${count(each)} per page`]), { name: 'limit', 'aria-label': 'Messages per page' });
   const inputs = Object.fromEntries(fields.map(([name, , props]) =>
     [name, h('input', { name, autocomplete: 'off', spellcheck: 'false', ...props })]));
   const summary = h('summary', { text: 'More filters' });
@@ -33,7 +33,7 @@ export function viewForm(submitted) {
     h('div', { class: 'filter' },
       ...fields.map(([name, label]) => field(label, inputs[name]))));
   const clear = h('button', { type: 'button', class: 'quiet', text: 'Clear filter' });
-  const element = h('form', { class: 'view-form', 'aria-label': 'Which messages' },
+  const element = h('form', { class: 'view-form', 'aria-label': 'Message filter' },
     h('div', { class: 'filter' },
       field('Topic', topic, 'grow'), field('Partition', partition), field('From', from), offsetField, field('Text in payload', text, 'grow'),
       h('div', { class: 'filter-buttons' },

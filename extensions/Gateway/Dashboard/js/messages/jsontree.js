@@ -55,7 +55,7 @@ function addMembers(parent, members, depth) {
   const to = Math.min(from + membersMax, members.length);
   parent.append(...members.slice(from, to).map((member, i) => node(member, depth, from + i === members.length - 1)));
   if (to < members.length) {
-    const more = h('button', { type: 'button', class: 'quiet', text: `Show more of ${count(members.length - to)}`, on: {
+    const more = h('button', { type: 'button', class: 'quiet', text: `Show more (${count(members.length - to)} left)`, on: {
       click: () => {
         more.remove();
         addMembers(parent, members, depth);

@@ -37,10 +37,10 @@ export class LiveTail {
     let place = cursor;
     const { topic } = view;
     const command = () => ({ ...liveConditions(view), ...placeParameters(place), isThinned: true });
-    this.tell(`Live: waiting for messages of ${topic}`);
+    this.tell(`Live: waiting for messages in ${topic}`);
     this.#end = this.app.live.follow(this.id, command, frame => {
       if (frame.type === 'notice') {
-        this.tell(frame.hasEnded ? `Not live: ${frame.detail}; trying again …` : `Live: ${frame.detail}`);
+        this.tell(frame.hasEnded ? `Not live: ${frame.detail}; retrying …` : `Live: ${frame.detail}`);
         return;
       }
 
@@ -86,8 +86,8 @@ export class LiveTail {
     this.#times = this.#times.filter(each => now - each.at < rateWindowMs);
     const recent = this.#times.reduce((sum, each) => sum + each.count, 0) * 1000 / rateWindowMs;
     this.tell(`Live: ${count(this.#received)} received, ${rate(recent)}`
-      + `${this.#leftOut === 0 ? '' : `; ${count(this.#leftOut)} came too fast to be shown`}`
-      + `${isHeld ? '; held while you are at a message' : ''}`);
+      + `${this.#leftOut === 0 ? '' : `; ${count(this.#leftOut)} arrived too fast to display`}`
+      + `${isHeld ? '; paused while a message has the pointer or focus' : ''}`);
     this.table.element.dataset.received = String(this.#received);
   };
 }

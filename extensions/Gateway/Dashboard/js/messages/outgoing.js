@@ -37,7 +37,7 @@ export function publishedLine(line) {
   const message = JSON.parse(line);
   const payload = memberOf(line, 'payload');
   if (payload === undefined) {
-    throw new Error('it has no "payload"');
+    throw new Error('the "payload" field is missing');
   }
 
   // What a stored message calls its timestamp is the leader's.
@@ -69,7 +69,7 @@ export function parseHeaderLines(lines) {
     const colon = line.indexOf(':');
     const name = line.slice(0, colon).trim();
     if (colon < 1 || headers.has(name)) {
-      throw new Error(colon < 1 ? `a header is written as name: value, not "${line}"` : `header ${name} is there twice`);
+      throw new Error(colon < 1 ? `invalid header "${line}": use name: value` : `duplicate header ${name}`);
     }
 
     headers.set(name, line.slice(colon + 1).trim());
@@ -91,6 +91,6 @@ function requireJson(payload) {
   try {
     JSON.parse(payload);
   } catch (error) {
-    throw new Error(`the payload is no JSON: ${error.message}`);
+    throw new Error(`the payload is not valid JSON: ${error.message}`);
   }
 }

@@ -42,7 +42,7 @@ function inParts(box, length, partMax, unit, textOf) {
 
   const more = h('button', { type: 'button', class: 'plain' });
   const label = () => {
-    more.textContent = `Show more of ${count(length - shown)} ${unit}`;
+    more.textContent = `Show more (${count(length - shown)} ${unit} left)`;
   };
   more.addEventListener('click', () => {
     text.append(textOf(shown, shown + partMax));

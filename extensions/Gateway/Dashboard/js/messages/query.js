@@ -4,7 +4,7 @@
 export function timeText(local) {
   const time = new Date(local);
   if (Number.isNaN(time.getTime())) {
-    throw new Error('give a time to begin at');
+    throw new Error('enter a start time');
   }
 
   return time.toISOString();
@@ -43,5 +43,5 @@ export function partLookedThrough({ before, cursor, nextOffset, endOffset: ownEn
   const part = before ? 1 - parseInt(before, 10) / commitIndex
     : ownEnd === undefined ? read() / endOffset
     : nextOffset / ownEnd;
-  return part >= 0 && part <= 1 ? `${Math.floor(part * 100)} %` : 'a part';
+  return part >= 0 && part <= 1 ? `${Math.floor(part * 100)} %` : 'part of the topic';
 }

@@ -19,8 +19,8 @@ export function showSaved(view) {
     name.value = [view.topic, describeConditions(view)].filter(Boolean).join(', ').slice(0, 100);
   }
 
-  const form = h('form', { class: 'filter', 'aria-label': 'Save what is shown' },
-    field('Save what is shown as', name, 'grow'),
+  const form = h('form', { class: 'filter', 'aria-label': 'New saved filter' },
+    field('Save the current filter as', name, 'grow'),
     h('button', { type: 'submit', class: 'primary', text: 'Save', disabled: view === null }));
   const dialog = openDialog('Saved filters', [list, form], [
     h('button', { type: 'button', class: 'plain', text: 'Close', on: { click: () => dialog.close() } }),
@@ -59,6 +59,6 @@ function write(saved) {
   try {
     localStorage.setItem(key, JSON.stringify(saved));
   } catch {
-    toast('this browser keeps nothing for this page; copy the address instead', 'failed');
+    toast('browser storage is unavailable; copy the URL instead', 'failed');
   }
 }

@@ -14,7 +14,7 @@ export function messagesSection(app) {
   const browser = browserPanel(app, {
     tools: [
       button('Saved filters', () => showSaved(browser.view)),
-      button('Take out', () => browser.view && takeOut(browser.view)),
+      button('Export', () => browser.view && takeOut(browser.view)),
       commandButton(() => {
         if (!browser.view) {
           throw new Error('there is no topic to read yet');
@@ -24,7 +24,7 @@ export function messagesSection(app) {
         return { 'Read these messages': readCommands(browser.view, partitions) };
       }),
       button('Publish file', () => publishFile(browser.view?.topic ?? '', browser.showStored)),
-      button('Write', () => publish.open(), { class: 'primary', 'data-key': 'write' }),
+      button('New message', () => publish.open(), { class: 'primary', 'data-key': 'write' }),
     ],
     sendAgain: message => publish.sendAgain(message),
   });

@@ -15,7 +15,7 @@ const counts = [100, 1_000, 10_000, 100_000];
 const charsMax = 256 << 20;
 
 const formats = {
-  jsonl: { label: 'JSON lines: all of each message', type: 'application/x-ndjson', head: '', line: message => `${messageJson(message)}\n` },
+  jsonl: { label: 'JSON Lines, with all fields', type: 'application/x-ndjson', head: '', line: message => `${messageJson(message)}\n` },
   csv: { label: 'CSV, for spreadsheets', type: 'text/csv', head: csvHead, line: csvLine },
 };
 
@@ -32,11 +32,11 @@ export function takeOut(view) {
   const close = h('button', { type: 'button', class: 'plain', text: 'Close', on: { click: () => dialog.close() } });
   const ending = new AbortController();
   const conditions = describeConditions(view);
-  const form = h('form', { class: 'stack', id: 'take-out', 'aria-label': 'A file of messages' },
-    h('p', { text: `Messages of ${view.topic}${conditions === '' ? '' : ` with ${conditions}`}, from the first of this page on, `
-      + `${view.from === 'latest' ? 'the newest' : 'the oldest'} first.` }),
+  const form = h('form', { class: 'stack', id: 'take-out', 'aria-label': 'Export options' },
+    h('p', { text: `Exports messages from ${view.topic}${conditions === '' ? '' : ` with ${conditions}`}, starting with the first on this page, `
+      + `${view.from === 'latest' ? 'newest' : 'oldest'} first.` }),
     field('Format', format), field('At most', limit), status);
-  const dialog = openDialog('Take out', [form], [close, start]);
+  const dialog = openDialog('Export', [form], [close, start]);
   dialog.addEventListener('close', () => ending.abort());
   form.addEventListener('submit', async event => {
     event.preventDefault();
@@ -70,5 +70,5 @@ async function save(view, format, signal, tell) {
   const url = URL.createObjectURL(new Blob(parts, { type }));
   h('a', { href: url, download: `${view.topic.replace(/[^\w.-]/g, '_')}.${format}` }).click();
   URL.revokeObjectURL(url);
-  tell(`${plural(found, 'message')} saved${chars > charsMax ? '; that is as much as fits into one file' : ''}`);
+  tell(`${plural(found, 'message')} saved${chars > charsMax ? '; the file size limit was reached' : ''}`);
 }

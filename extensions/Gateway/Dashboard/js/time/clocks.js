@@ -13,14 +13,14 @@ export function clocksPanel(app) {
   const peers = h('tbody');
   const table = (caption, heads, body) => scrollBox(caption, h('table', {},
     h('caption', { text: caption }), tableHead(heads), body));
-  const frame = panel({ title: 'Clocks', hint: 'Messages get their times from the leader’s synchronized clock', tools: [commandButton(() => clockCommands(ids)), all] },
-    table('Nodes', ['Node', 'State', 'Wall clock off by', 'Bound', 'Drift', 'Round trip', 'Last measured', ''], rows),
-    table('What each has measured of the others', ['Node', 'Of', 'Clock apart by', 'Round trip', 'Drift', 'Last round'], peers));
+  const frame = panel({ title: 'Clocks', hint: 'Message timestamps come from the leader’s synchronized clock', tools: [commandButton(() => clockCommands(ids)), all] },
+    table('Nodes', ['Node', 'State', 'Wall clock offset', 'Bound', 'Drift', 'Round trip', 'Last measured', ''], rows),
+    table('Peer measurements', ['Node', 'Peer', 'Clock offset', 'Round trip', 'Drift', 'Last round'], peers));
   let ids = [];
   showFeed(app.live, 'time', frame, ({ nodes }) => {
     ids = nodes.map(node => node.node);
     if (nodes.length === 0) {
-      frame.say('empty', 'No node answers.');
+      frame.say('empty', 'No node is responding.');
       return;
     }
 
@@ -48,7 +48,7 @@ function clockCommands(ids) {
       console: 'wiber time sync',
       powerShell: 'Sync-WiberTime',
     },
-    'Show them': { curl: curl('GET', '/v1/time'), console: 'wiber time', powerShell: 'Get-WiberTime' },
+    'Show the clocks': { curl: curl('GET', '/v1/time'), console: 'wiber time', powerShell: 'Get-WiberTime' },
   };
 }
 
@@ -59,7 +59,7 @@ function cells(names) {
 
 function makeRow(node) {
   const parts = cells(['state', 'offset', 'bound', 'drift', 'delay', 'last']);
-  const sync = h('button', { type: 'button', class: 'plain', text: 'Measure', 'aria-label': `Let ${node.node} measure now`, on: {
+  const sync = h('button', { type: 'button', class: 'plain', text: 'Measure', 'aria-label': `Measure clocks from ${node.node}`, on: {
     click: () => perform(sync, () => post(path`/cluster/node/${node.node}/sync-time`), answer => `${answer.node}: ${answer.action}`),
   } });
   parts.element = h('tr', {}, h('th', { scope: 'row', text: node.node }), ...Object.values(parts), h('td', {}, sync));
@@ -70,7 +70,7 @@ function showRow(row, node) {
   setText(row.state, node.source && node.source !== node.node ? `${node.state} ${node.source}` : node.state);
   row.state.className = node.state === 'unsynchronized' || node.inBound === false ? 'bad' : node.state === 'holdover' ? 'fair' : 'good';
   setText(row.offset, signedUs(node.offsetUs));
-  setText(row.bound, node.boundUs === null ? 'none' : node.state === 'leading' ? 'is cluster time' : `± ${us(node.boundUs)}`);
+  setText(row.bound, node.boundUs === null ? 'none' : node.state === 'leading' ? 'reference' : `± ${us(node.boundUs)}`);
   setText(row.drift, ppm(node.driftPpm));
   setText(row.delay, us(node.delayUs));
   setText(row.last, node.lastSync ? `${moment(node.lastSync)}, ${count(node.successfulSyncs)} of ${count(node.syncAttempts)} rounds` : 'never');
@@ -86,7 +86,7 @@ function showPair(row, { peer }) {
   setText(row.offset, peer.offsetUs === null ? '–' : `${signedUs(peer.offsetUs)} ± ${us(peer.offsetBoundUs)}`);
   setText(row.delay, us(peer.delayUs));
   setText(row.drift, ppm(peer.driftPpm));
-  setText(row.note, peer.liar ? `contradicts the others by ${us(peer.outsideUs)}` : peer.reached ? 'answered' : 'did not answer');
+  setText(row.note, peer.liar ? `outlier by ${us(peer.outsideUs)}` : peer.reached ? 'responded' : 'no response');
   row.note.className = peer.liar ? 'bad' : peer.reached ? 'good' : 'fair';
 }
 

@@ -15,10 +15,10 @@ export function correctionPanel(app) {
       show();
     },
   } });
-  const form = h('form', { class: 'stack', 'aria-label': 'A time to correct' },
-    field('A time', time), field('Read from the wall clock of', node),
+  const form = h('form', { class: 'stack', 'aria-label': 'Timestamp to correct' },
+    field('Timestamp', time), field('Read from the wall clock of', node),
     h('div', { class: 'filter-buttons' }, h('button', { type: 'submit', class: 'primary', text: 'Correct' }), now), answer);
-  const frame = panel({ title: 'Timestamp correction', hint: 'What a time of a machine is in cluster time' }, form);
+  const frame = panel({ title: 'Timestamp correction', hint: 'Convert a node’s wall-clock time to cluster time' }, form);
   let clocks = new Map();
   form.addEventListener('submit', event => {
     event.preventDefault();
@@ -35,7 +35,7 @@ export function correctionPanel(app) {
     }
 
     if (ids.length === 0) {
-      frame.say('empty', 'No node answers.');
+      frame.say('empty', 'No node is responding.');
     } else {
       frame.ready();
     }
@@ -45,7 +45,7 @@ export function correctionPanel(app) {
     const timeUs = parseTime(time.value);
     const clock = clocks.get(node.value);
     if (timeUs === null || !clock) {
-      setText(answer, 'Give a date such as 2026-01-31T12:00:00Z, or seconds since 1970.');
+      setText(answer, 'Enter a date such as 2026-01-31T12:00:00Z, or seconds since 1970.');
       answer.className = 'answer bad';
       return;
     }

@@ -19,16 +19,16 @@ export function orderingPanel(app) {
   const windowMs = select([['2000', '2 s'], ['5000', '5 s'], ['10000', '10 s'], ['30000', '30 s']], { name: 'window' });
   const toggle = h('button', { type: 'submit', class: 'primary', text: 'Read' });
   const status = h('p', { class: 'hint', role: 'status' });
-  const given = h('ol', { class: 'given', 'aria-label': 'Given out, the newest first' });
-  const form = h('form', { class: 'filter', 'aria-label': 'A read in the order of timestamps' },
-    field('Topic', topic, 'grow'), field('Hold back for', windowMs), h('div', { class: 'filter-buttons' }, toggle));
-  const frame = panel({ title: 'Ordering buffer', hint: 'Reads in the order of timestamps hold messages back until none that belongs in front can come' },
-    scrollBox('What the nodes hold', h('table', {},
-      tableHead(['Node', 'Reads', 'Held', 'Oldest', 'Given out', 'Reordered', 'Late', '']), rows)),
-    held, h('h3', { text: 'Watch one' }), topics, form, status, given);
+  const given = h('ol', { class: 'given', 'aria-label': 'Delivered messages, newest first' });
+  const form = h('form', { class: 'filter', 'aria-label': 'Timestamp-ordered read' },
+    field('Topic', topic, 'grow'), field('Reorder window', windowMs), h('div', { class: 'filter-buttons' }, toggle));
+  const frame = panel({ title: 'Ordering buffer', hint: 'A timestamp-ordered read buffers each message until no earlier one can arrive' },
+    scrollBox('Buffers by node', h('table', {},
+      tableHead(['Node', 'Reads', 'Buffered', 'Oldest', 'Delivered', 'Reordered', 'Late', '']), rows)),
+    held, h('h3', { text: 'Try an ordered read' }), topics, form, status, given);
   showFeed(app.live, 'ordering', frame, ({ nodes }) => {
     if (nodes.length === 0) {
-      frame.say('empty', 'No node answers.');
+      frame.say('empty', 'No node is responding.');
       return;
     }
 
@@ -39,7 +39,7 @@ export function orderingPanel(app) {
     const all = [...ids].map(id => nodes.find(node => node.node === id) ?? { node: id });
     keyed(rows, all, node => node.node, makeRow, showRow);
     held.replaceChildren(...nodes.flatMap(node => node.next).slice(0, 12).map(each => h('li', {
-      text: `${each.topic}/${each.partition} @ ${each.offset} waits since ${moment(each.timestamp)}`,
+      text: `${each.topic}/${each.partition} @ ${each.offset} buffered since ${moment(each.timestamp)}`,
     })));
   });
 
@@ -59,8 +59,8 @@ export function orderingPanel(app) {
     received = 0;
     waiting = [];
     given.replaceChildren();
-    setText(toggle, 'End');
-    setText(status, 'Reading what is stored from now on …');
+    setText(toggle, 'Stop');
+    setText(status, 'Waiting for new messages …');
     const command = { topic: topic.value.trim(), windowMs: Number(windowMs.value) };
     end = app.live.follow('ordered', () => command, frameReceived => {
       if (frameReceived.type === 'notice') {
@@ -76,7 +76,7 @@ export function orderingPanel(app) {
 
   function showGiven() {
     if (end !== null) {
-      setText(status, `${count(received)} given out in the order of their timestamps`);
+      setText(status, `${count(received)} delivered in timestamp order`);
     }
 
     given.prepend(...waiting.toReversed().map(line));
@@ -138,7 +138,7 @@ function showRow(row, node) {
 async function forceDelivery(button, node, topic = '') {
   const isSure = await confirm({
     title: `Force delivery at ${node}?`,
-    text: 'Everything that is held goes out at once. What belongs in front of it and comes later is marked as late.',
+    text: 'All buffered messages are delivered immediately. A message with an earlier timestamp that arrives afterwards is marked as late.',
     action: 'Force delivery',
   });
   if (isSure) {

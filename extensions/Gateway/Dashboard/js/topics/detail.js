@@ -13,7 +13,7 @@ import { topicCommands } from './commands.js';
 import { askSettings, deleteTopic, emptyTopic } from './forms.js';
 import { keptText } from './settings.js';
 
-const acksText = { quorum: 'a majority of the nodes', leader: 'the leader', none: 'nobody' };
+const acksText = { quorum: 'a majority of the nodes', leader: 'the leader', none: 'no acknowledgement' };
 
 export function topicDetail(app) {
   const button = (text, click, className = 'plain') => h('button', { type: 'button', class: className, text, on: { click } });
@@ -25,10 +25,10 @@ export function topicDetail(app) {
   // The link to dead letters appears and disappears, so it is last: it must not shift Empty and Delete.
   const actions = h('div', { class: 'panel-tools' },
     messages, button('Settings', () => askSettings(topic, () => poll.start())), commandButton(() => topicCommands(name)), empty, forget, dead);
-  const about = facts(['Messages', 'Size on each node', 'Stored', 'Kept', 'Largest message', 'A publish waits for']);
+  const about = facts(['Messages', 'Size per node', 'Publish rate', 'Retention', 'Maximum message size', 'A publish waits for']);
   const partitions = h('tbody');
   const frame = panel({ title: 'Topic', back: ['All topics', addressOf('topics')] }, actions, about.element,
-    scrollBox('Partitions', h('table', {}, tableHead(['Partition', 'First offset', 'End', 'Messages']), partitions)));
+    scrollBox('Partitions', h('table', {}, tableHead(['Partition', 'First offset', 'End offset', 'Messages']), partitions)));
   const groups = groupsOfTopic(app);
   let name = null;
   let topic = null;
@@ -73,7 +73,7 @@ function groupsOfTopic(app) {
       { title: 'Group', value: group => group.group, href: group => addressOf('groups', [group.group]), className: 'name' },
       { title: 'State', value: group => group.state },
       { title: 'Members', value: group => group.memberCount, className: 'number extra' },
-      { title: 'Lag here', value: group => group.lagHere, text: group => count(group.lagHere), className: 'number' },
+      { title: 'Lag', value: group => group.lagHere, text: group => count(group.lagHere), className: 'number' },
     ],
   });
   const frame = panel({ title: 'Consumer groups' }, table.element);

@@ -19,12 +19,12 @@ export function askNewTopic() {
   openForm({
     title: 'New topic',
     content: [field('Name', name), ...settings.elements],
-    action: 'Make topic',
-    tools: [commandButton(() => ({ 'Make this topic': makeCommands(name.value.trim(), settings.read()) }))],
+    action: 'Create topic',
+    tools: [commandButton(() => ({ 'Create this topic': makeCommands(name.value.trim(), settings.read()) }))],
     work: () => post('/v1/topics', { topic: name.value.trim(), ...settings.read() }),
     done: made => {
       visit(addressOf('topics', [made.topic]));
-      return `made the topic ${made.topic}`;
+      return `created topic ${made.topic}`;
     },
   });
 }
@@ -52,7 +52,7 @@ export function askSettings(topic, changed) {
 export async function emptyTopic(button, topic, changed) {
   const isSure = await confirm({
     title: `Empty ${topic.topic}?`,
-    text: `Its ${count(topic.messageCount)} messages are deleted and cannot be brought back. Settings and consumer groups stay.`,
+    text: `Its ${count(topic.messageCount)} messages are deleted permanently. The settings and consumer groups remain.`,
     action: 'Delete all messages',
   });
   if (isSure) {
@@ -73,7 +73,7 @@ async function removeMessages(topic) {
 export async function deleteTopic(button, topic) {
   const isSure = await confirm({
     title: `Delete ${topic.topic}?`,
-    text: `The topic goes with its ${count(topic.messageCount)} messages and the offsets of its consumer groups.`,
+    text: `This deletes the topic, its ${count(topic.messageCount)} messages and its consumer group offsets.`,
     action: 'Delete topic',
   });
   if (isSure) {
@@ -89,22 +89,22 @@ export async function deleteTopic(button, topic) {
 
 function settingsFields(values, isNew) {
   const text = (name, placeholder, props) => h('input', { name, value: values[name], placeholder, autocomplete: 'off', ...props });
-  const partitions = text('partitions', 'as cluster.toml says', { inputmode: 'numeric' });
-  const time = text('time', 'for ever');
+  const partitions = text('partitions', 'default from cluster.toml', { inputmode: 'numeric' });
+  const time = text('time', 'unlimited');
   const size = text('size', 'no limit');
   const messages = text('messages', 'no limit', { inputmode: 'numeric' });
   const largest = text('largest', '1M');
   const acks = select([
-    ...isNew ? [['', 'a majority of the nodes']] : [['quorum', 'a majority of the nodes']], ['leader', 'the leader'], ['none', 'nobody'],
+    ...isNew ? [['', 'a majority of the nodes']] : [['quorum', 'a majority of the nodes']], ['leader', 'the leader'], ['none', 'no acknowledgement'],
   ], { name: 'acks' });
   acks.value = values.acks;
   return {
     elements: [
-      field(isNew ? 'Partitions' : 'Partitions; can only grow', partitions),
-      field('Keep messages for, such as 7d or 12h', time),
-      field('Keep in each partition at most, such as 10G', size),
-      field('Keep in each partition so many messages', messages),
-      field('Largest message, up to 1M', largest),
+      field(isNew ? 'Partitions' : 'Partitions (can only increase)', partitions),
+      field('Retention time, such as 7d or 12h', time),
+      field('Retention size per partition, such as 10G', size),
+      field('Retained messages per partition', messages),
+      field('Maximum message size, up to 1M', largest),
       field('A publish waits for', acks),
     ],
     read: () => readSettings({

@@ -21,9 +21,9 @@ export function topicList(app) {
       { title: 'Topic', value: topic => topic.topic, href: topic => addressOf('topics', [topic.topic]), className: 'name' },
       { title: 'Messages', value: topic => topic.messageCount, text: topic => count(topic.messageCount), className: 'number' },
       { title: 'Size', value: topic => topic.bytes, text: topic => bytes(topic.bytes), className: 'number extra' },
-      { title: 'Stored', value: topic => topic.rate, text: topic => rate(topic.rate), className: 'number' },
+      { title: 'Rate', id: 'stored', value: topic => topic.rate, text: topic => rate(topic.rate), className: 'number' },
       { title: 'Partitions', value: topic => topic.partitions, className: 'number extra' },
-      { title: 'Kept', value: topic => keptText(topic), className: 'extra' },
+      { title: 'Retention', id: 'kept', value: topic => keptText(topic), className: 'extra' },
     ],
   });
   const frame = panel({ title: 'Topics', tools: [list.field, make] }, found, list.table.element);
@@ -34,7 +34,7 @@ export function topicList(app) {
     const topics = text === '' ? app.topics : app.topics.filter(topic => topic.topic.toLowerCase().includes(text));
     const missing = app.topicCount - app.topics.length;
     setText(found, `${text === '' ? plural(app.topicCount, 'topic') : `${count(topics.length)} of ${plural(app.topicCount, 'topic')}`}`
-      + `${missing > 0 ? `; those after the first ${count(app.topics.length)} by name are not listed` : ''}`);
+      + `${missing > 0 ? `; only the first ${count(app.topics.length)} by name are listed` : ''}`);
     list.table.update(topics);
   }
 
@@ -48,7 +48,7 @@ export function topicList(app) {
       } else if (app.topicsState === 'known' && shown !== app.topics) {
         shown = app.topics;
         if (app.topicCount === 0) {
-          frame.say('empty', 'There are no topics yet. The first message that is written makes one.');
+          frame.say('empty', 'There are no topics yet. Publish a message to create one.');
         } else {
           frame.ready();
           draw();

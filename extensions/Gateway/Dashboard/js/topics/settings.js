@@ -10,10 +10,10 @@ import { parseCount, parseSize, parseTime, sizeText, timeText } from '../core/qu
 export function keptText({ retentionMs, retentionBytes, retentionMessages }) {
   const limits = [
     retentionMs > 0 && timeText(retentionMs),
-    retentionBytes > 0 && `${sizeText(retentionBytes)} a partition`,
-    retentionMessages > 0 && `${count(retentionMessages)} messages a partition`,
+    retentionBytes > 0 && `${sizeText(retentionBytes)} per partition`,
+    retentionMessages > 0 && `${count(retentionMessages)} messages per partition`,
   ].filter(Boolean);
-  return limits.length === 0 ? 'for ever' : limits.join(', ');
+  return limits.length === 0 ? 'unlimited' : limits.join(', ');
 }
 
 /**
