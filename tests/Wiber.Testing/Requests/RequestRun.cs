@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 
