@@ -4,7 +4,7 @@
     Builds, tests, packs and installs the Wiber module.
 .DESCRIPTION
     Build creates an importable module in out/Wiber/VERSION, with its help, the node and the wiber CLI. Test runs the scenarios in
-    tests/Wiber.PowerShellTests. Pack creates all packages in out/packages (see docs/installation.md). Install builds the module and
+    tests/Wiber.PowerShellTests. Pack creates all packages in out/packages (see docs/guides/installation.md). Install builds the module and
     copies it into the current user's module folder.
 .EXAMPLE
     ./build.ps1

@@ -44,7 +44,7 @@ public enum LogFormat
     Json,
 }
 
-/// <summary>How the nodes keep their clocks together: section <c>[clock]</c>. See docs/time.md.</summary>
+/// <summary>How the nodes keep their clocks together: section <c>[clock]</c>. See docs/reference/time.md.</summary>
 public sealed record ClockOptions
 {
     /// <summary>The most that <see cref="NtpServers"/> can be.</summary>
@@ -132,12 +132,12 @@ public sealed record CompatibilityOptions
 {
     /// <summary>
     /// The HTTP API of ds_messaging (<c>/send</c>, <c>/messages</c>, <c>/status</c> and others) on the client port; see
-    /// docs/seeds-api.md. Default true.
+    /// docs/reference/seeds-api.md. Default true.
     /// </summary>
     public bool SeedsApi { get; init; } = true;
 }
 
-/// <summary>Who may use the cluster: section <c>[security]</c>; see docs/security.md.</summary>
+/// <summary>Who may use the cluster: section <c>[security]</c>; see docs/guides/security.md.</summary>
 public sealed record SecurityOptions
 {
     /// <summary>
@@ -174,7 +174,7 @@ public sealed record SecurityOptions
     };
 }
 
-/// <summary>Where the certificates are: section <c>[tls]</c>. With it everything goes over TLS; see docs/security.md.</summary>
+/// <summary>Where the certificates are: section <c>[tls]</c>. With it everything goes over TLS; see docs/guides/security.md.</summary>
 public sealed record TlsOptions
 {
     /// <summary>

@@ -12,7 +12,7 @@ public static class NodeExecutable
 
     /// <summary>
     /// The runtime's guard against native code that is written and run at the same address. It is a tenth of a start, so nodes start
-    /// without it unless their starter's environment says otherwise: docs/tuning.md.
+    /// without it unless their starter's environment says otherwise: docs/internals/tuning.md.
     /// </summary>
     private const string WriteXorExecuteVariable = "DOTNET_EnableWriteXorExecute";
 

@@ -17,7 +17,7 @@ public static class TokenFile
     public const int TokensMax = 1_000;
 
     private const int BytesMax = 1 << 20;
-    private const string Heading = "# Tokens of the Wiber API: name, role (read, write, admin), SHA-256. See docs/security.md.";
+    private const string Heading = "# Tokens of the Wiber API: name, role (read, write, admin), SHA-256. See docs/guides/security.md.";
 
     /// <summary>Reads the file.</summary>
     /// <exception cref="SecurityFileException">It cannot be read or used, or others than its owner can change it.</exception>

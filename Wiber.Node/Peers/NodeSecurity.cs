@@ -61,7 +61,7 @@ internal sealed class NodeSecurity : IAsyncDisposable
         if (Tls is not null && Tls.ValidUntil - DateTime.UtcNow < ShortValidity)
         {
             logger.LogWarning(
-                "[{Node}] the certificate ends on {End:u}; docs/security.md says how to renew it", node, Tls.ValidUntil);
+                "[{Node}] the certificate ends on {End:u}; docs/guides/security.md says how to renew it", node, Tls.ValidUntil);
         }
     }
 }

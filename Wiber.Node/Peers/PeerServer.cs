@@ -9,7 +9,7 @@ namespace Wiber.Node.Peers;
 
 /// <summary>
 /// The port for the other nodes. Each of its connections has a thread that blocks on it, so that one thread reads a message, writes
-/// and syncs what is in it, and answers: a web server would wake a second one for each (docs/tuning.md).
+/// and syncs what is in it, and answers: a web server would wake a second one for each (docs/internals/tuning.md).
 /// </summary>
 internal sealed class PeerServer : IAsyncDisposable
 {

@@ -11,7 +11,7 @@ namespace Wiber.Node.Replica;
 /// </summary>
 /// <remarks>
 /// The loop has no thread of its own. Who brings an event runs the round for it, unless one is under way: to wake another thread
-/// takes longer than most rounds (docs/tuning.md). Those that follow go to the thread pool, so that nobody who brings an event is
+/// takes longer than most rounds (docs/internals/tuning.md). Those that follow go to the thread pool, so that nobody who brings an event is
 /// kept; threads that may wait for the disk (<see cref="DiskWait"/>) have time for some of them.
 /// </remarks>
 internal sealed class ReplicaLoop : IAsyncDisposable

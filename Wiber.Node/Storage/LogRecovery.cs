@@ -5,7 +5,7 @@ namespace Wiber.Node.Storage;
 /// <summary>
 /// Reads as much of a log at start as has to be known, and decides about everything that is not as it should be: what a crash can
 /// leave behind is put in order, anything else is damage and refused. The rules, and why they are right, are in
-/// docs/storage-format.md.
+/// docs/internals/storage-format.md.
 /// </summary>
 internal sealed class LogRecovery(IDisk disk, LogStoreOptions options)
 {

@@ -4,7 +4,7 @@ namespace Wiber.Node.Storage;
 
 /// <summary>
 /// A node's durable state: hard state, log, who belongs to the group, and a snapshot that is being received. One thread at a time
-/// writes; any thread reads, and sees only what is on the disk. The layout and the recovery rules are in docs/storage-format.md.
+/// writes; any thread reads, and sees only what is on the disk. The layout and the recovery rules are in docs/internals/storage-format.md.
 /// </summary>
 internal sealed class LogStore : IDisposable
 {

@@ -11,7 +11,7 @@ internal sealed class LogWriter(IDisk disk, LogStoreOptions options, LogRecovery
 {
     /// <summary>
     /// What a write that goes beyond it fills up with zeros. Space that is allocated but was never written costs a sync a change
-    /// of the file's extents; in space that was written it is the data and nothing else (docs/tuning.md).
+    /// of the file's extents; in space that was written it is the data and nothing else (docs/internals/tuning.md).
     /// </summary>
     private const int FillBytes = 64 * 1024;
 
@@ -33,7 +33,7 @@ internal sealed class LogWriter(IDisk disk, LogStoreOptions options, LogRecovery
 
     /// <summary>
     /// Whether the log is likely to be read beyond its last segment's length. If not, older records do not stay in the system's memory:
-    /// new ones take their pages, which costs less than fresh ones, and other programs have more (docs/tuning.md).
+    /// new ones take their pages, which costs less than fresh ones, and other programs have more (docs/internals/tuning.md).
     /// </summary>
     public bool IsRead { get; set; } = true;
 

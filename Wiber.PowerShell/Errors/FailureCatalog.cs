@@ -142,7 +142,7 @@ internal static class FailureCatalog
         SecurityFileException => new Failure(
             "SecurityFile",
             ErrorCategory.SecurityError,
-            "docs/security.md says which files the certificates and tokens are in, and who may read them.",
+            "docs/guides/security.md says which files the certificates and tokens are in, and who may read them.",
             EndsPipeline: true),
         ClusterConfigException => new Failure(
             "InvalidConfig",

@@ -107,7 +107,7 @@ internal sealed partial class LogCheck(NodeConfig node)
         {
             return
             [
-                ClusterFinding.Error("Log", node.Id, critical, $"wiber logs {node.Id}; docs/storage-format.md tells of damage"),
+                ClusterFinding.Error("Log", node.Id, critical, $"wiber logs {node.Id}; docs/internals/storage-format.md tells of damage"),
             ];
         }
 

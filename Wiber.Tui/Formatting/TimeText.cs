@@ -130,7 +130,7 @@ internal static class TimeText
         {
             DateTimeOffset until = first.Time.AddMicroseconds(first.TimestampsAheadUs);
             yield return $"new messages are stamped {Quantity.RoughTime(first.TimestampsAheadUs / 1000)} ahead of the clock, until "
-                + $"{until.UtcDateTime:yyyy-MM-dd HH:mm:ss} UTC (docs/time.md)";
+                + $"{until.UtcDateTime:yyyy-MM-dd HH:mm:ss} UTC (docs/reference/time.md)";
         }
 
         foreach (NodeTime node in cluster.Nodes.Where(node => node.OutsideUs > 0))

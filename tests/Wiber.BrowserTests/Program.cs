@@ -47,7 +47,7 @@ static int Usage()
         messages, messages of 1 MB, and 1,000 new messages a second. FOLDER keeps the messages for the next run.
 
           answers [FOLDER]    how long every action takes over a link of 20 Mbit/s, and how much comes while the page is only watched
-          pictures FOLDER TO  the pictures of docs/gateway.md, taken into the folder TO
+          pictures FOLDER TO  the pictures of docs/guides/gateway.md, taken into the folder TO
           serve FOLDER        the page, to look at it, until Ctrl+C
         """);
     return 2;

@@ -1,4 +1,4 @@
-# What docs/testing.md tells people to do in tests of their own.
+# What docs/guides/testing.md tells people to do in tests of their own.
 
 BeforeAll {
     Import-Module (Join-Path $PSScriptRoot 'Scenario.psm1') -Force
@@ -6,7 +6,7 @@ BeforeAll {
 
 Describe 'The recipe of the manual' {
     It 'starts a cluster, kills its leader on order, and leaves nothing behind' -Tag NotOnWine {
-        $page = Get-Content (Join-Path $PSScriptRoot '..' '..' 'docs' 'testing.md') -Raw
+        $page = Get-Content (Join-Path $PSScriptRoot '..' '..' 'docs' 'guides' 'testing.md') -Raw
         $file = Join-Path $TestDrive 'Orders.Tests.ps1'
         Set-Content $file ([regex]::Match($page, '(?s)```powershell\r?\n(BeforeAll.*?)```').Groups[1].Value)
 

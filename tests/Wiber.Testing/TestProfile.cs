@@ -5,7 +5,7 @@ public enum TestProfile
 {
     /// <summary>
     /// As on a network: TLS and tokens, and a separate folder for each node and for the client. Each folder holds only the files
-    /// that docs/security.md lists for it, so code that reads another host's files fails here too.
+    /// that docs/guides/security.md lists for it, so code that reads another host's files fails here too.
     /// </summary>
     Production,
 

@@ -9,7 +9,7 @@ using Wiber.Tui.CommandLine;
 namespace Wiber.UnitTests;
 
 /// <summary>
-/// The rooms of the node and what each may know (docs/architecture.md): each builds on those below it, and nothing below knows
+/// The rooms of the node and what each may know (docs/internals/architecture.md): each builds on those below it, and nothing below knows
 /// what is above. What a room needs from above comes in through an interface or a delegate.
 /// </summary>
 public sealed partial class RoomTests

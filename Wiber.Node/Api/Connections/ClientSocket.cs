@@ -13,7 +13,7 @@ namespace Wiber.Node.Api.Connections;
 /// A connection of a client, below whatever protocol it speaks. It has two pipes, as the web server's own transport has. But while a
 /// client asks one thing after the other, a thread blocks on its connection, handles what comes, and may write to the disk itself: to
 /// pass each request through the runtime's event loop and its thread pool wakes two threads, and the disk's is a third
-/// (docs/tuning.md). Clients that are quiet have no thread.
+/// (docs/internals/tuning.md). Clients that are quiet have no thread.
 /// </summary>
 internal sealed class ClientSocket : DefaultConnectionContext, IConnectionSocketFeature, IMemoryPoolFeature
 {

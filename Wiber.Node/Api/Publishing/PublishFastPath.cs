@@ -19,7 +19,7 @@ namespace Wiber.Node.Api.Publishing;
 
 /// <summary>
 /// Publishes a single message without Kestrel, which spends more time on a request than the log spends on the message
-/// (docs/tuning.md). It handles a <see cref="PlainPost"/> that can be stored immediately. Every request that needs an error, a lookup
+/// (docs/internals/tuning.md). It handles a <see cref="PlainPost"/> that can be stored immediately. Every request that needs an error, a lookup
 /// or a wait goes to Kestrel and <see cref="PublishEndpoint"/>.
 /// </summary>
 internal sealed class PublishFastPath(NodeContext node, Publisher publisher, RequestKind kind) : IFastPath

@@ -3,7 +3,7 @@ using Wiber.Client.Api;
 
 namespace Wiber.BrowserTests.Everyday;
 
-/// <summary>Takes the pictures of docs/gateway.md, each of today's page.</summary>
+/// <summary>Takes the pictures of docs/guides/gateway.md, each of today's page.</summary>
 internal static class Pictures
 {
     /// <summary>Until then the charts have nothing to show.</summary>

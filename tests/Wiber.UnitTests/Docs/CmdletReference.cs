@@ -2,12 +2,12 @@ using Wiber.PowerShell.Help;
 
 namespace Wiber.UnitTests.Docs;
 
-/// <summary>Renders docs/cmdlets.md from the descriptions that Get-Help shows.</summary>
+/// <summary>Renders docs/reference/cmdlets.md from the descriptions that Get-Help shows.</summary>
 internal static class CmdletReference
 {
     private const string Introduction = """
-        `Get-Help NAME -Full` shows the same text. For an introduction, see the [tutorial](tutorial.md) and the
-        [PowerShell guide](powershell.md).
+        `Get-Help NAME -Full` shows the same text. For an introduction, see the [tutorial](../tutorial.md) and the
+        [PowerShell guide](../guides/powershell.md).
         """;
 
     private static readonly string[] ParameterHeader = ["Parameter", "Default", "Pipeline", "Description"];

@@ -4,11 +4,11 @@ using Wiber.Tui.CommandLine;
 
 namespace Wiber.UnitTests.Docs;
 
-/// <summary>Renders docs/commands.md from the command tree that --help shows.</summary>
+/// <summary>Renders docs/reference/commands.md from the command tree that --help shows.</summary>
 internal static class CommandReference
 {
     private const string Introduction = """
-        `wiber COMMAND --help` shows the same text, and `wiber --version` prints the version. The [CLI guide](console.md) has an
+        `wiber COMMAND --help` shows the same text, and `wiber --version` prints the version. The [CLI guide](../guides/console.md) has an
         introduction, the exit codes and the environment variables.
         """;
 

@@ -34,7 +34,7 @@ public sealed class ReferencePageTests
         string? mode = Environment.GetEnvironmentVariable(Switch);
         Assert.True(mode is null or "" or Write, $"{Switch} is '{mode}', but can only be '{Write}'");
 
-        string path = Path.Combine(Root(), "docs", page);
+        string path = Path.Combine(Root(), "docs", "reference", page);
         string expected = (string.Join("\n\n", blocks.Prepend(Notice)) + "\n").ReplaceLineEndings("\n");
         if (mode == Write)
         {
@@ -43,7 +43,7 @@ public sealed class ReferencePageTests
 
         string actual = File.ReadAllText(path).ReplaceLineEndings("\n");
         int line = actual.AsSpan(0, actual.AsSpan().CommonPrefixLength(expected)).Count('\n') + 1;
-        Assert.True(actual == expected, $"docs/{page} differs from the help at line {line}. Run: {Regenerate}");
+        Assert.True(actual == expected, $"docs/reference/{page} differs from the help at line {line}. Run: {Regenerate}");
     }
 
     private static string Root([CallerFilePath] string source = "") =>
