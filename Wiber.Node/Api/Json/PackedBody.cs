@@ -12,9 +12,6 @@ namespace Wiber.Node.Api.Json;
 /// </summary>
 internal sealed class PackedBody(RequestDelegate next)
 {
-    /// <summary>Where the errors of the streams below come from; they are of several types.</summary>
-    private const string Unpackers = "System.IO.Compression";
-
     public Task InvokeAsync(HttpContext context) =>
         context.Request.Headers.ContentEncoding.Count == 0 ? next(context) : UnpackAsync(context);
 
@@ -24,7 +21,7 @@ internal sealed class PackedBody(RequestDelegate next)
         string encoding = request.Headers.ContentEncoding.ToString();
         Stream packed = request.Body;
         Stream unpacked = Open(encoding, packed);
-        request.Body = unpacked;
+        request.Body = new DecompressedBody(unpacked, encoding);
 
         // Both are of the packed body.
         request.Headers.Remove("Content-Encoding");
@@ -32,11 +29,6 @@ internal sealed class PackedBody(RequestDelegate next)
         try
         {
             await next(context);
-        }
-        catch (Exception exception) when (exception.Source?.StartsWith(Unpackers, StringComparison.Ordinal) == true)
-        {
-            throw new ProblemException(Problem.InvalidArgument(
-                $"the body cannot be unpacked as {encoding}, which its Content-Encoding says it is"));
         }
         finally
         {
