@@ -68,7 +68,7 @@ internal sealed class LogFile : IAsyncDisposable
             string block = TakeBlock();
             if (_copy is not null)
             {
-                await _copy.WriteAsync(block);
+                await _copy.WriteOrDropAsync(block);
             }
 
             await WriteBlockAsync(Encoding.UTF8.GetBytes(block));
@@ -146,7 +146,7 @@ internal sealed class LogFile : IAsyncDisposable
 
             if (!isTold)
             {
-                await Console.Error.WriteLineAsync($"cannot write {_path}: {exception.Message}");
+                await Console.Error.WriteOrDropAsync($"cannot write {_path}: {exception.Message}{Environment.NewLine}");
             }
 
             return false;

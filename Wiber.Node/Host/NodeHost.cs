@@ -99,7 +99,8 @@ internal sealed class NodeHost
 
                 if (!isTold)
                 {
-                    await Console.Error.WriteLineAsync($"{exception.Message}; node {commandLine.Id} waits until there is room");
+                    await Console.Error.WriteOrDropAsync(
+                        $"{exception.Message}; node {commandLine.Id} waits until there is room{Environment.NewLine}");
                     isTold = true;
                 }
             }

@@ -58,6 +58,18 @@ public sealed class LogFileTests : IDisposable
     }
 
     [Fact]
+    public async Task A_standard_stream_on_a_full_disk_does_not_stop_the_log()
+    {
+        string path = Path.Combine(_folder, "console.log");
+        await using (var file = new LogFile(path, new FullDiskWriter()))
+        {
+            file.Write("line");
+        }
+
+        Assert.Equal(["line"], await File.ReadAllLinesAsync(path));
+    }
+
+    [Fact]
     public async Task Everything_written_is_in_the_file_when_it_is_closed()
     {
         string path = Path.Combine(_folder, "logs", "console.log");
@@ -92,4 +104,9 @@ public sealed class LogFileTests : IDisposable
     }
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
+
+    private sealed class FullDiskWriter : StringWriter
+    {
+        public override Task WriteAsync(string? value) => throw new IOException("No space left on device");
+    }
 }
