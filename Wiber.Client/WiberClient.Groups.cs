@@ -130,14 +130,14 @@ public sealed partial class WiberClient
 
     private static string GroupPath(string group)
     {
-        ArgumentException.ThrowIfNullOrEmpty(group);
-        return $"/v1/groups/{Uri.EscapeDataString(group)}";
+        ArgumentNullException.ThrowIfNull(group);
+        return $"/v1/groups/{PathSegment(group, "group")}";
     }
 
     private static string MemberPath(string group, string member)
     {
-        ArgumentException.ThrowIfNullOrEmpty(member);
-        return $"{GroupPath(group)}/members/{Uri.EscapeDataString(member)}";
+        ArgumentNullException.ThrowIfNull(member);
+        return $"{GroupPath(group)}/members/{PathSegment(member, "member")}";
     }
 
     private async Task<TAnswer> ChangeAsync<TBody, TAnswer>(

@@ -49,7 +49,7 @@ public sealed partial class WiberClient
     public Task<MemberList> RemoveNodeAsync(string id, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(id);
-        return ChangeMembersAsync(HttpMethod.Delete, $"/v1/nodes/{Uri.EscapeDataString(id)}", default, cancellationToken);
+        return ChangeMembersAsync(HttpMethod.Delete, $"/v1/nodes/{PathSegment(id, "node", "invalid_node")}", default, cancellationToken);
     }
 
     /// <summary>Hands leadership over and returns when another node leads. For a node that leads already there is nothing to do.</summary>

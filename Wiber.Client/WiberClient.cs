@@ -118,13 +118,12 @@ public sealed partial class WiberClient : IDisposable
         return string.IsNullOrEmpty(path) ? null : TrustedAuthority.Load(path).CreateClientOptions();
     }
 
-    private static string TopicPath(string topic)
-    {
-        // Dot segments would be taken out of the path, and the request would go somewhere else.
-        return topic is null or "" or "." or ".."
-            ? throw new WiberApiException(WiberErrorCodes.InvalidTopic, null, $"\"{topic}\" cannot be a topic's name")
-            : $"/v1/topics/{Uri.EscapeDataString(topic)}";
-    }
+    private static string TopicPath(string topic) => $"/v1/topics/{PathSegment(topic, "topic", WiberErrorCodes.InvalidTopic)}";
+
+    /// <summary>Escapes a name. An empty or dot segment would be removed from the path, and the request would reach another route.</summary>
+    private static string PathSegment(string name, string kind, string errorCode = "invalid_argument") => name is null or "" or "." or ".."
+        ? throw new WiberApiException(errorCode, null, $"\"{name}\" is not a valid {kind} name")
+        : Uri.EscapeDataString(name);
 
     private static T Read<T>(ReadOnlySpan<byte> json, JsonTypeInfo<T> type)
         where T : class

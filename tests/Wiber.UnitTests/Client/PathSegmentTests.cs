@@ -1,0 +1,30 @@
+using Wiber.Client;
+using Wiber.Client.Api;
+using Wiber.UnitTests.Api.OpenApi;
+
+namespace Wiber.UnitTests.Client;
+
+/// <summary>A name that URL normalization would remove is rejected, so a request never reaches another route.</summary>
+public sealed class PathSegmentTests(SingleNode node) : IClassFixture<SingleNode>
+{
+    [Theory]
+    [InlineData("")]
+    [InlineData(".")]
+    [InlineData("..")]
+    public async Task An_empty_or_dot_name_is_rejected_for_every_kind_of_resource(string name)
+    {
+        using var client = new WiberClient([node.Http.BaseAddress!]);
+        (string Kind, Func<Task> Call)[] calls =
+        [
+            ("topic", () => client.DeleteTopicAsync(name)),
+            ("group", () => client.DeleteGroupAsync(name)),
+            ("member", () => client.LeaveGroupAsync("g", name, 1)),
+            ("node", () => client.RemoveNodeAsync(name)),
+        ];
+        foreach ((string kind, Func<Task> call) in calls)
+        {
+            WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(call);
+            Assert.Equal($"\"{name}\" is not a valid {kind} name", error.Detail);
+        }
+    }
+}
