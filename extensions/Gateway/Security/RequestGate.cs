@@ -30,7 +30,8 @@ internal sealed class RequestGate(RequestDelegate next, GatewayContext gateway)
         }
         catch (ArgumentException)
         {
-            throw new ProblemException(GatewayProblem.Invalid($"the Host header \"{request.Headers.Host}\" is not valid Punycode"));
+            throw new ProblemException(new GatewayProblem(
+                StatusCodes.Status400BadRequest, "invalid_argument", $"the Host header \"{request.Headers.Host}\" is not valid Punycode"));
         }
     }
 
