@@ -103,6 +103,9 @@ public sealed class MembershipTests
         Directory.Move(folder + ".away", folder);
         await cluster.Node("n2").StartAsync();
         await cluster.WaitForRoleAsync("n1", "voter");
+
+        // Before a leader is elected, the nodes have equal hashes of nothing.
+        await cluster.WaitForCatchUpAsync();
         await cluster.WaitForEqualHashesAsync();
         Assert.Equal(["kept"], (await cluster.ReadAllAsync("n1", Topic)).Select(message => message.GetText()));
     }

@@ -29,7 +29,7 @@ public sealed class OverloadTests
     public async Task A_flood_is_refused_in_bounded_time_and_memory_and_nothing_acknowledged_is_lost()
     {
         await using TestCluster cluster = await TestCluster.StartAsync(
-            limits: new LimitOptions { RequestBytesMax = 8 * Mebibyte });
+            limits: new LimitOptions { RequestBytesMax = 8 * Mebibyte }, profile: TestProfile.Local);
         string leader = await cluster.WaitForLeaderAsync();
         using HttpClient http = cluster.CreateHttpClient(followsRedirects: false);
         http.BaseAddress = cluster.Address(leader).ClientUri;
@@ -72,7 +72,12 @@ public sealed class OverloadTests
             if (answer.StatusCode == HttpStatusCode.ServiceUnavailable)
             {
                 Assert.NotNull(answer.Headers.RetryAfter?.Delta);
-                Interlocked.Increment(ref _refused);
+
+                // On a busy machine, an election also causes 503s.
+                if ((await answer.Content.ReadAsStringAsync()).Contains("\"code\":\"overloaded\"", StringComparison.Ordinal))
+                {
+                    Interlocked.Increment(ref _refused);
+                }
             }
             else if (answer.StatusCode == HttpStatusCode.TemporaryRedirect)
             {
