@@ -122,6 +122,7 @@ internal sealed class ConfigsAnswer(NodeContext node, KafkaCluster cluster, Topi
             }
 
             call.Require(name);
+            call.RequireFirstChange(name);
             settings = Read(settings, given);
             if (!isTrial)
             {

@@ -16,6 +16,8 @@ internal sealed record KafkaCall(
     /// <summary>An error message may quote the request, and the protocol limits a string to 32,767 bytes.</summary>
     private const int ErrorMessageCharsMax = 1_000;
 
+    private HashSet<string>? _changed;
+
     public required AdmissionControl Admission { get; init; }
 
     /// <summary>The action that the routing table gives this kind of request.</summary>
@@ -43,6 +45,16 @@ internal sealed record KafkaCall(
         if (Admission.Admit(new Operation(Access.Caller, Action, resource)) is { } problem)
         {
             throw new KafkaException(KafkaProblems.OfAdmission(problem, Action), problem.Detail);
+        }
+    }
+
+    /// <summary>Rejects a second change of one topic in a request, as Kafka does. Each change costs a round of replication.</summary>
+    /// <exception cref="KafkaException">The request has named the topic before.</exception>
+    public void RequireFirstChange(string topic)
+    {
+        if (!(_changed ??= []).Add(topic))
+        {
+            throw new KafkaException(KafkaError.InvalidRequest, $"the request names topic \"{topic}\" more than once");
         }
     }
 

@@ -23,6 +23,7 @@ internal sealed class TopicsAnswer(
             var result = new CreateTopicsResponse.CreatableTopicResult { Name = topic.Name };
             (result.ErrorCode, result.ErrorMessage) = await TryAsync(call, topic.Name, async () =>
             {
+                call.RequireFirstChange(topic.Name);
                 NewTopic wanted = Read(topic);
                 if (request.ValidateOnly)
                 {
@@ -53,7 +54,7 @@ internal sealed class TopicsAnswer(
         IEnumerable<(string? Name, Guid Id)> named = request.Topics.Select(topic => (topic.Name, topic.TopicId));
         IEnumerable<(string? Name, Guid Id)> all = named.Concat(request.TopicNames.Select(name => ((string?)name, Guid.Empty)));
         var results = new List<DeleteTopicsResponse.DeletableTopicResult>();
-        foreach ((string? given, Guid id) in all)
+        foreach ((string? given, Guid id) in all.Distinct())
         {
             string? name = given ?? cluster.FindTopic(id);
             var result = new DeleteTopicsResponse.DeletableTopicResult { Name = name, TopicId = id };
@@ -74,6 +75,7 @@ internal sealed class TopicsAnswer(
             var result = new CreatePartitionsResponse.CreatePartitionsTopicResult { Name = topic.Name };
             (result.ErrorCode, result.ErrorMessage) = await TryAsync(call, topic.Name, async () =>
             {
+                call.RequireFirstChange(topic.Name);
                 int count = node.Broker.FindTopic(topic.Name)?.Partitions.Count ?? 0;
                 if (count >= topic.Count)
                 {

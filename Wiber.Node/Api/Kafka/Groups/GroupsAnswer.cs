@@ -104,7 +104,7 @@ internal sealed class GroupsAnswer(
     {
         KafkaError error = await coordinator.EnterAsync(call.Ended);
         var results = new List<DeleteGroupsResponse.DeletableGroupResult>();
-        foreach (string group in request.GroupsNames)
+        foreach (string group in request.GroupsNames.Distinct())
         {
             KafkaError denied = call.Admit(group);
             KafkaError result = denied != KafkaError.None ? denied : error != KafkaError.None ? error : await DeleteAsync(group, call);

@@ -100,6 +100,17 @@ public sealed class KafkaLimitTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_topic_is_altered_once_in_a_request()
+    {
+        var resource = new AlterConfigsRequest.AlterConfigsResource { ResourceType = 2, ResourceName = "t" };
+        var request = new AlterConfigsRequest { Resources = [resource, resource] };
+
+        AlterConfigsResponse response = await _wire.CallAsync<AlterConfigsResponse>(AlterConfigsRequest.ApiKey, 1, request.Write);
+
+        Assert.Equal([KafkaError.None, KafkaError.InvalidRequest], response.Responses.Select(each => (KafkaError)each.ErrorCode));
+    }
+
+    [Fact]
     public async Task A_partition_is_searched_once_in_a_request()
     {
         var request = new ListOffsetsRequest { Topics = [new() { Name = "t", Partitions = [new(), new()] }] };
