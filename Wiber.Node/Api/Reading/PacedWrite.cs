@@ -18,6 +18,9 @@ internal static class PacedWrite
 
     private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(ApiLimits.StreamWriteTimeoutMs);
 
+    /// <summary>How long a canceled or aborted write may take to complete.</summary>
+    private static readonly TimeSpan UnwindTimeout = TimeSpan.FromSeconds(1);
+
     /// <param name="writing">The write.</param>
     /// <param name="socket">Its connection; without it, every reader counts as one that takes nothing.</param>
     /// <param name="cutOff">Breaks the connection.</param>
@@ -36,14 +39,23 @@ internal static class PacedWrite
     public static async Task WaitAsync(
         Task writing, Func<bool> hasMoved, TimeSpan patience, Action cutOff, CancellationToken ended)
     {
-        for (int idleChecks = 0; !await IsCompletedAsync(writing, patience / IdleChecksMax, ended);)
+        try
         {
-            idleChecks = hasMoved() ? 0 : idleChecks + 1;
-            if (idleChecks == IdleChecksMax)
+            for (int idleChecks = 0; !await IsCompletedAsync(writing, patience / IdleChecksMax, ended);)
             {
-                cutOff();
-                throw new OperationCanceledException("the reader has stopped");
+                idleChecks = hasMoved() ? 0 : idleChecks + 1;
+                if (idleChecks == IdleChecksMax)
+                {
+                    cutOff();
+                    throw new OperationCanceledException("the reader has stopped");
+                }
             }
+        }
+        catch (OperationCanceledException)
+        {
+            // Kestrel disposes the TLS stream when the handler returns, and logs errors if a write is still unwinding.
+            await writing.WaitAsync(UnwindTimeout, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            throw;
         }
     }
 

@@ -50,6 +50,18 @@ public sealed class PacedWriteTests
     }
 
     [Fact]
+    public async Task A_canceled_wait_does_not_return_while_its_write_is_in_flight()
+    {
+        var writing = new TaskCompletionSource();
+
+        Task waiting = PacedWrite.WaitAsync(writing.Task, () => true, Patience, CutOff, new CancellationToken(canceled: true));
+
+        Assert.False(waiting.IsCompleted);
+        writing.SetCanceled();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waiting);
+    }
+
+    [Fact]
     public async Task Who_ends_the_waiting_cuts_nobody_off()
     {
         using var ended = new CancellationTokenSource();
