@@ -76,7 +76,10 @@ internal sealed class HttpOperation(JsonNode document, string path, string metho
                 node.Node.ClientUri.GetLeftPart(UriPartial.Authority) + target,
                 new UriCreationOptions { DangerousDisablePathAndQueryCanonicalization = true });
             using var request = new HttpRequestMessage(new HttpMethod(method.ToUpperInvariant()), uri);
-            request.Content = body is null ? null : new ByteArrayContent(body);
+
+            // Kestrel rejects a path with NUL and closes the connection without reading the body, which would hide its response.
+            bool hasNulInPath = uri.AbsolutePath.Contains("%00", StringComparison.Ordinal);
+            request.Content = body is null ? null : new ByteArrayContent(hasNulInPath ? [] : body);
             foreach ((string name, string value) in headers)
             {
                 _ = request.Headers.TryAddWithoutValidation(name, value) || request.Content!.Headers.TryAddWithoutValidation(name, value);
