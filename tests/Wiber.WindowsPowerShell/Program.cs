@@ -12,6 +12,9 @@ if (command < 0 || command + 1 >= args.Length)
     return 64;
 }
 
+// For the nodes that a script starts: Wine 8 cannot map precompiled code out of a single-file program.
+Environment.SetEnvironmentVariable("DOTNET_ReadyToRun", "0");
+
 InitialSessionState state = InitialSessionState.CreateDefault2();
 state.ExecutionPolicy = ExecutionPolicy.Bypass;
 using Runspace runspace = RunspaceFactory.CreateRunspace(state);

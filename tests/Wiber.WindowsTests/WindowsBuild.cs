@@ -94,6 +94,13 @@ public sealed class WindowsBuild : IAsyncLifetime
 
         // With it .NET has its code at two addresses, and Wine 8 crashes when the code of a method that was made at run time goes.
         start.Environment["DOTNET_EnableWriteXorExecute"] = "0";
+
+        // Wine 8 cannot map precompiled code out of a single-file program. PowerShell is not one, and sets this only for its children.
+        if (!start.ArgumentList.Any(argument => argument.EndsWith("pwsh.exe", StringComparison.Ordinal)))
+        {
+            start.Environment["DOTNET_ReadyToRun"] = "0";
+        }
+
         return start;
     }
 
