@@ -24,7 +24,7 @@ Describe 'The tutorial' {
         $separator = 'end-of-step'
         $file = Join-Path $TestDrive 'Tutorial.ps1'
         $steps | ForEach-Object { ". {`n$($_.Groups['code'].Value)} | Out-String -Width 140; '$separator'" } | Set-Content $file
-        $modules = Split-Path (Split-Path (Split-Path (Get-ModulePath)))
+        $modules = Split-Path (Split-Path (Get-ModulePath))
         $output = Invoke-PowerShell @"
             `$env:PSModulePath = '$modules' + [IO.Path]::PathSeparator + `$env:PSModulePath
             `$PSStyle.OutputRendering = 'PlainText'

@@ -19,7 +19,7 @@ public sealed partial class SecurityPromiseTests
             string file = Assert.Single(
                 Directory.GetFiles(Path.Combine(root, "tests"), $"{name.Groups[1].Value}.cs", SearchOption.AllDirectories),
                 path => !path.Contains($"{Path.DirectorySeparatorChar}obj{Path.DirectorySeparatorChar}", StringComparison.Ordinal));
-            Assert.Matches($@"\[(Fact|Theory)\][^;]* {name.Groups[2].Value}\(", File.ReadAllText(file));
+            Assert.Matches($@"\[\w*(Fact|Theory)\b[^;]* {name.Groups[2].Value}\(", File.ReadAllText(file));
         }
     }
 
