@@ -41,6 +41,12 @@ public sealed class WindowsBuild : IAsyncLifetime
         WindowsRun boot = await RunAsync("wineboot", ["--init"], null, _wine, Patience);
         Assert.True(boot.ExitCode == 0, $"wineboot: {boot.Output}{boot.Errors}");
 
+        // Wine 8 cannot map precompiled code out of a single-file program. Services get this variable only from the registry, at boot.
+        WindowsRun setting = await RunAsync(
+            _wine, "reg", "add", @"HKLM\System\CurrentControlSet\Control\Session Manager\Environment", "/v", "DOTNET_ReadyToRun", "/d", "0", "/f");
+        Assert.True(setting.ExitCode == 0, $"reg: {setting.Output}{setting.Errors}");
+        await RunAsync("wineserver", ["--wait"], null, _wine, Patience);
+
         // Windows goes on when the last program of a user has ended. Wine does not, and ends its services too.
         _last = Process.Start(CreateStart(WineName, ["cmd.exe"], _wine, Path.Combine(_wine, "errors")))!;
     }
@@ -94,13 +100,6 @@ public sealed class WindowsBuild : IAsyncLifetime
 
         // With it .NET has its code at two addresses, and Wine 8 crashes when the code of a method that was made at run time goes.
         start.Environment["DOTNET_EnableWriteXorExecute"] = "0";
-
-        // Wine 8 cannot map precompiled code out of a single-file program. PowerShell is not one, and sets this only for its children.
-        if (!start.ArgumentList.Any(argument => argument.EndsWith("pwsh.exe", StringComparison.Ordinal)))
-        {
-            start.Environment["DOTNET_ReadyToRun"] = "0";
-        }
-
         return start;
     }
 
