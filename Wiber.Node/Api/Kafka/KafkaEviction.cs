@@ -11,7 +11,7 @@ namespace Wiber.Node.Api.Kafka;
 /// requests metadata from the one it is connected to for as long as that one responds.
 /// </summary>
 /// <remarks>
-/// Connections stay open if so many other nodes refuse connections that no majority can exist elsewhere. Clients have nowhere to go
+/// Connections stay open if the other nodes that accept connections are too few to form a majority. Clients have nowhere to go
 /// then, and some, such as kcat, exit when all brokers are down.
 /// </remarks>
 internal sealed class KafkaEviction(NodeContext node)
