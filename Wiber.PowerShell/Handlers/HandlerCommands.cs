@@ -11,60 +11,63 @@ using Wiber.PowerShell.Pipeline;
 
 namespace Wiber.PowerShell.Handlers;
 
-/// <summary>Handles the messages of a topic by a script block, in the background, while the session goes on.</summary>
+/// <summary>Registers a script block that processes the messages of a topic in the background.</summary>
 /// <remarks>
-/// The script block runs for each message, as $_, beside the session: with this module, in the same folder, and with the session's
-/// variables as $using:name. What it gives out is not shown. A message is done when it ends without an error; the exit code of a program
-/// that is not 0 is one too. A message that failed comes again after a pause, and its partition waits. With -Attempts it is given up
-/// after so many, and is then a dead letter: see Get-WiberDeadLetter.
+/// The script block runs once for each message, which is available as $_. It runs in a separate runspace, with this module imported and in
+/// the current directory. Use $using:name to access variables of the session. Its output is discarded.
 ///
-/// A handler works on one message at a time. Register it several times to share the partitions. It ends with
-/// Unregister-WiberHandler, or with the session, and goes on over failures of nodes.
+/// A message succeeds if the script block completes without an error. A non-zero exit code from a native command counts as an error. A
+/// failed message is retried after a backoff, which blocks its partition. With -Attempts, a message that fails that many times is moved to
+/// the dead-letter topic. See Get-WiberDeadLetter.
+///
+/// A handler processes one message at a time. Register it several times to share the partitions. It survives node failures, and runs until
+/// you call Unregister-WiberHandler or the session ends.
 /// </remarks>
 /// <example>
 /// <code>Register-WiberHandler orders { $_.Payload | Add-Content orders.txt } -Group billing</code>
-/// Writes each order into a file while the session goes on.
+/// Appends each order to a file in the background.
 /// </example>
 /// <example>
 /// <code>Register-WiberHandler orders { Send-WiberMessage invoices $_.Payload } -Group invoicing -Attempts 5 -Pause 2s</code>
-/// Sends something on for each message; one that fails five times is given up.
+/// Publishes an invoice for each order. An order that fails five times is dead-lettered.
 /// </example>
 [Cmdlet(VerbsLifecycle.Register, "WiberHandler", SupportsShouldProcess = true)]
 [OutputType(typeof(WiberHandler))]
 public sealed class RegisterWiberHandlerCommand : ClusterCommand
 {
-    /// <summary>The topic.</summary>
+    /// <summary>Specifies the topic to consume.</summary>
     [Parameter(Mandatory = true, Position = 0)]
     [ArgumentCompleter(typeof(TopicCompleter))]
     [ValidateNotNullOrEmpty]
     [NoScriptBlock]
     public string Topic { get; set; } = "";
 
-    /// <summary>What to do with each message, which is $_.</summary>
+    /// <summary>Specifies the script block to run for each message. The message is available as $_.</summary>
     [Parameter(Mandatory = true, Position = 1)]
     [ValidateNotNull]
     public ScriptBlock ScriptBlock { get; set; } = null!;
 
-    /// <summary>The group whose member the handler is.</summary>
+    /// <summary>Specifies the consumer group that the handler joins.</summary>
     [Parameter(Mandatory = true)]
     [ArgumentCompleter(typeof(GroupCompleter))]
     [ValidateNotNullOrEmpty]
     [NoScriptBlock]
     public string Group { get; set; } = "";
 
-    /// <summary>Where the group begins if it has committed nothing yet: Earliest or Latest.</summary>
+    /// <summary>Specifies where the group starts if it has no committed offset: Earliest or Latest.</summary>
     [Parameter]
     [FetchStartTransformation]
     [ArgumentCompleter(typeof(StartCompleter))]
     public FetchStart From { get; set; } = FetchStart.Earliest;
 
-    /// <summary>Gives a message up after so many attempts. Default: never.</summary>
+    /// <summary>Specifies the number of failed attempts after which a message is dead-lettered. Default: unlimited.</summary>
     [Parameter]
     [ValidateRange(1, 1_000)]
     public int? Attempts { get; set; }
 
     /// <summary>
-    /// How long to wait after the first attempt, twice as long after each further one: seconds, or a text such as 500ms or 2m.
+    /// Specifies the backoff after the first failed attempt, in seconds or as a duration such as 500ms or 2m. The backoff doubles after
+    /// each further attempt.
     /// </summary>
     [Parameter]
     [DurationTransformation]
@@ -72,14 +75,14 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     [ArgumentCompleter(typeof(WaitCompleter))]
     public TimeSpan Pause { get; set; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>The longest pause between two attempts: seconds, or a text such as 500ms or 2m.</summary>
+    /// <summary>Specifies the maximum backoff between two attempts, in seconds or as a duration such as 500ms or 2m.</summary>
     [Parameter]
     [DurationTransformation]
     [ValidateDuration(0, 86_400_000)]
     [ArgumentCompleter(typeof(WaitCompleter))]
     public TimeSpan LongestPause { get; set; } = TimeSpan.FromMinutes(1);
 
-    /// <summary>Where messages go that are given up. Default: the topic's name and .dead.</summary>
+    /// <summary>Specifies the dead-letter topic. Default: the topic name followed by .dead.</summary>
     [Parameter]
     [ArgumentCompleter(typeof(TopicCompleter))]
     [NoScriptBlock]
@@ -88,7 +91,7 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     internal override void ProcessInput() => Guard(Topic, () =>
     {
         ClusterConnection connection = Connect();
-        if (!ShouldProcess($"topic {Topic} for group {Group}, cluster of {connection.ConfigOrAddresses}", "Handle"))
+        if (!ShouldProcess($"topic {Topic} for group {Group}, cluster of {connection.ConfigOrAddresses}", "Register handler"))
         {
             return;
         }
@@ -125,21 +128,21 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     });
 }
 
-/// <summary>Shows the handlers of this session: how fast they are, what failed, and how much they have before them.</summary>
-/// <remarks>A number or topic that has no handler gives nothing.</remarks>
+/// <summary>Gets the handlers of the current session, with their throughput, failures and lag.</summary>
+/// <remarks>If a topic has no handler, the cmdlet returns nothing for it and does not report an error.</remarks>
 /// <example>
 /// <code>Get-WiberHandler</code>
-/// Shows all handlers of the session.
+/// Gets all handlers of the session.
 /// </example>
 /// <example>
 /// <code>Get-WiberHandler orders | Format-List Failures, LastError</code>
-/// Shows why the last message of a topic failed.
+/// Shows the number of failures and the most recent error for the handlers of a topic.
 /// </example>
 [Cmdlet(VerbsCommon.Get, "WiberHandler")]
 [OutputType(typeof(WiberHandler))]
 public sealed class GetWiberHandlerCommand : WiberCommand
 {
-    /// <summary>Their topics; with wildcards, all that match. Default: all.</summary>
+    /// <summary>Specifies the topics whose handlers to get. Wildcards are permitted. Default: all topics.</summary>
     [Parameter(Position = 0)]
     [NoScriptBlock]
     [ArgumentCompleter(typeof(NoCompleter))]
@@ -155,18 +158,18 @@ public sealed class GetWiberHandlerCommand : WiberCommand
     }
 }
 
-/// <summary>Ends handlers of this session.</summary>
+/// <summary>Stops and removes handlers of the current session.</summary>
 /// <remarks>
-/// The script block ends the message that it is at, for 10 seconds at most. What it did is committed; the rest comes to the other members
-/// of the group, or to whoever joins it next.
+/// The script block has up to 10 seconds to finish the current message. Processed messages are committed. The remaining messages are
+/// delivered to the other members of the group, or to the next consumer that joins it.
 /// </remarks>
 /// <example>
 /// <code>Unregister-WiberHandler orders</code>
-/// Ends the handlers of a topic.
+/// Stops the handlers of a topic.
 /// </example>
 /// <example>
 /// <code>Get-WiberHandler | Unregister-WiberHandler</code>
-/// Ends all.
+/// Stops all handlers of the session.
 /// </example>
 [Cmdlet(VerbsLifecycle.Unregister, "WiberHandler", SupportsShouldProcess = true, DefaultParameterSetName = ByTopic)]
 public sealed class UnregisterWiberHandlerCommand : WiberCommand
@@ -174,14 +177,14 @@ public sealed class UnregisterWiberHandlerCommand : WiberCommand
     private const string ByTopic = "Topic";
     private const string ById = "Id";
 
-    /// <summary>Their topics; with wildcards, all that match.</summary>
+    /// <summary>Specifies the topics whose handlers to stop. Wildcards are permitted.</summary>
     [Parameter(Mandatory = true, Position = 0, ParameterSetName = ByTopic)]
     [ValidateNotNullOrEmpty]
     [NoScriptBlock]
     [ArgumentCompleter(typeof(NoCompleter))]
     public string[] Topic { get; set; } = [];
 
-    /// <summary>Their numbers, as Get-WiberHandler shows them.</summary>
+    /// <summary>Specifies the IDs of the handlers to stop, as shown by Get-WiberHandler.</summary>
     [Parameter(Mandatory = true, ParameterSetName = ById, ValueFromPipelineByPropertyName = true)]
     public int[] Id { get; set; } = [];
 
@@ -199,13 +202,14 @@ public sealed class UnregisterWiberHandlerCommand : WiberCommand
         foreach (string name in missing)
         {
             Guard(name, () => throw new CommandException(
-                new Failure("UnknownHandler", ErrorCategory.ObjectNotFound, "Get-WiberHandler shows those there are.", EndsPipeline: false),
-                $"this session has no handler {name}"));
+                new Failure(
+                    "UnknownHandler", ErrorCategory.ObjectNotFound, "Run Get-WiberHandler to list the handlers.", EndsPipeline: false),
+                $"this session has no handler with the ID or topic \"{name}\""));
         }
 
         foreach (HandlerRun run in found)
         {
-            if (ShouldProcess($"handler {run.Id} of topic {run.Topic}", "End"))
+            if (ShouldProcess($"handler {run.Id} of topic {run.Topic}", "Unregister"))
             {
                 Await(_ => HandlerList.RemoveAsync(run));
             }

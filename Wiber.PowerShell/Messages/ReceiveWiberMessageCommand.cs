@@ -13,37 +13,40 @@ using Wiber.PowerShell.Pipeline;
 
 namespace Wiber.PowerShell.Messages;
 
-/// <summary>Receives the messages of a topic, alone or as a member of a consumer group.</summary>
+/// <summary>Receives messages from a topic, as a standalone reader or as a member of a consumer group.</summary>
 /// <remarks>
-/// Without -Wait: from the first message to the last one there is. With -Wait: what is published from now on, until the
-/// pipeline is stopped; it goes on over failures of nodes without losing or repeating a message, and waits for a topic that
+/// By default, the cmdlet reads from the first message to the current end of the topic. With -Wait, it returns newly published messages
+/// until the pipeline is stopped. It continues through node failures without losing or repeating a message, and waits for the topic if it
 /// does not exist yet.
 ///
-/// With -Group it shares the partitions with the other members of the group, goes on where the group is, and commits by
-/// itself: a message is done when the pipeline asks for the next one, or took the last it wants. What is sent to another
-/// topic in the same pipeline is acknowledged there before it is committed; if it is refused, that ends the member. If the
-/// pipeline fails or is stopped at a message, the group gets that message again. With -ManualCommit nothing is committed but
-/// what $_.Commit() says. Without -Wait a member ends when the group has nothing before it.
+/// With -Group, the cmdlet shares the partitions with the other members of the group, resumes from the committed offsets, and commits
+/// automatically. A message counts as processed when the pipeline requests the next one, or has taken the last one it needs. If the
+/// pipeline fails or is stopped while it processes a message, that message is redelivered to the group. Without -Wait, the cmdlet returns
+/// when the group has no more messages to consume.
+///
+/// If the same pipeline publishes to another topic, those messages are acknowledged before the source message is committed. If one is
+/// rejected, the consumer stops. With -ManualCommit, messages are committed only when you call $_.Commit().
 /// </remarks>
 /// <example>
 /// <code>Receive-WiberMessage chat</code>
-/// Shows what is in a topic.
+/// Reads all messages in a topic.
 /// </example>
 /// <example>
 /// <code>Receive-WiberMessage chat -Wait -Timeout 2 | ForEach-Object { "$($_.Sender): $($_.Payload)" }</code>
-/// Prints new messages as they come, until none came for two seconds. With -From Earliest those come first that are there.
+/// Prints new messages as they arrive, and stops after two seconds without a message. Add -From Earliest to read the existing messages
+/// first.
 /// </example>
 /// <example>
 /// <code>Receive-WiberMessage chat -Order Timestamp -Window 500ms | Format-Table Timestamp, Late, Payload</code>
-/// Reads in the order in which messages were made, by their senders' clocks, and not in that in which they were stored.
+/// Reads messages in the order of their sender timestamps instead of the order in which they were stored.
 /// </example>
 /// <example>
 /// <code>Receive-WiberMessage orders -Group billing -MaxMessages 100 | ForEach-Object Payload</code>
-/// Takes up to a hundred messages that the group did not have yet.
+/// Consumes up to 100 messages that the group has not processed yet.
 /// </example>
 /// <example>
 /// <code>Receive-WiberMessage orders -Group audit -ManualCommit | ForEach-Object { if ($_.Offset -ge 0) { $_.Commit() } }</code>
-/// Decides of each message whether it is done.
+/// Decides for each message whether to commit it.
 /// </example>
 [Cmdlet(VerbsCommunications.Receive, "WiberMessage", DefaultParameterSetName = Alone)]
 [Alias("rcwm")]
@@ -58,22 +61,23 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
 
     private readonly Guid _session = Runspace.DefaultRunspace?.InstanceId ?? Guid.Empty;
 
-    /// <summary>Ends after so many messages. Default: with the last one.</summary>
+    /// <summary>Specifies the maximum number of messages to receive. Default: unlimited.</summary>
     [Parameter]
     [ValidateRange(1, long.MaxValue)]
     [Alias("First")]
     public long? MaxMessages { get; set; }
 
     /// <summary>
-    /// Waits for new messages and gives them as they come. What is there already is not shown: -From Earliest begins with the first
-    /// message, -Since 1h with those of the last hour. A group goes on where it is.
+    /// Waits for new messages and returns them as they arrive. Existing messages are not returned: add -From Earliest to start with the
+    /// first message, or -Since 1h to start one hour ago. A group resumes from its committed offsets.
     /// </summary>
     [Parameter]
     [Alias("Follow")]
     public SwitchParameter Wait { get; set; }
 
     /// <summary>
-    /// Waits for messages, and ends when none came for so long: seconds, or a text such as 500ms or 2m. Default: with -Wait without end.
+    /// Waits for messages, and stops when none has arrived for this long. Specify seconds, or a duration such as 500ms or 2m. Default: no
+    /// timeout.
     /// </summary>
     [Parameter]
     [DurationTransformation]
@@ -82,15 +86,15 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
     public TimeSpan? Timeout { get; set; }
 
     /// <summary>
-    /// Log: as messages were stored. Timestamp: by their senders' times, corrected where a sender said how its clock stands;
-    /// what comes too late for its place is marked Late.
+    /// Specifies the order of the messages. Log is the order in which they were stored. Timestamp sorts by sender timestamp, corrected for
+    /// the sender's clock offset if it reported one. A message that arrives too late to be sorted is marked Late.
     /// </summary>
     [Parameter(ParameterSetName = Alone)]
     public MessageOrder Order { get; set; } = MessageOrder.Log;
 
     /// <summary>
-    /// With -Order Timestamp: how long a message is held back for others that belong in front of it: seconds, or a text such as
-    /// 500ms, up to 1m.
+    /// Specifies how long -Order Timestamp buffers a message to wait for messages with earlier timestamps. Specify seconds, or a duration
+    /// such as 500ms. The maximum is 1m.
     /// </summary>
     [Parameter(ParameterSetName = Alone)]
     [DurationTransformation]
@@ -98,24 +102,26 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
     [ArgumentCompleter(typeof(WaitCompleter))]
     public TimeSpan Window { get; set; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>Consumes as a member of this group.</summary>
+    /// <summary>Specifies the consumer group to join.</summary>
     [Parameter(Mandatory = true, ParameterSetName = InGroup)]
     [ArgumentCompleter(typeof(GroupCompleter))]
     [ValidateNotNullOrEmpty]
     [NoScriptBlock]
     public string? Group { get; set; }
 
-    /// <summary>The member's name. Who comes back under it keeps its partitions. Default: one of its own.</summary>
+    /// <summary>
+    /// Specifies the member name. A consumer that rejoins with the same name keeps its partitions. Default: a generated name.
+    /// </summary>
     [Parameter(ParameterSetName = InGroup)]
     [NoScriptBlock]
     [ArgumentCompleter(typeof(NoCompleter))]
     public string? Member { get; set; }
 
-    /// <summary>Commits nothing but what $_.Commit() says.</summary>
+    /// <summary>Disables automatic commits. Call $_.Commit() to commit a message.</summary>
     [Parameter(ParameterSetName = InGroup)]
     public SwitchParameter ManualCommit { get; set; }
 
-    /// <summary>Commits a message before the pipeline gets it, so that the group never gets it again.</summary>
+    /// <summary>Commits each message before it enters the pipeline, so that it is never redelivered to the group.</summary>
     [Parameter(ParameterSetName = InGroup)]
     public SwitchParameter AtMostOnce { get; set; }
 
@@ -138,7 +144,7 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
         if (!isByTime && MyInvocation.BoundParameters.ContainsKey(nameof(Window)))
         {
             throw CommandException.InvalidArgument(
-                "-Window goes with -Order Timestamp", "Add -Order Timestamp, or leave -Window out.", Window);
+                "-Window requires -Order Timestamp", "Add -Order Timestamp, or remove -Window.", Window);
         }
 
         ClusterConnection connection = ConnectToLeader();
@@ -147,7 +153,7 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
         FetchStart start = Start(Wait ? FetchStart.Latest : FetchStart.Earliest);
         if (waits && start == FetchStart.Latest)
         {
-            Detail($"waiting for new messages of {Topic}; -From Earliest begins with those that are there");
+            Detail($"waiting for new messages in {Topic}; use -From Earliest to include existing messages");
         }
 
         Write(
@@ -249,9 +255,9 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
                 new Failure(
                     "InvalidArgument",
                     ErrorCategory.InvalidArgument,
-                    "Leave it out, or filter with Where-Object.",
+                    "Remove the parameter, and filter with Where-Object instead.",
                     EndsPipeline: true),
-                $"a group gets all messages as they come: -{name} does not go with -Group");
+                $"-{name} cannot be used with -Group, because a consumer group receives every message of the topic");
         }
     }
 }
@@ -295,7 +301,8 @@ internal sealed class ManualCommits(GroupConsumer consumer, Func<WiberClient> op
             throw new WiberApiException(
                 refused.Code,
                 null,
-                $"the commit of {message.Topic}[{message.Partition}]@{message.Offset} for group {_group} does not count");
+                $"the commit of {message.Topic}[{message.Partition}]@{message.Offset} for group {_group} was rejected ({refused.Code}); "
+                + "commit while Receive-WiberMessage is still running, or when the group has no members");
         }
     }
 }

@@ -52,9 +52,11 @@ internal sealed class MessageProgram(
         await Task.WhenAny(Task.WhenAll(listening, answering), Task.Delay(ErrorPatience, CancellationToken.None));
         if (process.ExitCode == 0)
         {
-            return !answering.IsCompletedSuccessfully ? throw new MessageFailedException("its standard output has no end")
+            return !answering.IsCompletedSuccessfully
+                ? throw new MessageFailedException("the program exited, but its standard output is still open, probably in a child process")
                 : answering.Result.Length > MessageBatchLimits.PayloadBytesMax
-                ? throw new MessageFailedException("its standard output is longer than a message may be")
+                ? throw new MessageFailedException(
+                    $"the program's standard output exceeds the maximum reply size of {MessageBatchLimits.PayloadBytesMax} bytes")
                 : answering.Result;
         }
 

@@ -16,60 +16,59 @@ internal static class RunVerb
     public static Verb Create(CommandRunner runner)
     {
         var verb = new Verb("run", "Run a program for each message of a topic.", """
-            The program gets the payload on standard input, and the rest in its environment: WIBER_MESSAGE_TOPIC, _PARTITION,
-            _OFFSET, _GROUP, _ID, _KEY, _SENDER, _RECIPIENT, _CONTENT_TYPE and _TIMESTAMP; a header "trace-id" as
-            WIBER_HEADER_TRACE_ID. With --json it gets the whole message on standard input, as one line of JSON.
+            The program receives the payload on standard input and the metadata in environment variables: WIBER_MESSAGE_TOPIC,
+            _PARTITION, _OFFSET, _GROUP, _ID, _KEY, _SENDER, _RECIPIENT, _CONTENT_TYPE and _TIMESTAMP. A header named "trace-id"
+            becomes WIBER_HEADER_TRACE_ID. With --json, standard input contains the whole message as one line of JSON.
 
-            Exit code 0: the message is done, and committed. Any other: it comes again after a pause, and its partition waits.
-            With --attempts it is given up after so many, and is then in TOPIC.dead with the end of standard error as the reason:
-            see wiber dead. Without, it comes again until it is done.
+            If the program exits with code 0, the message is committed. Otherwise the message is retried after a backoff, which
+            blocks its partition. By default, retries continue until the program succeeds. With --attempts N, a message that fails N
+            times is moved to the dead-letter topic TOPIC.dead, with the end of standard error as the reason. See wiber dead.
 
-            Messages are handled one at a time, or up to N with --parallel: those with the same key one after the other and in order,
-            those without a key in no order. Then only messages with the same key wait for one that failed.
+            Messages are processed one at a time, or up to N at a time with --parallel. In parallel mode, messages with the same key
+            are processed in order, messages without a key in any order, and a failed message blocks only its own key.
 
-            Start it several times to share the partitions. It goes on until Ctrl+C, which lets the program end its message, for 10
-            seconds at most.
+            Start several instances to share the partitions. The command runs until you press Ctrl+C, and then gives the program up
+            to 10 seconds to finish the current message.
 
             Examples:
               wiber run orders --group billing -- python3 charge.py
               wiber run orders --group billing --attempts 5 --pause 2s -- ./charge --verbose
               wiber run orders --group billing --parallel 8 -- ./charge
-              wiber run prices --group clerks --reply -- ./price    answers wiber request prices tea
+              wiber run prices --group clerks --reply -- ./price    reply to: wiber request prices tea
               wiber run orders --group audit --json -- sh -c 'cat >> orders.jsonl'
             """);
-        var topic = new Argument<string>("TOPIC") { Description = "The topic." };
+        var topic = new Argument<string>("TOPIC") { Description = "The topic to consume." };
         var program = new Argument<string[]>("PROGRAM")
         {
-            Description = "The program and its arguments, behind --.",
+            Description = "The program and its arguments, after --.",
             Arity = ArgumentArity.OneOrMore,
         };
-        var group = new Option<string>("--group", "-g") { Description = "The group.", HelpName = "GROUP", Required = true };
+        var group = new Option<string>("--group", "-g") { Description = "The consumer group.", HelpName = "GROUP", Required = true };
         var member = new Option<string?>("--member")
         {
-            Description = "The member's name. Who comes back under it keeps its partitions. Default: one of its own.",
+            Description = "The member name. A consumer that rejoins with the same name keeps its partitions. Default: a generated name.",
             HelpName = "NAME",
         };
         var latest = new Option<bool>("--latest")
         {
-            Description = "Where the group never committed, begin with new messages. Default: with the first one.",
+            Description = "If the group has no committed offset, start with new messages. Default: start with the earliest message.",
         };
         Func<ArgumentResult, long> parseMax = NumberRule.Whole("--max", 1);
         var max = new Option<long?>("--max", "-n")
         {
-            Description = "End after so many messages, done or given up. With --parallel, those in hand are finished too.",
+            Description = "Exit after N messages have succeeded or been dead-lettered. With --parallel, messages in flight also finish.",
             HelpName = "N",
             CustomParser = result => parseMax(result),
         };
         var parallel = new Option<long?>("--parallel")
         {
-            Description = "Handle up to so many messages at a time, 1 to 256. Default: 1.",
+            Description = "Process up to N messages at a time, 1 to 256. Default: 1.",
             HelpName = "N",
             CustomParser = NumberRule.Whole("--parallel", 1, 256),
         };
         var reply = new Option<bool>("--reply")
         {
-            Description = "Answer requests with what the program writes to its standard output. Those for whose answer nobody waits "
-                + "any more are passed over.",
+            Description = "Reply to each request with the program's standard output. Requests that have already timed out are skipped.",
         };
         var retries = new RetryArguments();
         verb.Arguments.Add(topic);
@@ -104,7 +103,7 @@ internal static class RunVerb
             using WiberClient client = await context.ConnectAsync();
             await using GroupConsumer consumer = await GroupConsumer.JoinAsync(
                 client, groupName, options, context.CancellationToken);
-            context.Error.WriteLine($"wiber: member {consumer.Member} of group {groupName}; Ctrl+C ends");
+            context.Error.WriteLine($"wiber: member {consumer.Member} of group {groupName}; press Ctrl+C to stop");
             ReplySender? replies = arguments.GetValue(reply) ? new ReplySender(client, handler) : null;
             await work.RunAsync(consumer, replies is null ? handler.RunAsync : replies.HandleAsync);
             return ExitCode.Done;
@@ -117,9 +116,9 @@ internal static class RunVerb
         Message message = failure.Message;
         string next = failure switch
         {
-            { DeadLetter: { } dead } => $"given up, it is in {dead.Topic}[{dead.Partition}]@{dead.Offset}",
-            { Pause: { } pause } => $"again in {Quantity.Time((long)pause.TotalMilliseconds)}",
-            _ => "given up, and gone from its topic",
+            { DeadLetter: { } dead } => $"dead-lettered to {dead.Topic}[{dead.Partition}]@{dead.Offset}",
+            { Pause: { } pause } => $"retrying in {Quantity.Time((long)pause.TotalMilliseconds)}",
+            _ => "skipped, because the message is no longer in its topic",
         };
         return string.Create(
             CultureInfo.InvariantCulture,
@@ -135,28 +134,28 @@ internal sealed class RetryArguments
 
     private readonly Option<long?> _attempts = new("--attempts")
     {
-        Description = "Give a message up after so many attempts, 1 to 1000. Default: never.",
+        Description = "Dead-letter a message after N failed attempts, 1 to 1000. Default: retry indefinitely.",
         HelpName = "N",
         CustomParser = NumberRule.Whole("--attempts", 1, 1_000),
     };
 
     private readonly Option<long?> _pause = new("--pause")
     {
-        Description = "How long to wait after the first attempt; twice as long after each further one. Default: 1s.",
+        Description = "The backoff after the first failed attempt. It doubles after each further attempt. Default: 1s.",
         HelpName = "TIME",
         CustomParser = QuantityRule.Time("--pause", PauseMsMax),
     };
 
     private readonly Option<long?> _longestPause = new("--longest-pause")
     {
-        Description = "The longest pause between two attempts. Default: 1m.",
+        Description = "The maximum backoff between two attempts. Default: 1m.",
         HelpName = "TIME",
         CustomParser = QuantityRule.Time("--longest-pause", PauseMsMax),
     };
 
     private readonly Option<string?> _deadTopic = new("--dead-topic")
     {
-        Description = "Where messages go that are given up. Default: TOPIC.dead.",
+        Description = "The dead-letter topic. Default: TOPIC.dead.",
         HelpName = "TOPIC",
     };
 
@@ -166,7 +165,7 @@ internal sealed class RetryArguments
     {
         if (result.GetResult(_deadTopic) is not null && result.GetResult(_attempts) is null)
         {
-            result.AddError("--dead-topic goes with --attempts: without, no message is given up");
+            result.AddError("--dead-topic requires --attempts; without it, messages are retried indefinitely and never dead-lettered");
         }
     });
 
@@ -178,7 +177,10 @@ internal sealed class RetryArguments
             ? TimeSpan.FromMilliseconds(longestMs)
             : defaults.LongestPause > first ? defaults.LongestPause : first;
         return longest < first
-            ? throw new CommandException(ExitCode.Usage, "--longest-pause must not be shorter than --pause, which is 1s by default")
+            ? throw new CommandException(
+                ExitCode.Usage,
+                $"--longest-pause ({Quantity.Time((long)longest.TotalMilliseconds)}) must not be shorter than "
+                + $"--pause ({Quantity.Time((long)first.TotalMilliseconds)})")
             : new RetryOptions
             {
                 Attempts = (int?)arguments.GetValue(_attempts),

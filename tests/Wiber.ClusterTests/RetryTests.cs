@@ -83,7 +83,7 @@ public sealed class RetryTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
         said += await running;
         await cluster.Node(leader).StartAsync(deadline.Token);
 
-        Assert.Contains("attempt 3, exit code 3: no price; given up, it is in orders.dead[0]@0", said, StringComparison.Ordinal);
+        Assert.Contains("attempt 3, exit code 3: no price; dead-lettered to orders.dead[0]@0", said, StringComparison.Ordinal);
         await RequireOneDeadLetterAsync(cluster, "exit code 3: no price", deadline.Token);
 
         // Whatever a console committed comes to none again: neither to the second, nor to this one.

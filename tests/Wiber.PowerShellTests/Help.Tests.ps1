@@ -109,7 +109,7 @@ Describe 'The help' {
         @{ Name = 'Wait-WiberCluster'; Parameter = 'Timeout'; Default = '30s' }
         @{ Name = 'Get-WiberLog'; Parameter = 'Tail'; Default = '50' }
         @{ Name = 'Measure-WiberCluster'; Parameter = 'Acks'; Default = 'Quorum' }
-        @{ Name = 'Receive-WiberMessage'; Parameter = 'Member'; Default = 'one of its own' }
+        @{ Name = 'Receive-WiberMessage'; Parameter = 'Member'; Default = 'a generated name' }
         @{ Name = 'Send-WiberMessage'; Parameter = 'PassThru'; Default = 'False' }
         @{ Name = 'Send-WiberMessage'; Parameter = 'WhatIf'; Default = 'False' }
     ) {
@@ -117,7 +117,7 @@ Describe 'The help' {
     }
 
     It 'does not say that Receive-WiberMessage -Wait shows what is there' {
-        (Get-Help Receive-WiberMessage -Parameter Wait).description.Text | Should -Match 'What is there already is not shown: -From Earliest'
+        (Get-Help Receive-WiberMessage -Parameter Wait).description.Text | Should -Match 'Existing messages are not returned: add -From Earliest'
     }
 
     It 'has a topic of its own' {

@@ -78,8 +78,8 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
             "given", "--max", "1", "--attempts", "2", "--pause", "10ms", "--", "sh", "-c", "echo no price >&2; exit 3");
 
         Assert.True(run.ExitCode == 0, run.Error);
-        Assert.Contains("attempt 1, exit code 3: no price; again in 10ms", run.Error, StringComparison.Ordinal);
-        Assert.Contains("attempt 2, exit code 3: no price; given up, it is in given.dead[0]@0", run.Error, StringComparison.Ordinal);
+        Assert.Contains("attempt 1, exit code 3: no price; retrying in 10ms", run.Error, StringComparison.Ordinal);
+        Assert.Contains("attempt 2, exit code 3: no price; dead-lettered to given.dead[0]@0", run.Error, StringComparison.Ordinal);
         Assert.Contains("given[0]@0  g             2  exit code 3: no price", (await SucceedAsync("dead", "list", "given.dead")), StringComparison.Ordinal);
         Assert.Contains("payload   bad", await SucceedAsync("dead", "show", "given.dead", "0"), StringComparison.Ordinal);
         Assert.StartsWith("given[0]@1", await SucceedAsync("dead", "send-back", "given.dead", "--all"), StringComparison.Ordinal);
