@@ -22,7 +22,7 @@ internal sealed partial class BatchApplier(AppliedState state)
         if (!MessageBatchReader.TryOpen(entry.Body.Span, out MessageBatchReader batch, out MessageBatchError error)
             || !BatchSummary.TryRead(batch, out BatchSummary summary, out error))
         {
-            Invariant.Fail($"log entry {entry.Index} holds a message batch that cannot be read: {error}");
+            Invariant.Fail($"log entry {entry.Index} contains a message batch that cannot be decoded: {error}");
             return null;
         }
 

@@ -107,7 +107,7 @@ internal sealed class CommandApplier(AppliedState state)
     {
         if (!BrokerCommand.TryDecode(entry.Body.Span, out BrokerCommand? command))
         {
-            Invariant.Fail($"log entry {entry.Index} holds a command that this build cannot read");
+            Invariant.Fail($"log entry {entry.Index} contains a command that this version of Wiber cannot decode; upgrade this node");
         }
 
         return command switch
@@ -122,7 +122,7 @@ internal sealed class CommandApplier(AppliedState state)
                 entry, state.Groups.Apply(group, entry.Index, state.Changes.Groups, entry.Header.TimestampUs)),
             RaiseVersion raise => Apply(entry, raise),
             ReserveProducerIds => ApplyOutcome.OfCommand(entry, ApplyStatus.ProducerIdsReserved, ""),
-            _ => throw new InvariantException($"nothing applies a {command.GetType().Name}"),
+            _ => throw new InvariantException($"internal error: no handler applies the command {command.GetType().Name}"),
         };
     }
 

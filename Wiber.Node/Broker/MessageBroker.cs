@@ -288,7 +288,7 @@ internal sealed partial class MessageBroker
         cancelled.Unregister();
         if (_checkpointFailure is not null)
         {
-            throw new BrokerStoreException("the broker's lookups could not be stored", _checkpointFailure);
+            throw new BrokerStoreException("failed to write a checkpoint of the state store", _checkpointFailure);
         }
     }
 

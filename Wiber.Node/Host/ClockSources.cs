@@ -79,8 +79,8 @@ internal readonly record struct ClockShift(int OffsetMs, int DriftPpm, int StepM
         if (this != default && elsewhere is not null)
         {
             throw new StartException(
-                "--test-clock-offset-ms, --test-clock-drift-ppm and --test-clock-step-ms are for tests: every host in cluster.toml "
-                + $"must be a loopback address, and {elsewhere.Id} has {elsewhere.Host}");
+                "--test-clock-offset-ms, --test-clock-drift-ppm and --test-clock-step-ms are for tests only: "
+                + $"every host in cluster.toml must be a loopback address, but node {elsewhere.Id} has host {elsewhere.Host}");
         }
     }
 

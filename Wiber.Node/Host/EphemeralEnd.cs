@@ -17,7 +17,7 @@ internal static class EphemeralEnd
     {
         if (!int.TryParse(processId, NumberStyles.None, CultureInfo.InvariantCulture, out int pid))
         {
-            Console.Error.WriteLine($"{EphemeralCluster.EndWithOption} needs the id of a process, not \"{processId}\"");
+            Console.Error.WriteLine($"{EphemeralCluster.EndWithOption} requires a process id, not \"{processId}\"");
             return ExitCode.Usage;
         }
 

@@ -105,7 +105,7 @@ internal sealed class LogFile : IAsyncDisposable
         long dropped = Interlocked.Exchange(ref _dropped, 0);
         if (dropped > 0)
         {
-            var lost = new LogEvent(LogLevel.Warning, "log", $"{dropped} lines were dropped");
+            var lost = new LogEvent(LogLevel.Warning, "log", $"dropped {dropped} log lines");
             text.Append(LogLine.Format(Format, lost)).Append('\n');
         }
 

@@ -22,24 +22,24 @@ internal sealed record NodeCommandLine(string Id, string? ConfigPath, string? Da
 
           wiber-node --id ID [--config FILE] [--data-root DIR] [--log-format NAME] [--detached]
 
-          --id ID            the node's id in cluster.toml
-          --config FILE      the cluster's file; default: $WIBER_CONFIG, then ./cluster.toml
-          --data-root DIR    folder for the data of all nodes, instead of the one in cluster.toml
-          --log-format NAME  text or json, instead of the one in cluster.toml
-          --detached         once the node is up, say "wiber-node: up" and leave the terminal; so `wiber up` starts nodes
-          --service          be a service of Windows, as `wiber service install` makes it
-          --backup FILE      save what the node has, which must not run, and end; `wiber backup --offline`
-          --restore FILE     make the node's folder from a backup, and end; `wiber restore`
+          --id ID            the id of the node in cluster.toml
+          --config FILE      the cluster configuration file; default: $WIBER_CONFIG, then ./cluster.toml
+          --data-root DIR    the folder for the data of all nodes; overrides cluster.toml
+          --log-format NAME  text or json; overrides cluster.toml
+          --detached         after startup, print "wiber-node: up" and detach from the terminal (used by `wiber up`)
+          --service          run as a Windows service (used by `wiber service install`)
+          --backup FILE      back up a stopped node to FILE and exit (used by `wiber backup --offline`)
+          --restore FILE     create the node's data folder from a backup and exit (used by `wiber restore`)
           --version          print the version
-          --help             print this
+          --help             print this help
 
-        For tests of clusters on one machine only:
-          --test-clock-offset-ms N   the wall clock is wrong by so many milliseconds
-          --test-clock-drift-ppm N   the clocks run too fast by so many millionths
-          --test-clock-step-ms N     the wall clock is set by so many milliseconds, forth and back in turns, every 5 s
-          --end-with PID FILE        run no node; once the process PID has ended, kill the ephemeral cluster of FILE and delete it
+        Only for tests of clusters on one machine:
+          --test-clock-offset-ms N   offset the wall clock by N milliseconds
+          --test-clock-drift-ppm N   make the clocks run fast by N parts per million
+          --test-clock-step-ms N     step the wall clock by N milliseconds every 5 s, alternately forward and back
+          --end-with PID FILE        run no node; wait for process PID to exit, then kill and delete the ephemeral cluster of FILE
 
-        Exit codes: 0 stopped as asked, 1 failed while running, 2 wrong usage, wrong cluster.toml or a port in use.
+        Exit codes: 0 stopped on request, 1 failed while running, 2 invalid arguments, invalid cluster.toml or a port in use.
         """;
 
     /// <summary>True for a process that the manager of services of Windows has started.</summary>
@@ -89,7 +89,7 @@ internal sealed record NodeCommandLine(string Id, string? ConfigPath, string? Da
             {
                 if (++i == arguments.Count)
                 {
-                    problem = $"{name} needs a value";
+                    problem = $"{name} requires a value";
                     return false;
                 }
 
@@ -98,27 +98,27 @@ internal sealed record NodeCommandLine(string Id, string? ConfigPath, string? Da
 
             if (!values.TryAdd(name, value))
             {
-                problem = $"{name} is given twice";
+                problem = $"{name} is specified more than once";
                 return false;
             }
         }
 
         if (values.GetValueOrDefault("--id") is not { Length: > 0 } id)
         {
-            problem = "--id is missing: which node of cluster.toml shall this be?";
+            problem = "--id is required: specify which node of cluster.toml to run";
             return false;
         }
 
         if (values.ContainsKey(Backup) && values.ContainsKey(Restore))
         {
-            problem = $"{Backup} and {Restore} do not go together";
+            problem = $"{Backup} and {Restore} cannot be used together";
             return false;
         }
 
         bool isService = values.ContainsKey(Service);
         if (isService && !OperatingSystem.IsWindows())
         {
-            problem = $"{Service} is for Windows";
+            problem = $"{Service} is supported only on Windows";
             return false;
         }
 
@@ -165,7 +165,7 @@ internal sealed record NodeCommandLine(string Id, string? ConfigPath, string? Da
         string? text = values.GetValueOrDefault(name);
         bool isNumber = text is null
             || (int.TryParse(text, CultureInfo.InvariantCulture, out number) && number >= -max && number <= max);
-        problem = isNumber ? null : $"{name} must be a whole number from -{max} to {max}, not \"{text}\"";
+        problem = isNumber ? null : $"{name} must be an integer from -{max} to {max}, not \"{text}\"";
         return isNumber;
     }
 }

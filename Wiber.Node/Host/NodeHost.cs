@@ -41,8 +41,8 @@ internal sealed class NodeHost
         _configPath = ClusterConfig.Locate(commandLine.ConfigPath);
         _cluster = LoadConfig();
         _node = _cluster.FindNode(commandLine.Id) ?? throw new StartException(
-            $"{_configPath}: there is no node \"{commandLine.Id}\"; "
-            + $"known: {string.Join(", ", _cluster.Nodes.Select(each => each.Id))}");
+            $"{_configPath}: node \"{commandLine.Id}\" is not defined; "
+            + $"the file defines {string.Join(", ", _cluster.Nodes.Select(each => each.Id))}");
         commandLine.TestClock.RequireLoopback(_cluster);
     }
 
@@ -100,7 +100,7 @@ internal sealed class NodeHost
                 if (!isTold)
                 {
                     await Console.Error.WriteOrDropAsync(
-                        $"{exception.Message}; node {commandLine.Id} waits until there is room{Environment.NewLine}");
+                        $"{exception.Message}; node {commandLine.Id} is waiting for free disk space{Environment.NewLine}");
                     isTold = true;
                 }
             }
@@ -160,7 +160,7 @@ internal sealed class NodeHost
             {
                 BackupManifest restored = await work.RestoreAsync(_commandLine.RestorePath!, _stopping.Token);
                 Console.WriteLine(
-                    $"{_node.DataDirectory}: made from a backup of cluster {restored.Cluster} up to entry {restored.LastIndex}");
+                    $"{_node.DataDirectory}: restored from a backup of cluster {restored.Cluster} up to entry {restored.LastIndex}");
             }
 
             return ExitCode.Done;
@@ -185,7 +185,7 @@ internal sealed class NodeHost
             // A node that was just killed may still be on its way out.
             if (Environment.TickCount64 > deadline)
             {
-                throw new StartException($"node {_node.Id} is already running: another process has {_node.DataDirectory}");
+                throw new StartException($"node {_node.Id} is already running: another process has locked {_node.DataDirectory}");
             }
 
             await Task.Delay(50);
@@ -231,7 +231,7 @@ internal sealed class NodeHost
         }
 
         using SignalWatch signals = SignalWatch.Start(Stop);
-        using CancellationTokenRegistration stop = _stop.Register(() => Stop("manager of services"));
+        using CancellationTokenRegistration stop = _stop.Register(() => Stop("service manager"));
 
         var settings = new LiveSettings(_cluster, _node, LoadConfig);
         using IDisposable? reloads = SignalWatch.StartReloads(_commandLine.IsDetached, () => Reload(settings, logger));
@@ -273,7 +273,7 @@ internal sealed class NodeHost
         Notify(SystemdNotice.Stopping, logger);
         if (failure is not null)
         {
-            logger.LogCritical(failure, "[{Node}] STOPS: going on could lose or double messages", _node.Id);
+            logger.LogCritical(failure, "[{Node}] STOPS: continuing after this error could lose or duplicate messages", _node.Id);
         }
         else
         {
@@ -294,7 +294,7 @@ internal sealed class NodeHost
         }
         catch (IOException exception)
         {
-            logger.LogWarning("[{Node}] the pid file does not say where it listens: {Reason}", _node.Id, exception.Message);
+            logger.LogWarning("[{Node}] cannot write the node's address to the pid file: {Reason}", _node.Id, exception.Message);
         }
     }
 
@@ -306,7 +306,7 @@ internal sealed class NodeHost
         }
         catch (SocketException exception)
         {
-            logger.LogWarning("[{Node}] systemd does not hear {State}: {Reason}", _node.Id, state, exception.Message);
+            logger.LogWarning("[{Node}] cannot send {State} to systemd: {Reason}", _node.Id, state, exception.Message);
         }
     }
 
@@ -318,7 +318,7 @@ internal sealed class NodeHost
         }
         catch (ClusterConfigException exception)
         {
-            logger.LogError("[{Node}] RELOAD -> {Reason}; nothing was changed", _node.Id, exception.Message);
+            logger.LogError("[{Node}] RELOAD -> {Reason}; the previous settings remain in effect", _node.Id, exception.Message);
         }
     }
 
@@ -377,7 +377,7 @@ internal sealed class NodeHost
         catch (Exception exception)
             when (exception is OperationCanceledException or System.Threading.Channels.ChannelClosedException)
         {
-            logger.LogWarning("leadership could not be handed over in time");
+            logger.LogWarning("the leadership transfer did not complete in time; stopping anyway");
         }
     }
 

@@ -38,7 +38,7 @@ internal sealed class NodeOutput(
         // reported already.
         if (!_storage!.TryEnqueue(batch))
         {
-            onFatal(new StorageException($"the storage queue refused write {batch.Sequence}"));
+            onFatal(new StorageException($"the storage queue rejected write {batch.Sequence}"));
         }
     }
 
@@ -75,7 +75,7 @@ internal sealed class NodeOutput(
         catch (Exception exception) when (exception is BrokerStoreException or IOException)
         {
             // The follower waits; the leader itself needs no copy of its state.
-            logger.LogError("no snapshot for {Peer} now: {Reason}", request.Peer, exception.Message);
+            logger.LogError("cannot create a snapshot for {Peer}: {Reason}", request.Peer, exception.Message);
             return null;
         }
     }
@@ -129,7 +129,7 @@ internal sealed class SnapshotInstaller(LogStore log, MessageBroker broker, ILog
             }
             catch (BrokerStoreFullException exception)
             {
-                logger.LogError("no room for the snapshot: {Reason}; trying again", exception.Message);
+                logger.LogError("not enough disk space to install the snapshot: {Reason}; retrying", exception.Message);
                 stopping.WaitHandle.WaitOne(FullDiskPause);
                 stopping.ThrowIfCancellationRequested();
             }
@@ -139,10 +139,10 @@ internal sealed class SnapshotInstaller(LogStore log, MessageBroker broker, ILog
     private void Read(InstallJob job)
     {
         using Stream? snapshot = log.OpenReceivedSnapshot(job.SnapshotId);
-        Invariant.Require(snapshot is not null, "the snapshot that is to be installed is gone");
+        Invariant.Require(snapshot is not null, "the snapshot to install is missing");
         broker.Install(snapshot!, stopping);
         logger.LogInformation(
-            "SNAPSHOT -> took over the state at entry {Index}, {Bytes} bytes", job.StateIndex, snapshot!.Length);
+            "SNAPSHOT -> installed the snapshot at entry {Index}, {Bytes} bytes", job.StateIndex, snapshot!.Length);
     }
 }
 

@@ -25,7 +25,7 @@ internal sealed class OfflineWork(ClusterConfig cluster, NodeConfig node, ILogge
     {
         if (!File.Exists(NodeFiles.Identity(node.DataDirectory)))
         {
-            throw new BackupException($"{node.DataDirectory} holds no data of a node");
+            throw new BackupException($"{node.DataDirectory} contains no node data to back up; check the node id and the data folder");
         }
 
         BackupFile target = BackupFile.ForNew(path, cluster.Name, DateTimeOffset.UtcNow);
@@ -48,8 +48,8 @@ internal sealed class OfflineWork(ClusterConfig cluster, NodeConfig node, ILogge
         if (node != founder)
         {
             throw new BackupException(
-                $"a backup is restored on {founder.Id}, the first node of cluster.toml, which founds the cluster, "
-                + $"not on {node.Id}");
+                $"cannot restore on {node.Id}: a backup must be restored on {founder.Id}, the first node of cluster.toml, "
+                + "which bootstraps the cluster");
         }
 
         ulong disk = RandomNumber.Next();

@@ -19,7 +19,7 @@ internal static class PortProblem
             configPath,
             ClusterConfigLines.Find(configPath, position, key) ?? ClusterConfigLines.Find(configPath, position, "port"),
             $"node[{position}].{key}",
-            $"port {port} on {node.Host} is in use by another program; stop it or choose another port").Message;
+            $"port {port} on {node.Host} is in use by another program; stop that program or choose another port").Message;
     }
 }
 
@@ -39,7 +39,7 @@ internal static class PlaintextRule
             configPath,
             ClusterConfigLines.Find(configPath, position, "host"),
             $"node[{position}].host",
-            $"{node.Host} is no loopback address, and without TLS whoever is on the way could read and change everything; "
-            + "`wiber cert` makes certificates, or set allow_plaintext = true in [security]");
+            $"{node.Host} is not a loopback address, and without TLS anyone on the network path could read and modify the traffic; "
+            + "create certificates with `wiber cert`, or set allow_plaintext = true in [security]");
     }
 }

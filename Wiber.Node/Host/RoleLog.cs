@@ -41,7 +41,7 @@ internal sealed class RoleLog(NodeAddresses addresses, NodeId self, ILogger logg
         logger.LogInformation("[{Node}] MEMBERS -> {Members}", self, string.Join(", ", members.Members.Select(Name)));
         if (wasMember && members.Find(self) is null)
         {
-            logger.LogWarning("[{Node}] REMOVED: this node is not a member any more", self);
+            logger.LogWarning("[{Node}] REMOVED: this node was removed from the cluster", self);
         }
     }
 
@@ -49,7 +49,7 @@ internal sealed class RoleLog(NodeAddresses addresses, NodeId self, ILogger logg
     {
         if (isFull)
         {
-            logger.LogError("[{Node}] DISK FULL: this node stores nothing until there is room again", self);
+            logger.LogError("[{Node}] DISK FULL: this node cannot write until disk space is freed", self);
         }
         else
         {

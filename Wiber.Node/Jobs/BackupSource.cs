@@ -70,8 +70,8 @@ internal sealed class BackupContent : IDisposable
             if (stateIndex < previous.Index)
             {
                 throw new BackupException(
-                    $"node {identity.Node} has no lookups for the beginning of its log (entry {previous.Index}, and they are of "
-                    + $"entry {stateIndex}); take the backup from another node, or from this one when it has caught up");
+                    $"node {identity.Node} cannot create a backup yet: its state store is at entry {stateIndex}, "
+                    + $"but its log starts after entry {previous.Index}; back up another node, or retry when this one has caught up");
             }
 
             return new BackupContent(Describe(log, previous, last, state, identity), log, state);
@@ -110,7 +110,7 @@ internal sealed class BackupContent : IDisposable
         }
 
         IReadOnlyList<LogEntry> read = log.Read(last, last, 1);
-        Invariant.Require(read.Count == 1, "an entry that was applied is not in the log");
+        Invariant.Require(read.Count == 1, "an applied entry is missing from the log");
         return read[0].Term;
     }
 }

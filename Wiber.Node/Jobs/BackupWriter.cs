@@ -48,7 +48,7 @@ internal sealed class BackupWriter(Func<ReadOnlyMemory<byte>, CancellationToken,
             IReadOnlyList<LogEntry> entries = content.Log.Read(next, content.Last, PieceBytes, Allocate);
             if (entries.Count == 0)
             {
-                throw new BackupException($"entry {next} was removed by retention before it could be saved; begin anew");
+                throw new BackupException($"retention removed entry {next} before the backup could copy it; start the backup again");
             }
 
             await WriteFrameAsync(BackupFrameKind.Log, next.Value, Span(entries), cancellationToken);

@@ -24,11 +24,11 @@ internal sealed class ClockLog(string self, ILogger logger)
 
     /// <summary>A monotonic clock has moved against this node's as none should.</summary>
     public void WriteJump(string peer, long jumpUs) => logger.LogWarning(
-        "[{Node}] CLOCK: the monotonic clock of {Peer} moved against this node's by {Jump} more than drift_ppm_max allows",
+        "[{Node}] CLOCK: the monotonic clock of {Peer} jumped relative to this node's by {Jump} more than drift_ppm_max allows",
         self, peer, Ms(jumpUs));
 
     public void WriteWallJump(long jumpUs) =>
-        logger.LogInformation("[{Node}] CLOCK: the wall clock was set by {Jump}", self, Ms(jumpUs));
+        logger.LogInformation("[{Node}] CLOCK: the wall clock jumped by {Jump}", self, Ms(jumpUs));
 
     private static string Ms(long us) => string.Create(CultureInfo.InvariantCulture, $"{us / 1000.0:0.###} ms");
 
@@ -44,7 +44,7 @@ internal sealed class ClockLog(string self, ILogger logger)
         {
             ClockState.Leading => "leading",
             ClockState.Following => $"following {status.Source}",
-            ClockState.Holdover => "holdover: it runs on alone, the leader's clock is not measured",
+            ClockState.Holdover => "holdover: running freely, without a measurement of the leader's clock",
             _ => "not synchronized",
         };
         logger.LogInformation(
@@ -59,11 +59,13 @@ internal sealed class ClockLog(string self, ILogger logger)
             if (peer.IsLiar && _outside.Add(peer.Node))
             {
                 logger.LogWarning(
-                    "[{Node}] CLOCK: {Peer}'s clock is {Outside} outside; it is left out", self, peer.Node, Ms(peer.OutsideUs));
+                    "[{Node}] CLOCK: {Peer}'s clock is {Outside} outside the range that the other clocks agree on; "
+                    + "ignoring it as an outlier",
+                    self, peer.Node, Ms(peer.OutsideUs));
             }
             else if (!peer.IsLiar && peer.IsReached && _outside.Remove(peer.Node))
             {
-                logger.LogInformation("[{Node}] CLOCK: {Peer}'s clock agrees again", self, peer.Node);
+                logger.LogInformation("[{Node}] CLOCK: {Peer}'s clock agrees with the other clocks again", self, peer.Node);
             }
         }
     }
@@ -77,12 +79,13 @@ internal sealed class ClockLog(string self, ILogger logger)
         else if (status.OutsideUs > 0)
         {
             logger.LogWarning(
-                "[{Node}] CLOCK OUT OF BOUND: it is {Outside} outside what the other nodes agree on", self, Ms(status.OutsideUs));
+                "[{Node}] CLOCK OUT OF BOUND: this node's clock is {Outside} outside the range that the other nodes agree on",
+                self, Ms(status.OutsideUs));
         }
         else
         {
             logger.LogWarning(
-                "[{Node}] CLOCK OUT OF BOUND: the wall clock is {Offset} from cluster time, more than max_skew_ms",
+                "[{Node}] CLOCK OUT OF BOUND: the wall clock is {Offset} from cluster time, which exceeds max_skew_ms",
                 self, Ms(-status.OffsetUs));
         }
     }

@@ -151,7 +151,7 @@ internal sealed class Founder : IAsyncDisposable
     /// </summary>
     private async Task FoundAsync(Membership membership)
     {
-        Log($"{_self} founds cluster {_cluster.Name} with {membership}");
+        Log($"{_self} bootstraps cluster {_cluster.Name} with {membership}");
         _network.Update(membership);
         long start = Stopwatch.GetTimestamp();
         while (Stopwatch.GetElapsedTime(start) < ConnectPatience
@@ -169,11 +169,11 @@ internal sealed class Founder : IAsyncDisposable
         {
             var request = new JoinRequest(_cluster.Name, _self.Value, DiskText.Of(_self.Disk));
             await _peers.JoinAsync(leader, request, _stop.Token);
-            Log($"{_self} lost its disk and joins again");
+            Log($"{_self} lost its data and is rejoining the cluster");
         }
         catch (PeerAnswerException exception)
         {
-            Log($"{_self} lost its disk and cannot join yet: {exception.Message}");
+            Log($"{_self} lost its data and cannot rejoin the cluster yet: {exception.Message}");
         }
     }
 

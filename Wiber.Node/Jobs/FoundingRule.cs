@@ -24,8 +24,7 @@ internal sealed class FoundingRule(ClusterConfig cluster, NodeId self, bool isRe
         {
             return answers.FirstOrDefault(pair => pair.Value.Members.Count > 0) is { Key: { } other }
                 ? new FoundingStep.Wait(
-                    $"{self} was restored from a backup, and {other} belongs to a cluster already: "
-                    + $"stop {other} and empty its folder")
+                    $"{self} was restored from a backup, but {other} already belongs to a cluster: stop {other} and empty its data folder")
                 : DecideFounding(answers);
         }
 
@@ -64,7 +63,7 @@ internal sealed class FoundingRule(ClusterConfig cluster, NodeId self, bool isRe
 
         return known.FirstOrDefault(each => each.LeaderPeerUrl is not null)?.LeaderPeerUrl is { } leader
             ? new FoundingStep.Join(leader)
-            : new FoundingStep.Wait($"{self} lost its disk and joins again as soon as the others have a leader");
+            : new FoundingStep.Wait($"{self} lost its data and will rejoin the cluster when the other nodes have elected a leader");
     }
 
     private FoundingStep DecideFounding(IReadOnlyDictionary<string, PeerIdentity> answers)
@@ -72,7 +71,7 @@ internal sealed class FoundingRule(ClusterConfig cluster, NodeId self, bool isRe
         NodeConfig founder = cluster.Nodes[0];
         if (founder.Id != self.Value)
         {
-            return new FoundingStep.Wait($"waiting for {founder.Id} to found the cluster");
+            return new FoundingStep.Wait($"waiting for {founder.Id} to bootstrap the cluster");
         }
 
         NodeConfig[] missing = [.. cluster.Nodes.Where(each => each.Id != self.Value && !answers.ContainsKey(each.Id))];
@@ -88,28 +87,27 @@ internal sealed class FoundingRule(ClusterConfig cluster, NodeId self, bool isRe
             if (!IsOfThisCluster(name, answer))
             {
                 return new FoundingStep.Wait(
-                    $"waiting for {name}: at its address answers node {answer.Node} of cluster {answer.Cluster}");
+                    $"waiting for {name}: its address is in use by node {answer.Node} of cluster {answer.Cluster}");
             }
 
             if (answer.IsRestored)
             {
                 return new FoundingStep.Wait(
-                    $"{name} was restored from a backup, and only the first node of cluster.toml can be: "
-                    + "make it the first on all nodes");
+                    $"{name} was restored from a backup, so it must be the first node in cluster.toml: list it first on all nodes");
             }
 
             if (!answer.Configured.ToHashSet().SetEquals(names))
             {
                 return new FoundingStep.Wait(
-                    $"the cluster.toml of {name} names other nodes: {string.Join(", ", answer.Configured)}; "
-                    + $"this one names {string.Join(", ", names)}");
+                    $"the cluster.toml of {name} lists different nodes: {string.Join(", ", answer.Configured)}; "
+                    + $"this node's file lists {string.Join(", ", names)}");
             }
         }
 
         return new FoundingStep.Found(new Membership(cluster.Nodes.Select(each => ToMember(each, answers))));
     }
 
-    private FoundingStep.Wait NotMember() => new($"{self} is not a member: wiber node add {self}");
+    private FoundingStep.Wait NotMember() => new($"{self} is not a member of the cluster; to add it, run: wiber node add {self}");
 
     private bool IsOfThisCluster(string name, PeerIdentity answer) =>
         answer.Cluster == cluster.Name && answer.Node == name && DiskText.TryParse(answer.Disk, out _);

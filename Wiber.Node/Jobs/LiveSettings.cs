@@ -75,7 +75,7 @@ internal sealed class LiveSettings
     {
         ClusterConfig read = _load();
         return (read, read.FindNode(_node.Id) ?? throw new ClusterConfigException(
-            read.FilePath, null, "node", $"there is no node \"{_node.Id}\" any more, which runs"));
+            read.FilePath, null, "node", $"the running node \"{_node.Id}\" is missing from the file; add its [[node]] section again"));
     }
 
     /// <summary>Takes over where nodes are, and says what that changed.</summary>

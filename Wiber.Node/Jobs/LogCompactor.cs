@@ -105,7 +105,7 @@ internal sealed class LogCompactor : IAsyncDisposable
         {
             if (await ProposeAsync(unused))
             {
-                _logger.LogInformation("GROUP -> {Group} of Kafka clients is forgotten: nobody used it for 7 days", unused.Group);
+                _logger.LogInformation("GROUP -> deleted the Kafka consumer group {Group}: it was unused for 7 days", unused.Group);
             }
         }
 
@@ -115,7 +115,7 @@ internal sealed class LogCompactor : IAsyncDisposable
             && _parts.Broker.PlanTrim(LogIndex.Min(due, FindFree())) is { } trim
             && await ProposeAsync(trim))
         {
-            _logger.LogInformation("TRIM -> entries up to {Index} are no longer kept", trim.LastRemoved);
+            _logger.LogInformation("TRIM -> retention removed log entries up to index {Index}", trim.LastRemoved);
         }
     }
 

@@ -18,7 +18,7 @@ internal sealed class NtpClient(NtpServer server, IClockSource clock)
     private bool _isForbidden;
 
     /// <summary>What came of the latest question.</summary>
-    public NtpMeasurement Latest { get; private set; } = new() { Server = server.ToString(), Problem = "not asked yet" };
+    public NtpMeasurement Latest { get; private set; } = new() { Server = server.ToString(), Problem = "not queried yet" };
 
     /// <summary>Whether it may be asked again.</summary>
     public bool IsDue => !_isForbidden && !(clock.MonotonicUs - _askedUs < _pauseUs);
@@ -34,7 +34,7 @@ internal sealed class NtpClient(NtpServer server, IClockSource clock)
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            Latest = new NtpMeasurement { Server = server.ToString(), Problem = "no answer within a second" };
+            Latest = new NtpMeasurement { Server = server.ToString(), Problem = "no response within one second" };
         }
         catch (SocketException exception)
         {
@@ -109,7 +109,7 @@ internal sealed class NtpCheck
             {
                 _problems[server.Server] = server.Problem;
                 _logger.LogInformation(
-                    "CLOCK: NTP server {Server}: {Outcome}", server.Server, server.Problem ?? "its answer is used");
+                    "CLOCK: NTP server {Server}: {Outcome}", server.Server, server.Problem ?? "responding; its time is in use");
             }
         }
 

@@ -59,7 +59,8 @@ internal sealed class Restoration(BackupFile backup, LogStoreOptions options, st
         if (Names.FirstOrDefault(name => Path.Exists(Path.Combine(folder, name))) is { } found)
         {
             throw new BackupException(
-                $"{folder} holds data already ({found}); a backup is restored into empty folders only: move it away first");
+                $"{folder} already contains data ({found}); "
+                + "a backup can only be restored into empty data folders, so move the data away first");
         }
     }
 
@@ -173,7 +174,7 @@ internal sealed class RestoredLog
             {
                 long position = frame.FilePosition + frame.Body.Length - rest.Length;
                 throw new BackupException(
-                    $"{_name}: damaged at byte {position}: "
+                    $"{_name}: corrupt at byte {position}: "
                     + (bytes == 0 ? $"entry {_last.Index.Next} cannot be read" : $"{entry} does not follow {_last}"));
             }
 
@@ -192,8 +193,8 @@ internal sealed class RestoredLog
         if (_last.Index.Value != _manifest.LastIndex || _last.Term.Value != _manifest.LastTerm)
         {
             throw new BackupException(
-                $"{_name}: damaged: its log ends with {_last}, "
-                + $"and not with entry {_manifest.LastIndex} of term {_manifest.LastTerm}");
+                $"{_name}: corrupt: its log ends with {_last}, "
+                + $"but its manifest specifies entry {_manifest.LastIndex} of term {_manifest.LastTerm}");
         }
     }
 

@@ -101,7 +101,8 @@ internal sealed class GroupSessionWatch : IAsyncDisposable
             if (result.Outcome?.Group?.Status == GroupStatus.Left)
             {
                 _logger.LogInformation(
-                    "GROUP -> {Member} of {Group} is removed: nothing was heard of it, or it kept what others wait for",
+                    "GROUP -> removed member {Member} from group {Group}: "
+                    + "its session expired, or it did not release reassigned partitions in time",
                     leave.Member, leave.Group);
             }
         }

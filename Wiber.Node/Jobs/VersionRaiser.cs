@@ -64,7 +64,8 @@ internal sealed class VersionRaiser(
             && (await pending.Task.AsTask().WaitAsync(_stop.Token)).Outcome?.Status == ApplyStatus.VersionRaised)
         {
             logger.LogInformation(
-                "VERSION -> the cluster has version {Version}: every node knows it, and nodes of older builds cannot belong to it any more",
+                "VERSION -> raised the cluster version to {Version}, which all nodes support; "
+                + "nodes that run an older version of Wiber cannot join",
                 version);
         }
     }

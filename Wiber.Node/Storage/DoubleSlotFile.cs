@@ -47,7 +47,7 @@ internal sealed class DoubleSlotFile : IDisposable
         {
             if (!isNew)
             {
-                throw new StorageException($"{name}: missing: {need}");
+                throw new StorageException($"{name}: the file is missing, and the node cannot start: {need}");
             }
 
             byte[] content = new byte[Distance(format) + format.Bytes];
@@ -86,14 +86,14 @@ internal sealed class DoubleSlotFile : IDisposable
         Slot? second = format.Read(name, content.AsSpan(Distance(format)));
         if (first is null && second is null)
         {
-            throw new StorageException($"{name}: damaged: neither of its two slots has a right checksum");
+            throw new StorageException($"{name}: corrupt: neither of its two slots has a valid checksum");
         }
 
         if (first is { } left && second is { } right
             && left.Sequence == right.Sequence && !left.Content.AsSpan().SequenceEqual(right.Content))
         {
             throw new StorageException(
-                $"{name}: damaged: its two slots have one sequence number, {left.Sequence}, but not the same content");
+                $"{name}: corrupt: both slots have sequence number {left.Sequence}, but their contents differ");
         }
 
         int newest = second is null || (first is not null && first.Value.Sequence >= second.Value.Sequence) ? 0 : 1;
@@ -189,7 +189,7 @@ internal sealed class VoteFile : IDisposable
     {
         if (content.Length < NameOffset || !Utf8.IsValid(content[NameOffset..]))
         {
-            throw new StorageException($"{file}: damaged: the vote in it cannot be read");
+            throw new StorageException($"{file}: corrupt: the stored vote cannot be decoded");
         }
 
         string name = Encoding.UTF8.GetString(content[NameOffset..]);
@@ -234,7 +234,7 @@ internal sealed class MembersFile : IDisposable
     public static MembersFile Open(IDisk disk, bool isNew)
     {
         DoubleSlotFile slots = DoubleSlotFile.Open(
-            disk, StorageLayout.Members, Format, Encode([]), isNew, "without it the node may not know who belongs to its group");
+            disk, StorageLayout.Members, Format, Encode([]), isNew, "without it the node may not know the members of its cluster");
         try
         {
             return new MembersFile(slots, Decode($"{disk.Root}/{StorageLayout.Members}", slots.Content));
@@ -306,7 +306,7 @@ internal sealed class MembersFile : IDisposable
 
         return left == 0 && content.IsEmpty
             ? saved
-            : throw new StorageException($"{name}: damaged: the members in it cannot be read");
+            : throw new StorageException($"{name}: corrupt: the stored cluster membership cannot be decoded");
     }
 
     private static bool TryTake(ref ReadOnlySpan<byte> content, out PlacedMembership placed)
@@ -369,7 +369,7 @@ internal sealed class SlotFormat(string magic, int bytes)
         int contentBytes = BinaryPrimitives.ReadInt32LittleEndian(source[12..]);
         if (contentBytes < 0 || contentBytes > ChecksumOffset - ContentOffset)
         {
-            throw new StorageException($"{file}: damaged: a slot with a right checksum claims {contentBytes} bytes");
+            throw new StorageException($"{file}: corrupt: a slot has a valid checksum but an invalid length of {contentBytes} bytes");
         }
 
         return new Slot(

@@ -88,7 +88,7 @@ internal static class LogReader
     }
 
     private static StorageException Damage(SegmentSpan span, long position, string what) =>
-        new($"{span.Segment.FullName}: damaged at byte {position}: {what}");
+        new($"{span.Segment.FullName}: corrupt at byte {position}: {what}");
 }
 
 /// <summary>

@@ -42,7 +42,7 @@ internal sealed class LogRecovery(IDisk disk, LogStoreOptions options)
         {
             if (!isNew)
             {
-                throw new StorageException($"{disk.Root}/{StorageLayout.LogFolder}: damaged: there is no segment");
+                throw new StorageException($"{disk.Root}/{StorageLayout.LogFolder}: corrupt: the log folder contains no segment files");
             }
 
             var header = new SegmentHeader(options.Group, LogLink.Start, FirstWrite);
@@ -163,8 +163,9 @@ internal sealed class LogRecovery(IDisk disk, LogStoreOptions options)
             long end = WalkSealed(segment, header, name).Span.End;
             if (end != segment.Capacity)
             {
-                throw new StorageException($"{segment.FullName}: damaged: entry {header.Previous.Index} ends at byte {end}, "
-                    + $"and the file at {segment.Capacity}");
+                throw new StorageException(
+                    $"{segment.FullName}: corrupt: the last entry, {header.Previous.Index}, ends at byte {end}, "
+                    + $"but the file is {segment.Capacity} bytes long");
             }
         });
         return new SegmentFindings { Span = new SegmentSpan(segment, header.Previous.Index, segment.Capacity) };
@@ -190,15 +191,15 @@ internal sealed class LogRecovery(IDisk disk, LogStoreOptions options)
         {
             if (!found.Step(walk))
             {
-                throw Damage(segment, walk, $"; the log goes on in {nextName} after entry {end.Index}");
+                throw Damage(segment, walk, $"; the log continues in {nextName} after entry {end.Index}");
             }
         }
 
         if (walk.Last != end || next.FirstWrite < walk.Write)
         {
             throw new StorageException(
-                $"{nextName}: damaged: it follows {end} in write {next.FirstWrite}, "
-                + $"but {segment.FullName} has {walk.Last} there and goes on with write {walk.Write}");
+                $"{nextName}: corrupt: its header continues the log after {end} with write {next.FirstWrite}, "
+                + $"but the previous segment {segment.FullName} ends with {walk.Last} and expects write {walk.Write}");
         }
 
         found.Span = new SegmentSpan(segment, walk.Last.Index, walk.Position);
@@ -226,7 +227,7 @@ internal sealed class LogRecovery(IDisk disk, LogStoreOptions options)
             window, walk.Position, usedEnd, segment.Header.Group, walk.Last.Index.Next, walk.Write);
         if (tail.LaterRecordPosition is { } later)
         {
-            throw Damage(segment, walk, $"; a record of a later write at byte {later} shows that this one was whole before");
+            throw Damage(segment, walk, $"; this is not a torn write, because a record of a later write follows at byte {later}");
         }
 
         MakeLastWriteDurable(segment, walk);
@@ -262,8 +263,7 @@ internal sealed class LogRecovery(IDisk disk, LogStoreOptions options)
     }
 
     private static StorageException Damage(Segment segment, SegmentWalk walk, string evidence) => new(
-        $"{segment.FullName}: damaged at byte {walk.Position}: "
-        + $"entry {walk.Last.Index.Next} was expected, but {walk.Fault}{evidence}");
+        $"{segment.FullName}: corrupt at byte {walk.Position}: entry {walk.Last.Index.Next} was expected, but {walk.Fault}{evidence}");
 }
 
 /// <summary>What a node finds on its disk when it starts.</summary>

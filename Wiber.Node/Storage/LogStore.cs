@@ -325,22 +325,22 @@ internal sealed class LogStore : IDisposable
         if (isNew && (!_files.AreEmpty || _log.Last != LogLink.Start))
         {
             throw new StorageException(
-                $"{_disk.Root}/{StorageLayout.Identity}: missing, but the folder holds a vote, a log or a snapshot; "
-                + "whose is not known");
+                $"{_disk.Root}/{StorageLayout.Identity}: the file is missing, but the folder contains a vote, "
+                + "a log or a snapshot of an unknown node; restore the file, or start the node with an empty data folder");
         }
 
         if (_log.Last.Index < _options.KnownCommitted)
         {
             throw new StorageException(
-                $"{_log.View.Active.Segment.FullName}: damaged: "
+                $"{_log.View.Active.Segment.FullName}: corrupt: "
                 + $"the log ends with entry {_log.Last.Index}, but entry {_options.KnownCommitted} was committed");
         }
 
         if (Recovered.State.HardState.Term < _log.Last.Term)
         {
             throw new StorageException(
-                $"{_disk.Root}/{StorageLayout.Vote}: damaged: "
-                + $"its term {Recovered.State.HardState.Term} is lower than term {_log.Last.Term} of the log's last entry");
+                $"{_disk.Root}/{StorageLayout.Vote}: corrupt: "
+                + $"its term {Recovered.State.HardState.Term} is lower than term {_log.Last.Term} of the last log entry");
         }
     }
 
@@ -348,7 +348,7 @@ internal sealed class LogStore : IDisposable
     {
         if (_failure is { } failure)
         {
-            throw new StorageException($"{_disk.Root}: the store has stopped: {failure.Message}", failure);
+            throw new StorageException($"{_disk.Root}: the log store stopped after an earlier failure: {failure.Message}", failure);
         }
     }
 

@@ -63,7 +63,7 @@ internal sealed record NodeIdentity(string ClusterName, string NodeName, uint Gr
         string[] head = lines[0].Split(' ');
         if (head.Length != 3 || head[0] != Magic || !uint.TryParse(head[1], CultureInfo.InvariantCulture, out uint version))
         {
-            throw new StorageException($"{file}: damaged: it does not begin with \"{Magic}\" and a format version");
+            throw new StorageException($"{file}: corrupt: it does not begin with \"{Magic}\" and a format version");
         }
 
         StorageLayout.CheckVersion(file, version);
@@ -74,7 +74,7 @@ internal sealed record NodeIdentity(string ClusterName, string NodeName, uint Gr
             || !ulong.TryParse(
                 Value(lines[4], "disk="), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong number))
         {
-            throw new StorageException($"{file}: damaged: its checksum is wrong");
+            throw new StorageException($"{file}: corrupt: checksum mismatch");
         }
 
         return new NodeIdentity(Value(lines[1], "cluster="), Value(lines[2], "node="), group, number);
@@ -88,7 +88,8 @@ internal sealed record NodeIdentity(string ClusterName, string NodeName, uint Gr
         if (found != wanted)
         {
             throw new StorageException(
-                $"{file}: the folder belongs to {what} \"{found}\", not to {what} \"{wanted}\"; give the node another folder");
+                $"{file}: the folder belongs to {what} \"{found}\", not to {what} \"{wanted}\"; "
+                + "configure another data folder for this node");
         }
     }
 
@@ -129,19 +130,19 @@ internal static class RestoredMark
         if (words is not [Magic, var versionText, ..]
             || !uint.TryParse(versionText, NumberStyles.None, CultureInfo.InvariantCulture, out uint version))
         {
-            throw new StorageException($"{file}: damaged: it does not begin with \"{Magic}\" and a format version");
+            throw new StorageException($"{file}: corrupt: it does not begin with \"{Magic}\" and a format version");
         }
 
         if (version != FormatVersion)
         {
-            throw new StorageException($"{file}: format version {version}; this build reads version {FormatVersion}");
+            throw new StorageException($"{file}: format version {version} is not supported (supported: version {FormatVersion})");
         }
 
         return words is [_, _, var index, _]
             && ulong.TryParse(index, NumberStyles.None, CultureInfo.InvariantCulture, out ulong value)
             && text == Line(new LogIndex(value))
                 ? new LogIndex(value)
-                : throw new StorageException($"{file}: damaged: its checksum is wrong");
+                : throw new StorageException($"{file}: corrupt: checksum mismatch");
     }
 
     public static void Create(IDisk disk, LogIndex last) =>

@@ -111,7 +111,7 @@ internal sealed class ReceivedSnapshotFile : IDisposable
     /// <summary>Reads the whole snapshot; the caller disposes the stream.</summary>
     public Stream OpenRead()
     {
-        Invariant.Require(State is { IsWhole: true }, "a snapshot is read that is not there as a whole");
+        Invariant.Require(State is { IsWhole: true }, "the received snapshot was opened before it was complete");
         return new ReceivedSnapshotStream(
             Name, _disk.Open(StorageLayout.ReceivedSnapshot), _progress.Snapshot.TotalBytes, _progress.Checksum);
     }
@@ -145,7 +145,7 @@ internal sealed class ReceivedSnapshotFile : IDisposable
 
         SnapshotChunk first = chunks[0];
         var snapshot = new ReceivedSnapshot(first.SnapshotId, first.StateIndex, first.StateTerm, first.TotalBytes, first.Offset);
-        Invariant.Require(first.Offset == 0 || State == snapshot, "a piece of a snapshot does not continue what is there");
+        Invariant.Require(first.Offset == 0 || State == snapshot, "a snapshot chunk does not continue the partly received snapshot");
         long end = first.Offset;
         foreach (SnapshotChunk chunk in chunks)
         {
@@ -205,12 +205,12 @@ internal sealed class ReceivedSnapshotFile : IDisposable
         ];
         if (found.Length == 0)
         {
-            throw Damage("neither of its two slots has a right checksum");
+            throw Damage("neither of its two slots has a valid checksum");
         }
 
         if (!found.All(slot => SnapshotProgress.IsValid(slot.Content)))
         {
-            throw Damage("a slot with a right checksum says what cannot be");
+            throw Damage("a slot has a valid checksum but invalid content");
         }
 
         Slot whole = LastWhole(found);
@@ -247,8 +247,7 @@ internal sealed class ReceivedSnapshotFile : IDisposable
         }
 
         return whole ?? throw Damage(
-            $"not all bytes from {DataOffset} to {DataOffset + SnapshotProgress.Read(slots[0].Content).Snapshot.ReceivedBytes} "
-            + "are as they were written");
+            $"checksum mismatch in bytes {DataOffset} to {DataOffset + SnapshotProgress.Read(slots[0].Content).Snapshot.ReceivedBytes}");
     }
 
     /// <summary>What was read may be only in the system's cache, as with the log's last write.</summary>
@@ -269,7 +268,7 @@ internal sealed class ReceivedSnapshotFile : IDisposable
     }
 
     private StorageException Damage(string what) =>
-        new($"{Name}: damaged: {what}; remove the file, and the leader sends the snapshot again");
+        new($"{Name}: corrupt: {what}; remove the file, and the leader sends the snapshot again");
 }
 
 /// <summary>

@@ -40,13 +40,13 @@ internal sealed class ReceivedSnapshotStream(string name, IDiskFile file, long t
         _checksumState = Crc32C.Update(_checksumState, buffer[..read]);
         if (read < wanted)
         {
-            throw new StorageException($"{name}: damaged: it ends at byte {ReceivedSnapshotFile.DataOffset + _position}");
+            throw new StorageException($"{name}: corrupt: the file is truncated at byte {ReceivedSnapshotFile.DataOffset + _position}");
         }
 
         if (_position == totalBytes && ~_checksumState != checksum)
         {
             throw new StorageException(
-                $"{name}: damaged: its bytes from {ReceivedSnapshotFile.DataOffset} on are not as they were written");
+                $"{name}: corrupt: checksum mismatch in the data that starts at byte {ReceivedSnapshotFile.DataOffset}");
         }
 
         return read;

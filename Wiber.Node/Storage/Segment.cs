@@ -80,12 +80,13 @@ internal sealed class Segment : IDisposable
             SegmentHeader header = SegmentHeader.Read(name, bytes.AsSpan(0, read));
             if (header.Group != options.Group)
             {
-                throw new StorageException($"{name}: belongs to group {header.Group}, not to group {options.Group}");
+                throw new StorageException($"{name}: the segment belongs to group {header.Group}, not to group {options.Group}");
             }
 
             if (header.Previous.Index.Next != first)
             {
-                throw new StorageException($"{name}: damaged: by its header it begins with entry {header.Previous.Index.Next}");
+                throw new StorageException(
+                    $"{name}: corrupt: its header specifies first entry {header.Previous.Index.Next}, which does not match the file name");
             }
 
             return new Segment(disk, header, file, options.PositionIntervalBytes);
@@ -214,7 +215,7 @@ internal readonly record struct SegmentHeader(
     {
         if (source.Length < Bytes || !source.StartsWith(Magic))
         {
-            throw new StorageException($"{file}: damaged: it does not begin with the magic bytes of a log segment");
+            throw new StorageException($"{file}: corrupt: it does not begin with the magic bytes of a log segment");
         }
 
         uint version = BinaryPrimitives.ReadUInt32LittleEndian(source[8..]);
@@ -222,7 +223,7 @@ internal readonly record struct SegmentHeader(
 
         if (Crc32C.Compute(source[..ChecksumOffset]) != BinaryPrimitives.ReadUInt32LittleEndian(source[ChecksumOffset..]))
         {
-            throw new StorageException($"{file}: damaged: the checksum of the segment header is wrong");
+            throw new StorageException($"{file}: corrupt: checksum mismatch in the segment header");
         }
 
         return new SegmentHeader(

@@ -49,12 +49,12 @@ internal sealed class SegmentWalk(Segment segment, FileWindow window)
         if (!LogRecordHeader.TryRead(bytes.Span, out LogRecordHeader header))
         {
             bool isBlank = !bytes.Span[..LogRecordHeader.Bytes].ContainsAnyExcept((byte)0);
-            return Fail(isBlank ? "there are zeros" : "the record header is damaged");
+            return Fail(isBlank ? "the record header contains only zeros" : "the record header is corrupt");
         }
 
         if (!LogRecordHeader.TryReadMark(bytes.Span, out uint markValue))
         {
-            return Fail("the record's write mark is damaged");
+            return Fail("the record's write mark is corrupt");
         }
 
         int recordBytes = LogRecordHeader.RecordBytes(header.BodyBytes);
@@ -66,12 +66,12 @@ internal sealed class SegmentWalk(Segment segment, FileWindow window)
 
         if (Crc32C.Compute(record.Slice(LogRecordHeader.Bytes, header.BodyBytes)) != header.BodyChecksum)
         {
-            return Fail("the record's body is damaged");
+            return Fail("the record's body is corrupt");
         }
 
         if (record[(LogRecordHeader.Bytes + header.BodyBytes)..recordBytes].ContainsAnyExcept((byte)0))
         {
-            return Fail("the record's padding is damaged");
+            return Fail("the record's padding is corrupt");
         }
 
         var mark = new WriteMark(markValue);
@@ -85,7 +85,7 @@ internal sealed class SegmentWalk(Segment segment, FileWindow window)
         if (!TryReadMembership(header, record))
         {
             IsForeign = true;
-            return Fail("the members in the record cannot be read");
+            return Fail("the cluster membership in the record cannot be decoded");
         }
 
         if (!_insideWrite)
@@ -124,25 +124,25 @@ internal sealed class SegmentWalk(Segment segment, FileWindow window)
     {
         if (header.Group != segment.Header.Group)
         {
-            return $"a record of group {header.Group} is there, not of group {segment.Header.Group}";
+            return $"the record belongs to group {header.Group}, not to group {segment.Header.Group}";
         }
 
         if (header.Index != Last.Index.Next)
         {
-            return $"the record there is entry {header.Index}";
+            return $"the record contains entry {header.Index}";
         }
 
         if (header.Chain != Last.Checksum)
         {
-            return "the record is not chained to the one before";
+            return "the record's chain checksum does not match the previous record";
         }
 
         if (header.Term < Last.Term)
         {
-            return $"its term {header.Term} is lower than term {Last.Term} before it";
+            return $"its term {header.Term} is lower than term {Last.Term} of the previous entry";
         }
 
-        return mark.IsOf(Write) ? null : $"the record is not of write {Write}, which comes next";
+        return mark.IsOf(Write) ? null : $"the record does not belong to the next write, number {Write}";
     }
 
     private bool Fail(string fault)

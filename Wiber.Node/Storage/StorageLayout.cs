@@ -53,7 +53,7 @@ internal static class StorageLayout
     {
         if (version != FormatVersion)
         {
-            throw new StorageException($"{file}: format version {version}; this build reads version {FormatVersion}");
+            throw new StorageException($"{file}: format version {version} is not supported (supported: version {FormatVersion})");
         }
     }
 
@@ -137,7 +137,7 @@ internal static class SmallFile
         long length = file.Length;
         if (length > BytesMax)
         {
-            throw new StorageException($"{disk.Root}/{path}: {length} bytes are too many for this file");
+            throw new StorageException($"{disk.Root}/{path}: the file is {length} bytes long, which exceeds the limit of {BytesMax} bytes");
         }
 
         byte[] content = new byte[length];

@@ -37,12 +37,16 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
 
     /// <summary>The reason why a command cannot be encoded, or null.</summary>
     public static Problem? Validate(BrokerCommand command) =>
-        command.IsValid ? null : Problem.InvalidArgument($"a value of the {command.GetType().Name} request is out of range");
+        command.IsValid ? null : Problem.InvalidArgument(
+            $"the {command.GetType().Name} request contains a value that is out of range; "
+            + "check its names, sizes and counts against the documented limits");
 
     /// <summary>The reason why a change of members cannot be encoded, or null.</summary>
     public static Problem? Validate(MembershipChange change) =>
         change is MembershipChange.Add add && Encoding.UTF8.GetByteCount(add.Member.Host) > Membership.TextBytesMax
-            ? new Problem(StatusCodes.Status400BadRequest, ProblemCode.InvalidNode, $"the host is longer than {Membership.TextBytesMax} bytes")
+            ? new Problem(
+                StatusCodes.Status400BadRequest, ProblemCode.InvalidNode,
+                $"the host name is longer than the limit of {Membership.TextBytesMax} bytes")
             : null;
 
     /// <summary>

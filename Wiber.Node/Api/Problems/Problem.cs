@@ -27,7 +27,7 @@ internal sealed record Problem(int Status, string Code, string Detail)
         new(
             StatusCodes.Status404NotFound,
             ProblemCode.UnknownTopic,
-            $"there is no topic \"{topic}\"; it is made by the first message sent to it");
+            $"topic \"{topic}\" does not exist; create it, or publish a message to it");
 
     public static Problem UnknownPartition(string topic, int partition) =>
         new(StatusCodes.Status404NotFound, ProblemCode.UnknownPartition, $"topic \"{topic}\" has no partition {partition}");
@@ -35,17 +35,21 @@ internal sealed record Problem(int Status, string Code, string Detail)
     public static Problem UnknownPosition(string topic) => new(
         StatusCodes.Status410Gone,
         ProblemCode.UnknownPosition,
-        $"topic \"{topic}\" never was where this reader goes on: the cluster was founded anew since, or restored from an older backup. "
-        + "Begin again, with from=earliest for all that is there, or with from=latest for what comes");
+        $"unknown cursor for topic \"{topic}\": the cluster was recreated or restored from an older backup after the cursor was issued. "
+        + "Start again with from=earliest to read all stored messages, or with from=latest to read only new ones");
 
     public static Problem NoLeader() =>
-        new(StatusCodes.Status503ServiceUnavailable, ProblemCode.NoLeader, "no node leads at the moment; nothing was changed")
+        new(
+            StatusCodes.Status503ServiceUnavailable, ProblemCode.NoLeader,
+            "the cluster has no leader, so the request was not applied; retry shortly, and check that a majority of the nodes is running")
         {
             RetryAfterSeconds = 1,
         };
 
     public static Problem Overloaded() =>
-        new(StatusCodes.Status503ServiceUnavailable, ProblemCode.Overloaded, "the node has too much to do; nothing was stored")
+        new(
+            StatusCodes.Status503ServiceUnavailable, ProblemCode.Overloaded,
+            "the node is overloaded and did not process the request; retry shortly")
         {
             RetryAfterSeconds = 1,
         };
@@ -56,7 +60,9 @@ internal sealed record Problem(int Status, string Code, string Detail)
     /// <param name="leader">Where the leader is.</param>
     /// <param name="request">What to repeat there, if it was asked by HTTP.</param>
     public static Problem NotLeader(Uri leader, HttpRequest? request) =>
-        new(StatusCodes.Status307TemporaryRedirect, ProblemCode.NotLeader, $"the leader is at {leader}")
+        new(
+            StatusCodes.Status307TemporaryRedirect, ProblemCode.NotLeader,
+            $"this node is not the leader; send the request to the leader at {leader}")
         {
             LeaderUrl = leader,
             Location = request is null

@@ -29,7 +29,7 @@ internal sealed class ProblemMiddleware(RequestDelegate next, NodeContext node, 
         catch (Exception exception) when (exception is OperationCanceledException or IOException && ClientDisconnect.HasOccurred(context))
         {
             ClientDisconnect.CloseConnection(context);
-            logger.LogDebug("a client went away during {Method} {Path}", context.Request.Method, context.Request.Path);
+            logger.LogDebug("the client disconnected during {Method} {Path}", context.Request.Method, context.Request.Path);
         }
 #pragma warning disable CA1031 // Nothing may leave without problem details, and what shows damage stops the node.
         catch (Exception exception)
@@ -53,11 +53,11 @@ internal sealed class ProblemMiddleware(RequestDelegate next, NodeContext node, 
         return response.StatusCode switch
         {
             StatusCodes.Status404NotFound =>
-                new Problem(response.StatusCode, ProblemCode.UnknownPath, $"there is nothing at {context.Request.Path}"),
+                new Problem(response.StatusCode, ProblemCode.UnknownPath, $"unknown path {context.Request.Path}"),
             StatusCodes.Status405MethodNotAllowed => new Problem(
                 response.StatusCode,
                 ProblemCode.MethodNotAllowed,
-                $"{context.Request.Path} does not know {context.Request.Method}; it knows {response.Headers.Allow}"),
+                $"{context.Request.Path} does not support {context.Request.Method}; allowed methods: {response.Headers.Allow}"),
             _ => null,
         };
     }
@@ -66,12 +66,13 @@ internal sealed class ProblemMiddleware(RequestDelegate next, NodeContext node, 
     public static Problem InternalError => new(
         StatusCodes.Status500InternalServerError,
         ProblemCode.InternalError,
-        "this node is damaged or defective; its log says what it is");
+        "the node encountered an internal error; see its log for details");
 
     private static Problem FromServer(BadHttpRequestException exception) => exception.StatusCode switch
     {
-        StatusCodes.Status413PayloadTooLarge => Problem.TooLarge($"the body is larger than {LingeringClose.BytesMax} bytes"),
-        StatusCodes.Status408RequestTimeout => new Problem(exception.StatusCode, ProblemCode.TooSlow, "the body came too slowly"),
+        StatusCodes.Status413PayloadTooLarge => Problem.TooLarge($"the request body exceeds the limit of {LingeringClose.BytesMax} bytes"),
+        StatusCodes.Status408RequestTimeout => new Problem(
+            exception.StatusCode, ProblemCode.TooSlow, "the request timed out because its body arrived too slowly"),
         _ => new Problem(StatusCodes.Status400BadRequest, ProblemCode.InvalidArgument, exception.Message),
     };
 

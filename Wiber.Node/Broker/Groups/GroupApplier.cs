@@ -21,7 +21,7 @@ internal sealed class GroupApplier(GroupStep step)
         CommitClassicOffsets commit => new ClassicApplier(step).Commit(commit),
         ForgetOffsets forget => new ClassicApplier(step).Forget(forget),
         ExpireGroup expire => new ClassicApplier(step).Expire(expire),
-        _ => throw new InvariantException($"no group knows the command {command.GetType().Name}"),
+        _ => throw new InvariantException($"internal error: no handler applies the group command {command.GetType().Name}"),
     };
 
     /// <summary>A topic of this name is there now or has more partitions.</summary>

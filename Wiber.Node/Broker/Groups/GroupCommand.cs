@@ -25,7 +25,7 @@ internal abstract record GroupCommand(string Group) : BrokerCommand
     {
         if (!IsValid)
         {
-            throw new ArgumentException($"the command {Type} of group '{Group}' is not within the limits");
+            throw new ArgumentException($"the {Type} command for group '{Group}' has a field that exceeds its limit");
         }
 
         var writer = new FieldWriter(target);

@@ -35,7 +35,7 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
     }
 
     private SqliteSession Session =>
-        _session ?? throw new BrokerStoreException($"{_files.Main}: closed after a failure");
+        _session ?? throw new BrokerStoreException($"{_files.Main}: the state store was closed after an earlier failure; restart the node");
 
     /// <summary>
     /// Opens the file, or makes an empty one if there is none, if it is damaged, of another version, cluster or node. Then the
@@ -63,7 +63,7 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
         catch (Exception exception) when (IsFailure(exception))
         {
             throw IsFull(exception)
-                ? new BrokerStoreFullException($"{path}: no room on the disk", exception)
+                ? new BrokerStoreFullException($"{path}: no space left on the disk", exception)
                 : new BrokerStoreException($"cannot open {path}: {exception.Message}", exception);
         }
     }
@@ -224,7 +224,7 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
     private static bool IsFailure(Exception exception) =>
         exception is SqliteException or IOException or UnauthorizedAccessException or StorageException;
 
-    [LoggerMessage(EventId = 1, Level = LogLevel.Warning, Message = "broker store {Path} is made anew: {Problem}")]
+    [LoggerMessage(EventId = 1, Level = LogLevel.Warning, Message = "rebuilding the state store {Path}: {Problem}")]
     private static partial void LogRebuild(ILogger logger, string path, string problem);
 
     private void Guard(Action action) => Guard(() =>
@@ -246,9 +246,10 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
     }
 
     private BrokerStoreException Failure(Exception exception) => IsFull(exception)
-        ? new BrokerStoreFullException($"{_files.Main}: no room on the disk", exception)
+        ? new BrokerStoreFullException($"{_files.Main}: no space left on the disk", exception)
         : new BrokerStoreException(
-            $"{_files.Main}: {exception.Message}. If it stays, stop the node and delete the file; it is made again.",
+            $"{_files.Main}: {exception.Message}. If the error persists, stop the node and delete this file; "
+            + "the node rebuilds it at the next start.",
             exception);
 
     /// <summary>SQLite has another word for it where it makes the index of its write-ahead log.</summary>

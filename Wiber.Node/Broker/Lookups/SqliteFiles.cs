@@ -106,7 +106,7 @@ internal static class SqliteFileCheck
             using SqliteConnection copy = SqliteSession.Connect(path, SqliteOpenMode.ReadWrite);
             if (ReadVersion(copy) is not (>= SqliteSchema.FormatVersionMin and <= SqliteSchema.FormatVersionMax) and var version)
             {
-                return $"it is of format version {version}; this build reads {Known}";
+                return $"it has format version {version}, but this version of Wiber supports {Known}";
             }
 
             string found = copy.ReadAll("SELECT cluster FROM meta", row => row.GetString(0))[0];
@@ -115,8 +115,8 @@ internal static class SqliteFileCheck
                 return $"it belongs to cluster {found}";
             }
 
-            return !IsWhole(copy) ? "it is damaged"
-                : SqliteStateLoader.LoadApplied(copy) != applied ? $"it is not of {applied}"
+            return !IsWhole(copy) ? "it is corrupt"
+                : SqliteStateLoader.LoadApplied(copy) != applied ? $"its state does not match the expected log position {applied}"
                 : null;
         }
         catch (SqliteException exception) when (IsDamage(exception))
@@ -146,13 +146,13 @@ internal static class SqliteFileCheck
         {
             // What a newer build wrote may be all there is: the log's beginning may be gone.
             throw new BrokerStoreException(
-                $"{path}: format version {version}; this build reads {Known}: "
-                + "start the node with the build that wrote it, or a newer one");
+                $"{path}: format version {version} is not supported (supported: {Known}); "
+                + "start the node with the version of Wiber that wrote the file, or a newer one");
         }
 
         if (version is not >= SqliteSchema.FormatVersionMin)
         {
-            return "it is of an older version";
+            return "it has an older format version";
         }
 
         (string cluster, string node, ulong applied, bool clean, string boot) = connection.ReadAll(
@@ -170,14 +170,13 @@ internal static class SqliteFileCheck
             // log is wrong.
             throw new BrokerStoreException(
                 $"{path}: this node had applied log index {applied}, but its log ends at {lastLogIndex}: "
-                + "acknowledged entries are missing from the log folder. "
-                + "Do not start the node with this folder; restore the log folder from where it was.");
+                + "acknowledged entries are missing from the log folder. Restore the complete log folder before you start the node.");
         }
 
         // What a killed process wrote is whole, the system has it. Only a failed machine can leave damage, and only then is
         // reading the whole file worth its time.
         bool mayBeDamaged = !clean && (boot.Length == 0 || boot != BootIdentity.Read());
-        return mayBeDamaged && !IsWhole(connection) ? "it is damaged" : null;
+        return mayBeDamaged && !IsWhole(connection) ? "it is corrupt" : null;
     }
 }
 

@@ -144,4 +144,5 @@ internal sealed class ProgressWaiters<TKey>
 /// <summary>No more readers can wait for messages; they may poll or try again later.</summary>
 internal sealed class TooManyWaitersException()
     : Exception(
-        $"{BrokerLimits.WaitersMax} readers are waiting for messages on this node already; try again later or at another node");
+        $"this node has reached its limit of {BrokerLimits.WaitersMax} readers waiting for messages; "
+        + "retry later, or read from another node");

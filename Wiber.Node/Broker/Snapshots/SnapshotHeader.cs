@@ -50,19 +50,19 @@ internal readonly record struct SnapshotHeader(LogHash Applied, long ContentByte
         int read = snapshot.ReadAtLeast(bytes, Bytes, throwOnEndOfStream: false);
         if (read < Bytes || !bytes.StartsWith(Magic))
         {
-            throw new InvalidSnapshotException("this is not a snapshot of a broker");
+            throw new InvalidSnapshotException("the data is not a Wiber snapshot: the header is missing or has the wrong magic bytes");
         }
 
         if (BinaryPrimitives.ReadUInt32LittleEndian(bytes[60..]) != Crc32C.Compute(bytes[..60]))
         {
-            throw new InvalidSnapshotException("the snapshot's header is damaged");
+            throw new InvalidSnapshotException("the snapshot is corrupt: header checksum mismatch");
         }
 
         uint version = BinaryPrimitives.ReadUInt32LittleEndian(bytes[8..]);
         if (version != FormatVersion)
         {
             throw new InvalidSnapshotException(
-                $"the snapshot is of format version {version}; this build reads version {FormatVersion}");
+                $"the snapshot has format version {version}, but this version of Wiber supports only version {FormatVersion}");
         }
 
         var applied = new LogHash(
@@ -71,7 +71,8 @@ internal readonly record struct SnapshotHeader(LogHash Applied, long ContentByte
         long contentBytes = BinaryPrimitives.ReadInt64LittleEndian(bytes[32..]);
         return contentBytes >= 0
             ? new SnapshotHeader(applied, contentBytes, BinaryPrimitives.ReadUInt32LittleEndian(bytes[12..]))
-            : throw new InvalidSnapshotException($"the snapshot's header says that {contentBytes} bytes follow");
+            : throw new InvalidSnapshotException(
+                $"the snapshot is corrupt: its header specifies an invalid content length of {contentBytes} bytes");
     }
 
     public void Write(Span<byte> target)
@@ -100,18 +101,19 @@ internal readonly record struct SnapshotHeader(LogHash Applied, long ContentByte
             target.Write(buffer, 0, read);
             if (read > left)
             {
-                throw new InvalidSnapshotException($"the snapshot is longer than its {ContentBytes} bytes");
+                throw new InvalidSnapshotException(
+                    $"the snapshot is corrupt: it is longer than the {ContentBytes} bytes that its header specifies");
             }
         }
 
         if (left > 0)
         {
-            throw new InvalidSnapshotException($"the snapshot ends {left} bytes before its end");
+            throw new InvalidSnapshotException($"the snapshot is truncated: the last {left} bytes are missing");
         }
 
         if (~checksum != ContentChecksum)
         {
-            throw new InvalidSnapshotException("the snapshot's content is damaged: it has another checksum");
+            throw new InvalidSnapshotException("the snapshot is corrupt: content checksum mismatch");
         }
     }
 }

@@ -15,46 +15,46 @@ internal static class BrokerMetrics
         return
         [
             Metric.Counter(
-                "wiber.entries.applied", MetricUnit.Count, "Entries of the log that were applied.", () => applied.Entries),
+                "wiber.entries.applied", MetricUnit.Count, "Log entries applied to the state store.", () => applied.Entries),
             Metric.Counter(
                 "wiber.messages.stored",
                 MetricUnit.Count,
-                "Messages that got an offset; every node counts each, as it applies it.",
+                "Messages that were assigned an offset. Every node counts each message when it applies it.",
                 () => applied.MessagesStored),
             Metric.Counter(
                 "wiber.messages.duplicate",
                 MetricUnit.Count,
-                "Messages in the log that were there before, and were not stored again.",
+                "Messages that deduplication discarded because they were already stored.",
                 () => applied.MessagesDuplicate),
             Metric.Counter(
                 "wiber.messages.refused",
                 MetricUnit.Count,
-                "Messages in the log that were not taken, such as those of a topic that was deleted meanwhile.",
+                "Messages that were rejected when their log entry was applied, for example because the topic had been deleted.",
                 () => applied.MessagesRefused),
             Metric.Counter(
                 "wiber.messages.read",
                 MetricUnit.Count,
-                "Messages that were found for readers one by one.",
+                "Messages read individually for readers.",
                 () => broker.ReadCounters.Messages),
             Metric.Counter(
                 "wiber.batches.read",
                 MetricUnit.Count,
-                "Batches of messages that were found for readers as they lie in the log.",
+                "Message batches read for readers in their stored form.",
                 () => broker.ReadCounters.Batches),
             Metric.Gauge(
                 "wiber.readers.waiting",
                 MetricUnit.Count,
-                "Readers that wait for new messages.",
+                "Readers waiting for new messages.",
                 () => broker.WaiterCount),
             Metric.Gauges(
                 "wiber.group.lag.messages",
                 MetricUnit.Count,
-                "Messages between where a consumer group goes on and the end of the partition.",
+                "Messages between a consumer group's committed offset and the end of the partition.",
                 groups.Read),
             Metric.Gauge(
                 "wiber.group.lag.omitted",
                 MetricUnit.Count,
-                $"Groups whose lag is not shown, because it would be more than {GroupLag.SeriesMax} partitions.",
+                $"Consumer groups omitted from the lag metric, which is limited to {GroupLag.SeriesMax} partitions.",
                 () => groups.Omitted),
         ];
     }

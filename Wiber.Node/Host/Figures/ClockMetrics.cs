@@ -16,7 +16,7 @@ internal static class ClockMetrics
         Metric.Gauges(
             "wiber.clock.state",
             MetricUnit.Count,
-            "1 for the state that the clock is in.",
+            "1 for the current synchronization state of the clock, 0 for the other states.",
             () =>
             {
                 ClockState state = clocks.Status.State;
@@ -26,27 +26,27 @@ internal static class ClockMetrics
         Metric.Gauge(
             "wiber.clock.offset",
             MetricUnit.Seconds,
-            "Cluster time less this node's wall clock.",
+            "Cluster time minus this node's wall clock.",
             () => clocks.Status.OffsetUs / UsPerSecond),
         Metric.Gauges(
             "wiber.clock.bound",
             MetricUnit.Seconds,
-            "How far the synchronized clock can be from cluster time; not there before the first synchronization.",
+            "Maximum error of the synchronized clock relative to cluster time. Absent before the first synchronization.",
             () => clocks.Status.BoundUs is { } boundUs ? [new MetricSample(boundUs / UsPerSecond)] : []),
         Metric.Gauges(
             "wiber.clock.in_bound",
             MetricUnit.Count,
-            "1 if the wall clock is as near to cluster time as max_skew_ms wants it.",
+            "1 if the wall clock is within max_skew_ms of cluster time.",
             () => clocks.Status.IsInBound is { } isInBound ? [new MetricSample(isInBound ? 1 : 0)] : []),
         Metric.Counter(
             "wiber.clock.syncs",
             MetricUnit.Count,
-            "Rounds of synchronization that were begun.",
+            "Clock synchronization rounds started.",
             () => clocks.Status.SyncAttempts),
         Metric.Counter(
             "wiber.clock.syncs.successful",
             MetricUnit.Count,
-            "Rounds in which the clocks that count were measured.",
+            "Clock synchronization rounds that succeeded.",
             () => clocks.Status.SuccessfulSyncs),
     ];
 }
@@ -66,7 +66,7 @@ internal static class ProcessMetrics
             Metric.Gauges(
                 "wiber.build_info",
                 MetricUnit.Count,
-                "Always 1; the labels say what this is.",
+                "Always 1. The labels identify the node and its version.",
                 () =>
                 [
                     new MetricSample(
@@ -84,16 +84,16 @@ internal static class ProcessMetrics
         Metric.Counter(
             "process.cpu",
             MetricUnit.Seconds,
-            "Processor time that the process took.",
+            "CPU time used by the process.",
             () => Environment.CpuUsage.TotalTime.TotalSeconds),
         Metric.Gauge(
-            "process.resident_memory", MetricUnit.Bytes, "Memory of the process.", () => Environment.WorkingSet),
+            "process.resident_memory", MetricUnit.Bytes, "Resident memory of the process.", () => Environment.WorkingSet),
         Metric.Gauge(
-            "process.start_time", MetricUnit.Seconds, "When the process started, seconds since 1970.", () => started),
+            "process.start_time", MetricUnit.Seconds, "Start time of the process, in seconds since the Unix epoch.", () => started),
         Metric.Gauges(
             "process.open_fds",
             MetricUnit.Count,
-            "Open files and connections, where the system tells.",
+            "Open file descriptors, including sockets. Absent if the operating system does not report them.",
             CountOpenFiles),
         Metric.Counters(
             "dotnet.gc.collections",
@@ -104,22 +104,23 @@ internal static class ProcessMetrics
         Metric.Counter(
             "dotnet.gc.pause",
             MetricUnit.Seconds,
-            "Time for which the garbage collector stopped everything.",
+            "Time that the process was paused for garbage collection.",
             () => GC.GetTotalPauseDuration().TotalSeconds),
         Metric.Counter(
-            "dotnet.gc.allocated", MetricUnit.Bytes, "Memory that was allocated.", () => GC.GetTotalAllocatedBytes()),
+            "dotnet.gc.allocated", MetricUnit.Bytes,
+            "Managed memory allocated since the process started.", () => GC.GetTotalAllocatedBytes()),
         Metric.Gauge("dotnet.gc.heap", MetricUnit.Bytes, "Managed memory in use.", () => GC.GetTotalMemory(false)),
         Metric.Gauge(
-            "dotnet.thread_pool.threads", MetricUnit.Count, "Threads of the pool.", () => ThreadPool.ThreadCount),
+            "dotnet.thread_pool.threads", MetricUnit.Count, "Threads in the thread pool.", () => ThreadPool.ThreadCount),
         Metric.Gauge(
             "dotnet.thread_pool.queue.items",
             MetricUnit.Count,
-            "Work that waits for a thread of the pool.",
+            "Work items queued for the thread pool.",
             () => ThreadPool.PendingWorkItemCount),
         Metric.Counter(
             "dotnet.monitor.lock_contentions",
             MetricUnit.Count,
-            "How often a thread waited for a lock.",
+            "Times that a thread had to wait for a lock.",
             () => Monitor.LockContentionCount),
     ];
 

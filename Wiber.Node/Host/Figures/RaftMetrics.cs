@@ -19,33 +19,33 @@ internal static class RaftMetrics
         ReplicaCounters counters = loop.ReplicaCounters;
         return
         [
-            Metric.Gauge("wiber.raft.term", MetricUnit.Count, "The term.", () => loop.Status.Term.Value),
+            Metric.Gauge("wiber.raft.term", MetricUnit.Count, "The current Raft term.", () => loop.Status.Term.Value),
             Metric.Gauge(
                 "wiber.raft.is_leader",
                 MetricUnit.Count,
-                "1 if this node leads.",
+                "1 if this node is the leader.",
                 () => Flag(loop.Status.Role == Role.Leader)),
             Metric.Gauge(
                 "wiber.raft.has_leader",
                 MetricUnit.Count,
-                "1 if this node knows a leader.",
+                "1 if this node knows the current leader.",
                 () => Flag(loop.Status.Leader is not null)),
             Metric.Gauges(
                 "wiber.raft.role",
                 MetricUnit.Count,
-                "1 for the role that this node has.",
+                "1 for this node's current Raft role, 0 for the other roles.",
                 () => Enum.GetValues<Role>().Select(
                     role => MetricSample.Of(Flag(loop.Status.Role == role), "role", Name(role)))),
             Metric.Counter(
                 "wiber.raft.elections",
                 MetricUnit.Count,
-                "Elections in which this node asked for votes.",
+                "Elections in which this node requested votes.",
                 () => counters.Elections),
-            Metric.Counter("wiber.raft.elections.won", MetricUnit.Count, "Elections that it won.", () => counters.ElectionsWon),
+            Metric.Counter("wiber.raft.elections.won", MetricUnit.Count, "Elections that this node won.", () => counters.ElectionsWon),
             Metric.Counter(
                 "wiber.raft.leader.changes",
                 MetricUnit.Count,
-                "How often this node learned of another leader, or of one of a later term.",
+                "Times that this node observed a new leader, or a leader in a later term.",
                 () => counters.LeaderChanges),
             Metric.Gauge(
                 "wiber.raft.members", MetricUnit.Count, "Members of the cluster.", () => loop.Status.Membership.Members.Count),
@@ -58,42 +58,43 @@ internal static class RaftMetrics
         return
         [
             Metric.Gauge(
-                "wiber.raft.last_index", MetricUnit.Count, "The last entry of the log.", () => loop.Status.LastIndex.Value),
+                "wiber.raft.last_index", MetricUnit.Count, "Index of the last log entry.", () => loop.Status.LastIndex.Value),
             Metric.Gauge(
                 "wiber.raft.durable_index",
                 MetricUnit.Count,
-                "The last entry that is on this node's disk.",
+                "Index of the last log entry synced to this node's disk.",
                 () => loop.Status.DurableIndex.Value),
             Metric.Gauge(
                 "wiber.raft.commit_index",
                 MetricUnit.Count,
-                "The last entry known to be committed.",
+                "Index of the last log entry known to be committed.",
                 () => loop.Status.CommitIndex.Value),
             Metric.Gauge(
                 "wiber.raft.applied_index",
                 MetricUnit.Count,
-                "The last entry that was applied.",
+                "Index of the last applied log entry.",
                 () => applier.AppliedIndex.Value),
             Metric.Counter(
                 "wiber.raft.entries.appended",
                 MetricUnit.Count,
-                "Entries that this node appended as leader for those who proposed them.",
+                "Proposed entries that this node appended to the log as leader.",
                 () => counters.EntriesAppended),
             Metric.Counter(
-                "wiber.raft.appended", MetricUnit.Bytes, "Bytes of the records of these entries.", () => counters.BytesAppended),
+                "wiber.raft.appended", MetricUnit.Bytes,
+                "Size of the proposed entries that this node appended as leader.", () => counters.BytesAppended),
             Metric.Durations(
                 "wiber.raft.commit.duration",
-                "From the arrival of a proposal at the leader to the commit of its entry.",
+                "Time from the arrival of a proposal at the leader to the commit of its entry.",
                 loop.CommitLatency.Total),
             Metric.Gauges(
                 "wiber.raft.follower.lag.entries",
                 MetricUnit.Count,
-                "On the leader: entries of its log that are not known to be on a follower's disk.",
+                "On the leader: log entries that a follower has not yet acknowledged.",
                 () => Followers(loop.Status, (status, each) => Behind(status.LastIndex, each.Match))),
             Metric.Gauges(
                 "wiber.raft.follower.active",
                 MetricUnit.Count,
-                "On the leader: 1 if a follower answered not long ago.",
+                "On the leader: 1 if the follower has responded recently.",
                 () => Followers(loop.Status, (_, each) => Flag(each.IsActive))),
         ];
     }
@@ -105,40 +106,40 @@ internal static class RaftMetrics
             Metric.Gauge(
                 "wiber.raft.proposals.pending",
                 MetricUnit.Count,
-                "Proposals without an end yet.",
+                "Proposals in flight.",
                 () => loop.Status.ProposalsPending),
             Metric.Counter(
                 "wiber.raft.proposals.refused",
                 MetricUnit.Count,
-                "Proposals that were refused because too much waits.",
+                "Proposals rejected because the proposal queue was full.",
                 () => loop.ReplicaCounters.ProposalsRefused),
             Metric.Gauges(
                 "wiber.peer.connected",
                 MetricUnit.Count,
-                "1 if what is sent to a peer is on its way to it.",
+                "1 if this node is connected to the peer.",
                 () => PerPeer(peers.Queued.Select(each => (each.Peer, Flag(peers.IsConnected(each.Peer)))))),
             Metric.Gauges(
                 "wiber.peer.queue.messages",
                 MetricUnit.Count,
-                "Messages that wait for the connection to a peer.",
+                "Raft messages queued for the peer.",
                 () => PerPeer(peers.Queued.Select(each => (each.Peer, (double)each.Messages)))),
             Metric.Counter(
                 "wiber.peer.messages.dropped",
                 MetricUnit.Count,
-                "Messages to peers that had no way to them.",
+                "Raft messages dropped because they could not be sent to a peer.",
                 () => peers.Traffic.Failures),
         ];
     }
 
     private static IEnumerable<Metric> Loop(ReplicaLoop loop) =>
     [
-        Metric.Gauge("wiber.loop.queue.events", MetricUnit.Count, "Events that wait for the loop.", () => loop.QueuedEvents),
-        Metric.Counter("wiber.loop.events", MetricUnit.Count, "Events that the loop handled.", () => loop.Counters.Events),
-        Metric.Counter("wiber.loop.rounds", MetricUnit.Count, "Rounds of the loop.", () => loop.Counters.Rounds),
+        Metric.Gauge("wiber.loop.queue.events", MetricUnit.Count, "Events queued for the Raft event loop.", () => loop.QueuedEvents),
+        Metric.Counter("wiber.loop.events", MetricUnit.Count, "Events handled by the Raft event loop.", () => loop.Counters.Events),
+        Metric.Counter("wiber.loop.rounds", MetricUnit.Count, "Iterations of the Raft event loop.", () => loop.Counters.Rounds),
         Metric.Counter(
             "wiber.loop.busy",
             MetricUnit.Seconds,
-            "Time in which the loop worked; its rate is the share of a processor that the loop takes.",
+            "Time that the Raft event loop was busy. Its rate is the loop's share of one CPU core.",
             () => loop.Counters.BusySeconds),
     ];
 
@@ -166,19 +167,21 @@ internal static class StorageMetrics
     /// <param name="isDiskFull">Whether the node waits for room.</param>
     public static IEnumerable<Metric> Of(LogStore log, StorageThread thread, Func<bool> isDiskFull) =>
     [
-        Metric.Durations("wiber.storage.sync.duration", "How long syncs of files and folders took.", log.Counters.SyncDurations),
-        Metric.Counter("wiber.storage.writes", MetricUnit.Count, "Gathered writes.", () => log.Counters.Writes),
-        Metric.Counter("wiber.storage.written", MetricUnit.Bytes, "What was written.", () => log.Counters.BytesWritten),
+        Metric.Durations("wiber.storage.sync.duration", "Duration of file and directory syncs (fsync).", log.Counters.SyncDurations),
+        Metric.Counter(
+            "wiber.storage.writes", MetricUnit.Count,
+            "Write calls to the storage files. One call can write several buffers.", () => log.Counters.Writes),
+        Metric.Counter("wiber.storage.written", MetricUnit.Bytes, "Bytes written to the storage files.", () => log.Counters.BytesWritten),
         Metric.Gauge(
-            "wiber.storage.queue.batches", MetricUnit.Count, "Batches that wait to be written.", () => thread.Queued.Batches),
-        Metric.Gauge("wiber.storage.queue", MetricUnit.Bytes, "What waits to be written.", () => thread.Queued.Bytes),
-        Metric.Gauge("wiber.storage.segments", MetricUnit.Count, "Files of the log.", () => log.Segments.Count),
+            "wiber.storage.queue.batches", MetricUnit.Count, "Batches queued for writing.", () => thread.Queued.Batches),
+        Metric.Gauge("wiber.storage.queue", MetricUnit.Bytes, "Bytes queued for writing.", () => thread.Queued.Bytes),
+        Metric.Gauge("wiber.storage.segments", MetricUnit.Count, "Log segment files.", () => log.Segments.Count),
         Metric.Gauge(
-            "wiber.storage.log.size", MetricUnit.Bytes, "What the log's files hold.", () => log.Segments.Sum(each => each.Bytes)),
+            "wiber.storage.log.size", MetricUnit.Bytes, "Total size of the log segments.", () => log.Segments.Sum(each => each.Bytes)),
         Metric.Gauge(
             "wiber.storage.disk_full",
             MetricUnit.Count,
-            "1 while the node stores nothing because the disk is full.",
+            "1 while the node cannot write because the disk is full.",
             () => isDiskFull() ? 1 : 0),
     ];
 }

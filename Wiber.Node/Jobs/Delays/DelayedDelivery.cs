@@ -165,7 +165,7 @@ internal sealed class DelayedDelivery : IAsyncDisposable
         List<DuePlace> done = round.Homeless;
         if (done.Count > 0)
         {
-            _logger.LogWarning("DELAY -> {Count} messages are dropped: the topics that they were for are deleted", done.Count);
+            _logger.LogWarning("DELAY -> dropped {Count} delayed messages because their target topics were deleted", done.Count);
         }
 
         Postpone(round.TooLarge, nowUs, ApplyStatus.MessageTooLarge);
@@ -203,7 +203,7 @@ internal sealed class DelayedDelivery : IAsyncDisposable
         if (places.Count > 0)
         {
             _logger.LogWarning(
-                "DELAY -> {Count} messages cannot be delivered ({Status}) and are tried again in a minute", places.Count, status);
+                "DELAY -> {Count} delayed messages cannot be delivered ({Status}); retrying in a minute", places.Count, status);
             places.ForEach(place => _schedule.Put(place with { DueUs = nowUs + RefusedPauseUs }));
         }
     }
