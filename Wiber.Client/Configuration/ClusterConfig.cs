@@ -3,29 +3,29 @@ using Wiber.Client.Toml;
 namespace Wiber.Client.Configuration;
 
 /// <summary>
-/// A cluster as its cluster.toml describes it. What <see cref="Load"/> answers is complete and checked; what is put together in
-/// code is checked when <see cref="ClusterConfigWriter"/> writes it.
+/// Represents the contents of a cluster.toml. An instance returned by <see cref="Load"/> is complete and validated; an instance
+/// created in code is validated when <see cref="ClusterConfigWriter"/> writes it.
 /// </summary>
 public sealed class ClusterConfig
 {
-    /// <summary>The file's name where none is given.</summary>
+    /// <summary>The default name of the configuration file.</summary>
     public const string DefaultFileName = "cluster.toml";
 
-    /// <summary>The most nodes that a file names.</summary>
+    /// <summary>The maximum number of nodes in a configuration file.</summary>
     public const int NodesMax = 9;
 
-    /// <summary>Environment variable that names the file where no path is given.</summary>
+    /// <summary>The environment variable that specifies the configuration file if no path is given.</summary>
     public const string PathVariable = "WIBER_CONFIG";
 
     private readonly TlsOptions? _tls;
     private readonly SecurityOptions _security = new();
 
-    /// <summary>Puts a cluster together.</summary>
-    /// <param name="name">The cluster's name, by the same rule as node ids.</param>
-    /// <param name="filePath">Where the file is or will be.</param>
-    /// <param name="dataDirectory">Directory of all nodes' files; if relative, to the file.</param>
-    /// <param name="raft">Timing.</param>
-    /// <param name="nodes">The nodes; their data directories are set here.</param>
+    /// <summary>Initializes a new instance of the cluster configuration.</summary>
+    /// <param name="name">The cluster name, which follows the same rules as a node ID.</param>
+    /// <param name="filePath">The path of the configuration file, which does not have to exist yet.</param>
+    /// <param name="dataDirectory">The root data directory of all nodes, absolute or relative to the file.</param>
+    /// <param name="raft">The Raft timing options.</param>
+    /// <param name="nodes">The nodes. The constructor assigns their data directories.</param>
     public ClusterConfig(string name, string filePath, string dataDirectory, RaftOptions raft, IEnumerable<NodeConfig> nodes)
     {
         Name = name;
@@ -40,34 +40,36 @@ public sealed class ClusterConfig
         }).ToArray();
     }
 
-    /// <summary>The cluster's name.</summary>
+    /// <summary>Gets the cluster name.</summary>
     public string Name { get; }
 
-    /// <summary>Absolute path of the file.</summary>
+    /// <summary>Gets the absolute path of the configuration file.</summary>
     public string FilePath { get; }
 
-    /// <summary>Absolute directory of all nodes' files; node n1's are in <c>n1</c> below it.</summary>
+    /// <summary>
+    /// Gets the absolute path of the root data directory. Each node uses a subdirectory named after its ID, such as <c>n1</c>.
+    /// </summary>
     public string DataDirectory { get; }
 
-    /// <summary>Timing of elections and heartbeats.</summary>
+    /// <summary>Gets the election and heartbeat timing.</summary>
     public RaftOptions Raft { get; }
 
-    /// <summary>How the log is kept.</summary>
+    /// <summary>Gets the log storage options.</summary>
     public LogOptions Log { get; init; } = new();
 
-    /// <summary>How the nodes keep their clocks together.</summary>
+    /// <summary>Gets the clock synchronization options.</summary>
     public ClockOptions Clock { get; init; } = new();
 
-    /// <summary>Topics that are made by themselves.</summary>
+    /// <summary>Gets the options for automatically created topics.</summary>
     public TopicOptions Topics { get; init; } = new();
 
-    /// <summary>How much a node takes at a time.</summary>
+    /// <summary>Gets the resource limits.</summary>
     public LimitOptions Limits { get; init; } = new();
 
-    /// <summary>APIs of other systems that the nodes serve.</summary>
+    /// <summary>Gets the options for the compatibility APIs.</summary>
     public CompatibilityOptions Compatibility { get; init; } = new();
 
-    /// <summary>Certificates; null if nothing goes over TLS.</summary>
+    /// <summary>Gets the TLS options, or null if TLS is disabled.</summary>
     public TlsOptions? Tls
     {
         get => _tls;
@@ -78,32 +80,35 @@ public sealed class ClusterConfig
         }
     }
 
-    /// <summary>Who may use the cluster.</summary>
+    /// <summary>Gets the access control options.</summary>
     public SecurityOptions Security
     {
         get => _security;
         init => _security = value.Below(Folder);
     }
 
-    /// <summary>The nodes in file order.</summary>
+    /// <summary>Gets the nodes in file order.</summary>
     public IReadOnlyList<NodeConfig> Nodes { get; private init; }
 
     private string Folder => Path.GetDirectoryName(FilePath) ?? FilePath;
 
-    /// <summary>Reads and checks a file.</summary>
-    /// <param name="path">The file; error messages show it as given here.</param>
-    /// <exception cref="ClusterConfigException">The file cannot be read or used.</exception>
+    /// <summary>Reads and validates a configuration file.</summary>
+    /// <param name="path">The path of the file. Error messages show it as given.</param>
+    /// <exception cref="ClusterConfigException">The file cannot be read or is invalid.</exception>
     public static ClusterConfig Load(string path) => ClusterConfigReader.Load(path);
 
-    /// <summary>Finds the file: the given path, else the one WIBER_CONFIG names, else <c>cluster.toml</c> here.</summary>
-    /// <param name="explicitPath">The path the user gave, or null.</param>
-    /// <returns>The path as it was given.</returns>
-    /// <exception cref="ClusterConfigException">There is no such file.</exception>
+    /// <summary>
+    /// Locates the configuration file: the specified path, otherwise the path in WIBER_CONFIG, otherwise <c>cluster.toml</c> in
+    /// the current directory.
+    /// </summary>
+    /// <param name="explicitPath">The path that the user specified, or null.</param>
+    /// <returns>The path, as it was specified.</returns>
+    /// <exception cref="ClusterConfigException">The file does not exist.</exception>
     public static string Locate(string? explicitPath = null) =>
         ClusterConfigLocator.Locate(explicitPath, Environment.GetEnvironmentVariable(PathVariable));
 
-    /// <summary>The same cluster with its files elsewhere.</summary>
-    /// <param name="dataDirectory">The directory; if relative, to the current directory.</param>
+    /// <summary>Returns a copy of this configuration with a different data directory.</summary>
+    /// <param name="dataDirectory">The directory, absolute or relative to the current directory.</param>
     public ClusterConfig WithDataDirectory(string dataDirectory) =>
         new(Name, FilePath, Path.GetFullPath(dataDirectory), Raft, Nodes)
         {
@@ -116,15 +121,16 @@ public sealed class ClusterConfig
             Security = Security,
         };
 
-    /// <summary>Finds a node by its id, or answers null.</summary>
+    /// <summary>Returns the node with the specified ID, or null if there is none.</summary>
     public NodeConfig? FindNode(string id) => Nodes.FirstOrDefault(node => node.Id == id);
 
-    /// <summary>The PEM files of a node: its certificate with those between it and the authority, and its key.</summary>
-    /// <exception cref="InvalidOperationException">The cluster has no certificates.</exception>
+    /// <summary>Returns the paths of a node's PEM files: the certificate, including intermediates, and the private key.</summary>
+    /// <exception cref="InvalidOperationException">The cluster does not use TLS.</exception>
     public (string Certificate, string Key) CertificateFilesOf(NodeConfig node)
     {
         ArgumentNullException.ThrowIfNull(node);
-        TlsOptions tls = Tls ?? throw new InvalidOperationException("the cluster has no certificates");
+        TlsOptions tls = Tls ?? throw new InvalidOperationException(
+            "the cluster has no certificates because its configuration has no [tls] table");
         (string certificate, string key) = tls.FilesOf(node.Id);
         return (node.Certificate ?? certificate, node.Key ?? key);
     }
@@ -133,17 +139,18 @@ public sealed class ClusterConfig
 }
 
 /// <summary>
-/// A cluster.toml cannot be used. The message is one line, <c>file:line: key: detail</c>, with the file as the user gave it;
-/// line and key are left out where there is none (the file is missing). Elements of <c>[[node]]</c> count from 0.
+/// The exception that is thrown when a cluster.toml is missing or invalid. The message is one line, <c>file:line: key:
+/// detail</c>, with the path as the user specified it. Line and key are omitted if they do not apply. <c>[[node]]</c> tables
+/// are numbered from 0.
 /// </summary>
 public sealed class ClusterConfigException : Exception
 {
-    /// <summary>Describes a fault of a configuration file.</summary>
-    /// <param name="file">The file as the user gave it.</param>
-    /// <param name="line">The line, from 1, or null.</param>
+    /// <summary>Initializes a new instance that describes an error in a configuration file.</summary>
+    /// <param name="file">The path as the user specified it.</param>
+    /// <param name="line">The one-based line number, or null.</param>
     /// <param name="key">The full key, such as <c>node[1].port</c>, or null.</param>
-    /// <param name="detail">What is wrong and what to do.</param>
-    /// <param name="innerException">What it was found by, or null.</param>
+    /// <param name="detail">The problem and its remedy.</param>
+    /// <param name="innerException">The exception that caused this one, or null.</param>
     public ClusterConfigException(string file, int? line, string? key, string detail, Exception? innerException = null)
         : base(
             TomlText.OneLine($"{file}:{(line is null ? "" : $"{line}:")} {(key is null ? "" : key + ": ")}{detail}"),
@@ -155,16 +162,16 @@ public sealed class ClusterConfigException : Exception
         Detail = detail;
     }
 
-    /// <summary>The file as the user gave it.</summary>
+    /// <summary>Gets the path of the file as the user specified it.</summary>
     public string File { get; }
 
-    /// <summary>The line, from 1; null if the fault has none.</summary>
+    /// <summary>Gets the one-based line number, or null if the error has none.</summary>
     public int? Line { get; }
 
-    /// <summary>The full key, such as <c>node[1].port</c>; null if the fault has none.</summary>
+    /// <summary>Gets the full key, such as <c>node[1].port</c>, or null if the error has none.</summary>
     public string? Key { get; }
 
-    /// <summary>What is wrong, without the place.</summary>
+    /// <summary>Gets the description of the error, without its location.</summary>
     public string Detail { get; }
 }
 
@@ -177,11 +184,12 @@ internal static class ClusterConfigLocator
         (string path, string origin) = (explicitPath, environmentPath) switch
         {
             ({ Length: > 0 }, _) => (explicitPath, ""),
-            (_, { Length: > 0 }) => (environmentPath, $", which {ClusterConfig.PathVariable} names"),
+            (_, { Length: > 0 }) => (environmentPath, $" (the path comes from {ClusterConfig.PathVariable})"),
             _ => (
                 ClusterConfig.DefaultFileName,
-                $" here; `wiber init` writes one, --config or {ClusterConfig.PathVariable} names another"),
+                " in the current directory; create one with `wiber init`, or specify another with --config or "
+                    + $"{ClusterConfig.PathVariable}"),
         };
-        return File.Exists(path) ? path : throw new ClusterConfigException(path, null, null, $"there is no such file{origin}");
+        return File.Exists(path) ? path : throw new ClusterConfigException(path, null, null, $"file not found{origin}");
     }
 }

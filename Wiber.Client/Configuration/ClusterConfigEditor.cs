@@ -6,17 +6,17 @@ using Wiber.Client.Toml;
 namespace Wiber.Client.Configuration;
 
 /// <summary>
-/// Adds and removes nodes in the text of a cluster.toml. Comments, blank lines, line ends and everything else stay byte for byte:
-/// the file is its owner's, who may have written it by hand.
+/// Adds and removes nodes in the text of a cluster.toml. Comments, blank lines, line endings and all other content are
+/// preserved byte for byte.
 /// </summary>
 public static class ClusterConfigEditor
 {
-    /// <summary>Puts a <c>[[node]]</c> table behind the last one.</summary>
-    /// <param name="path">The file.</param>
-    /// <param name="node">The node; its peer port is written only if it is not the default.</param>
-    /// <returns>What was changed, so that it can be undone.</returns>
+    /// <summary>Appends a <c>[[node]]</c> table after the last one.</summary>
+    /// <param name="path">The path of the file.</param>
+    /// <param name="node">The node. Its peer port is written only if it differs from the default.</param>
+    /// <returns>The edit, which can be undone.</returns>
     /// <exception cref="ClusterConfigException">
-    /// The file cannot be read, written or used, or could not be used with this node in it; nothing is changed then.
+    /// The file cannot be read or written, is invalid, or would be invalid with this node. The file is unchanged.
     /// </exception>
     public static ClusterConfigEdit AddNode(string path, NodeConfig node)
     {
@@ -31,14 +31,13 @@ public static class ClusterConfigEditor
         });
     }
 
-    /// <summary>
-    /// Takes out the <c>[[node]]</c> table of a node, and the blank line in front of it if another one follows.
-    /// </summary>
-    /// <param name="path">The file.</param>
-    /// <param name="id">The node's id.</param>
-    /// <returns>What was changed, so that it can be undone.</returns>
+    /// <summary>Removes a node's <c>[[node]]</c> table, and the preceding blank line if another blank line follows.</summary>
+    /// <param name="path">The path of the file.</param>
+    /// <param name="id">The node ID.</param>
+    /// <returns>The edit, which can be undone.</returns>
     /// <exception cref="ClusterConfigException">
-    /// The file cannot be read, written or used, has no such node or no other; nothing is changed then.
+    /// The file cannot be read or written, is invalid, does not contain the node, or contains no other node. The file is
+    /// unchanged.
     /// </exception>
     public static ClusterConfigEdit RemoveNode(string path, string id)
     {
@@ -53,12 +52,12 @@ public static class ClusterConfigEditor
         });
     }
 
-    /// <summary>Puts a <c>[tls]</c> table at the end.</summary>
-    /// <param name="path">The file.</param>
-    /// <param name="authority">Path of the authority's certificate; if relative, to the file.</param>
-    /// <returns>What was changed, so that it can be undone.</returns>
+    /// <summary>Appends a <c>[tls]</c> table to the file.</summary>
+    /// <param name="path">The path of the file.</param>
+    /// <param name="authority">The path of the CA certificate, absolute or relative to the file.</param>
+    /// <returns>The edit, which can be undone.</returns>
     /// <exception cref="ClusterConfigException">
-    /// The file cannot be read, written or used, or has such a table; nothing is changed then.
+    /// The file cannot be read or written, is invalid, or already has this table. The file is unchanged.
     /// </exception>
     public static ClusterConfigEdit AddTls(string path, string authority)
     {
@@ -88,7 +87,7 @@ public static class ClusterConfigEditor
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {
-            throw new ClusterConfigException(path, null, null, $"cannot be changed: {error.Message}", error);
+            throw new ClusterConfigException(path, null, null, $"cannot update the file: {error.Message}", error);
         }
     }
 
@@ -98,7 +97,7 @@ public static class ClusterConfigEditor
         int position = nodes.TakeWhile(node => node.Id != id).Count();
         return position < nodes.Count
             ? position
-            : throw new ClusterConfigException(path, null, "node", $"there is no node \"{id}\"");
+            : throw new ClusterConfigException(path, null, "node", $"the file contains no node \"{id}\"");
     }
 
     /// <summary>The line numbers, from 0, of the <c>[[node]]</c> headers.</summary>
@@ -108,7 +107,8 @@ public static class ClusterConfigEditor
         return document.TryGet("node", out TomlEntry? entry) && entry.Value is TomlArray { IsArrayOfTables: true } nodes
             ? [.. nodes.Select(node => node.Position.Line - 1)]
             : throw new ClusterConfigException(
-                path, entry?.KeyPosition.Line, "node", "the nodes are not written as [[node]] tables; edit the file by hand");
+                path, entry?.KeyPosition.Line, "node",
+                    "the nodes are not written as [[node]] tables, so the file cannot be updated automatically; edit it by hand");
     }
 
     /// <summary>
@@ -140,7 +140,7 @@ public static class ClusterConfigEditor
     });
 }
 
-/// <summary>A change of a cluster.toml that was made and can be taken back.</summary>
+/// <summary>Represents an applied edit of a cluster.toml that can be undone.</summary>
 public sealed class ClusterConfigEdit
 {
     private readonly string _path;
@@ -154,10 +154,10 @@ public sealed class ClusterConfigEdit
         _after = after;
     }
 
-    /// <summary>Puts the file back as it was, unless someone has changed it since.</summary>
-    /// <returns>False if someone has; the file is left alone then.</returns>
+    /// <summary>Restores the previous contents, unless the file has been modified since the edit.</summary>
+    /// <returns>False if the file has been modified, in which case it is left unchanged.</returns>
     /// <exception cref="IOException">The file cannot be read or written.</exception>
-    /// <exception cref="UnauthorizedAccessException">The file may not be written.</exception>
+    /// <exception cref="UnauthorizedAccessException">The caller lacks permission to write the file.</exception>
     public bool TryUndo()
     {
         if (!File.ReadAllBytes(_path).AsSpan().SequenceEqual(_after))
@@ -172,12 +172,14 @@ public sealed class ClusterConfigEdit
     internal void Apply() => DurableFile.Replace(_path, _after);
 }
 
-/// <summary>Finds where in a cluster.toml something is set, for faults that show only when the settings are used.</summary>
+/// <summary>Locates settings in a cluster.toml, to report errors that appear only when a setting is used.</summary>
 public static class ClusterConfigLines
 {
-    /// <summary>The line of a node's key, from 1; null if the file cannot be read or does not set it.</summary>
-    /// <param name="path">The file.</param>
-    /// <param name="node">The node's place in the file, from 0.</param>
+    /// <summary>
+    /// Returns the one-based line number of a node's key, or null if the file cannot be read or does not set the key.
+    /// </summary>
+    /// <param name="path">The path of the file.</param>
+    /// <param name="node">The zero-based index of the node in the file.</param>
     /// <param name="key">The key, such as <c>port</c>.</param>
     public static int? Find(string path, int node, string key)
     {

@@ -30,7 +30,7 @@ internal static class ClusterConfigReader
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {
-            throw new ClusterConfigException(path, null, null, $"cannot be read: {error.Message}", error);
+            throw new ClusterConfigException(path, null, null, $"cannot read the file: {error.Message}", error);
         }
     }
 
@@ -201,16 +201,16 @@ internal static class ClusterConfigReader
         {
             throw section.Error(
                 "election_timeout_ms",
-                $"the first value ({raft.ElectionTimeoutMsMin}) is the least timeout and must not be over the second "
-                + $"({raft.ElectionTimeoutMsMax})");
+                $"the minimum timeout (first value, {raft.ElectionTimeoutMsMin}) must not exceed the maximum (second value, "
+                    + $"{raft.ElectionTimeoutMsMax})");
         }
 
         if (raft.HeartbeatMs * 2 >= raft.ElectionTimeoutMsMin)
         {
             throw section.Error(
                 section.Has("heartbeat_ms") ? "heartbeat_ms" : "election_timeout_ms",
-                $"a heartbeat every {raft.HeartbeatMs} ms is too seldom for an election timeout of "
-                + $"{raft.ElectionTimeoutMsMin} ms; it must be less than half of it, or one late heartbeat starts an election");
+                $"the heartbeat interval ({raft.HeartbeatMs} ms) must be less than half of the minimum election timeout "
+                    + $"({raft.ElectionTimeoutMsMin} ms); otherwise one late heartbeat starts an election");
         }
 
         return raft;

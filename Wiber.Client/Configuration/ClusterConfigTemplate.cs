@@ -3,10 +3,10 @@ using System.Text;
 
 namespace Wiber.Client.Configuration;
 
-/// <summary>A cluster.toml to begin with: nodes on this machine, with a word on each setting.</summary>
+/// <summary>Generates a commented starter cluster.toml for nodes on the local machine.</summary>
 public static class ClusterConfigTemplate
 {
-    /// <summary>The port of the first node, unless another one is asked for.</summary>
+    /// <summary>The default client port of the first node.</summary>
     public const int FirstPort = 9101;
 
     internal const string DataDirectory = ".wiber";
@@ -18,13 +18,15 @@ public static class ClusterConfigTemplate
 
     private static readonly string[] Numbers = ["one", "two", "three", "four", "five", "six", "seven", "eight", "nine"];
 
-    /// <summary>Writes a file for 1 to 9 nodes, n1 on port 9101 and the others behind it.</summary>
+    /// <summary>Returns a configuration for 1 to 9 nodes on consecutive ports, starting with n1 on port 9101.</summary>
     public static string Write(int nodeCount) => Write(nodeCount, FirstPort);
 
-    /// <summary>The same with n1 on another port.</summary>
+    /// <summary>Returns a configuration for nodes on consecutive ports, starting at the specified port.</summary>
     public static string Write(int nodeCount, int firstPort) => Write(nodeCount, firstPort, firstKafkaPort: null);
 
-    /// <summary>The same with ports for Kafka clients, from that of n1 on, if one is given.</summary>
+    /// <summary>
+    /// Returns a configuration for nodes on consecutive ports, with consecutive Kafka ports if a first Kafka port is specified.
+    /// </summary>
     public static string Write(int nodeCount, int firstPort, int? firstKafkaPort)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(nodeCount, 1);
@@ -39,8 +41,8 @@ public static class ClusterConfigTemplate
             data = "{DataDirectory}"                        # logs, message store and pid files; relative to this file
 
             [raft]
-            election_timeout_ms = [300, 600]       # a follower that hears nothing for a random time in this range asks for votes
-            heartbeat_ms = 100                     # less than half of the least election timeout
+            election_timeout_ms = [300, 600]       # a follower starts an election after a random timeout in this range
+            heartbeat_ms = 100                     # less than half of the minimum election timeout
 
             """);
         for (int i = 0; i < nodeCount; i++)
@@ -63,10 +65,15 @@ public static class ClusterConfigTemplate
         return text.ToString().ReplaceLineEndings("\n");
     }
 
-    /// <summary>Says which ports the nodes of such a file have, and why, if they are not those that one expects.</summary>
+    /// <summary>
+    /// Describes the client ports of a generated configuration, with the reason if they differ from the defaults.
+    /// </summary>
     public static string DescribePorts(int nodeCount, int firstPort) => DescribePorts(nodeCount, firstPort, firstKafkaPort: null);
 
-    /// <summary>The same with the ports for Kafka clients, if there are any.</summary>
+    /// <summary>
+    /// Describes the client ports and any Kafka ports of a generated configuration, with the reason if they differ from the
+    /// defaults.
+    /// </summary>
     public static string DescribePorts(int nodeCount, int firstPort, int? firstKafkaPort)
     {
         string ports = DescribeRow(nodeCount, firstPort, FirstPort);

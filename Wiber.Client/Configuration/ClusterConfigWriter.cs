@@ -4,11 +4,13 @@ using Wiber.Client.Toml;
 
 namespace Wiber.Client.Configuration;
 
-/// <summary>Writes a cluster as cluster.toml.</summary>
+/// <summary>Serializes a cluster configuration as cluster.toml.</summary>
 public static class ClusterConfigWriter
 {
-    /// <summary>The cluster as TOML. Its data directory is relative if it is below the file's directory.</summary>
-    /// <exception cref="ClusterConfigException">The cluster breaks a rule of cluster.toml.</exception>
+    /// <summary>
+    /// Returns the configuration as TOML. The data directory is written as a relative path if it is under the file's directory.
+    /// </summary>
+    /// <exception cref="ClusterConfigException">The configuration is invalid.</exception>
     public static string ToToml(this ClusterConfig config)
     {
         ArgumentNullException.ThrowIfNull(config);
@@ -77,10 +79,12 @@ public static class ClusterConfigWriter
         return text;
     }
 
-    /// <summary>Writes the cluster to its <see cref="ClusterConfig.FilePath"/>; directories are made.</summary>
-    /// <param name="config">The cluster.</param>
-    /// <param name="overwrite">True to replace a file; else one that exists is an <see cref="IOException"/>.</param>
-    /// <exception cref="ClusterConfigException">The cluster breaks a rule of cluster.toml; nothing is written.</exception>
+    /// <summary>Writes the configuration to <see cref="ClusterConfig.FilePath"/>, creating directories as needed.</summary>
+    /// <param name="config">The configuration.</param>
+    /// <param name="overwrite">
+    /// True to replace an existing file; false to throw an <see cref="IOException"/> if the file exists.
+    /// </param>
+    /// <exception cref="ClusterConfigException">The configuration is invalid. Nothing is written.</exception>
     /// <exception cref="IOException">The file cannot be written.</exception>
     public static void Save(this ClusterConfig config, bool overwrite = false)
     {

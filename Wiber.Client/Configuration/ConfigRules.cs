@@ -25,7 +25,7 @@ internal static class HostRule
         bool isWildcard = IPAddress.TryParse(value, out IPAddress? address)
             && (address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any));
         return isWildcard
-            ? $"{value} is no address that clients and peers can connect to; give the address they use"
+            ? $"{value} is a wildcard address, which clients and peers cannot connect to; specify the address that they use"
             : null;
     }
 }
@@ -84,7 +84,7 @@ internal static class IdentityRule
         bool valid = value.Length is > 0 and <= LengthMax
             && char.IsAsciiLetterOrDigit(value[0])
             && value.All(c => char.IsAsciiLetterOrDigit(c) || c is '_' or '-');
-        return valid ? null : $"must be 1 to {LengthMax} of A-Z a-z 0-9 _ - and begin with a letter or digit";
+        return valid ? null : $"must be 1 to {LengthMax} characters from A-Z a-z 0-9 _ - and begin with a letter or digit";
     }
 }
 
@@ -100,7 +100,7 @@ internal sealed class AddressBook
         if (!_uses.TryAdd((Normalize(host), port), (use, section.LineOf(key))))
         {
             (string otherUse, int otherLine) = _uses[(Normalize(host), port)];
-            throw section.Error(key, $"{use} would be {host}:{port}, which is already {otherUse} (line {otherLine})");
+            throw section.Error(key, $"cannot use {host}:{port} as {use}: it is already {otherUse} (line {otherLine})");
         }
     }
 

@@ -44,7 +44,7 @@ internal sealed class ConfigSection
     {
         null => null,
         { Length: > 0 } path when !path.Contains('\0', StringComparison.Ordinal) => path,
-        _ => throw Error(key, "must be a path"),
+        _ => throw Error(key, "must be a non-empty path without NUL characters"),
     };
 
     public bool? OptionalBoolean(string key) => Find<TomlBoolean>(key, "true or false")?.Value;
@@ -80,7 +80,7 @@ internal sealed class ConfigSection
 
         return entry.Value is TomlArray array && array.Count <= countMax && array.All(value => value is TomlString)
             ? array.Select(value => ((TomlString)value).Value).ToArray()
-            : throw Error(key, $"must be an array of {countMax} strings at most");
+            : throw Error(key, $"must be an array of at most {countMax} strings");
     }
 
     public ConfigSection RequiredTable(string key, string[] knownKeys) =>
@@ -114,13 +114,13 @@ internal sealed class ConfigSection
             return null;
         }
 
-        return entry.Value as T ?? throw Error(key, $"is {entry.Value.TypeName} and must be {expected}");
+        return entry.Value as T ?? throw Error(key, $"is {entry.Value.TypeName} but must be {expected}");
     }
 
     private long InRange(string key, long value, long min, long max) =>
-        value >= min && value <= max ? value : throw Error(key, $"{value} is out of range; it must be {min} to {max}");
+        value >= min && value <= max ? value : throw Error(key, $"{value} is out of range; it must be between {min} and {max}");
 
-    private ClusterConfigException Missing(string key) => Error(key, "this key is required and missing");
+    private ClusterConfigException Missing(string key) => Error(key, "this required key is missing");
 
     private string FullKey(string key) => _path.Length == 0 ? TomlText.Key(key) : $"{_path}.{TomlText.Key(key)}";
 }
@@ -137,7 +137,7 @@ internal static class Spelling
         // Two swapped letters are two changes; a short word that shares no letter is not meant.
         return distance < nearest.Length && distance <= Math.Max(2, nearest.Length / 3)
             ? $"did you mean {nearest}?"
-            : $"known here: {string.Join(", ", known)}";
+            : $"expected one of: {string.Join(", ", known)}";
     }
 
     /// <summary>Levenshtein distance by the two-row method (Wagner and Fischer, 1974), ignoring case.</summary>

@@ -3,27 +3,25 @@ using System.Globalization;
 namespace Wiber.Client.Configuration;
 
 /// <summary>
-/// What Kafka clients are told of a node. They connect to any node first, and from then on to the addresses that it names: one
-/// that they cannot reach shows as a first connection that works and nothing after it.
+/// Represents the address that a node advertises to Kafka clients. Clients bootstrap from any node and then use the advertised
+/// addresses. If one is unreachable, the first connection succeeds and later requests fail.
 /// </summary>
-/// <param name="NodeId">The number that they know the node by; it stays the same for as long as the node does.</param>
-/// <param name="Host">The name or address that they connect to.</param>
-/// <param name="Port">The port that they connect to.</param>
+/// <param name="NodeId">The Kafka broker ID, which is stable for the lifetime of the node.</param>
+/// <param name="Host">The advertised host name or IP address.</param>
+/// <param name="Port">The advertised port.</param>
 public sealed record KafkaAddress(int NodeId, string Host, int Port)
 {
-    /// <summary>The port that Kafka clients expect where none is named.</summary>
+    /// <summary>The default port of Kafka clients.</summary>
     public const int PortDefault = 9092;
 
-    /// <summary>
-    /// The addresses that clients begin with, as they take them: <c>host:port,host:port</c>; null if no node serves them.
-    /// </summary>
+    /// <summary>Returns the bootstrap servers as <c>host:port,host:port</c>, or null if no node has a Kafka port.</summary>
     public static string? BootstrapOf(IEnumerable<NodeConfig> nodes)
     {
         string addresses = string.Join(',', nodes.Select(node => node.KafkaAddress).OfType<KafkaAddress>());
         return addresses.Length == 0 ? null : addresses;
     }
 
-    /// <summary>The address as clients take it: <c>host:port</c>.</summary>
+    /// <summary>Returns the address as <c>host:port</c>.</summary>
     public override string ToString() => HostAndPort.Join(Host, Port);
 }
 
@@ -44,12 +42,12 @@ internal static class KafkaRule
     {
         if (node.KafkaPort is < 1 or > ushort.MaxValue)
         {
-            return ("kafka_port", $"must be 1 to {ushort.MaxValue}, not {node.KafkaPort}");
+            return ("kafka_port", $"must be between 1 and {ushort.MaxValue}, not {node.KafkaPort}");
         }
 
         if (node.KafkaNodeId is < 1)
         {
-            return ("kafka_node_id", $"must be 1 to {int.MaxValue}, not {node.KafkaNodeId}");
+            return ("kafka_node_id", $"must be between 1 and {int.MaxValue}, not {node.KafkaNodeId}");
         }
 
         if (node.KafkaAdvertised is { } advertised && FindProblem(advertised) is { } problem)
@@ -58,7 +56,7 @@ internal static class KafkaRule
         }
 
         return node is { KafkaPort: not null, KafkaNodeId: null }
-            ? ("id", $"Kafka clients know nodes by numbers, and \"{node.Id}\" does not end in one from 1 to {int.MaxValue}; "
+            ? ("id", $"Kafka requires a numeric broker id, and \"{node.Id}\" does not end in a number from 1 to {int.MaxValue}; "
                 + "set kafka_node_id")
             : null;
     }
@@ -67,7 +65,7 @@ internal static class KafkaRule
     {
         if (!HostAndPort.TrySplit(advertised, out string host, out _) || Uri.CheckHostName(host) == UriHostNameType.Unknown)
         {
-            return "must be \"host\" or \"host:port\", where Kafka clients connect to";
+            return "must be the address that Kafka clients connect to, as \"host\" or \"host:port\"";
         }
 
         // Without brackets the end of the address could be meant as a port.
@@ -98,8 +96,8 @@ internal sealed class KafkaAddressBook
         {
             (string other, int line) = _numbers[address.NodeId];
             throw section.Error(
-                key, $"{node.Id} would be node {address.NodeId} for Kafka clients, which is already {other} (line {line}); "
-                + "set another kafka_node_id");
+                key, $"the Kafka broker id {address.NodeId} of {node.Id} is already used by {other} (line {line}); set another "
+                    + "kafka_node_id");
         }
 
         _addresses.Add(
@@ -107,6 +105,6 @@ internal sealed class KafkaAddressBook
             section.Has("kafka_advertised") ? "kafka_advertised" : "kafka_port",
             address.Host,
             address.Port,
-            $"{node.Id} for Kafka clients");
+            $"the advertised Kafka address of {node.Id}");
     }
 }

@@ -2,48 +2,48 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace Wiber.Client.Configuration;
 
-/// <summary>One node of a cluster: an element of <c>[[node]]</c>.</summary>
+/// <summary>Represents one node of a cluster (a <c>[[node]]</c> table).</summary>
 public sealed record NodeConfig
 {
-    /// <summary>What is added to <see cref="Port"/> for the peer port where none is given.</summary>
+    /// <summary>The value added to <see cref="Port"/> to obtain the default peer port.</summary>
     public const int PeerPortOffset = 1000;
 
     private readonly int? _peerPort;
     private readonly int? _kafkaNodeId;
 
-    /// <summary>Identity within the cluster: 1 to 64 of <c>A-Z a-z 0-9 _ -</c>, beginning with a letter or digit.</summary>
+    /// <summary>Gets the node ID: 1 to 64 characters from <c>A-Z a-z 0-9 _ -</c>, beginning with a letter or digit.</summary>
     public required string Id { get; init; }
 
-    /// <summary>Address or name at which clients and peers reach the node.</summary>
+    /// <summary>Gets the host name or IP address at which clients and peers reach the node.</summary>
     public required string Host { get; init; }
 
-    /// <summary>The port clients use.</summary>
+    /// <summary>Gets the client port.</summary>
     public required int Port { get; init; }
 
-    /// <summary>The port peers use; by default <see cref="Port"/> + <see cref="PeerPortOffset"/>.</summary>
+    /// <summary>Gets the peer port. The default is <see cref="Port"/> + <see cref="PeerPortOffset"/>.</summary>
     public int PeerPort
     {
         get => _peerPort ?? Port + PeerPortOffset;
         init => _peerPort = value;
     }
 
-    /// <summary>The port of the text line protocol; null if the node does not serve it.</summary>
+    /// <summary>Gets the port of the text line protocol, or null if it is disabled.</summary>
     public int? LinePort { get; init; }
 
-    /// <summary>The port of the chat protocol; null if the node does not serve it.</summary>
+    /// <summary>Gets the port of the chat protocol, or null if it is disabled.</summary>
     public int? ChatPort { get; init; }
 
-    /// <summary>The port of the Kafka protocol; null if the node does not serve it.</summary>
+    /// <summary>Gets the port of the Kafka protocol, or null if it is disabled.</summary>
     public int? KafkaPort { get; init; }
 
     /// <summary>
-    /// Where Kafka clients are told to connect, <c>host</c> or <c>host:port</c>, if that is not <see cref="Host"/> and
-    /// <see cref="KafkaPort"/>. See <see cref="KafkaAddress"/>.
+    /// Gets the address advertised to Kafka clients, as <c>host</c> or <c>host:port</c>, or null to advertise
+    /// <see cref="Host"/> and <see cref="KafkaPort"/>. See <see cref="KafkaAddress"/>.
     /// </summary>
     public string? KafkaAdvertised { get; init; }
 
     /// <summary>
-    /// The number that Kafka clients know the node by; by default the one at the end of <see cref="Id"/>, null if there is none.
+    /// Gets the Kafka broker ID. The default is the number at the end of <see cref="Id"/>, or null if there is none.
     /// </summary>
     public int? KafkaNodeId
     {
@@ -52,27 +52,29 @@ public sealed record NodeConfig
     }
 
     /// <summary>
-    /// PEM file of the node's certificate, if it is not where <see cref="TlsOptions.Directory"/> says. Absolute, or relative to
-    /// cluster.toml.
+    /// Gets the path of the node's PEM certificate, absolute or relative to cluster.toml, or null to use
+    /// <see cref="TlsOptions.Directory"/>.
     /// </summary>
     public string? Certificate { get; init; }
 
-    /// <summary>PEM file of the certificate's key; goes with <see cref="Certificate"/>.</summary>
+    /// <summary>Gets the path of the PEM private key for <see cref="Certificate"/>. Set both or neither.</summary>
     public string? Key { get; init; }
 
-    /// <summary>Whether the cluster that the node belongs to has certificates, set by it.</summary>
+    /// <summary>Gets a value indicating whether the node uses TLS. The cluster configuration sets it.</summary>
     public bool UsesTls { get; internal init; }
 
-    /// <summary>Absolute directory of this node's files, set by the cluster the node belongs to; empty before.</summary>
+    /// <summary>
+    /// Gets the absolute path of the node's data directory. It is empty until the node is part of a cluster configuration.
+    /// </summary>
     public string DataDirectory { get; internal init; } = "";
 
-    /// <summary>Base address of the client API.</summary>
+    /// <summary>Gets the base address of the client API.</summary>
     public Uri ClientUri => new UriBuilder(Scheme, Host, Port).Uri;
 
-    /// <summary>Base address of the peer RPC.</summary>
+    /// <summary>Gets the base address of the peer RPC endpoint.</summary>
     public Uri PeerUri => new UriBuilder(Scheme, Host, PeerPort).Uri;
 
-    /// <summary>What Kafka clients are told of the node; null if it does not serve them.</summary>
+    /// <summary>Gets the address advertised to Kafka clients, or null if the node has no Kafka port.</summary>
     public KafkaAddress? KafkaAddress =>
         KafkaPort is { } port && KafkaNodeId is { } number
         && HostAndPort.TrySplit(KafkaAdvertised ?? Host, out string host, out int? advertisedPort)
@@ -81,7 +83,9 @@ public sealed record NodeConfig
 
     private string Scheme => UsesTls ? Uri.UriSchemeHttps : Uri.UriSchemeHttp;
 
-    /// <summary>What makes these values unusable, by the rules of cluster.toml; null if nothing does.</summary>
+    /// <summary>
+    /// Validates the node against the rules of cluster.toml and returns the first error, or null if the node is valid.
+    /// </summary>
     public string? FindProblem()
     {
         if (IdentityRule.FindProblem(Id) is { } idProblem)
@@ -95,21 +99,21 @@ public sealed record NodeConfig
         }
 
         return Port is < 1 or > ushort.MaxValue || PeerPort is < 1 or > ushort.MaxValue
-            ? $"the ports must be 1 to {ushort.MaxValue}, not {Port} and {PeerPort}"
-            : Port == PeerPort ? $"the ports must differ, both are {Port}"
+            ? $"the client port ({Port}) and the peer port ({PeerPort}) must be between 1 and {ushort.MaxValue}"
+            : Port == PeerPort ? $"the client port and the peer port must differ, but both are {Port}"
             : KafkaRule.FindProblem(this) is { } problem ? $"{problem.Key}: {problem.Detail}" : null;
     }
 }
 
-/// <summary>The address of an NTP server.</summary>
-/// <param name="Host">Name or IP address.</param>
-/// <param name="Port">UDP port; 123 where none is given.</param>
+/// <summary>Represents the address of an NTP server.</summary>
+/// <param name="Host">The host name or IP address.</param>
+/// <param name="Port">The UDP port. The default is 123.</param>
 public sealed record NtpServer(string Host, int Port = NtpServer.PortDefault)
 {
-    /// <summary>The port of NTP.</summary>
+    /// <summary>The standard NTP port.</summary>
     public const int PortDefault = 123;
 
-    /// <summary>Reads <c>host</c>, <c>host:port</c> or <c>[IPv6 address]:port</c>.</summary>
+    /// <summary>Tries to parse <c>host</c>, <c>host:port</c> or <c>[IPv6 address]:port</c>.</summary>
     public static bool TryParse(string text, [NotNullWhen(true)] out NtpServer? server)
     {
         ArgumentNullException.ThrowIfNull(text);
@@ -119,7 +123,7 @@ public sealed record NtpServer(string Host, int Port = NtpServer.PortDefault)
         return server is not null;
     }
 
-    /// <summary>The address as it is written in cluster.toml.</summary>
+    /// <summary>Returns the address in the format of cluster.toml.</summary>
     public override string ToString() =>
         Port == PortDefault ? Host : HostAndPort.Join(Host, Port);
 }

@@ -14,7 +14,8 @@ internal static class NodeConfigReader
         IReadOnlyList<ConfigSection> sections = root.Tables("node", Keys);
         if (sections.Count is 0 or > ClusterConfig.NodesMax)
         {
-            throw root.Error("node", $"a cluster has 1 to {ClusterConfig.NodesMax} nodes, here are {sections.Count}; each is a [[node]] table");
+            throw root.Error("node",
+                $"a cluster must have 1 to {ClusterConfig.NodesMax} [[node]] tables, but the file has {sections.Count}");
         }
 
         var nodes = new List<NodeConfig>(sections.Count);
@@ -65,12 +66,13 @@ internal static class NodeConfigReader
     {
         if ((node.Certificate is null) != (node.Key is null))
         {
-            throw section.Error(node.Key is null ? "certificate" : "key", "certificate and key go together");
+            throw section.Error(node.Key is null ? "certificate" : "key", "certificate and key must be set together");
         }
 
         if (node.Certificate is not null && !hasTls)
         {
-            throw section.Error("certificate", "there is no [tls] in this file, which names the authority that signed it");
+            throw section.Error("certificate",
+                "a node certificate requires a [tls] table that specifies the certificate authority (CA)");
         }
     }
 
@@ -109,6 +111,7 @@ internal static class NodeConfigReader
             ? node
             : throw section.Error(
                 "port",
-                $"{port} gives the peer port {node.PeerPort}, which is over {ushort.MaxValue}; set peer_port or a lower port");
+                $"the default peer port for port {port} is {node.PeerPort}, which exceeds {ushort.MaxValue}; set peer_port or "
+                    + "use a lower port");
     }
 }

@@ -20,7 +20,7 @@ internal sealed class AttemptCounter(
     PartitionFetcher fetcher,
     CancellationToken stopping)
 {
-    private const string Abandoned = "consumers ended while they worked on it";
+    private const string Abandoned = "the consumer stopped while processing this message";
 
     private readonly object _reporting = new();
     private readonly RetryOptions _retry = options.Retry ?? new RetryOptions { Attempts = null };

@@ -6,8 +6,8 @@ using Wiber.Client.Api.Groups;
 namespace Wiber.Client.Consuming;
 
 /// <summary>
-/// A consumer in a group: joins, keeps its place by heartbeats, fetches from the partitions that it is given, gives back those
-/// that are asked for, and commits how far it is. It joins again if it was given up, and goes on over failures of nodes.
+/// Represents a member of a consumer group. It joins the group, sends heartbeats, fetches from its assigned partitions,
+/// releases revoked partitions and commits its offsets. It rejoins if its session expires, and continues through node failures.
 /// <code>
 /// await using var consumer = await GroupConsumer.JoinAsync(client, "billing", new() { Topics = ["orders"] });
 /// await foreach (Message message in consumer.ReceiveAsync(cancellationToken)) ...
@@ -42,13 +42,13 @@ public sealed class GroupConsumer : IAsyncDisposable
         _keeper = new MembershipKeeper(requests, joined, options.SessionTimeout, _partitions, fetcher, _committer, _attempts);
     }
 
-    /// <summary>The group.</summary>
+    /// <summary>Gets the name of the consumer group.</summary>
     public string Group { get; }
 
-    /// <summary>The member's name.</summary>
+    /// <summary>Gets the name of this member.</summary>
     public string Member { get; }
 
-    /// <summary>The partitions that are this consumer's now.</summary>
+    /// <summary>Gets the partitions currently assigned to this consumer.</summary>
     public IReadOnlyList<PartitionRef> Partitions =>
     [
         .. _partitions.ToArray().Select(each => each.Partition)
@@ -56,8 +56,9 @@ public sealed class GroupConsumer : IAsyncDisposable
     ];
 
     /// <summary>
-    /// Whether everything before an offset of a partition was handed out, or is deleted; with <see cref="GroupConsumerOptions.Parallel"/>,
-    /// whether it is done. False also as long as that is not known, and of a partition that is not this consumer's.
+    /// Determines whether every message before an offset has been delivered or deleted; with
+    /// <see cref="GroupConsumerOptions.Parallel"/>, whether it has been processed. Returns false if that is not known yet, or
+    /// if the partition is not assigned to this consumer.
     /// </summary>
     public bool HasReached(PartitionRef partition, long offset)
     {
@@ -69,9 +70,9 @@ public sealed class GroupConsumer : IAsyncDisposable
         }
     }
 
-    /// <summary>Comes into a group and begins to fetch.</summary>
+    /// <summary>Joins a consumer group and starts fetching.</summary>
     /// <exception cref="WiberApiException">
-    /// Refused; or not confirmed in time, unless <see cref="WiberClientOptions.WaitsForCluster"/> says to wait.
+    /// The request was rejected, or it was not confirmed in time and <see cref="WiberClientOptions.WaitsForCluster"/> is false.
     /// </exception>
     public static async Task<GroupConsumer> JoinAsync(
         WiberClient client, string group, GroupConsumerOptions options, CancellationToken cancellationToken = default)
@@ -89,21 +90,24 @@ public sealed class GroupConsumer : IAsyncDisposable
     }
 
     /// <summary>
-    /// Hands out messages, those of a partition in the order of their offsets, until it is cancelled. Only one caller at a
-    /// time. A message counts as worked on when the next one is asked for. Who stops before that, or fails, has left it
-    /// unfinished: unless <see cref="MarkDone"/> says otherwise, it is not committed and comes again, to this consumer first.
+    /// Delivers messages, in offset order within each partition, until canceled. Only one caller may enumerate at a time. A
+    /// message counts as processed when the next one is requested. If the caller stops or throws before that and has not called
+    /// <see cref="MarkDone"/>, the message is not committed and is redelivered, to this consumer first.
     /// </summary>
     /// <exception cref="WiberApiException">
-    /// <c>member_replaced</c>: another consumer joined under this name. Anything else: the group cannot be consumed. What
-    /// <see cref="GroupConsumerOptions.BeforeCommit"/> throws comes out here too, and ends the consumer.
+    /// Another consumer joined under this member name (<c>member_replaced</c>), or the group cannot be consumed (any other
+    /// code). An exception from <see cref="GroupConsumerOptions.BeforeCommit"/> is also rethrown here, and stops the consumer.
     /// </exception>
-    /// <exception cref="InvalidOperationException">The consumer works in parallel, see <see cref="HandleAsync"/>.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// The consumer is configured for parallel processing; use <see cref="HandleAsync"/>.
+    /// </exception>
     public async IAsyncEnumerable<Message> ReceiveAsync([EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         if (_parallel is not null)
         {
             throw new InvalidOperationException(
-                "messages are received one at a time: leave Parallel at 1, or let HandleAsync work on several of them");
+                "ReceiveAsync delivers one message at a time and requires Parallel = 1; use HandleAsync to process messages in "
+                    + "parallel");
         }
 
         while (await _handout.FindNextAsync(cancellationToken).ConfigureAwait(false) is { } next)
@@ -121,25 +125,30 @@ public sealed class GroupConsumer : IAsyncDisposable
     }
 
     /// <summary>
-    /// Works on messages until it is cancelled: one at a time as <see cref="ReceiveAsync"/> hands them out, or several with
-    /// <see cref="GroupConsumerOptions.Parallel"/>. A message for which <paramref name="handle"/> throws has failed, with what it threw as
-    /// the reason: see <see cref="FailAsync"/> and <see cref="MessageFailedException"/>.
+    /// Processes messages until canceled: one at a time, as <see cref="ReceiveAsync"/> delivers them, or concurrently with
+    /// <see cref="GroupConsumerOptions.Parallel"/>. If <paramref name="handle"/> throws, the message fails with the exception
+    /// as the reason; see <see cref="FailAsync"/> and <see cref="MessageFailedException"/>.
     /// </summary>
-    /// <param name="handle">Works on one message, which is done when it has ended.</param>
-    /// <param name="cancellationToken">Ends it, and is given to <paramref name="handle"/>.</param>
-    /// <exception cref="WiberApiException">As of <see cref="ReceiveAsync"/>.</exception>
-    /// <exception cref="OperationCanceledException">It was cancelled.</exception>
+    /// <param name="handle">The message handler. A message is processed when the returned task completes.</param>
+    /// <param name="cancellationToken">The token to stop processing. It is also passed to <paramref name="handle"/>.</param>
+    /// <exception cref="WiberApiException">See <see cref="ReceiveAsync"/>.</exception>
+    /// <exception cref="OperationCanceledException">The operation was canceled.</exception>
     public Task HandleAsync(Func<Message, CancellationToken, Task> handle, CancellationToken cancellationToken = default) =>
         HandleUntilAsync(handle, cancellationToken, cancellationToken);
 
     /// <summary>
-    /// Works on messages as <see cref="HandleAsync"/> does, and ends gently: messages in hand may still end, or fail and count.
+    /// Processes messages like <see cref="HandleAsync"/>, with graceful shutdown: messages in flight can still complete, or
+    /// fail and count as an attempt.
     /// </summary>
-    /// <param name="handle">Works on one message, which is done when it has ended.</param>
-    /// <param name="ending">Lets no more messages begin. When those in hand have ended, this ends too.</param>
-    /// <param name="cancellationToken">Is given to <paramref name="handle"/>: messages in hand are to end at once, and come again.</param>
-    /// <exception cref="WiberApiException">As of <see cref="ReceiveAsync"/>.</exception>
-    /// <exception cref="OperationCanceledException">It was ended, or cancelled.</exception>
+    /// <param name="handle">The message handler. A message is processed when the returned task completes.</param>
+    /// <param name="ending">
+    /// The token to stop starting new messages. The method ends when the messages in flight have finished.
+    /// </param>
+    /// <param name="cancellationToken">
+    /// The token passed to <paramref name="handle"/> to abort the messages in flight, which are then redelivered.
+    /// </param>
+    /// <exception cref="WiberApiException">See <see cref="ReceiveAsync"/>.</exception>
+    /// <exception cref="OperationCanceledException">Either token was canceled.</exception>
     public async Task HandleUntilAsync(
         Func<Message, CancellationToken, Task> handle, CancellationToken ending, CancellationToken cancellationToken)
     {
@@ -164,34 +173,40 @@ public sealed class GroupConsumer : IAsyncDisposable
     }
 
     /// <summary>
-    /// Says that the message handed out last failed. It comes again after a pause, and its partition waits so long. If that was the
-    /// last of its <see cref="GroupConsumerOptions.Retry"/>, it is stored as a <see cref="DeadLetter"/>, and the group goes on.
+    /// Marks the most recently delivered message as failed. Its partition pauses, and the message is redelivered after a
+    /// backoff. After the last attempt that <see cref="GroupConsumerOptions.Retry"/> allows, the message is stored as a
+    /// <see cref="DeadLetter"/> and the group moves past it.
     /// </summary>
-    /// <param name="reason">Why; up to 4,000 bytes of it are kept.</param>
-    /// <param name="cancellationToken">Gives up; the message then comes again at once.</param>
-    /// <exception cref="InvalidOperationException">No message is in hand.</exception>
-    /// <exception cref="WiberApiException">The cluster refuses to count, such as because its nodes are older.</exception>
+    /// <param name="reason">The reason for the failure. Up to 4,000 bytes are stored.</param>
+    /// <param name="cancellationToken">
+    /// The token to cancel the operation. If canceled, the message is redelivered immediately.
+    /// </param>
+    /// <exception cref="InvalidOperationException">No message is being processed.</exception>
+    /// <exception cref="WiberApiException">
+    /// The cluster rejected the attempt count, for example because its nodes run an older release.
+    /// </exception>
     public Task<MessageFailure> FailAsync(string reason, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(reason);
         return _handout.FailAsync(reason, cancellationToken);
     }
 
-    /// <summary>
-    /// Says that the message handed out last is worked on, as asking for the next one does. For who does not want a next one.
-    /// </summary>
+    /// <summary>Marks the most recently delivered message as processed, without requesting the next one.</summary>
     public void MarkDone() => _handout.MarkDone();
 
-    /// <summary>Commits everything that was worked on so far.</summary>
-    /// <exception cref="WiberApiException">Refused as a whole, or not confirmed in time; it may be said again.</exception>
+    /// <summary>Commits the offsets of all messages processed so far.</summary>
+    /// <exception cref="WiberApiException">
+    /// The whole commit was rejected, or was not confirmed in time. It is safe to retry.
+    /// </exception>
     public Task CommitAsync(CancellationToken cancellationToken = default) => _committer.CommitAsync(cancellationToken);
 
     /// <summary>
-    /// Commits one message and those before it in its partition, whether they were worked on or not. For who decides that itself,
-    /// with <see cref="GroupConsumerOptions.CommitInterval"/> null.
+    /// Commits a message and all earlier messages of its partition, whether or not they were processed. Use it for manual
+    /// commits, with <see cref="GroupConsumerOptions.CommitInterval"/> set to null.
     /// </summary>
     /// <exception cref="WiberApiException">
-    /// <c>not_owner</c>: the partition is another member's by now; or not confirmed in time, and it may be said again.
+    /// The partition was reassigned to another member (<c>not_owner</c>), or the commit was not confirmed in time, in which
+    /// case it is safe to retry.
     /// </exception>
     public Task CommitAsync(Message message, CancellationToken cancellationToken = default)
     {
@@ -200,14 +215,14 @@ public sealed class GroupConsumer : IAsyncDisposable
     }
 
     /// <summary>
-    /// Commits, unless commits are left to the caller, and leaves the group; its partitions go to others at once. If
-    /// <see cref="GroupConsumerOptions.BeforeCommit"/> fails, it leaves all the same and throws what that threw.
+    /// Commits, unless commits are manual, and leaves the group. The partitions are reassigned immediately. If
+    /// <see cref="GroupConsumerOptions.BeforeCommit"/> throws, the consumer still leaves and then rethrows the exception.
     /// </summary>
     public ValueTask DisposeAsync() => CloseAsync(Timeout.InfiniteTimeSpan);
 
     /// <summary>
-    /// Ends as <see cref="DisposeAsync"/> does, but waits no longer for the cluster to confirm it than so long: then what was not
-    /// committed is delivered again, and the group gives the partitions to others when it notices the silence.
+    /// Closes the consumer like <see cref="DisposeAsync"/>, but limits the wait for the cluster's confirmation. After the
+    /// timeout, uncommitted messages are redelivered, and the partitions are reassigned when the session expires.
     /// </summary>
     public async ValueTask CloseAsync(TimeSpan patience)
     {
@@ -264,69 +279,79 @@ public sealed class GroupConsumer : IAsyncDisposable
     }
 }
 
-/// <summary>How a consumer takes part in a group.</summary>
+/// <summary>Specifies how a consumer participates in a group.</summary>
 public sealed record GroupConsumerOptions
 {
     private const int ParallelMax = 256;
 
-    /// <summary>The topics to consume; they need not exist yet.</summary>
+    /// <summary>Gets the topics to consume. They do not have to exist yet.</summary>
     public required IReadOnlyList<string> Topics { get; init; }
 
-    /// <summary>The member's name; null for one of its own. Who comes back under a fixed name keeps its partitions.</summary>
+    /// <summary>
+    /// Gets the member name, or null to generate one. A consumer that rejoins under a fixed name keeps its partitions.
+    /// </summary>
     public string? Member { get; init; }
 
-    /// <summary>What the consumer calls itself for people; null for host and process.</summary>
+    /// <summary>Gets the display name of the consumer, or null to use the host name and process.</summary>
     public string? Client { get; init; }
 
-    /// <summary>How long it may be silent before its partitions go to others.</summary>
+    /// <summary>Gets how long the consumer can go without a heartbeat before its partitions are reassigned.</summary>
     public TimeSpan SessionTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// Where to begin in a partition in which the group never committed: earliest or latest. The place is committed with the next
-    /// commit, and who gets the partition later goes on there. Partitions and topics that came after the group are read from their
-    /// first message.
+    /// Gets where to start in a partition without a committed offset: earliest or latest. The start position is included in the
+    /// next commit, so a later owner of the partition resumes there. Partitions and topics created after the group are read
+    /// from their first message.
     /// </summary>
     public FetchStart Start { get; init; } = FetchStart.Earliest;
 
     /// <summary>
-    /// How many messages <see cref="GroupConsumer.HandleAsync"/> works on at a time, 1 to 256. With 1, messages of a partition are
-    /// done in their order. With more, that holds for messages with the same key; those without a key have no order. What is done is
-    /// committed up to the first message of a partition that is not, and up to 1,000 messages behind that may come again.
+    /// Gets the number of messages that <see cref="GroupConsumer.HandleAsync"/> processes concurrently, from 1 to 256. With 1,
+    /// each partition is processed in order. With more, order is kept among messages with the same key, and messages without a
+    /// key are unordered. A partition is committed up to its first unfinished message; up to 1,000 messages after that one can
+    /// be redelivered.
     /// </summary>
     public int Parallel { get; init; } = 1;
 
-    /// <summary>Whether what a consumer had when it failed is delivered again.</summary>
+    /// <summary>
+    /// Gets the delivery guarantee, which determines whether messages in flight are redelivered after a consumer fails.
+    /// </summary>
     public Delivery Delivery { get; init; } = Delivery.AtLeastOnce;
 
     /// <summary>
-    /// How often what was worked on is committed by itself; null to commit by
-    /// <see cref="GroupConsumer.CommitAsync(CancellationToken)"/> alone. A message counts as worked on when the next one is asked
-    /// for, or <see cref="GroupConsumer.MarkDone"/> says so. With <see cref="Delivery.AtMostOnce"/> all that is committed so is
-    /// where partitions begin.
+    /// Gets the auto-commit interval, or null to commit only through
+    /// <see cref="GroupConsumer.CommitAsync(CancellationToken)"/>. A message counts as processed when the next one is requested
+    /// or <see cref="GroupConsumer.MarkDone"/> is called. With <see cref="Delivery.AtMostOnce"/>, auto-commit stores only the
+    /// start positions of partitions.
     /// </summary>
     public TimeSpan? CommitInterval { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// Called before a commit, by another thread than the one that works on messages: makes safe what was done with them, such
-    /// as by flushing a buffer. If it fails, nothing is committed and the consumer ends: receiving throws what it threw.
+    /// Gets a callback that makes the results of processing durable before each commit, for example by flushing a buffer. It
+    /// runs on a different thread from message processing. If it throws, nothing is committed, the consumer stops, and
+    /// receiving rethrows the exception.
     /// </summary>
     public Func<CancellationToken, Task>? BeforeCommit { get; init; }
 
     /// <summary>
-    /// How often messages that fail are tried, and where they go then; null to try them again without end. See
+    /// Gets the retry and dead-letter policy, or null to retry failed messages indefinitely. See
     /// <see cref="GroupConsumer.HandleAsync"/> and <see cref="GroupConsumer.FailAsync"/>.
     /// </summary>
     public RetryOptions? Retry { get; init; }
 
-    /// <summary>Called when a message failed, before the next one of its partition or key is handed out; for logs.</summary>
+    /// <summary>
+    /// Gets a callback for logging failed messages. It runs before the next message of the same partition or key is delivered.
+    /// </summary>
     public Action<MessageFailure>? OnFailure { get; init; }
 
     /// <summary>Refuses what no consumer can do.</summary>
     /// <exception cref="ArgumentException">It cannot.</exception>
     internal void Require()
     {
-        string? fault = Parallel is < 1 or > ParallelMax ? $"a consumer works on 1 to {ParallelMax} messages at a time"
-            : Parallel > 1 && Delivery == Delivery.AtMostOnce ? "with at most once, messages are worked on one at a time"
+        string? fault = Parallel is < 1 or > ParallelMax
+            ? $"the number of messages processed in parallel must be between 1 and {ParallelMax}, but is {Parallel}"
+            : Parallel > 1 && Delivery == Delivery.AtMostOnce
+            ? $"at-most-once delivery processes one message at a time, not {Parallel}; use at-least-once delivery instead"
             : Retry?.FindFault(this);
         if (fault is not null)
         {
@@ -335,12 +360,12 @@ public sealed record GroupConsumerOptions
     }
 }
 
-/// <summary>What a consumer group does with messages that a consumer had when it failed.</summary>
+/// <summary>Specifies what happens to the messages in flight when a consumer fails.</summary>
 public enum Delivery
 {
-    /// <summary>They are delivered again: a message is committed after it was worked on.</summary>
+    /// <summary>The messages are redelivered. A message is committed after it is processed.</summary>
     AtLeastOnce,
 
-    /// <summary>They are not delivered again: a message is committed before it is handed out.</summary>
+    /// <summary>The messages are not redelivered. A message is committed before it is delivered.</summary>
     AtMostOnce,
 }

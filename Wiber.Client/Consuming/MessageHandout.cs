@@ -73,7 +73,8 @@ internal sealed class MessageHandout(
         FetchedMessage failed;
         lock (partitions.Gate)
         {
-            failed = _unfinished ?? throw new InvalidOperationException("no message is in hand that could fail");
+            failed = _unfinished ?? throw new InvalidOperationException(
+                "no message is being processed; call FailAsync once, after receiving a message and before marking it as done");
             _hasFailed = true;
         }
 

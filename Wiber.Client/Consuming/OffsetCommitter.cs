@@ -101,7 +101,7 @@ internal sealed class OffsetCommitter(MemberRequests requests, GroupConsumerOpti
     private static WiberApiException NotOwner(Message message) => new(
         "not_owner",
         409,
-        $"partition {message.Partition} of topic {message.Topic} is another member's by now, so the commit does not count");
+        $"cannot commit: partition {message.Partition} of topic {message.Topic} is no longer assigned to this consumer");
 
     // What is due is looked up in turn: a count of attempts that came between is kept with the same offset, and would be lost.
     private Task CommitAsync(OwnedPartition[] committed, CancellationToken cancellationToken) => InTurnAsync(
@@ -148,7 +148,8 @@ internal sealed class OffsetCommitter(MemberRequests requests, GroupConsumerOpti
         CommitAnswer answer = await requests.CommitAsync(joinedAt, offsets, cancellationToken).ConfigureAwait(false);
         return answer.Refused.FirstOrDefault(each => each.Code is not ("not_owner" or "unknown_partition")) is { } problem
             ? throw new WiberApiException(
-                problem.Code, 409, $"the commit for partition {problem.Partition} of topic {problem.Topic} was refused", null)
+                problem.Code, 409,
+                    $"the cluster rejected the offset commit for partition {problem.Partition} of topic {problem.Topic}", null)
             : answer;
     }
 }

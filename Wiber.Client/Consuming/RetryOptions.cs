@@ -4,8 +4,8 @@ using Wiber.Client.Api.Groups;
 namespace Wiber.Client.Consuming;
 
 /// <summary>
-/// What becomes of messages that fail. While a message waits for its next attempt, its partition waits too, so that order is kept; with
-/// <see cref="GroupConsumerOptions.Parallel"/>, only messages with the same key wait.
+/// Specifies how failed messages are retried. To preserve order, a partition pauses while one of its messages waits for a
+/// retry; with <see cref="GroupConsumerOptions.Parallel"/>, only messages with the same key wait.
 /// </summary>
 public sealed record RetryOptions
 {
@@ -13,20 +13,21 @@ public sealed record RetryOptions
     private const int DoublingsMax = 30;
 
     /// <summary>
-    /// How many attempts a message has, 1 to 1,000, before it becomes a dead letter and the group goes on; null for no end. The cluster
-    /// counts them: over restarts, and over consumers that ended while they worked on the message.
+    /// Gets the maximum number of attempts, from 1 to 1,000, before a message is dead-lettered and the group moves past it, or
+    /// null to retry indefinitely. The cluster keeps the count, so it survives restarts and includes consumers that crashed
+    /// while processing the message.
     /// </summary>
     public int? Attempts { get; init; } = 5;
 
-    /// <summary>How long to wait after the first attempt; twice as long after each further one.</summary>
+    /// <summary>Gets the backoff after the first attempt. It doubles after each further attempt.</summary>
     public TimeSpan FirstPause { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>The longest pause, up to a day.</summary>
+    /// <summary>Gets the maximum backoff, which is at most one day.</summary>
     public TimeSpan LongestPause { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// Where dead letters go; null for the topic's name and <c>.dead</c>. Of a topic whose name ends so already, messages then are
-    /// tried without end.
+    /// Gets the dead-letter topic, or null to append <c>.dead</c> to the topic name. With null, messages of a topic whose name
+    /// already has that suffix are retried indefinitely.
     /// </summary>
     public string? DeadLetterTopic { get; init; }
 
@@ -36,31 +37,35 @@ public sealed record RetryOptions
 
     /// <summary>Says why a consumer cannot count attempts so, or nothing.</summary>
     internal string? FindFault(GroupConsumerOptions options) =>
-        Attempts is < 1 or > 1_000 ? "a message has 1 to 1,000 attempts"
+        Attempts is < 1 or > 1_000 ? $"the number of attempts must be between 1 and 1,000, but is {Attempts}"
         : FirstPause < TimeSpan.Zero || LongestPause < FirstPause || LongestPause > TimeSpan.FromDays(1)
-        ? "the first pause before a retry is 0 or more, and the longest one from there to a day"
-        : options.Delivery == Delivery.AtMostOnce ? "with at most once, a message that failed does not come again"
+        ? $"the retry backoff must satisfy 0 <= initial <= maximum <= 1 day, but the initial backoff is {FirstPause} and the "
+            + $"maximum is {LongestPause}"
+        : options.Delivery == Delivery.AtMostOnce
+            ? "at-most-once delivery never redelivers a message, so it cannot be combined with retries"
         : Attempts is not null && options.CommitInterval is null
-        ? "attempts are counted with the commits, so they cannot be left to the caller" : null;
+        ? "a limit on attempts requires auto-commit, because attempts are stored with commits; set a commit interval or remove "
+            + "the limit" : null;
 }
 
-/// <summary>A message that failed, and what becomes of it.</summary>
+/// <summary>Describes a failed attempt to process a message, and its outcome.</summary>
 /// <param name="Message">The message.</param>
-/// <param name="Reason">Why it failed.</param>
-/// <param name="Attempt">Which attempt it was, from 1.</param>
+/// <param name="Reason">The reason for the failure.</param>
+/// <param name="Attempt">The attempt number, starting at 1.</param>
 public sealed record MessageFailure(Message Message, string Reason, int Attempt)
 {
-    /// <summary>When it comes again; null if it does not, and the group goes on behind it.</summary>
+    /// <summary>Gets the backoff before redelivery, or null if the group has moved past the message.</summary>
     public TimeSpan? Pause { get; init; }
 
-    /// <summary>Where it is, if it became a dead letter.</summary>
+    /// <summary>Gets the location of the dead letter, or null if the message was not dead-lettered.</summary>
     public DeadLetterPlace? DeadLetter { get; init; }
 }
 
 /// <summary>
-/// Thrown by what works on a message, to say in words of its own why that failed: there is no name of a type in front of them.
+/// The exception that a handler throws to fail a message with an exact reason. Unlike other exceptions, its type name is not
+/// prefixed to the reason.
 /// </summary>
-/// <param name="reason">Why.</param>
+/// <param name="reason">The reason for the failure.</param>
 public sealed class MessageFailedException(string reason) : Exception(reason)
 {
     /// <summary>Why a message failed, by what was thrown.</summary>

@@ -4,10 +4,10 @@ using Wiber.Client.Text;
 
 namespace Wiber.Client.Diagnostics;
 
-/// <summary>Judges what the nodes of a cluster say.</summary>
-/// <param name="status">The cluster.</param>
-/// <param name="answers">What each node says of itself that answers.</param>
-/// <param name="advice">What to do about what is wrong.</param>
+/// <summary>Runs health checks on the status that the nodes of a cluster report.</summary>
+/// <param name="status">The cluster status.</param>
+/// <param name="answers">The status of each node that responded.</param>
+/// <param name="advice">The commands to suggest as remedies.</param>
 public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus> answers, IClusterAdvice advice)
 {
     /// <summary>A node that lacks so many entries is told of.</summary>
@@ -21,7 +21,7 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
     private readonly string _cluster = status.Cluster ?? "?";
     private readonly ClusterLinks _links = new(status, answers);
 
-    /// <summary>Goes through all checks; each gives at least one finding.</summary>
+    /// <summary>Runs all checks. Each check produces at least one finding.</summary>
     public IEnumerable<ClusterFinding> Run() =>
         ((IEnumerable<ClusterFinding>[])
         [
@@ -40,17 +40,17 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
             ? ClusterFinding.Error(
                 "Leader",
                 _cluster,
-                "no node leads, so nothing can be stored",
+                "the cluster has no leader, so it cannot accept writes",
                 answers.Count > status.Nodes.Count / 2
-                    ? "A majority is up: look again in a moment, and at what keeps the nodes apart."
+                    ? "A majority is running. Check again shortly; if this persists, check the network between the nodes."
                     : "Start nodes until a majority is up.")
             : leaders.Length > 1
                 ? ClusterFinding.Warning(
                     "Leader",
                     _cluster,
-                    $"{string.Join(" and ", leaders)} say that they lead",
-                    "Look again in a moment: the older one steps down.")
-                : ClusterFinding.Ok("Leader", _cluster, $"{status.Leader} leads in term {status.Term}");
+                    $"{string.Join(" and ", leaders)} each claim to be the leader",
+                    "Check again shortly: the leader with the lower term will step down.")
+                : ClusterFinding.Ok("Leader", _cluster, $"{status.Leader} is the leader in term {status.Term}");
     }
 
     private IEnumerable<ClusterFinding> CheckNodes()
@@ -63,23 +63,26 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
             yield return node.State switch
             {
                 _ when node.Problem is not null => ClusterFinding.Error("Node", name, node.Problem, null),
-                "suspended" => ClusterFinding.Warning("Node", name, "it is suspended", advice.Resume(name)),
+                "suspended" => ClusterFinding.Warning("Node", name, "the process is suspended", advice.Resume(name)),
                 "up" => ClusterFinding.Warning(
-                    "Node", name, "its process runs and does not answer", $"{advice.ShowLog(name)}; {advice.Restart(name)}"),
-                _ => ClusterFinding.Warning("Node", name, $"it is down, or cannot be reached at {node.Url}", advice.Start(name)),
+                    "Node", name,
+                        "the process is running but does not respond", $"{advice.ShowLog(name)}; {advice.Restart(name)}"),
+                _ => ClusterFinding.Warning("Node", name, $"the node is down or unreachable at {node.Url}", advice.Start(name)),
             };
         }
 
         foreach (NodeStatus node in answers.Where(node => node.IsolatedFrom is { Count: > 0 }))
         {
             string peers = string.Join(", ", node.IsolatedFrom!);
-            yield return ClusterFinding.Warning("Node", node.Node, $"it is cut off from {peers}", advice.Heal(node.Node));
+            yield return ClusterFinding.Warning("Node", node.Node, $"the node is isolated from {peers}", advice.Heal(node.Node));
         }
 
         foreach (NodeStatus node in answers.Where(node => node.DiskFull is true))
         {
             yield return ClusterFinding.Error(
-                "Node", node.Node, "it stores nothing, for its disk is full", "Make room; it goes on by itself.");
+                "Node", node.Node,
+                "the node cannot store messages because its disk is full",
+                "Free disk space; the node resumes automatically.");
         }
 
         HashSet<string> members = [.. Members().Select(member => member.Id)];
@@ -89,8 +92,8 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
             yield return ClusterFinding.Warning(
                 "Node",
                 node.Node,
-                "it is a member without its files, and does not vote before the others have taken it in again",
-                $"Look again in a moment; {advice.ShowLog(node.Node)}");
+                "the node is a member but has lost its data, and cannot vote until the cluster readmits it",
+                $"Check again shortly; {advice.ShowLog(node.Node)}");
         }
 
         // Who is cut off on purpose was told of.
@@ -109,7 +112,7 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
 
         if (isAllUp)
         {
-            yield return ClusterFinding.Ok("Node", _cluster, $"all {status.Nodes.Count} nodes answer");
+            yield return ClusterFinding.Ok("Node", _cluster, $"all {status.Nodes.Count} nodes respond");
         }
     }
 
@@ -118,7 +121,7 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
         ClusterMember[] voters = Members().Where(member => member.Role == "voter").ToArray();
         if (voters.Length == 0)
         {
-            yield return ClusterFinding.Warning("Margin", _cluster, "no node knows the members yet", null);
+            yield return ClusterFinding.Warning("Margin", _cluster, "no node has reported the cluster membership yet", null);
             yield break;
         }
 
@@ -127,26 +130,27 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
         NodeStatus[] usable = [.. up.Where(node => node.Role != "waiting" && node.DiskFull is not true && _links.IsInTouch(node))];
         int spare = Math.Min(usable.Length - majority, Math.Max(0, ClusterLinks.CountTolerableFailures(usable, majority)));
         string action = up.Length == voters.Length
-            ? "All are up: mend what is wrong with them."
+            ? "All voters are running; fix the problems reported for them."
             : $"Start the nodes that are down: {advice.StartCluster}";
         yield return spare switch
         {
             < 0 => ClusterFinding.Error(
                 "Margin",
                 _cluster,
-                $"{majority} of {voters.Length} voters must be up and reach each other, {-spare} more than do",
+                $"no quorum: {majority} of {voters.Length} voters must be up and connected to each other ({-spare} missing)",
                 action),
             0 when voters.Length > 2 => ClusterFinding.Warning(
                 "Margin",
                 _cluster,
-                "one more node that fails stops the cluster",
+                "one more node failure would stop the cluster",
                 action),
             0 => ClusterFinding.Warning(
                 "Margin",
                 _cluster,
-                $"with {voters.Length} voters none may fail",
-                $"Three nodes bear the loss of one: {advice.AddNode}"),
-            _ => ClusterFinding.Ok("Margin", _cluster, $"{spare} more {(spare == 1 ? "node" : "nodes")} may fail"),
+                $"a cluster of {voters.Length} {(voters.Length == 1 ? "voter" : "voters")} cannot tolerate a node failure",
+                $"Three nodes tolerate one failure: {advice.AddNode}"),
+            _ => ClusterFinding.Ok("Margin", _cluster,
+                $"the cluster can tolerate {spare} more node {(spare == 1 ? "failure" : "failures")}"),
         };
     }
 
@@ -159,15 +163,15 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
             yield return ClusterFinding.Warning(
                 "Member",
                 Name(node),
-                "the cluster's file names it, and it is not a member",
-                $"{advice.TakeIn(Name(node))}, or take it out of the file.");
+                "the node is in the configuration file but is not a cluster member",
+                $"{advice.TakeIn(Name(node))}, or remove it from the file.");
         }
 
         foreach (ClusterNodeStatus node in status.Nodes.Where(node => !node.Configured))
         {
             isAsConfigured = false;
             yield return ClusterFinding.Warning(
-                "Member", Name(node), "it is a member, and the cluster's file does not name it", "Write it into the file.");
+                "Member", Name(node), "the node is a cluster member but is not in the configuration file", "Add it to the file.");
         }
 
         foreach (ClusterNodeStatus node in status.Nodes.Where(node => node.ConfiguredUrl is not null))
@@ -176,13 +180,13 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
             yield return ClusterFinding.Warning(
                 "Member",
                 Name(node),
-                $"it is at {node.Url}, and the cluster's file here has it at {node.ConfiguredUrl}",
-                "Write its new address into the file.");
+                $"the node is at {node.Url}, but the local configuration file lists {node.ConfiguredUrl}",
+                "Update its address in the file.");
         }
 
         if (isAsConfigured)
         {
-            yield return ClusterFinding.Ok("Member", _cluster, "the members are those that were to be expected");
+            yield return ClusterFinding.Ok("Member", _cluster, "the membership matches the configuration");
         }
     }
 
@@ -196,12 +200,12 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
                 "Lag",
                 node.Node,
                 $"{end - node.AppliedIndex} committed entries behind",
-                $"It catches up by itself; if it gets no further: {advice.ShowLog(node.Node)}");
+                $"The node catches up automatically; if it makes no progress: {advice.ShowLog(node.Node)}");
         }
 
         if (behind.Length == 0 && answers.Count > 0)
         {
-            yield return ClusterFinding.Ok("Lag", _cluster, "nobody is far behind");
+            yield return ClusterFinding.Ok("Lag", _cluster, "no node is lagging");
         }
     }
 
@@ -222,15 +226,15 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
         }
         else if (answers.Count > 0)
         {
-            yield return ClusterFinding.Ok("Agreement", _cluster, "nodes that are equally far have the same content");
+            yield return ClusterFinding.Ok("Agreement", _cluster, "nodes at the same log index have the same content");
         }
     }
 
     /// <summary>
-    /// How far cluster time is ahead of the wall clocks, in microseconds, where it is that which is off: most of the clocks then
-    /// are on the same side of it. Null if it is right, as far as they know.
+    /// Returns how far cluster time is ahead of the wall clocks, in microseconds, if most clocks are out of bound in the same
+    /// direction, which indicates that cluster time itself is wrong. Otherwise, returns null.
     /// </summary>
-    /// <param name="clocks">Of each node whether its clock is in bound, and cluster time minus its wall clock.</param>
+    /// <param name="clocks">For each node, whether its clock is in bound, and cluster time minus its wall clock.</param>
     public static long? FindClusterTimeError(IReadOnlyCollection<(bool? IsInBound, long OffsetUs)> clocks)
     {
         ArgumentNullException.ThrowIfNull(clocks);
@@ -250,7 +254,7 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
                 "Clock",
                 _cluster,
                 $"cluster time is {Distance(errorUs, "ahead of", "behind")} most wall clocks, and so are new timestamps",
-                $"If those clocks are right, stop all nodes, then {advice.StartCluster}: cluster time begins anew with them.");
+                $"If those clocks are correct, stop all nodes and run {advice.StartCluster} to reset cluster time to them.");
             wrong = [];
         }
 
@@ -259,8 +263,8 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
             yield return ClusterFinding.Warning(
                 "Clock",
                 node.Node,
-                $"its wall clock is {Distance(-node.Clock!.OffsetUs, "ahead of", "behind")} cluster time",
-                $"Set the machine's clock, with NTP if it can be; {advice.ShowTime}");
+                $"the wall clock is {Distance(-node.Clock!.OffsetUs, "ahead of", "behind")} cluster time",
+                $"Correct the machine's clock, preferably with NTP; {advice.ShowTime}");
         }
 
         long aheadMs = known.Select(node => node.Clock!.TimestampsAheadUs).DefaultIfEmpty().Max() / UsPerMs;
@@ -269,20 +273,20 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
             yield return ClusterFinding.Warning(
                 "Clock",
                 _cluster,
-                $"new messages are stamped {Quantity.RoughTime(aheadMs)} ahead of the clock, until "
-                + $"{DateTimeOffset.UtcNow.AddMilliseconds(aheadMs):yyyy-MM-dd HH:mm} UTC, for a clock was ahead before",
-                "It ends by itself; they expire by their true age.");
+                $"new messages are stamped {Quantity.RoughTime(aheadMs)} ahead of the clock until "
+                    + $"{DateTimeOffset.UtcNow.AddMilliseconds(aheadMs):yyyy-MM-dd HH:mm} UTC, because a clock was ahead earlier",
+                "No action is needed; the messages still expire by their true age.");
         }
 
         foreach (NodeStatus node in known.Where(answer => answer.Clock!.State == "unsynchronized" && status.Leader is not null))
         {
             yield return ClusterFinding.Warning(
-                "Clock", node.Node, "its clock is not synchronized yet", $"Look again in a moment; {advice.ShowTime}");
+                "Clock", node.Node, "the clock is not synchronized yet", $"Check again shortly; {advice.ShowTime}");
         }
 
         if (known.Length > 0 && known.All(answer => answer.Clock!.InBound == true) && aheadMs == 0)
         {
-            yield return ClusterFinding.Ok("Clock", _cluster, "all clocks are in bound");
+            yield return ClusterFinding.Ok("Clock", _cluster, "all clocks are within the skew limit");
         }
     }
 
@@ -305,11 +309,11 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
                 "Version",
                 _cluster,
                 string.Join("; ", versions.Select(each => $"{string.Join(", ", each.Select(node => node.Node))}: {each.Key}")),
-                "Restart the older ones one by one with the new version.");
+                "Restart the older nodes with the new version, one at a time.");
         }
         else if (versions.Length == 1)
         {
-            yield return ClusterFinding.Ok("Version", _cluster, $"all nodes that say so run {versions[0].Key}");
+            yield return ClusterFinding.Ok("Version", _cluster, $"all nodes that report a version run {versions[0].Key}");
         }
     }
 
@@ -322,10 +326,10 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
     private static string Name(ClusterNodeStatus node) => node.Id ?? node.Url;
 }
 
-/// <summary>Asks all nodes of a cluster what they say of themselves.</summary>
+/// <summary>Queries the status of every node of a cluster.</summary>
 public static class NodeAnswers
 {
-    /// <summary>The answers of those that answer.</summary>
+    /// <summary>Returns the status of each node that responds.</summary>
     public static async Task<IReadOnlyList<NodeStatus>> AskAsync(
         WiberClient client, ClusterStatus status, CancellationToken cancellationToken)
     {

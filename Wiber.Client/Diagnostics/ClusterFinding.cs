@@ -1,69 +1,69 @@
 namespace Wiber.Client.Diagnostics;
 
-/// <summary>What a look at a cluster or at its machine found.</summary>
-/// <param name="Severity">How bad it is.</param>
-/// <param name="Check">What was looked at.</param>
-/// <param name="Target">The node, cluster or machine.</param>
-/// <param name="Message">What was found.</param>
-/// <param name="Action">What to do; null if nothing.</param>
+/// <summary>Represents the result of a health check on a cluster or its machine.</summary>
+/// <param name="Severity">The severity.</param>
+/// <param name="Check">The name of the check.</param>
+/// <param name="Target">The node, cluster or machine that was checked.</param>
+/// <param name="Message">The description of the result.</param>
+/// <param name="Action">The suggested remedy, or null.</param>
 public sealed record ClusterFinding(FindingSeverity Severity, string Check, string Target, string Message, string? Action = null)
 {
-    /// <summary>Something is as it should be.</summary>
+    /// <summary>Creates a finding for a check that passed.</summary>
     public static ClusterFinding Ok(string check, string target, string message) =>
         new(FindingSeverity.Ok, check, target, message);
 
-    /// <summary>It works, and less can go wrong than should.</summary>
+    /// <summary>Creates a finding for a cluster that works with reduced fault tolerance.</summary>
     public static ClusterFinding Warning(string check, string target, string message, string? action) =>
         new(FindingSeverity.Warning, check, target, message, action);
 
-    /// <summary>It does not work.</summary>
+    /// <summary>Creates a finding for a failure.</summary>
     public static ClusterFinding Error(string check, string target, string message, string? action) =>
         new(FindingSeverity.Error, check, target, message, action);
 }
 
-/// <summary>How bad a finding is.</summary>
+/// <summary>Specifies the severity of a finding.</summary>
 public enum FindingSeverity
 {
-    /// <summary>It is as it should be.</summary>
+    /// <summary>The check passed.</summary>
     Ok,
 
-    /// <summary>The cluster works, and less can go wrong than should.</summary>
+    /// <summary>The cluster works, but with reduced fault tolerance.</summary>
     Warning,
 
-    /// <summary>The cluster does not work, or what it says does not agree.</summary>
+    /// <summary>The cluster does not work, or its nodes report inconsistent state.</summary>
     Error,
 }
 
-/// <summary>What to do about what is wrong, in the commands of a front end.</summary>
+/// <summary>Provides the commands that a front end, such as the CLI, suggests as remedies.</summary>
 public interface IClusterAdvice
 {
-    /// <summary>Starts all nodes that are down.</summary>
+    /// <summary>Gets the command that starts all stopped nodes.</summary>
     public string StartCluster { get; }
 
-    /// <summary>Adds a node.</summary>
+    /// <summary>Gets the command that adds a node.</summary>
     public string AddNode { get; }
 
-    /// <summary>Keeps what is needed to find out what happened.</summary>
+    /// <summary>Gets the advice for preserving diagnostic data.</summary>
     public string KeepEvidence { get; }
 
-    /// <summary>Starts a node.</summary>
+    /// <summary>Returns the command that starts a node.</summary>
     public string Start(string node);
 
-    /// <summary>Lets a halted node go on.</summary>
+    /// <summary>Returns the command that resumes a suspended node.</summary>
     public string Resume(string node);
 
-    /// <summary>Shows the log of a node.</summary>
+    /// <summary>Returns the command that shows a node's log.</summary>
     public string ShowLog(string node);
 
-    /// <summary>Stops a node and starts it again.</summary>
+    /// <summary>Returns the command that restarts a node.</summary>
     public string Restart(string node);
 
-    /// <summary>Ends that a node is cut off.</summary>
+    /// <summary>Returns the command that ends a node's isolation.</summary>
     public string Heal(string node);
 
-    /// <summary>Takes a node that the cluster's file names into the cluster.</summary>
+    /// <summary>Returns the command that adds an already configured node to the cluster membership.</summary>
     public string TakeIn(string node);
 
-    /// <summary>Shows the clocks.</summary>
+    /// <summary>Gets the command that shows the clocks.</summary>
     public string ShowTime { get; }
 }

@@ -35,21 +35,21 @@ internal sealed class ClusterLinks
         if (ViewOf(Center, node) is not { IsConnected: false } view)
         {
             string why = ViewOf(node, Center)?.Problem is { } problem ? $": {problem}" : "";
-            return Warn($"it answers clients, and gets no connection to {center}{why}", advice.ShowLog(node.Node));
+            return Warn($"the node responds to clients but cannot connect to {center}{why}", advice.ShowLog(node.Node));
         }
 
         if (view.Problem is not null)
         {
             return Warn(
-                $"it answers clients, and {center} gets no connection to it: {view.Problem}",
-                "Look at its host and peer_port in the cluster's file, and at what is between the two; "
+                $"the node responds to clients, but {center} cannot connect to it: {view.Problem}",
+                "Check its host and peer_port in the configuration file, and the network between the two; "
                 + advice.ShowLog(Center.Node));
         }
 
         string? url = _status.Nodes.FirstOrDefault(each => each.Id == node.Node)?.Url;
         return url is not null && view.Url is not null && new Uri(view.Url) != new Uri(url)
-            ? Warn($"it answers at {url}, and {center} looks for it at {view.Url}", advice.Restart(Center.Node))
-            : Warn($"it answers clients, and {center} gets no connection to it", advice.ShowLog(Center.Node));
+            ? Warn($"the node responds at {url}, but {center} expects it at {view.Url}", advice.Restart(Center.Node))
+            : Warn($"the node responds to clients, but {center} cannot connect to it", advice.ShowLog(Center.Node));
 
         ClusterFinding Warn(string message, string action) => ClusterFinding.Warning("Node", node.Node, message, action);
     }
@@ -64,7 +64,7 @@ internal sealed class ClusterLinks
         select ClusterFinding.Warning(
             "Node",
             node.Node,
-            $"its link to {other.Node} does not deliver{(problem is null ? "" : $": {problem}")}",
+            $"the link to {other.Node} is down{(problem is null ? "" : $": {problem}")}",
             $"Check the network between the two hosts, and their peer_port; {advice.ShowLog(node.Node)}");
 
     /// <summary>

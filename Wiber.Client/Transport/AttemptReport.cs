@@ -90,7 +90,7 @@ internal sealed class AttemptReport(Action<string>? tell, TimeProvider? clock = 
             // Where another node took over at once, there is no end to be told of.
             if (_isTold && _clock.GetElapsedTime(_began, now) >= IntervalMin)
             {
-                line = $"{node.Authority} answers; {Describe(now)}";
+                line = $"{node.Authority} is responding; {Describe(now)}";
             }
 
             _isTold = false;

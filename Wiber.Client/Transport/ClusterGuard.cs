@@ -169,14 +169,14 @@ internal sealed class ClusterGuard(ClusterConfig config, SslClientAuthentication
         RunningNode? other = RunningNode.FindAll()
             .FirstOrDefault(each => members.Contains(NodeFiles.FindDisk(each.DataDirectory)));
         string whose = other is null
-            ? "whose folder this user may not know"
-            : $"that of {other.ConfigPath} (process {other.Pid})";
+            ? "whose directory is not visible to this user"
+            : $"configured by {other.ConfigPath} (process {other.Pid})";
         return new WiberApiException(
             WiberErrorCodes.OtherCluster,
             null,
-            $"{node.ClientUri.Authority} is not {node.Id} but a node of another cluster")
+            $"{node.ClientUri.Authority} is used by a node of another cluster instead of {node.Id}")
         {
-            LocalDetail = $"{whose}; stop it there, or change the ports in {config.FilePath}",
+            LocalDetail = $"{whose}; stop that cluster, or change the ports in {config.FilePath}",
         };
     }
 }

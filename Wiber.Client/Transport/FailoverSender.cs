@@ -156,7 +156,7 @@ internal sealed class FailoverSender(
                 Error = new WiberApiException(
                     WiberErrorCodes.Overloaded,
                     null,
-                    "too many calls of this client were under way at once, and this one was not sent",
+                    "the request was not sent because this client has too many requests in flight; retry with less concurrency",
                     error),
             };
         }
@@ -228,7 +228,7 @@ internal sealed class FailoverSender(
 
         return isOfLeader
             ? new WiberApiException(
-                error.Code, null, $"this client reaches a follower, but not the leader that it names: {error.Detail}", error)
+                error.Code, null, $"this client can reach a follower but not the leader: {error.Detail}", error)
             : error;
     }
 
@@ -279,16 +279,17 @@ internal sealed class FailoverSender(
             ? new WiberApiException(
                 WiberErrorCodes.OutcomeUnknown,
                 error.Status,
-                $"an attempt had no answer, and the retry was refused: {error.Detail}",
+                $"the outcome of an earlier attempt is unknown, and the retry was rejected: {error.Detail}",
                 error)
             : error;
 
     private static WiberApiException GaveUp(long start, WiberApiException? last, bool mayBeDone)
     {
-        string cause = last is null ? "the nodes only named others as the leader" : last.Detail;
-        string detail = $"gave up after {Stopwatch.GetElapsedTime(start).TotalSeconds:0.0} s; {cause}";
+        string cause = last is null ? "every node redirected to another node as the leader" : last.Detail;
+        string detail = $"gave up after {Stopwatch.GetElapsedTime(start).TotalSeconds:0.0} s; last attempt: {cause}";
         return mayBeDone
-            ? new WiberApiException(WiberErrorCodes.OutcomeUnknown, last?.Status, $"{detail}; it may or may not be stored", last)
+            ? new WiberApiException(WiberErrorCodes.OutcomeUnknown, last?.Status,
+                $"an attempt was not confirmed, so the write may or may not be stored; {detail}", last)
             : new WiberApiException(last?.Code ?? WiberErrorCodes.NoLeader, last?.Status, detail, last);
     }
 }
@@ -386,7 +387,7 @@ internal sealed class NodeDirectory
         _nodes = nodes.ToArray();
         _preferred = _nodes.Length > 0
             ? _nodes[0]
-            : throw new ArgumentException("a cluster has at least one node", nameof(nodes));
+            : throw new ArgumentException("at least one node address is required", nameof(nodes));
     }
 
     public IReadOnlyList<Uri> Nodes => _nodes;

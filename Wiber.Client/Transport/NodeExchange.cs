@@ -87,7 +87,8 @@ internal sealed class NodeExchange : IDisposable
             throw status == 0
                 ? Unreachable(target, error)
                 : new WiberApiException(
-                    CodeOf(status), status, $"{target.Authority} refuses this stream with status {status}", error);
+                    CodeOf(status), status,
+                        $"{target.Authority} rejected the WebSocket request with HTTP status {status}", error);
         }
         catch (OperationCanceledException)
         {
@@ -135,7 +136,7 @@ internal sealed class NodeExchange : IDisposable
             }
 
             return Failed(message, new WiberApiException(
-                WiberErrorCodes.Unreachable, null, $"{node.Authority} did not answer in time", error));
+                WiberErrorCodes.Unreachable, null, $"{node.Authority} did not respond in time", error));
         }
         catch (Exception error) when (error is not WiberApiException)
         {
@@ -242,7 +243,8 @@ internal sealed class NodeExchange : IDisposable
             if (length > AnswerBytesMax)
             {
                 throw new WiberApiException(
-                    WiberErrorCodes.InvalidAnswer, (int)response.StatusCode, $"the answer is larger than {AnswerBytesMax} bytes");
+                    WiberErrorCodes.InvalidAnswer, (int)response.StatusCode,
+                        $"the response exceeds the limit of {AnswerBytesMax} bytes; request less data");
             }
 
             Array.Resize(ref buffer, Math.Min(buffer.Length * 2, AnswerBytesMax + 1));

@@ -223,7 +223,8 @@ internal sealed class PublishConnection : IDisposable
             uint bytes = BinaryPrimitives.ReadUInt32LittleEndian(rest);
             if (bytes > AnswerBytesMax - PublishFrame.LengthBytes)
             {
-                throw new InvalidDataException("an answer is too long");
+                throw new InvalidDataException($"a publish response of {bytes} bytes exceeds the limit of "
+                    + $"{AnswerBytesMax - PublishFrame.LengthBytes} bytes");
             }
 
             if (bytes > rest.Length - PublishFrame.LengthBytes)
@@ -354,11 +355,11 @@ internal sealed class PublishConnection : IDisposable
         if (late.Count > 0 && Volatile.Read(ref _lastRead) < late[0].Sent)
         {
             // Nothing may ever say that the way is gone; a new connection may find another one.
-            Break(new IOException("nothing came in time"));
+            Break(new IOException("no response arrived before the timeout"));
         }
     }
 
-    private void GiveUp(PendingMessage pending) => End(pending, Unanswered($"{_node.Authority} did not answer in time", null));
+    private void GiveUp(PendingMessage pending) => End(pending, Unanswered($"{_node.Authority} did not respond in time", null));
 
     private static void End(PendingMessage pending, Attempt attempt)
     {
@@ -389,7 +390,7 @@ internal sealed class PublishConnection : IDisposable
         _socket.Dispose();
         foreach (PendingMessage each in pending)
         {
-            End(each, Unanswered($"the connection to {_node.Authority} broke: {error.Message}", error));
+            End(each, Unanswered($"the connection to {_node.Authority} was lost: {error.Message}", error));
         }
     }
 

@@ -1,16 +1,16 @@
 namespace Wiber.Client.Transport;
 
 /// <summary>
-/// Tells a try that failed from a caller that gave up, by what a connection threw. Connections throw more than they document: of a
-/// node that resets one as it opens, <see cref="HttpClient"/> lets the socket's own error through. A list of types would be one too
-/// short, so everything counts that is not the caller's doing.
+/// Distinguishes a failed attempt from cancellation by the caller. Connections throw undocumented exceptions: for example,
+/// <see cref="HttpClient"/> propagates the raw socket error if a node resets a connection while it opens. Every exception other
+/// than the caller's cancellation therefore counts as a failed attempt.
 /// </summary>
 public static class TransportError
 {
-    /// <summary>Whether the try failed, and may be made again.</summary>
-    /// <param name="error">What was thrown by code that does nothing but send and receive.</param>
+    /// <summary>Determines whether an exception represents a failed attempt that can be retried.</summary>
+    /// <param name="error">An exception thrown by code that only sends and receives.</param>
     /// <param name="cancellationToken">
-    /// The caller's. Another one that was cancelled, such as that of a timeout, is a failed try.
+    /// The caller's token. Cancellation of any other token, such as a timeout, counts as a failed attempt.
     /// </param>
     public static bool IsFailedTry(Exception error, CancellationToken cancellationToken) =>
         !(error is OperationCanceledException && cancellationToken.IsCancellationRequested);

@@ -12,8 +12,8 @@ internal static class ClusterAddress
         if (string.IsNullOrWhiteSpace(text))
         {
             throw new InvalidOperationException(
-                $"the configuration has no connection string \"{name}\": set ConnectionStrings:{name} to the addresses of nodes, such as "
-                + "http://localhost:9101,http://localhost:9102, or to the path of a cluster.toml");
+                $"the connection string \"{name}\" is missing: set ConnectionStrings:{name} to node addresses, such as "
+                    + "http://localhost:9101,http://localhost:9102, or to the path of a cluster.toml");
         }
 
         string[] parts = text.Split([',', ';'], StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
@@ -34,6 +34,7 @@ internal static class ClusterAddress
         return nodes.Count == 0 && File.Exists(text)
             ? new WiberClient(ClusterConfig.Load(text), options)
             : throw new InvalidOperationException(
-                $"ConnectionStrings:{name} is \"{text}\": neither addresses such as http://localhost:9101, nor a cluster.toml that is there");
+                $"ConnectionStrings:{name} is \"{text}\", but must be node addresses, such as http://localhost:9101, or the path "
+                    + "of an existing cluster.toml");
     }
 }

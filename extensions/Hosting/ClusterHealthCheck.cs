@@ -14,13 +14,13 @@ internal sealed class ClusterHealthCheck(WiberClient client, ConsumerStates cons
         {
             return new HealthCheckResult(
                 context.Registration.FailureStatus,
-                status.Term is null ? "no node of the cluster answers" : "the cluster has no leader");
+                status.Term is null ? "no node of the cluster responds" : "the cluster has no leader");
         }
 
         string[] away = consumers.FindAway();
         return away.Length > 0
-            ? HealthCheckResult.Degraded($"not in the group: {string.Join(", ", away)}")
-            : HealthCheckResult.Healthy($"{leader} leads");
+            ? HealthCheckResult.Degraded($"consumers that have not joined their group: {string.Join(", ", away)}")
+            : HealthCheckResult.Healthy($"{leader} is the leader");
     }
 }
 
@@ -43,7 +43,7 @@ internal sealed class ConsumerStates
     /// <summary>Those that are not in their groups, for people.</summary>
     public string[] FindAway() => [.. _joined.Where(each => each.Value == 0).Select(each => each.Key).Order(StringComparer.Ordinal)];
 
-    private static string NameOf(string topic, string group) => $"{group} of {topic}";
+    private static string NameOf(string topic, string group) => $"{group} (topic {topic})";
 
     private sealed class Membership(Action leave) : IDisposable
     {

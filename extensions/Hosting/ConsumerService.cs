@@ -112,7 +112,7 @@ internal sealed class ConsumerService<T> : IHostedService
         try
         {
             T value = JsonSerializer.Deserialize(message.GetBytes(), _json)
-                ?? throw new JsonException("the message is null");
+                ?? throw new JsonException($"the payload is JSON null, which cannot be handled as {typeof(T).Name}");
             AsyncServiceScope scope = _scopes.CreateAsyncScope();
             await using (scope.ConfigureAwait(false))
             {
@@ -132,7 +132,7 @@ internal sealed class ConsumerService<T> : IHostedService
         if (failure.DeadLetter is { } dead)
         {
             _logger.LogError(
-                "Message {Place} failed {Attempts} times and is a dead letter in {DeadLetterTopic} now: {Reason}",
+                "Message {Place} failed {Attempts} times and was dead-lettered to {DeadLetterTopic}: {Reason}",
                 place,
                 failure.Attempt,
                 dead.Topic,

@@ -3,19 +3,19 @@ using Wiber.Client.Api;
 
 namespace Wiber.Client.Hosting;
 
-/// <summary>What a handler gets beside a message's value. A test can make one.</summary>
-/// <param name="message">The message as it is stored: its key, id, headers, time and place.</param>
-/// <param name="services">Services for this message alone; they are disposed of behind the handler.</param>
+/// <summary>Provides a handler with the stored message and its services. Tests can create an instance directly.</summary>
+/// <param name="message">The stored message, with its key, ID, headers, timestamp and position.</param>
+/// <param name="services">The services scoped to this message. They are disposed after the handler completes.</param>
 public sealed class MessageContext(Message message, IServiceProvider services)
 {
-    /// <summary>The message as it is stored: its key, id, headers, time and place.</summary>
+    /// <summary>Gets the stored message, with its key, ID, headers, timestamp and position.</summary>
     public Message Message => message;
 
-    /// <summary>Services for this message alone; they are disposed of behind the handler.</summary>
+    /// <summary>Gets the services scoped to this message. They are disposed after the handler completes.</summary>
     public IServiceProvider Services => services;
 
-    /// <summary>A service.</summary>
-    /// <exception cref="InvalidOperationException">There is none of this type.</exception>
+    /// <summary>Gets a service from the scope of this message.</summary>
+    /// <exception cref="InvalidOperationException">No service of this type is registered.</exception>
     public T Get<T>()
         where T : notnull => services.GetRequiredService<T>();
 }

@@ -5,12 +5,14 @@ using Wiber.Client.Api;
 namespace Wiber.Client.Hosting;
 
 /// <summary>
-/// Traces that go with a message from who publishes it to who handles it: its headers have the W3C trace context, and spans have the
-/// names that OpenTelemetry gives to messaging.
+/// Provides distributed tracing from publisher to handler. Message headers carry the W3C trace context, and spans follow the
+/// OpenTelemetry semantic conventions for messaging.
 /// </summary>
 public static class MessageTrace
 {
-    /// <summary>The name of the source: <c>AddSource(MessageTrace.SourceName)</c> has OpenTelemetry collect its spans.</summary>
+    /// <summary>
+    /// The name of the activity source. Call <c>AddSource(MessageTrace.SourceName)</c> to collect its spans with OpenTelemetry.
+    /// </summary>
     public const string SourceName = "Wiber.Client.Hosting";
 
     private static readonly ActivitySource Source = new(SourceName);

@@ -5,19 +5,19 @@ using Wiber.Client.Api;
 
 namespace Wiber.Client.Hosting;
 
-/// <summary>A topic whose messages are of one type. Tests of a service can have one of their own.</summary>
-/// <typeparam name="T">The type.</typeparam>
+/// <summary>Represents a topic whose messages have a single type. Tests can substitute their own implementation.</summary>
+/// <typeparam name="T">The message type.</typeparam>
 public interface ITopic<T>
 {
-    /// <summary>The topic's name.</summary>
+    /// <summary>Gets the topic name.</summary>
     public string Name { get; }
 
-    /// <summary>Publishes a message. It is on the disks of a majority of nodes when this ends.</summary>
-    /// <param name="message">The message; it is written as JSON.</param>
-    /// <param name="key">Messages with the same key keep their order. Null for none.</param>
-    /// <param name="id">The same id is stored once, however often it is sent. Null lets the node give one.</param>
-    /// <param name="cancellationToken">Gives up; the message may be stored.</param>
-    /// <exception cref="WiberApiException">It was refused, or not acknowledged in time.</exception>
+    /// <summary>Publishes a message. When the task completes, the message is on disk on a majority of nodes.</summary>
+    /// <param name="message">The message, which is serialized as JSON.</param>
+    /// <param name="key">The message key, or null. Messages with the same key keep their order.</param>
+    /// <param name="id">The deduplication ID: messages with the same ID are stored once. If null, the node assigns one.</param>
+    /// <param name="cancellationToken">The token to cancel the operation. The message might still be stored.</param>
+    /// <exception cref="WiberApiException">The message was rejected or was not acknowledged in time.</exception>
     public Task<PublishAnswer> PublishAsync(
         T message, string? key = null, string? id = null, CancellationToken cancellationToken = default);
 }

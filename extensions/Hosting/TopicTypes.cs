@@ -19,7 +19,8 @@ internal sealed class TopicTypes
         if (!_topics.TryAdd(type, topic) && _topics[type] != topic)
         {
             throw new InvalidOperationException(
-                $"{type.Name} is published to \"{_topics[type]}\" already, and cannot be to \"{topic}\" as well: give that topic a type of its own");
+                $"cannot map {type.Name} to topic \"{topic}\": it is already mapped to \"{_topics[type]}\"; use a separate "
+                    + "message type for each topic");
         }
     }
 
@@ -29,7 +30,8 @@ internal sealed class TopicTypes
     /// <exception cref="InvalidOperationException">None was said.</exception>
     public string TopicOf(Type type) => _topics.TryGetValue(type, out string? topic) || _suggested.TryGetValue(type, out topic)
         ? topic
-        : throw new InvalidOperationException($"no topic is known for {type.Name}: say AddTopic<{type.Name}>(\"...\") behind AddWiber");
+        : throw new InvalidOperationException(
+            $"no topic is registered for {type.Name}: call AddTopic<{type.Name}>(\"...\") after AddWiber");
 
     /// <exception cref="InvalidOperationException">No context has the type.</exception>
     public JsonTypeInfo<T> JsonOf<T>()
@@ -43,7 +45,7 @@ internal sealed class TopicTypes
         }
 
         throw new InvalidOperationException(
-            $"it is not known how to write {typeof(T).Name} as JSON: say UseJson behind AddWiber, with a context that has "
-            + $"[JsonSerializable(typeof({typeof(T).Name}))]");
+            $"no JSON metadata is registered for {typeof(T).Name}: call UseJson after AddWiber, with a JsonSerializerContext "
+                + $"that has [JsonSerializable(typeof({typeof(T).Name}))]");
     }
 }

@@ -10,29 +10,29 @@ using Microsoft.Extensions.Logging;
 
 namespace Wiber.Client.Hosting;
 
-/// <summary>Adds Wiber to a service.</summary>
+/// <summary>Provides extension methods that add Wiber to a host.</summary>
 public static class WiberHostExtensions
 {
     private const string HealthCheckName = "wiber";
 
     /// <summary>
-    /// Adds a <see cref="WiberClient"/>, topics with types (<see cref="ITopic{T}"/>) and a health check named <c>wiber</c>. The cluster
-    /// need not be there yet: consumers wait for it.
+    /// Registers a <see cref="WiberClient"/>, typed topics (<see cref="ITopic{T}"/>) and a health check named <c>wiber</c>. The
+    /// cluster does not have to be running yet: consumers wait for it.
     /// </summary>
-    /// <param name="builder">The application's builder.</param>
+    /// <param name="builder">The application builder.</param>
     /// <param name="name">
-    /// The connection string that says where the cluster is: addresses of nodes, such as
-    /// <c>http://localhost:9101,http://localhost:9102</c>, or the path of its cluster.toml.
+    /// The name of the connection string. Its value is a list of node addresses, such as
+    /// <c>http://localhost:9101,http://localhost:9102</c>, or the path of a cluster.toml.
     /// </param>
-    /// <param name="configure">Changes the client's options; null to leave them.</param>
-    /// <exception cref="InvalidOperationException">Wiber was added already.</exception>
+    /// <param name="configure">A function that modifies the client options, or null to use the defaults.</param>
+    /// <exception cref="InvalidOperationException">Wiber has already been added.</exception>
     public static WiberBuilder AddWiber(
         this IHostApplicationBuilder builder, string name = "wiber", Func<WiberClientOptions, WiberClientOptions>? configure = null)
     {
         ArgumentNullException.ThrowIfNull(builder);
         if (builder.Services.Any(service => service.ServiceType == typeof(TopicTypes)))
         {
-            throw new InvalidOperationException("Wiber was added already; one service has one cluster");
+            throw new InvalidOperationException("AddWiber has already been called; a host can connect to only one cluster");
         }
 
         var types = new TopicTypes();
@@ -55,7 +55,7 @@ public static class WiberHostExtensions
     }
 }
 
-/// <summary>What a service does with Wiber. See <see cref="WiberHostExtensions.AddWiber"/>.</summary>
+/// <summary>Configures serialization and topics for Wiber. See <see cref="WiberHostExtensions.AddWiber"/>.</summary>
 public sealed class WiberBuilder
 {
     private readonly TopicTypes _types;
@@ -66,12 +66,13 @@ public sealed class WiberBuilder
         _types = types;
     }
 
-    /// <summary>The services of the application.</summary>
+    /// <summary>Gets the application's service collection.</summary>
     public IServiceCollection Services { get; }
 
-    /// <summary>Messages are JSON, written and read as these types say. It may be said for several contexts.</summary>
+    /// <summary>Serializes messages as JSON by using a source-generated context. Call it once for each context.</summary>
     /// <param name="context">
-    /// Has the types of messages, each with <see cref="JsonSerializableAttribute"/>. Trimmed and native programs need no more.
+    /// The context that lists each message type in a <see cref="JsonSerializableAttribute"/>. It supports trimming and native
+    /// AOT.
     /// </param>
     public WiberBuilder UseJson(JsonSerializerContext context)
     {
@@ -81,11 +82,13 @@ public sealed class WiberBuilder
     }
 
     /// <summary>
-    /// Messages are JSON, written and read as these options say. Types that they do not name are found by reflection, which trimmed and
-    /// native programs cannot do.
+    /// Serializes messages as JSON by using the specified options. Types that the options do not cover are resolved by
+    /// reflection, which is unavailable in trimmed and native AOT applications.
     /// </summary>
-    [RequiresUnreferencedCode("A JsonSerializerContext has all that is needed.")]
-    [RequiresDynamicCode("A JsonSerializerContext has all that is needed.")]
+    [RequiresUnreferencedCode(
+        "Reflection-based serialization is not compatible with trimming. Use the JsonSerializerContext overload.")]
+    [RequiresDynamicCode(
+        "Reflection-based serialization is not compatible with native AOT. Use the JsonSerializerContext overload.")]
     public WiberBuilder UseJson(JsonSerializerOptions options)
     {
         ArgumentNullException.ThrowIfNull(options);
@@ -94,8 +97,10 @@ public sealed class WiberBuilder
         return this;
     }
 
-    /// <summary>Says where messages of a type are published. Not needed for a type that the service consumes.</summary>
-    /// <exception cref="InvalidOperationException">They have another topic already.</exception>
+    /// <summary>
+    /// Maps a message type to the topic that it is published to. A type that the service consumes is mapped automatically.
+    /// </summary>
+    /// <exception cref="InvalidOperationException">The type is already mapped to another topic.</exception>
     public WiberBuilder AddTopic<T>(string topic)
     {
         _types.SetTopic(typeof(T), topic);

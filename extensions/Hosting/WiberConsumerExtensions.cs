@@ -4,22 +4,22 @@ using Microsoft.Extensions.Hosting;
 
 namespace Wiber.Client.Hosting;
 
-/// <summary>Adds consumers to a service.</summary>
+/// <summary>Provides extension methods that register hosted consumers.</summary>
 public static class WiberConsumerExtensions
 {
     /// <summary>
-    /// Handles the messages of a topic while the service runs. It may start before the cluster does, and goes on after whatever
-    /// happened to it. When the service stops, messages in hand are finished and committed first.
+    /// Registers a consumer that handles the messages of a topic while the host runs. It can start before the cluster does, and
+    /// resumes after any cluster failure. On shutdown, messages in flight are finished and committed first.
     /// </summary>
-    /// <typeparam name="T">What a message is; it is read as JSON.</typeparam>
-    /// <param name="services">The services, with those of <see cref="WiberHostExtensions.AddWiber"/>.</param>
-    /// <param name="topic">The topic; it need not exist yet.</param>
-    /// <param name="group">Services with the same group share the messages.</param>
+    /// <typeparam name="T">The message type, which is deserialized from JSON.</typeparam>
+    /// <param name="services">The service collection, after a call to <see cref="WiberHostExtensions.AddWiber"/>.</param>
+    /// <param name="topic">The topic. It does not have to exist yet.</param>
+    /// <param name="group">The consumer group. Services in the same group share the messages.</param>
     /// <param name="handle">
-    /// Handles a message, which is done when this ends and has failed when it throws. The token is cancelled when the service may not
-    /// wait for it any longer.
+    /// The message handler. A message succeeds if the handler returns, and fails if it throws. The token is canceled when the
+    /// host's shutdown timeout expires.
     /// </param>
-    /// <param name="options">How it is consumed; null for the defaults.</param>
+    /// <param name="options">The consumer options, or null to use the defaults.</param>
     public static IServiceCollection AddWiberConsumer<T>(
         this IServiceCollection services,
         string topic,
@@ -36,7 +36,7 @@ public static class WiberConsumerExtensions
         var types = (TopicTypes?)services.FirstOrDefault(service => service.ServiceType == typeof(TopicTypes))?.ImplementationInstance;
         if (types is null)
         {
-            throw new InvalidOperationException("say AddWiber before AddWiberConsumer");
+            throw new InvalidOperationException("call AddWiber before AddWiberConsumer");
         }
 
         types.SuggestTopic(typeof(T), topic);

@@ -158,7 +158,7 @@ public sealed class ClusterPageTests(DashboardFixture fixture) : IAsyncLifetime
         await using DashboardBrowser browser = fixture.Open(gateway.Address);
         IPage page = await browser.OpenAsync();
 
-        await page.Locator(".node[data-node=n1]").GetByText("is not n1 but a node of another cluster.").WaitForAsync();
+        await page.Locator(".node[data-node=n1]").GetByText("is used by a node of another cluster instead of n1.").WaitForAsync();
 
         Assert.DoesNotContain(_folder, await page.ContentAsync(), StringComparison.Ordinal);
     }

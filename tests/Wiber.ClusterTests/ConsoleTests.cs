@@ -55,7 +55,7 @@ public sealed class ConsoleTests : IAsyncLifetime
 
         using JsonDocument well = JsonDocument.Parse(await SucceedAsync(null, "doctor", "--json"));
         Assert.Contains("held by the node", well.RootElement.GetRawText(), StringComparison.Ordinal);
-        Assert.Contains("all 3 nodes answer", well.RootElement.GetRawText(), StringComparison.Ordinal);
+        Assert.Contains("all 3 nodes respond", well.RootElement.GetRawText(), StringComparison.Ordinal);
 
         using JsonDocument sent = JsonDocument.Parse(await SucceedAsync(null, "send", "chat", "hello", "--json"));
         Assert.Equal(0, sent.RootElement.GetProperty("offset").GetInt64());

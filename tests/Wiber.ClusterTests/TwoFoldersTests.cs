@@ -38,7 +38,7 @@ public sealed class TwoFoldersTests : IAsyncLifetime
 
         ProgramRun up = await RunUntilAnsweredAsync("up");
         Assert.Equal(2, up.ExitCode);
-        Assert.Contains($"that of {_first.Config.FilePath} (process ", up.Errors, StringComparison.Ordinal);
+        Assert.Contains($"configured by {_first.Config.FilePath} (process ", up.Errors, StringComparison.Ordinal);
 
         string[][] verbs =
         [
@@ -51,17 +51,17 @@ public sealed class TwoFoldersTests : IAsyncLifetime
             ProgramRun run = await RunUntilAnsweredAsync(verb);
             string all = $"wiber {string.Join(' ', verb)}: {run}";
             Assert.True(run.ExitCode == 2, all);
-            Assert.True(run.Errors.Contains($"that of {_first.Config.FilePath}", StringComparison.Ordinal), all);
+            Assert.True(run.Errors.Contains($"configured by {_first.Config.FilePath}", StringComparison.Ordinal), all);
             Assert.True(run.Output.Length == 0, all);
         }
 
         ProgramRun status = await RunAsync("status");
         Assert.Contains("no leader", status.Output, StringComparison.Ordinal);
         Assert.Contains(
-            $"n1, n2, n3: another cluster answers there, that of {_first.Config.FilePath}",
+            $"n1, n2, n3: another cluster answers there, configured by {_first.Config.FilePath}",
             status.Output,
             StringComparison.Ordinal);
-        Assert.Contains($"that of {_first.Config.FilePath}", (await RunAsync("doctor")).Output, StringComparison.Ordinal);
+        Assert.Contains($"configured by {_first.Config.FilePath}", (await RunAsync("doctor")).Output, StringComparison.Ordinal);
 
         ProgramRun down = await RunAsync("down", "--json");
         Assert.Equal(0, down.ExitCode);

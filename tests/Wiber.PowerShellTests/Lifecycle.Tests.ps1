@@ -80,7 +80,7 @@ Describe 'A folder whose ports another cluster has' {
         $file = Join-Path $folder 'cluster.toml'
         Copy-Item $cluster.Config $file
         Send-WiberMessage mine 'of the first'
-        $whose = "another cluster*that of $($cluster.Config) (process *"
+        $whose = "another cluster*configured by $($cluster.Config) (process *"
         try {
             foreach ($attempt in @(
                     { Start-WiberCluster -Config $file -Timeout 60 }

@@ -48,7 +48,7 @@ public sealed class ConsoleTests(WindowsBuild windows) : IClassFixture<WindowsBu
         await SucceedAsync(null, "send", "chat", Hello);
         await SucceedAsync("one\r\ntwo\r\n", "send", "chat");
         Assert.Equal([Hello, "one", "two"], await ReceiveAsync());
-        Assert.Contains("all 3 nodes answer", await SucceedAsync(null, "doctor"), StringComparison.Ordinal);
+        Assert.Contains("all 3 nodes respond", await SucceedAsync(null, "doctor"), StringComparison.Ordinal);
 
         await SucceedAsync(null, "kill", leader);
         await SucceedAsync(null, "send", "chat", "three");

@@ -96,8 +96,8 @@ public sealed class ThreeHostTests(ITestOutputHelper output)
                 ProgramRun doctor = await ProgramRun.OfAsync(
                     CliTraffic.CliOf(cluster), ["doctor", .. cluster.CliOptions], null, TimeSpan.FromSeconds(60));
                 output.WriteLine(doctor.Output);
-                Assert.DoesNotContain("more node may fail", doctor.Output, StringComparison.Ordinal);
-                return doctor.Output.Contains("one more node that fails stops the cluster", StringComparison.Ordinal);
+                Assert.DoesNotContain("cluster can tolerate", doctor.Output, StringComparison.Ordinal);
+                return doctor.Output.Contains("one more node failure would stop the cluster", StringComparison.Ordinal);
             },
             "doctor to report that there is no margin");
         network.Heal();

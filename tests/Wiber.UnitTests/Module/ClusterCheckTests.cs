@@ -50,8 +50,8 @@ public sealed class ClusterCheckTests
         WiberFinding[] bad = Bad(nodes);
 
         Assert.Equal([("Node", "n3"), ("Margin", "test")], bad.Select(finding => (finding.Check, finding.Target)));
-        Assert.Contains("the leader n1 gets no connection to it: 127.0.0.1:10103: Connection refused", bad[0].Message);
-        Assert.Equal("one more node that fails stops the cluster", bad[1].Message);
+        Assert.Contains("the leader n1 cannot connect to it: 127.0.0.1:10103: Connection refused", bad[0].Message);
+        Assert.Equal("one more node failure would stop the cluster", bad[1].Message);
     }
 
     [Fact]
@@ -63,14 +63,14 @@ public sealed class ClusterCheckTests
         WiberFinding[] bad = Bad(nodes);
 
         Assert.Equal([("Node", "n2"), ("Margin", "test")], bad.Select(finding => (finding.Check, finding.Target)));
-        Assert.Equal("its link to n3 does not deliver: n2:10102: Connection timed out", bad[0].Message);
-        Assert.Equal("one more node that fails stops the cluster", bad[1].Message);
+        Assert.Equal("the link to n3 is down: n2:10102: Connection timed out", bad[0].Message);
+        Assert.Equal("one more node failure would stop the cluster", bad[1].Message);
     }
 
     [Theory]
-    [InlineData("", "2 more nodes may fail")]
-    [InlineData("n3", "2 more nodes may fail")]
-    [InlineData("n3 n4", "1 more node may fail")]
+    [InlineData("", "the cluster can tolerate 2 more node failures")]
+    [InlineData("n3", "the cluster can tolerate 2 more node failures")]
+    [InlineData("n3 n4", "the cluster can tolerate 1 more node failure")]
     public void The_margin_of_five_voters_assumes_the_worst_failures(string unreached, string margin)
     {
         NodeAnswer[] nodes = [.. Three(), new("n4", "follower"), new("n5", "follower")];
@@ -88,7 +88,7 @@ public sealed class ClusterCheckTests
         WiberFinding[] bad = Bad(nodes);
 
         Assert.Equal(["Node", "Margin"], bad.Select(finding => finding.Check));
-        Assert.Contains("it answers clients, and gets no connection to the leader n1: 127.0.0.1:10101: 403", bad[0].Message);
+        Assert.Contains("the node responds to clients but cannot connect to the leader n1: 127.0.0.1:10101: 403", bad[0].Message);
     }
 
     [Fact]
@@ -99,7 +99,7 @@ public sealed class ClusterCheckTests
 
         WiberFinding found = Bad(nodes)[0];
 
-        Assert.Contains("it answers at http://n3:9101, and the leader n1 looks for it at http://n3:9999", found.Message);
+        Assert.Contains("the node responds at http://n3:9101, but the leader n1 expects it at http://n3:9999", found.Message);
         Assert.Equal("Restart-WiberNode n1", found.RecommendedAction);
     }
 
@@ -111,7 +111,7 @@ public sealed class ClusterCheckTests
         WiberFinding[] bad = Bad(nodes);
 
         Assert.Equal(["Leader", "Node", "Node", "Margin"], bad.Select(finding => finding.Check));
-        Assert.Equal("2 of 3 voters must be up and reach each other, 1 more than do", bad[3].Message);
+        Assert.Equal("no quorum: 2 of 3 voters must be up and connected to each other (1 missing)", bad[3].Message);
         Assert.DoesNotContain(bad, finding => finding.RecommendedAction!.Contains("Start", StringComparison.Ordinal));
     }
 
@@ -188,7 +188,7 @@ public sealed class ClusterCheckTests
 
         WiberFinding finding = Assert.Single(Bad(nodes));
 
-        Assert.Contains("new messages are stamped 59m 58s ahead of the clock, until ", finding.Message);
+        Assert.Contains("new messages are stamped 59m 58s ahead of the clock until ", finding.Message);
     }
 
     [Fact]

@@ -117,7 +117,7 @@ public sealed class ClusterConfigEditorTests : IDisposable
         Assert.Contains("\"N1\" is already the id", twice.Message, StringComparison.Ordinal);
         Assert.Contains("already the client port of n1", taken.Message, StringComparison.Ordinal);
         Assert.Contains("no node \"n9\"", unknown.Message, StringComparison.Ordinal);
-        Assert.Contains("1 to 9 nodes, here are 0", last.Message, StringComparison.Ordinal);
+        Assert.Contains("1 to 9 [[node]] tables, but the file has 0", last.Message, StringComparison.Ordinal);
         Assert.Equal(before, Read());
         Assert.Single(_directory.GetFiles());
     }
@@ -131,7 +131,8 @@ public sealed class ClusterConfigEditorTests : IDisposable
             () => ClusterConfigEditor.AddNode(FilePath, Third));
 
         Assert.Equal(
-            $"{FilePath}:2: node: the nodes are not written as [[node]] tables; edit the file by hand", error.Message);
+            $"{FilePath}:2: node: the nodes are not written as [[node]] tables, so the file cannot be updated automatically; edit "
+            + "it by hand", error.Message);
     }
 
     [UnixFact("Windows has no Unix file modes")]

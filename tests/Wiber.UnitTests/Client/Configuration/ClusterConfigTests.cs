@@ -155,68 +155,68 @@ public sealed class ClusterConfigTests : IDisposable
     [InlineData("port = 9102", "prot = 9102", "17: node[1].prot: unknown key; did you mean port?")]
     [InlineData("[raft]", "[rafts]", "5: rafts: unknown table; did you mean raft?")]
     [InlineData("[raft]", "[zzz]",
-        "5: zzz: unknown table; known here: cluster, raft, log, clock, topics, limits, compatibility, tls, security, node")]
-    [InlineData("name = \"wiber\"", "", "1: cluster.name: this key is required and missing")]
-    [InlineData("id = \"n2\"", "", "14: node[1].id: this key is required and missing")]
-    [InlineData("port = 9101", "", "9: node[0].port: this key is required and missing")]
-    [InlineData("port = 9101", "port = \"9101\"", "12: node[0].port: is a string and must be an integer")]
-    [InlineData("port = 9101", "port = 0", "12: node[0].port: 0 is out of range; it must be 1 to 65535")]
-    [InlineData("port = 9101", "port = 65536", "12: node[0].port: 65536 is out of range; it must be 1 to 65535")]
+        "5: zzz: unknown table; expected one of: cluster, raft, log, clock, topics, limits, compatibility, tls, security, node")]
+    [InlineData("name = \"wiber\"", "", "1: cluster.name: this required key is missing")]
+    [InlineData("id = \"n2\"", "", "14: node[1].id: this required key is missing")]
+    [InlineData("port = 9101", "", "9: node[0].port: this required key is missing")]
+    [InlineData("port = 9101", "port = \"9101\"", "12: node[0].port: is a string but must be an integer")]
+    [InlineData("port = 9101", "port = 0", "12: node[0].port: 0 is out of range; it must be between 1 and 65535")]
+    [InlineData("port = 9101", "port = 65536", "12: node[0].port: 65536 is out of range; it must be between 1 and 65535")]
     [InlineData("port = 9101", "port = 64536",
-        "12: node[0].port: 64536 gives the peer port 65536, which is over 65535; set peer_port or a lower port")]
+        "12: node[0].port: the default peer port for port 64536 is 65536, which exceeds 65535; set peer_port or use a lower port")]
     [InlineData("port = 9102", "port = 9101",
-        "17: node[1].port: the client port of n2 would be 127.0.0.1:9101, which is already the client port of n1 (line 12)")]
+        "17: node[1].port: cannot use 127.0.0.1:9101 as the client port of n2: it is already the client port of n1 (line 12)")]
     [InlineData("peer_port = 9202", "peer_port = 10101",
-        "18: node[1].peer_port: the peer port of n2 would be 127.0.0.1:10101, which is already the peer port of n1 (line 12)")]
+        "18: node[1].peer_port: cannot use 127.0.0.1:10101 as the peer port of n2: it is already the peer port of n1 (line 12)")]
     [InlineData("host = \"127.0.0.1\"\nport = 9102", "host = \"LOCALHOST\"\nport = 10101",
-        "17: node[1].port: the client port of n2 would be LOCALHOST:10101, which is already the peer port of n1 (line 12)")]
+        "17: node[1].port: cannot use LOCALHOST:10101 as the client port of n2: it is already the peer port of n1 (line 12)")]
     [InlineData("id = \"n2\"", "id = \"N1\"", "15: node[1].id: \"N1\" is already the id of the node on line 10")]
     [InlineData("id = \"n2\"", "id = \"../n2\"",
-        "15: node[1].id: must be 1 to 64 of A-Z a-z 0-9 _ - and begin with a letter or digit")]
+        "15: node[1].id: must be 1 to 64 characters from A-Z a-z 0-9 _ - and begin with a letter or digit")]
     [InlineData("id = \"n2\"", "id = \"-n2\"",
-        "15: node[1].id: must be 1 to 64 of A-Z a-z 0-9 _ - and begin with a letter or digit")]
+        "15: node[1].id: must be 1 to 64 characters from A-Z a-z 0-9 _ - and begin with a letter or digit")]
     [InlineData("host = \"127.0.0.1\"\nport = 9102", "host = \"a b\"\nport = 9102",
         "16: node[1].host: must be a host name or an IP address, without a port")]
     [InlineData("host = \"127.0.0.1\"\nport = 9102", "host = \"0.0.0.0\"\nport = 9102",
-        "16: node[1].host: 0.0.0.0 is no address that clients and peers can connect to; give the address they use")]
+        "16: node[1].host: 0.0.0.0 is a wildcard address, which clients and peers cannot connect to; specify the address that they use")]
     [InlineData("heartbeat_ms = 100", "heartbeat_ms = 150",
-        "7: raft.heartbeat_ms: a heartbeat every 150 ms is too seldom for an election timeout of 300 ms; "
-        + "it must be less than half of it, or one late heartbeat starts an election")]
+        "7: raft.heartbeat_ms: the heartbeat interval (150 ms) must be less than half of the minimum election timeout (300 ms); "
+        + "otherwise one late heartbeat starts an election")]
     [InlineData("[300, 600]", "[700, 600]",
-        "6: raft.election_timeout_ms: the first value (700) is the least timeout and must not be over the second (600)")]
+        "6: raft.election_timeout_ms: the minimum timeout (first value, 700) must not exceed the maximum (second value, 600)")]
     [InlineData("[300, 600]", "[300]", "6: raft.election_timeout_ms: must be an array of 2 integers")]
     [InlineData("[300, 600]", "[300, 600.0]", "6: raft.election_timeout_ms: must be an array of 2 integers")]
     [InlineData("segment_bytes = 1048576", "segment_bytes = 65535",
-        "21: log.segment_bytes: 65535 is out of range; it must be 65536 to 1073741824")]
+        "21: log.segment_bytes: 65535 is out of range; it must be between 65536 and 1073741824")]
     [InlineData("segment_bytes = 1048576", "segment_bytes = 1073741825",
-        "21: log.segment_bytes: 1073741825 is out of range; it must be 65536 to 1073741824")]
+        "21: log.segment_bytes: 1073741825 is out of range; it must be between 65536 and 1073741824")]
     [InlineData("segment_bytes", "segmentbytes", "21: log.segmentbytes: unknown key; did you mean segment_bytes?")]
     [InlineData("retention_bytes = 10000000000", "retention_bytes = -1",
-        "22: log.retention_bytes: -1 is out of range; it must be 0 to 9223372036854775807")]
+        "22: log.retention_bytes: -1 is out of range; it must be between 0 and 9223372036854775807")]
     [InlineData("retention_bytes = 10000000000", "retention_bytes = \"10 GB\"",
-        "22: log.retention_bytes: is a string and must be an integer")]
+        "22: log.retention_bytes: is a string but must be an integer")]
     [InlineData("retention_ms = 604800000", "retention_ms = 9223372036854775807",
-        "23: log.retention_ms: 9223372036854775807 is out of range; it must be 0 to 9223372036854775")]
-    [InlineData("retention_ms = 604800000", "retention_ms = 6.5", "23: log.retention_ms: is a float and must be an integer")]
+        "23: log.retention_ms: 9223372036854775807 is out of range; it must be between 0 and 9223372036854775")]
+    [InlineData("retention_ms = 604800000", "retention_ms = 6.5", "23: log.retention_ms: is a float but must be an integer")]
     [InlineData("retention_ms = 604800000", "format = \"xml\"", "23: log.format: must be \"text\" or \"json\", not \"xml\"")]
     [InlineData("retention_ms = 604800000", "format = \"x\tml\"",
         "23: log.format: must be \"text\" or \"json\", not \"x\\u0009ml\"")]
-    [InlineData("[log]", "[[log]]", "20: log: is an array of tables and must be a table; write [log]")]
-    [InlineData("auto_create = false", "auto_create = \"no\"", "26: topics.auto_create: is a string and must be true or false")]
+    [InlineData("[log]", "[[log]]", "20: log: is an array of tables but must be a table; write [log]")]
+    [InlineData("auto_create = false", "auto_create = \"no\"", "26: topics.auto_create: is a string but must be true or false")]
     [InlineData("auto_create", "autocreate", "26: topics.autocreate: unknown key; did you mean auto_create?")]
-    [InlineData("partitions = 8", "partitions = 0", "27: topics.partitions: 0 is out of range; it must be 1 to 256")]
-    [InlineData("partitions = 8", "partitions = 257", "27: topics.partitions: 257 is out of range; it must be 1 to 256")]
-    [InlineData("[topics]", "[[topics]]", "25: topics: is an array of tables and must be a table; write [topics]")]
+    [InlineData("partitions = 8", "partitions = 0", "27: topics.partitions: 0 is out of range; it must be between 1 and 256")]
+    [InlineData("partitions = 8", "partitions = 257", "27: topics.partitions: 257 is out of range; it must be between 1 and 256")]
+    [InlineData("[topics]", "[[topics]]", "25: topics: is an array of tables but must be a table; write [topics]")]
     [InlineData("seeds_api = false", "seeds_api = 0",
-        "30: compatibility.seeds_api: is an integer and must be true or false")]
+        "30: compatibility.seeds_api: is an integer but must be true or false")]
     [InlineData("seeds_api", "seed_api", "30: compatibility.seed_api: unknown key; did you mean seeds_api?")]
-    [InlineData("streams_max = 50", "streams_max = 0", "34: limits.streams_max: 0 is out of range; it must be 1 to 100000")]
+    [InlineData("streams_max = 50", "streams_max = 0", "34: limits.streams_max: 0 is out of range; it must be between 1 and 100000")]
     [InlineData("request_bytes_max = 8388608", "request_bytes_max = 8388607",
-        "35: limits.request_bytes_max: 8388607 is out of range; it must be 8388608 to 9223372036854775807")]
-    [InlineData("topics_max = 20", "topics_max = 10001", "38: limits.topics_max: 10001 is out of range; it must be 1 to 10000")]
+        "35: limits.request_bytes_max: 8388607 is out of range; it must be between 8388608 and 9223372036854775807")]
+    [InlineData("topics_max = 20", "topics_max = 10001", "38: limits.topics_max: 10001 is out of range; it must be between 1 and 10000")]
     [InlineData("groups_max", "group_max", "40: limits.group_max: unknown key; did you mean groups_max?")]
-    [InlineData("data = \".wiber\"", "data = \"\"", "3: cluster.data: must be a path")]
-    [InlineData("[cluster]", "[[cluster]]", "1: cluster: is an array of tables and must be a table; write [cluster]")]
+    [InlineData("data = \".wiber\"", "data = \"\"", "3: cluster.data: must be a non-empty path without NUL characters")]
+    [InlineData("[cluster]", "[[cluster]]", "1: cluster: is an array of tables but must be a table; write [cluster]")]
     [InlineData("port = 9101", "port = 9101x", "12: node.port: 9101x is not a value; strings need quotes")]
     [InlineData("port = 9101", "port = 9101\nport = 9103", "13: node.port: port is already set on line 12")]
     [InlineData("[raft]", "[cluster.name]", "5: name is already set on line 2")]
@@ -235,9 +235,9 @@ public sealed class ClusterConfigTests : IDisposable
 
     [Theory]
     [InlineData("", "1: cluster: the table [cluster] is missing")]
-    [InlineData("[cluster]\nname = \"c\"", "1: node: a cluster has 1 to 9 nodes, here are 0; each is a [[node]] table")]
+    [InlineData("[cluster]\nname = \"c\"", "1: node: a cluster must have 1 to 9 [[node]] tables, but the file has 0")]
     [InlineData("[cluster]\nname = \"c\"\n[node]\nid = \"n1\"",
-        "3: node: is a table and must be an array of tables; write [[node]]")]
+        "3: node: is a table but must be an array of tables; write [[node]]")]
     public void A_missing_part_is_named(string toml, string message)
     {
         string path = Write(toml);
@@ -264,11 +264,11 @@ public sealed class ClusterConfigTests : IDisposable
         string missing = Path.Combine(_directory.FullName, "none.toml");
 
         Assert.StartsWith(
-            $"{missing}: cannot be read: ",
+            $"{missing}: cannot read the file: ",
             Assert.Throws<ClusterConfigException>(() => ClusterConfig.Load(missing)).Message,
             StringComparison.Ordinal);
         Assert.Equal(
-            $"{missing}: there is no such file",
+            $"{missing}: file not found",
             Assert.Throws<ClusterConfigException>(() => ClusterConfig.Locate(missing)).Message);
     }
 
@@ -280,10 +280,11 @@ public sealed class ClusterConfigTests : IDisposable
         Assert.Equal(path, ClusterConfigLocator.Locate(path, "/does/not/exist"));
         Assert.Equal(path, ClusterConfigLocator.Locate(null, path));
         Assert.Equal(
-            "nowhere.toml: there is no such file, which WIBER_CONFIG names",
+            "nowhere.toml: file not found (the path comes from WIBER_CONFIG)",
             Assert.Throws<ClusterConfigException>(() => ClusterConfigLocator.Locate(null, "nowhere.toml")).Message);
         Assert.Equal(
-            "cluster.toml: there is no such file here; `wiber init` writes one, --config or WIBER_CONFIG names another",
+            "cluster.toml: file not found in the current directory; create one with `wiber init`, or specify another "
+            + "with --config or WIBER_CONFIG",
             Assert.Throws<ClusterConfigException>(() => ClusterConfigLocator.Locate(null, "")).Message);
     }
 

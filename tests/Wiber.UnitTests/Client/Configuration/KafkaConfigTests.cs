@@ -63,38 +63,43 @@ public sealed class KafkaConfigTests
 
     [Theory]
     [InlineData("a1", "kafka_port = 9093",
-        "9: node[1].id: a1 would be node 1 for Kafka clients, which is already n1 (line 4); set another kafka_node_id")]
+        "9: node[1].id: the Kafka broker id 1 of a1 is already used by n1 (line 4); set another kafka_node_id")]
     [InlineData("n2", "kafka_port = 9093\nkafka_node_id = 1",
-        "13: node[1].kafka_node_id: n2 would be node 1 for Kafka clients, which is already n1 (line 4); set another kafka_node_id")]
+        "13: node[1].kafka_node_id: the Kafka broker id 1 of n2 is already used by n1 (line 4); set another kafka_node_id")]
     [InlineData("spare", "kafka_port = 9093",
-        "9: node[1].id: Kafka clients know nodes by numbers, and \"spare\" does not end in one from 1 to 2147483647; set kafka_node_id")]
+        "9: node[1].id: Kafka requires a numeric broker id, and \"spare\" does not end in a number from 1 to 2147483647; set "
+        + "kafka_node_id")]
     [InlineData("n0", "kafka_port = 9093",
-        "9: node[1].id: Kafka clients know nodes by numbers, and \"n0\" does not end in one from 1 to 2147483647; set kafka_node_id")]
+        "9: node[1].id: Kafka requires a numeric broker id, and \"n0\" does not end in a number from 1 to 2147483647; set kafka_node_id")]
     [InlineData("n2147483648", "kafka_port = 9093",
-        "9: node[1].id: Kafka clients know nodes by numbers, and \"n2147483648\" does not end in one from 1 to 2147483647; "
+        "9: node[1].id: Kafka requires a numeric broker id, and \"n2147483648\" does not end in a number from 1 to 2147483647; "
         + "set kafka_node_id")]
     [InlineData("n2", "kafka_port = 9092",
-        "12: node[1].kafka_port: the Kafka port of n2 would be 127.0.0.1:9092, which is already the Kafka port of n1 (line 7)")]
+        "12: node[1].kafka_port: cannot use 127.0.0.1:9092 as the Kafka port of n2: it is already the Kafka port of n1 (line 7)")]
     [InlineData("n2", "kafka_port = 1002",
-        "12: node[1].kafka_port: the Kafka port of n2 would be 127.0.0.1:1002, which is already the peer port of n2 (line 11)")]
-    [InlineData("n2", "kafka_port = 0", "12: node[1].kafka_port: 0 is out of range; it must be 1 to 65535")]
-    [InlineData("n2", "kafka_node_id = 0", "12: node[1].kafka_node_id: 0 is out of range; it must be 1 to 2147483647")]
+        "12: node[1].kafka_port: cannot use 127.0.0.1:1002 as the Kafka port of n2: it is already the peer port of n2 (line 11)")]
+    [InlineData("n2", "kafka_port = 0", "12: node[1].kafka_port: 0 is out of range; it must be between 1 and 65535")]
+    [InlineData("n2", "kafka_node_id = 0", "12: node[1].kafka_node_id: 0 is out of range; it must be between 1 and 2147483647")]
     [InlineData("n2", "kafka_port = 9093\nkafka_advertised = \"LOCALHOST:9092\"",
-        "13: node[1].kafka_advertised: n2 for Kafka clients would be LOCALHOST:9092, which is already n1 for Kafka clients (line 7)")]
+        "13: node[1].kafka_advertised: cannot use LOCALHOST:9092 as the advertised Kafka address of n2: it is already the advertised "
+        + "Kafka address of n1 (line 7)")]
     [InlineData("n2", "kafka_advertised = \"0.0.0.0:9092\"",
-        "12: node[1].kafka_advertised: 0.0.0.0 is no address that clients and peers can connect to; give the address they use")]
+        "12: node[1].kafka_advertised: 0.0.0.0 is a wildcard address, which clients and peers cannot connect to; specify the "
+        + "address that they use")]
     [InlineData("n2", "kafka_advertised = \"::\"",
-        "12: node[1].kafka_advertised: :: is no address that clients and peers can connect to; give the address they use")]
+        "12: node[1].kafka_advertised: :: is a wildcard address, which clients and peers cannot connect to; specify the address "
+        + "that they use")]
     [InlineData("n2", "kafka_advertised = \"[::]:9092\"",
-        "12: node[1].kafka_advertised: :: is no address that clients and peers can connect to; give the address they use")]
+        "12: node[1].kafka_advertised: :: is a wildcard address, which clients and peers cannot connect to; specify the address "
+        + "that they use")]
     [InlineData("n2", "kafka_advertised = \"fd00::1:9092\"",
         "12: node[1].kafka_advertised: write an IPv6 address in brackets: \"[fd00::1:9092]\" or \"[fd00::1:9092]:9092\"")]
     [InlineData("n2", "kafka_advertised = \"PLAINTEXT://h:9092\"",
-        "12: node[1].kafka_advertised: must be \"host\" or \"host:port\", where Kafka clients connect to")]
+        "12: node[1].kafka_advertised: must be the address that Kafka clients connect to, as \"host\" or \"host:port\"")]
     [InlineData("n2", "kafka_advertised = \"h:0\"",
-        "12: node[1].kafka_advertised: must be \"host\" or \"host:port\", where Kafka clients connect to")]
+        "12: node[1].kafka_advertised: must be the address that Kafka clients connect to, as \"host\" or \"host:port\"")]
     [InlineData("n2", "kafka_advertised = \"\"",
-        "12: node[1].kafka_advertised: must be \"host\" or \"host:port\", where Kafka clients connect to")]
+        "12: node[1].kafka_advertised: must be the address that Kafka clients connect to, as \"host\" or \"host:port\"")]
     public void What_is_wrong_is_named_with_the_way_out(string id, string lines, string message)
     {
         ClusterConfigException error = Assert.Throws<ClusterConfigException>(

@@ -79,23 +79,23 @@ public sealed class SecurityConfigTests : IDisposable
     }
 
     [Theory]
-    [InlineData("[tls]\n", "tls.ca: this key is required and missing")]
-    [InlineData("[tls]\nca = \"\"\n", "tls.ca: must be a path")]
-    [InlineData("[tls]\ncert = \"x\"\n", "tls.cert: unknown key; known here: ca, directory")]
+    [InlineData("[tls]\n", "tls.ca: this required key is missing")]
+    [InlineData("[tls]\nca = \"\"\n", "tls.ca: must be a non-empty path without NUL characters")]
+    [InlineData("[tls]\ncert = \"x\"\n", "tls.cert: unknown key; expected one of: ca, directory")]
     [InlineData("[security]\nallow_plain = true\n", "security.allow_plain: unknown key; did you mean allow_plaintext?")]
     [InlineData(
         "[security]\nallowed_hosts = [\"a.example:80\"]\n",
         "security.allowed_hosts: \"a.example:80\" must be a host name or an IP address, without a port")]
-    [InlineData("[security]\nallow_plaintext = 1\n", "security.allow_plaintext: is an integer and must be true or false")]
+    [InlineData("[security]\nallow_plaintext = 1\n", "security.allow_plaintext: is an integer but must be true or false")]
     public void What_is_wrong_is_named(string section, string message) => Assert.EndsWith(
         message, Assert.Throws<ClusterConfigException>(() => Load(section + Node)).Message, StringComparison.Ordinal);
 
     [Theory]
-    [InlineData("key = \"k\"\n", "node[0].key: certificate and key go together")]
-    [InlineData("certificate = \"c\"\n", "node[0].certificate: certificate and key go together")]
+    [InlineData("key = \"k\"\n", "node[0].key: certificate and key must be set together")]
+    [InlineData("certificate = \"c\"\n", "node[0].certificate: certificate and key must be set together")]
     [InlineData(
         "certificate = \"c\"\nkey = \"k\"\n",
-        "node[0].certificate: there is no [tls] in this file, which names the authority that signed it")]
+        "node[0].certificate: a node certificate requires a [tls] table that specifies the certificate authority (CA)")]
     public void What_is_wrong_with_a_node_is_named(string lines, string message) => Assert.EndsWith(
         message, Assert.Throws<ClusterConfigException>(() => Load(Node + lines)).Message, StringComparison.Ordinal);
 

@@ -61,7 +61,7 @@ public sealed class LeaderTests
         await client.PublishAsync("t", OutgoingMessage.Text("x")).WaitAsync(Patience);
 
         // On a machine with other work it may have taken so long that its end is told, too.
-        string[] lines = [.. told.Where(line => !line.Contains(" answers; ", StringComparison.Ordinal))];
+        string[] lines = [.. told.Where(line => !line.Contains(" is responding; ", StringComparison.Ordinal))];
         Assert.Equal(2, lines.Length);
         Assert.Contains($"trying {follower.Uri.Authority}", lines[0], StringComparison.Ordinal);
         Assert.Equal($"redirected to the leader at {leader.Uri.Authority}", lines[1]);

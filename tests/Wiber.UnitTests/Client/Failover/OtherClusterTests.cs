@@ -30,7 +30,7 @@ public sealed class OtherClusterTests : IDisposable
             () => client.PublishAsync("t", OutgoingMessage.Text("m")));
 
         Assert.Equal("other_cluster", error.Code);
-        Assert.Equal($"{node.Uri.Authority} is not n1 but a node of another cluster", error.Detail);
+        Assert.Equal($"{node.Uri.Authority} is used by a node of another cluster instead of n1", error.Detail);
         Assert.All(node.Requests, request => Assert.Equal("/v1/status", request.Target));
 
         // Paths are for whoever is on this machine: servers pass the message and the detail on.
@@ -125,7 +125,7 @@ public sealed class OtherClusterTests : IDisposable
         WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(() => client.GetTopicsAsync());
 
         Assert.Equal("unreachable", error.Code);
-        Assert.Contains($"{node.Uri.Authority} is not n1", error.Detail, StringComparison.Ordinal);
+        Assert.Contains($"{node.Uri.Authority} is used by a node of another cluster", error.Detail, StringComparison.Ordinal);
         Assert.Contains(config.FilePath, error.LocalMessage, StringComparison.Ordinal);
     }
 

@@ -95,7 +95,7 @@ public sealed class SilenceTests
 
         WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(() => client.GetMembersAsync());
 
-        Assert.Contains($"reaches a follower, but not the leader that it names: {leader.Authority}", error.Detail, StringComparison.Ordinal);
+        Assert.Contains($"can reach a follower but not the leader: {leader.Authority}", error.Detail, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -13,10 +13,10 @@ namespace Wiber.UnitTests.Client.Hosting;
 public sealed partial class HostingTests
 {
     [Theory]
-    [InlineData(null, "set ConnectionStrings:shop to the addresses")]
-    [InlineData("localhost:9101", "neither addresses such as http://localhost:9101")]
-    [InlineData("http://localhost:9101,elsewhere", "neither addresses")]
-    [InlineData("missing.toml", "nor a cluster.toml that is there")]
+    [InlineData(null, "set ConnectionStrings:shop to node addresses")]
+    [InlineData("localhost:9101", "must be node addresses, such as http://localhost:9101")]
+    [InlineData("http://localhost:9101,elsewhere", "must be node addresses")]
+    [InlineData("missing.toml", "the path of an existing cluster.toml")]
     public void A_connection_string_that_leads_nowhere_says_what_it_should_be(string? text, string said)
     {
         HostApplicationBuilder builder = Build(("ConnectionStrings:shop", text));
