@@ -80,7 +80,7 @@ internal static class BenchProgress
     private static string Line(LoadGenerator load)
     {
         double seconds = load.Elapsed.TotalSeconds;
-        string failed = load.FailedCount > 0 ? string.Create(CultureInfo.InvariantCulture, $", {load.FailedCount:N0} not") : "";
+        string failed = load.FailedCount > 0 ? string.Create(CultureInfo.InvariantCulture, $", {load.FailedCount:N0} failed") : "";
         return string.Create(
             CultureInfo.InvariantCulture,
             $"{seconds:0.0} s: {load.AcknowledgedCount:N0} acknowledged{failed}, {load.AcknowledgedCount / seconds:N0}/s, "

@@ -16,7 +16,7 @@ namespace Wiber.Tui.CommandLine;
 /// <summary>Runs verbs and turns what goes wrong into one line on standard error and an exit code.</summary>
 internal sealed class CommandRunner(GlobalOptions options, CommandStreams streams)
 {
-    private const string KafkaLost = "wiber-kafka, which speaks to the Kafka cluster, has ended unexpectedly; start this command again";
+    private const string KafkaLost = "the Kafka bridge process (wiber-kafka) exited unexpectedly; run the command again";
 
     /// <summary>Makes a command run a verb.</summary>
     public void Bind(Command command, Func<CommandContext, Task<int>> run) => command.SetAction(
@@ -197,8 +197,8 @@ internal sealed class CommandContext(
     /// <exception cref="CommandException">The cluster has no such node.</exception>
     public static NodeConfig FindNode(ClusterConfig config, string id) => config.FindNode(id) ?? throw new CommandException(
         ExitCode.Usage,
-        $"there is no node \"{id}\" in {config.FilePath}; "
-        + $"its nodes are {string.Join(", ", config.Nodes.Select(node => node.Id))}");
+        $"node \"{id}\" is not defined in {config.FilePath}; "
+        + $"the defined nodes are {string.Join(", ", config.Nodes.Select(node => node.Id))}");
 }
 
 /// <summary>Ends a verb with a message for the user and an exit code.</summary>

@@ -11,20 +11,20 @@ internal sealed class GlobalOptions
 
     public Option<string?> Config { get; } = new("--config", "-c")
     {
-        Description = "The cluster's file. Default: the one WIBER_CONFIG names, else cluster.toml here.",
+        Description = "The cluster configuration file. Default: WIBER_CONFIG if set, otherwise cluster.toml in the current directory.",
         HelpName = "FILE",
         Recursive = true,
     };
 
     public Option<bool> Json { get; } = new("--json")
     {
-        Description = "Print results as JSON: one document, or one a line where there are many.",
+        Description = "Print results as JSON: one document, or one document per line for a stream of results.",
         Recursive = true,
     };
 
     public Option<double> Timeout { get; } = new("--timeout")
     {
-        Description = "How long a request to the cluster may take with all its retries, in seconds.",
+        Description = "The timeout for a request to the cluster in seconds, including all retries.",
         HelpName = "SECONDS",
         Recursive = true,
         DefaultValueFactory = _ => 10,
@@ -33,7 +33,7 @@ internal sealed class GlobalOptions
 
     public Option<string?> TokenFile { get; } = new("--token-file")
     {
-        Description = "File with the API token to show. Default: WIBER_TOKEN, else the file that WIBER_TOKEN_FILE names.",
+        Description = "A file that contains the API token. Default: WIBER_TOKEN if set, otherwise the file named by WIBER_TOKEN_FILE.",
         HelpName = "FILE",
         Recursive = true,
     };
@@ -41,7 +41,7 @@ internal sealed class GlobalOptions
     /// <summary>Of the verbs that a Kafka cluster has something for; see <see cref="CommandRunner.AddKafka"/>.</summary>
     public Option<KafkaPlace?> Kafka { get; } = new("--kafka")
     {
-        Description = "Work with this Apache Kafka cluster: its brokers, or a file of settings of librdkafka. Takes the tool Wiber.Kafka.",
+        Description = "Use an Apache Kafka cluster, given as a broker list or a librdkafka properties file. Requires the Wiber.Kafka tool.",
         HelpName = "BROKER:PORT,...|FILE",
         Recursive = true,
         CustomParser = result =>
@@ -80,7 +80,7 @@ internal static class Confirmation
 
         if (!context.Streams.IsInputTerminal)
         {
-            throw new CommandException(ExitCode.Usage, "there is no terminal to ask on; say --yes");
+            throw new CommandException(ExitCode.Usage, "cannot ask for confirmation because standard input is not a terminal; add --yes");
         }
 
         context.Error.Write($"{question} [y/N] ");
@@ -88,7 +88,7 @@ internal static class Confirmation
         using var answer = new StreamReader(context.Streams.Input, leaveOpen: true);
         if (answer.ReadLine()?.Trim().ToLowerInvariant() is not ("y" or "yes"))
         {
-            throw new CommandException(ExitCode.Failed, "nothing was deleted");
+            throw new CommandException(ExitCode.Failed, "cancelled; nothing was deleted");
         }
     }
 }

@@ -16,7 +16,7 @@ internal static class NumberRule
             return value;
         }
 
-        result.AddError($"{name} must be a whole number, {min} or more, not \"{text}\"");
+        result.AddError($"{name} must be an integer of at least {min}, not \"{text}\"");
         return min;
     };
 
@@ -32,7 +32,7 @@ internal static class NumberRule
         }
 
         result.AddError(string.Create(
-            CultureInfo.InvariantCulture, $"{name} must be a whole number, {min} to {max}, not \"{text}\""));
+            CultureInfo.InvariantCulture, $"{name} must be an integer from {min} to {max}, not \"{text}\""));
         return null;
     };
 
@@ -47,7 +47,7 @@ internal static class NumberRule
             return value;
         }
 
-        result.AddError(string.Create(CultureInfo.InvariantCulture, $"{name} must be {min} to {max} seconds, not \"{text}\""));
+        result.AddError(string.Create(CultureInfo.InvariantCulture, $"{name} must be from {min} to {max} seconds, not \"{text}\""));
         return min;
     };
 
@@ -60,7 +60,7 @@ internal static class NumberRule
             return value;
         }
 
-        result.AddError($"{name} must be a port, 1 to {ushort.MaxValue}, not \"{text}\"");
+        result.AddError($"{name} must be a port number from 1 to {ushort.MaxValue}, not \"{text}\"");
         return null;
     };
 }
@@ -72,7 +72,7 @@ internal static class QuantityRule
     public static Func<ArgumentResult, long?> Time(string name, long msMax = long.MaxValue) => result => Limit(
         result,
         name,
-        Parse(result, Quantity.TryParseTime, $"{name} must be a time such as 90s, 30m, 12h or 7d, or 0"),
+        Parse(result, Quantity.TryParseTime, $"{name} must be a duration such as 90s, 30m, 12h or 7d, or 0"),
         msMax,
         Quantity.Time);
 
@@ -105,7 +105,7 @@ internal static class QuantityRule
             return value;
         }
 
-        result.AddError($"{name} must be {write(max)} at most");
+        result.AddError($"{name} must be at most {write(max)}, not \"{result.Tokens[0].Value}\"");
         return null;
     }
 }

@@ -13,17 +13,17 @@ internal static class WiberCommandLine
 {
     private const string Notes = """
         Examples:
-          wiber demo                       a cluster that loses its leader while publishing, checked to the last message
-          wiber init && wiber up           describe a cluster of three nodes here, and start it
+          wiber demo                       kill the leader of a temporary cluster and verify that no message is lost
+          wiber init && wiber up           configure a local three-node cluster and start it
           wiber send chat "hello"          publish a message to the topic chat
-          wiber receive chat --follow      print the messages of chat as they come
-          wiber monitor                    watch and steer it all on the whole terminal; wiber alone does it too
-          wiber up --web                   the same in a browser, at http://localhost:8080
-          wiber kill n1; wiber status      take a node down the hard way, and see who leads
-          wiber doctor                     look for what is wrong, and say what to do
+          wiber receive chat --follow      print the messages of chat as they arrive
+          wiber monitor                    open the full-screen monitor (also: wiber without a command)
+          wiber up --web                   open the web dashboard at http://localhost:8080
+          wiber kill n1; wiber status      simulate a node crash and see which node is the leader
+          wiber doctor                     diagnose problems and suggest fixes
 
-        Exit codes: 0 done, 1 failed, 2 wrong usage or configuration, 3 no leader or timed out, 130 interrupted.
-        Results go to standard output, everything else to standard error. NO_COLOR=1 turns colours off.
+        Exit codes: 0 success, 1 failure, 2 invalid usage or configuration, 3 no leader or timeout, 130 interrupted.
+        Results are written to standard output, and diagnostics to standard error. NO_COLOR=1 disables colors.
         """;
 
     /// <summary>An argument that begins with @ is a text, and no file with more arguments.</summary>
@@ -99,7 +99,7 @@ internal static class WiberCommandLine
 
     internal static RootCommand Create(CommandStreams streams)
     {
-        var root = new RootCommand("Start, steer, break and watch a Wiber message cluster, and send and receive its messages.");
+        var root = new RootCommand("Run, manage and monitor a Wiber cluster, inject faults, and publish and consume messages.");
         var options = new GlobalOptions();
         options.AddTo(root);
         foreach (Option option in root.Options)

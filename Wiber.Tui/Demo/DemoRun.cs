@@ -44,12 +44,12 @@ internal sealed class DemoRun(DemoCluster cluster, Action<string> tell)
         double perSecond = DemoPublisher.MessageCount / Stopwatch.GetElapsedTime(publishingBegan).TotalSeconds;
         ClusterStatus after = await ClusterControl.WaitForLeaderAsync(client, LeaderTimeout, cancellationToken);
         tell($"failover: {_failover.Elapsed?.TotalMilliseconds:0} ms from the kill to the first acknowledgement of a message "
-            + $"sent after it; {after.Leader} leads in term {after.Term}");
-        tell($"{publisher.Acknowledged.Count} messages acknowledged, {perSecond:0} msg/s with the failover in it");
+            + $"sent after it; {after.Leader} is the leader in term {after.Term}");
+        tell($"{publisher.Acknowledged.Count} messages acknowledged, {perSecond:0} msg/s including the failover");
 
         NodeConfig other = Config.Nodes.First(node => node.Id != _killed!.Id && node.Id != after.Leader);
         IReadOnlyList<ReadMessage> early = await ReadAsync(other, publisher, cancellationToken);
-        tell($"read {early.Count} messages back from {other.Id}, a follower, while {_killed!.Id} is down");
+        tell($"read {early.Count} messages back from follower {other.Id} while {_killed!.Id} is down");
 
         long restartBegan = Stopwatch.GetTimestamp();
         int pid = await cluster.ProcessOf(_killed).StartAsync(cancellationToken);
@@ -59,7 +59,7 @@ internal sealed class DemoRun(DemoCluster cluster, Action<string> tell)
         bool isSame = LogAgreement.IsSame(logs);
         if (isSame)
         {
-            tell($"{_killed.Id} caught up in {catchUp.TotalMilliseconds:0} ms: all nodes hold the log to index "
+            tell($"{_killed.Id} caught up in {catchUp.TotalMilliseconds:0} ms: all nodes have the log up to index "
                 + $"{logs[0].LogHash!.Index} with hash {logs[0].LogHash!.Hash}");
         }
 
@@ -85,7 +85,7 @@ internal sealed class DemoRun(DemoCluster cluster, Action<string> tell)
     {
         if (!LogAgreement.IsSame(logs))
         {
-            yield return $"the nodes do not hold the same log after {AgreementTimeout.TotalSeconds:0} s: "
+            yield return $"the logs of the nodes still differ after {AgreementTimeout.TotalSeconds:0} s: "
                 + string.Join("; ", logs.Select(node => $"{node.Node} index {node.LogHash?.Index} hash {node.LogHash?.Hash}"));
         }
     }
@@ -96,12 +96,12 @@ internal sealed class DemoRun(DemoCluster cluster, Action<string> tell)
         ClusterStatus status = await ClusterControl.WaitForLeaderAsync(client, LeaderTimeout, cancellationToken);
         if (status.Leader is null)
         {
-            throw new CommandException(ExitCode.NoLeader, $"no leader within {LeaderTimeout.TotalSeconds:0} s");
+            throw new CommandException(ExitCode.NoLeader, $"no leader was elected within {LeaderTimeout.TotalSeconds:0} s");
         }
 
         string nodes = string.Join(", ", status.Nodes.Select(node => $"{node.Id} (pid {node.Pid}, {node.Url})"));
         tell($"started {nodes}");
-        tell($"{status.Leader} leads in term {status.Term}; {DemoPublisher.ProducerCount} producers publish "
+        tell($"{status.Leader} is the leader in term {status.Term}; {DemoPublisher.ProducerCount} producers publish "
             + $"{DemoPublisher.MessageCount} messages");
     }
 
@@ -109,11 +109,12 @@ internal sealed class DemoRun(DemoCluster cluster, Action<string> tell)
     {
         ClusterStatus status = await ClusterControl.WaitForLeaderAsync(client, LeaderTimeout, cancellationToken);
         _killed = Config.FindNode(status.Leader ?? "")
-            ?? throw new CommandException(ExitCode.NoLeader, "there was no leader to kill");
+            ?? throw new CommandException(
+                ExitCode.NoLeader, "the cluster had no leader when the demo tried to kill it; run the demo again");
         NodeProcess process = cluster.ProcessOf(_killed);
         int? pid = process.GetState().Pid;
         await _failover.KillAsync(() => process.KillAsync(cancellationToken));
-        tell($"kill -9 of {_killed.Id}, the leader (pid {pid}), with half of the messages acknowledged");
+        tell($"killed the leader {_killed.Id} (kill -9, pid {pid}) after half of the messages were acknowledged");
     }
 
     private async Task<IReadOnlyList<string>> VerifyAsync(
@@ -203,12 +204,12 @@ internal static class DemoText
     {
         yield return $"""
 
-            verified on every node, with the leader killed in the middle:
-              all {demo.AcknowledgedCount} acknowledged messages are there, each exactly once, and no others
-              each at the offset that was acknowledged; offsets run from 0 to {demo.AcknowledgedCount - 1} without a gap
-              each with the payload and the id that was sent
-              those of each of the {demo.ProducerCount} producers in the order they were sent
-              the same content on all nodes: log index {demo.LogIndex}, hash {demo.LogHash}
+            verified on every node, after the leader was killed during publishing:
+              all {demo.AcknowledgedCount} acknowledged messages are present exactly once, and there are no others
+              each message is at its acknowledged offset; offsets run from 0 to {demo.AcknowledgedCount - 1} without gaps
+              each message has the payload and ID that were sent
+              the messages of each of the {demo.ProducerCount} producers are in the order they were sent
+              all nodes have the same content: log index {demo.LogIndex}, hash {demo.LogHash}
             """;
         yield return $"{palette.Apply(Tone.Good, "PASSED")} in {demo.DurationMs / 1000:0.0} s: {demo.MessagesPerSecond:0} msg/s, "
             + $"failover {demo.FailoverMs:0} ms, catch-up {demo.CatchUpMs:0} ms";
@@ -227,7 +228,7 @@ internal static class DemoText
             yield return $"  and {demo.Findings.Count - FindingsShownMax} more";
         }
 
-        yield return $"{palette.Apply(Tone.Bad, "FAILED")}: {demo.Findings.Count} differences between what was acknowledged "
-            + "and what is there";
+        yield return $"{palette.Apply(Tone.Bad, "FAILED")}: {demo.Findings.Count} differences between the acknowledged "
+            + "and the stored messages";
     }
 }

@@ -58,26 +58,26 @@ internal static class DemoVerifier
         if (found.Length == 0)
         {
             yield return new Finding(
-                FindingKind.Missing, $"{message.Id} was acknowledged at offset {message.Offset} and is not there");
+                FindingKind.Missing, $"{message.Id} was acknowledged at offset {message.Offset} but is missing");
             yield break;
         }
 
         if (found.Length > 1)
         {
-            yield return new Finding(FindingKind.Doubled, $"{message.Id} is at the offsets {Offsets(found)}");
+            yield return new Finding(FindingKind.Doubled, $"{message.Id} is duplicated at offsets {Offsets(found)}");
         }
 
         if (found.All(each => each.Offset != message.Offset))
         {
             yield return new Finding(
-                FindingKind.WrongOffset, $"{message.Id} was acknowledged at offset {message.Offset} and is at {Offsets(found)}");
+                FindingKind.WrongOffset, $"{message.Id} was acknowledged at offset {message.Offset} but is stored at {Offsets(found)}");
         }
 
         foreach (ReadMessage altered in found.Where(each => each.Payload != message.Payload))
         {
             yield return new Finding(
                 FindingKind.Altered,
-                $"{message.Id} at offset {altered.Offset} was sent as \"{message.Payload}\" and is \"{altered.Payload}\"");
+                $"{message.Id} at offset {altered.Offset} was sent as \"{message.Payload}\" but is stored as \"{altered.Payload}\"");
         }
     }
 
@@ -88,7 +88,7 @@ internal static class DemoVerifier
             long expected = i == 0 ? 0 : read[i - 1].Offset + 1;
             if (read[i].Offset != expected)
             {
-                yield return new Finding(FindingKind.OffsetGap, $"offset {read[i].Offset} stands where {expected} should");
+                yield return new Finding(FindingKind.OffsetGap, $"found offset {read[i].Offset} where offset {expected} was expected");
             }
         }
     }
@@ -119,7 +119,7 @@ internal static class DemoVerifier
         string.Join(", ", messages.Select(message => message.Offset));
 
     private static string Show(ReadMessage? message) =>
-        message is null ? "nothing" : $"{message.Id} \"{message.Payload}\" at offset {message.Offset} ({message.Stamp})";
+        message is null ? "missing" : $"{message.Id} \"{message.Payload}\" at offset {message.Offset} ({message.Stamp})";
 }
 
 /// <summary>A difference between what was acknowledged and what is there.</summary>

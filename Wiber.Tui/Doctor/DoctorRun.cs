@@ -15,7 +15,7 @@ internal sealed class DoctorRun(ClusterConfig config, WiberClient client)
     /// <summary>This machine, and the places of the nodes that are on it.</summary>
     public IEnumerable<ClusterFinding> CheckMachine()
     {
-        yield return ClusterFinding.Ok("Config", config.Name, $"{config.FilePath} names {config.Nodes.Count} nodes");
+        yield return ClusterFinding.Ok("Config", config.Name, $"{config.FilePath} defines {config.Nodes.Count} nodes");
         foreach (ClusterFinding finding in new MachineCheck(config).Run())
         {
             yield return finding;
@@ -42,8 +42,8 @@ internal sealed class DoctorRun(ClusterConfig config, WiberClient client)
                 .Select(answer => ClusterFinding.Error(
                     "Identity",
                     answer.Node,
-                    $"a node of cluster {answer.Cluster} answers where one of {config.Name} should",
-                    $"Look at its port in {config.FilePath}.")),
+                    $"the node at this address belongs to cluster {answer.Cluster}, not to {config.Name}",
+                    $"Check the node's port in {config.FilePath}.")),
             .. new ClusterCheck(status, answers, new ConsoleAdvice()).Run(),
         ];
     }
@@ -56,13 +56,13 @@ internal sealed class ConsoleAdvice : IClusterAdvice
 
     public string AddNode => "wiber node add";
 
-    public string KeepEvidence => "Keep the data folders of all nodes and their logs, and report it.";
+    public string KeepEvidence => "Keep the data directories and logs of all nodes, and report the problem.";
 
     public string ShowTime => "wiber time";
 
     public string Start(string node) => $"wiber start {node}";
 
-    public string Resume(string node) => $"kill -CONT the process of {node}, see wiber status";
+    public string Resume(string node) => $"Resume the process of {node} with kill -CONT; wiber status shows its pid.";
 
     public string ShowLog(string node) => $"wiber logs {node}";
 
@@ -87,7 +87,7 @@ internal sealed partial class LogCheck(NodeConfig node)
         }
         catch (Exception error) when (error is FileNotFoundException or DirectoryNotFoundException)
         {
-            return [ClusterFinding.Ok("Log", node.Id, "it was never started")];
+            return [ClusterFinding.Ok("Log", node.Id, "the node has never been started")];
         }
 
         return Judge(lines);
@@ -107,14 +107,15 @@ internal sealed partial class LogCheck(NodeConfig node)
         {
             return
             [
-                ClusterFinding.Error("Log", node.Id, critical, $"wiber logs {node.Id}; docs/internals/storage-format.md tells of damage"),
+                ClusterFinding.Error(
+                    "Log", node.Id, critical, $"Run wiber logs {node.Id}. For corrupt files, see docs/internals/storage-format.md."),
             ];
         }
 
         int full = Array.FindLastIndex(since, line => line.Contains("DISK FULL", StringComparison.Ordinal));
         if (full >= 0 && !since.Skip(full).Any(line => line.Contains("DISK has room again", StringComparison.Ordinal)))
         {
-            return [ClusterFinding.Error("Log", node.Id, "it waits for room on the disk", PlaceCheck.MakeRoom)];
+            return [ClusterFinding.Error("Log", node.Id, "the node is waiting for free disk space", PlaceCheck.MakeRoom)];
         }
 
         Match recovered = since.Length > 0 ? Recovered().Match(since[0]) : Match.Empty;
@@ -125,8 +126,8 @@ internal sealed partial class LogCheck(NodeConfig node)
                 "Log",
                 node.Id,
                 torn > 0
-                    ? $"{torn} bytes of a write that was never acknowledged were cut off at the last start"
-                    : "no damage, and nothing torn at the last start"),
+                    ? $"{torn} bytes of an incomplete, unacknowledged write were truncated at the last start"
+                    : "no corruption, and no incomplete write at the last start"),
         ];
     }
 

@@ -64,19 +64,19 @@ internal sealed class MachineCheck(ClusterConfig config)
     {
         string[] without = [.. config.Nodes.Where(node => node.KafkaPort is null).Select(node => node.Id)];
         return without.Length == 0
-            ? ClusterFinding.Ok("Kafka", config.Name, $"clients begin with {addresses}")
+            ? ClusterFinding.Ok("Kafka", config.Name, $"bootstrap servers: {addresses}")
             : ClusterFinding.Warning(
                 "Kafka",
                 config.Name,
-                $"Kafka clients must wait while a node without kafka_port leads: {string.Join(", ", without)}",
-                $"Give each node a kafka_port in {config.FilePath}.");
+                $"Kafka clients are blocked whenever the leader is a node without kafka_port: {string.Join(", ", without)}",
+                $"Set kafka_port for every node in {config.FilePath}.");
     }
 
     private static ClusterFinding CheckProgram()
     {
         try
         {
-            return ClusterFinding.Ok("Program", Machine, $"the daemon is {NodeExecutable.Locate()}");
+            return ClusterFinding.Ok("Program", Machine, $"the node executable is {NodeExecutable.Locate()}");
         }
         catch (FileNotFoundException error)
         {
@@ -90,13 +90,15 @@ internal sealed class MachineCheck(ClusterConfig config)
         // Kafka clients have as many connections of their own.
         int kinds = config.Nodes.Any(node => node.KafkaPort is not null) ? 2 : 1;
         long needed = ((long)kinds * config.Limits.ConnectionsMax) + OtherFiles;
-        string remedy = $"ulimit -n {needed} (LimitNOFILE= of a systemd unit), or a lower [limits] connections_max";
+        string remedy = $"Run ulimit -n {needed} (LimitNOFILE= in a systemd unit), or lower [limits] connections_max";
         if (OpenFileLimit.Of() is { } own)
         {
             yield return own >= needed
-                ? ClusterFinding.Ok("Open files", Machine, $"a process may have {own}")
+                ? ClusterFinding.Ok("Open files", Machine, $"the limit is {own} per process")
                 : ClusterFinding.Warning(
-                    "Open files", Machine, $"a process may have {own}; a node with all its connections needs {needed}", remedy);
+                    "Open files",
+                    Machine,
+                        $"the limit is {own} per process, but a node needs {needed} at its maximum number of connections", remedy);
         }
 
         foreach (NodeConfig node in config.Nodes.Where(IsLocal))
@@ -106,8 +108,9 @@ internal sealed class MachineCheck(ClusterConfig config)
                 yield return ClusterFinding.Warning(
                     "Open files",
                     node.Id,
-                    $"it may have {max} and refuses connections before its log goes without; with all of them it needs {needed}",
-                    $"{remedy}; then wiber restart {node.Id}");
+                    $"the node's limit is {max}, but it needs {needed} at its maximum number of connections; it rejects connections early "
+                    + "to keep file handles for its log",
+                    $"{remedy}; then run wiber restart {node.Id}");
             }
         }
     }

@@ -8,7 +8,7 @@ namespace Wiber.Tui.Doctor;
 /// <summary>Judges the place of a node on this machine: its ports, its folder, the disk below it.</summary>
 internal sealed class PlaceCheck(ClusterConfig config, NodeConfig node)
 {
-    public const string MakeRoom = "Make room, or set [log] retention_bytes.";
+    public const string MakeRoom = "Free up disk space, or set [log] retention_bytes.";
 
     private const long Mebibyte = 1024 * 1024;
     private const long BytesFreeWanted = 1024 * Mebibyte;
@@ -31,18 +31,18 @@ internal sealed class PlaceCheck(ClusterConfig config, NodeConfig node)
             {
                 wrong.Add(isUp
                     ? ClusterFinding.Warning(
-                        "Ports", node.Id, $"it runs and does not listen on {name} {known}", $"wiber restart {node.Id}")
+                        "Ports", node.Id, $"the node is running but not listening on {name} {known}", $"wiber restart {node.Id}")
                     : ClusterFinding.Error(
                         "Ports",
                         node.Id,
                         $"{name} {known} on {node.Host} is in use by another program",
-                        $"Stop it, or choose another {name} in {config.FilePath}."));
+                        $"Stop that program, or choose another {name} in {config.FilePath}."));
             }
         }
 
         return wrong.Count > 0
             ? wrong
-            : [ClusterFinding.Ok("Ports", node.Id, isUp ? "held by the node" : "free")];
+            : [ClusterFinding.Ok("Ports", node.Id, isUp ? "in use by the node" : "free")];
     }
 
     private IEnumerable<ClusterFinding> CheckFolder()
@@ -70,21 +70,21 @@ internal sealed class PlaceCheck(ClusterConfig config, NodeConfig node)
             return
             [
                 ClusterFinding.Error(
-                    "Folder", node.Id, $"{folder} cannot be written: {error.Message}", "Give this user the right to it."),
+                    "Folder", node.Id, $"{folder} is not writable: {error.Message}", "Grant this user write access to it."),
             ];
         }
 
-        return [ClusterFinding.Ok("Folder", node.Id, $"{folder} can be written"), CheckSpace(free), CheckSync(latency)];
+        return [ClusterFinding.Ok("Folder", node.Id, $"{folder} is writable"), CheckSpace(free), CheckSync(latency)];
     }
 
     private ClusterFinding CheckSpace(long free)
     {
         // The next file of the log is reserved before the one that is written is full.
         long needed = 2L * config.Log.SegmentBytes;
-        string left = $"{free / Mebibyte} MiB left";
+        string left = $"{free / Mebibyte} MiB free";
         return free < needed
             ? ClusterFinding.Error(
-                "Space", node.Id, $"{left}; the log needs {needed / Mebibyte} MiB to go on", MakeRoom)
+                "Space", node.Id, $"{left}; the log needs at least {needed / Mebibyte} MiB", MakeRoom)
             : free < Math.Max(BytesFreeWanted, needed)
                 ? ClusterFinding.Warning("Space", node.Id, left, MakeRoom)
                 : ClusterFinding.Ok("Space", node.Id, left);
@@ -92,10 +92,10 @@ internal sealed class PlaceCheck(ClusterConfig config, NodeConfig node)
 
     private ClusterFinding CheckSync(SyncLatency latency)
     {
-        string found = $"a sync takes {latency.Median.TotalMilliseconds:0.0} ms, {latency.Max.TotalMilliseconds:0.0} ms at most";
+        string found = $"fsync takes {latency.Median.TotalMilliseconds:0.0} ms (median), {latency.Max.TotalMilliseconds:0.0} ms (maximum)";
         return latency.Median <= SyncWanted
             ? ClusterFinding.Ok("Disk", node.Id, found)
             : ClusterFinding.Warning(
-                "Disk", node.Id, $"{found}; every acknowledgement waits for one", "Put the data on a faster disk.");
+                "Disk", node.Id, $"{found}; every acknowledgement waits for an fsync", "Move the data directory to a faster disk.");
     }
 }

@@ -34,7 +34,7 @@ internal static class BenchText
     /// <summary>The figures and the histogram.</summary>
     public static IEnumerable<string> Of(BenchDocument bench, Palette palette)
     {
-        string each = bench.MessagesPerRequest == 1 ? "one a request" : Text($"{bench.MessagesPerRequest:N0} a request");
+        string each = bench.MessagesPerRequest == 1 ? "1 per request" : Text($"{bench.MessagesPerRequest:N0} per request");
         yield return Text($"{bench.AcknowledgedCount:N0} messages of {bench.PayloadBytes:N0} bytes in {bench.DurationMs / 1000:0.0} s, ")
             + Text($"{bench.Producers} {(bench.Producers == 1 ? "producer" : "producers")}, {each}, acks {bench.Acks}");
         yield return palette.Apply(

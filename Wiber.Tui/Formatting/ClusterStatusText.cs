@@ -67,19 +67,19 @@ internal static class ClusterStatusText
     private static IEnumerable<string> Notes(ClusterStatus status) => status.FindProblems()
         .Concat(status.Nodes
             .Where(node => !node.Configured)
-            .Select(node => $"{node.Id} is a member of the cluster and not in cluster.toml"))
+            .Select(node => $"{node.Id} is a member of the cluster but is not in cluster.toml"))
         .Concat(status.Nodes
             .Where(node => node.ConfiguredUrl is not null)
-            .Select(node => $"{node.Id} is not where cluster.toml has it, at {node.ConfiguredUrl}"))
+            .Select(node => $"{node.Id} is not at the address that cluster.toml specifies ({node.ConfiguredUrl})"))
         .Concat(status.Nodes
             .Where(node => node.IsolatedFrom is { Count: > 0 })
-            .Select(node => $"{node.Id} is cut off from {string.Join(", ", node.IsolatedFrom!)}: wiber heal {node.Id}"))
+            .Select(node => $"{node.Id} is isolated from {string.Join(", ", node.IsolatedFrom!)}; run wiber heal {node.Id}"))
         .Concat(status.Nodes
             .Where(node => node.DiskFull is true)
-            .Select(node => $"{node.Id} stores nothing until there is room on its disk"))
+            .Select(node => $"{node.Id} cannot store messages because its disk is full"))
         .Concat(status.Nodes
             .Where(node => node.Member is false)
-            .Select(node => $"{node.Id} is not a member of the cluster: wiber node add {node.Id}"));
+            .Select(node => $"{node.Id} is not a member of the cluster; run wiber node add {node.Id}"));
 
     private static Cell Name(ClusterNodeStatus node, ClusterStatus status)
     {
@@ -129,17 +129,17 @@ internal static class MembersText
     {
         if (members is { Committed: false, Nodes.Count: > 0 })
         {
-            yield return "a change is not committed yet";
+            yield return "a membership change is not committed yet";
         }
 
         foreach (ClusterMember member in members.Nodes.Where(member => config.FindNode(member.Id) is null))
         {
-            yield return $"{member.Id} is a member of the cluster and not in cluster.toml";
+            yield return $"{member.Id} is a member of the cluster but is not in cluster.toml";
         }
 
         foreach (NodeConfig node in config.Nodes.Where(node => members.Nodes.All(member => member.Id != node.Id)))
         {
-            yield return $"{node.Id} is in cluster.toml and not a member: wiber node add {node.Id}";
+            yield return $"{node.Id} is in cluster.toml but is not a member; run wiber node add {node.Id}";
         }
     }
 }

@@ -23,7 +23,7 @@ internal static class MirrorText
                 Cell.Of(check.Partition),
                 Cell.Of(check.Count),
                 new Cell(hash, Tone.Faint),
-                check.IsRight ? new Cell("the same", Tone.Good) : new Cell(Describe(check), Tone.Bad));
+                check.IsRight ? new Cell("identical", Tone.Good) : new Cell(Describe(check), Tone.Bad));
         }
 
         return table.Lines(palette);

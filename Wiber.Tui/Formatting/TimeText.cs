@@ -8,7 +8,7 @@ namespace Wiber.Tui.Formatting;
 /// <summary>The clocks of a cluster as lines of text.</summary>
 internal static class TimeText
 {
-    private const string NoAnswer = "no answer";
+    private const string NoAnswer = "no response";
 
     /// <summary>Cluster time, a node a line, and what is wrong with any of them.</summary>
     public static IEnumerable<string> Of(ClusterTimeDocument cluster, Palette palette)
@@ -78,12 +78,12 @@ internal static class TimeText
         NodeTime? clock = leader ?? cluster.Nodes.Where(node => node.BoundUs is not null).MinBy(node => node.BoundUs);
         if (clock is null)
         {
-            return palette.Apply(Tone.Bad, "no node knows cluster time yet");
+            return palette.Apply(Tone.Bad, "no node is synchronized with cluster time yet");
         }
 
         string time = clock.Time.ToString("yyyy-MM-dd HH:mm:ss.fff 'UTC'", CultureInfo.InvariantCulture);
         string source = leader is null
-            ? $" by {clock.Node}, the leader is not reached"
+            ? $" according to {clock.Node}; the leader is unreachable"
             : $", leader {palette.Apply(Tone.Good, leader.Node)}";
         return $"cluster time {palette.Apply(Tone.Strong, time)}{source}";
     }
@@ -117,25 +117,26 @@ internal static class TimeText
         {
             string where = node.OffsetUs > 0 ? "behind" : "ahead of";
             yield return $"{node.Node}: its wall clock is {Ms(Math.Abs(node.OffsetUs))} ms {where} cluster time, "
-                + "more than max_skew_ms";
+                + "which exceeds max_skew_ms";
         }
 
         if (ClusterCheck.FindClusterTimeError([.. cluster.Nodes.Select(node => (node.InBound, node.OffsetUs))]) is { } errorUs)
         {
-            yield return $"most wall clocks say that it is cluster time which is {(errorUs > 0 ? "ahead" : "behind")}: if they are "
-                + "right, wiber down and wiber up let it begin anew with them";
+            yield return $"cluster time is {(errorUs > 0 ? "ahead of" : "behind")} most wall clocks; if the wall clocks are correct, "
+                + "run wiber down and wiber up to reset cluster time to them";
         }
 
         if (cluster.Nodes.MaxBy(node => node.TimestampsAheadUs) is { TimestampsAheadUs: > 0 } first)
         {
             DateTimeOffset until = first.Time.AddMicroseconds(first.TimestampsAheadUs);
-            yield return $"new messages are stamped {Quantity.RoughTime(first.TimestampsAheadUs / 1000)} ahead of the clock, until "
+            yield return $"timestamps of new messages are {Quantity.RoughTime(first.TimestampsAheadUs / 1000)} ahead of the clock, until "
                 + $"{until.UtcDateTime:yyyy-MM-dd HH:mm:ss} UTC (docs/reference/time.md)";
         }
 
         foreach (NodeTime node in cluster.Nodes.Where(node => node.OutsideUs > 0))
         {
-            yield return $"{node.Node}: its clock is {Ms(node.OutsideUs)} ms outside what the others agree on, it says itself";
+            yield return $"{node.Node}: it reports that its own clock is {Ms(node.OutsideUs)} ms outside the range that the other nodes "
+                + "agree on";
         }
 
         IEnumerable<string> accused = cluster.Nodes.SelectMany(node => node.Peers).Select(peer => peer.Node).Distinct();
@@ -144,8 +145,8 @@ internal static class TimeText
             (string Node, long OutsideUs)[] accusers = [.. Accusers(name, cluster)];
             if (accusers.Length > 0)
             {
-                yield return $"{name}'s clock is {Ms(accusers.Max(each => each.OutsideUs))} ms outside, "
-                    + $"says {string.Join(", ", accusers.Select(each => each.Node))}; it is left out";
+                yield return $"{name}'s clock is {Ms(accusers.Max(each => each.OutsideUs))} ms outside the agreed range according to "
+                    + $"{string.Join(", ", accusers.Select(each => each.Node))}; it is ignored as an outlier";
             }
         }
 

@@ -37,7 +37,7 @@ internal static class TopicText
             .. topic.RetentionBytes > 0 ? [Quantity.Bytes(topic.RetentionBytes)] : Array.Empty<string>(),
             .. topic.RetentionMessages > 0 ? [$"{topic.RetentionMessages} messages"] : Array.Empty<string>(),
         ];
-        return limits.Length == 0 ? "for ever" : string.Join(", ", limits);
+        return limits.Length == 0 ? "forever" : string.Join(", ", limits);
     }
 }
 
@@ -85,7 +85,7 @@ internal static class GroupsText
     /// <summary>One group: how far it is in each partition, and its members.</summary>
     public static IEnumerable<string> Of(GroupDescription group, Palette palette)
     {
-        string kind = group.Kind == "kafka" ? ", of Kafka clients" : "";
+        string kind = group.Kind == "kafka" ? ", Kafka clients" : "";
         yield return $"group {group.Group}: {group.State}, generation {group.Generation}, lag {group.Lag}{kind}";
         var partitions = new TextTable("topic", ">partition", ">offset", ">end", ">lag", "member");
         foreach (GroupPartition partition in group.Partitions)
@@ -96,7 +96,7 @@ internal static class GroupsText
                 Cell.Of(partition.Offset),
                 Cell.Of(partition.EndOffset),
                 new Cell($"{partition.Lag}", partition.Lag > 0 ? Tone.Warning : Tone.Plain),
-                new Cell(partition.Member is null ? "-" : partition.Revoking ? $"{partition.Member} (to let go)" : partition.Member));
+                new Cell(partition.Member is null ? "-" : partition.Revoking ? $"{partition.Member} (revoking)" : partition.Member));
         }
 
         foreach (string line in partitions.Lines(palette))

@@ -33,13 +33,13 @@ internal static class JsonLineBytes
         {
             if (json.TryGetProperty("key", out JsonElement text) && text.ValueKind != JsonValueKind.Null)
             {
-                fault = $"a message with both \"key\" and \"{KeyField}\"";
+                fault = $"a message with both \"key\" and \"{KeyField}\"; specify only one";
                 return null;
             }
 
             if (!key.TryGetBytesFromBase64(out byte[]? bytes))
             {
-                fault = $"a message whose \"{KeyField}\" is not base64";
+                fault = $"a message whose \"{KeyField}\" is not valid base64";
                 return null;
             }
 
@@ -59,7 +59,7 @@ internal static class JsonLineBytes
         }
         catch (JsonException error)
         {
-            fault = $"a message whose \"{HeadersField}\" is wrong: {error.Message}";
+            fault = $"a message whose \"{HeadersField}\" is invalid: {error.Message}";
             return null;
         }
     }

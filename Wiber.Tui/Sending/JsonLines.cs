@@ -47,10 +47,10 @@ internal sealed class JsonLines(OutgoingMessage template) : ILineFormat
             using JsonDocument document = JsonDocument.Parse(line, Options);
             OutgoingMessage? message = document.RootElement.ValueKind == JsonValueKind.Object
                 ? Read(document.RootElement, out fault)
-                : Refuse("no JSON object", out fault);
+                : Refuse("not a JSON object", out fault);
             fault ??= message is null or { IsCopy: true } ? null : PayloadCheck.Find(message.Payload.Span, message.ContentType);
             fault ??= message?.Payload.Length > MessageBatchLimits.PayloadBytesMax
-                ? $"a message whose payload is longer than {MessageBatchLimits.PayloadBytesMax} bytes"
+                ? $"a message whose payload exceeds the limit of {MessageBatchLimits.PayloadBytesMax} bytes"
                 : null;
             return fault is null ? message : null;
         }
@@ -58,12 +58,12 @@ internal sealed class JsonLines(OutgoingMessage template) : ILineFormat
         {
             // What stands behind the first sentence counts lines of this line alone.
             string reason = error.Message.Split(". LineNumber")[0];
-            return Refuse($"no JSON ({reason}); a message takes one line, unless it stands in an array", out fault);
+            return Refuse($"not valid JSON ({reason}); write each message on one line, or put the messages in a JSON array", out fault);
         }
         catch (InvalidOperationException)
         {
             // The kind of every value is looked at before it is read, so only its text can be the fault.
-            return Refuse("a message with half a surrogate pair, such as \"\\ud800\", in its text", out fault);
+            return Refuse("a message whose text contains an unpaired surrogate, such as \"\\ud800\"", out fault);
         }
     }
 
@@ -87,7 +87,7 @@ internal sealed class JsonLines(OutgoingMessage template) : ILineFormat
         bool isNull = JsonLineBytes.IsPayloadNull(json);
         if (!json.TryGetProperty("payload", out JsonElement payload) && !isNull)
         {
-            return Refuse("a message without \"payload\"", out fault);
+            return Refuse("a message without the required field \"payload\"", out fault);
         }
 
         foreach (JsonProperty field in json.EnumerateObject())
@@ -103,7 +103,7 @@ internal sealed class JsonLines(OutgoingMessage template) : ILineFormat
             };
             if (!isKnown)
             {
-                return Refuse($"a message whose \"{field.Name}\" is unknown or not what it should be", out fault);
+                return Refuse($"a message whose field \"{field.Name}\" is unknown or has the wrong type", out fault);
             }
 
             if (field.Name == "headers" && FindHeaderFault(field.Value) is { } headerFault)
@@ -130,7 +130,7 @@ internal sealed class JsonLines(OutgoingMessage template) : ILineFormat
         {
             if (!Instant.TryParse(time.GetString(), out DateTimeOffset timestamp))
             {
-                return Refuse($"a message whose \"{timeField}\" is no time such as 2026-01-31T12:00:00Z", out fault);
+                return Refuse($"a message whose \"{timeField}\" is not a timestamp such as 2026-01-31T12:00:00Z", out fault);
             }
 
             message = message with { Timestamp = timestamp, Clock = JsonLineClock.Read(json, timestamp, isStored) };
@@ -153,7 +153,7 @@ internal sealed class JsonLines(OutgoingMessage template) : ILineFormat
                     Payload = bytes,
                     ContentType = message.ContentType ?? (message.IsCopy ? null : "application/octet-stream"),
                 }
-                : Refuse("a message whose payload is not base64", out fault);
+                : Refuse("a message whose payload is not valid base64", out fault);
         }
 
         bool isJson = payload.ValueKind != JsonValueKind.String || PayloadForm.IsJson(message.ContentType);
@@ -178,7 +178,7 @@ internal sealed class JsonLines(OutgoingMessage template) : ILineFormat
 
             if (!names.Add(header.Name))
             {
-                return $"a message with two headers \"{header.Name}\"";
+                return $"a message with two headers named \"{header.Name}\"";
             }
         }
 
@@ -272,18 +272,18 @@ internal sealed class PayloadLines(OutgoingMessage template) : ILineFormat
 internal static class PayloadCheck
 {
     /// <summary>What is said of text that is in no encoding that can be known.</summary>
-    public const string NotUtf8 = "not text in UTF-8; if it is in an old code page such as Windows-1252, save it as UTF-8";
+    public const string NotUtf8 = "not valid UTF-8; if it uses a legacy code page such as Windows-1252, convert it to UTF-8";
 
     /// <summary>What is wrong with the payload, or null.</summary>
     public static string? Find(ReadOnlySpan<byte> payload, string? contentType)
     {
         if (PayloadForm.IsText(contentType))
         {
-            return Utf8.IsValid(payload) ? null : $"{NotUtf8}; if it is no text, name its content type with --content-type";
+            return Utf8.IsValid(payload) ? null : $"{NotUtf8}; if it is binary, specify --content-type";
         }
 
         return !PayloadForm.IsJson(contentType) || IsJson(payload) ? null
-            : Utf8.IsValid(payload) ? "not one JSON value, as its content type says"
+            : Utf8.IsValid(payload) ? "not a single JSON value, which its content type requires"
             : NotUtf8;
     }
 

@@ -89,14 +89,14 @@ internal sealed class LineBatcher(Stream input, LineBatchOptions options)
             if (isLineTooLong)
             {
                 throw new LineInputException(
-                    _number, $"the line is longer than {options.LineBytesMax} bytes, the most that a line may have");
+                    _number, $"the line exceeds the limit of {options.LineBytesMax} bytes");
             }
 
             if (isOver)
             {
                 if (_jsonEnds is { IsInArray: true })
                 {
-                    throw new LineInputException(_number, "the input ends within an array of messages");
+                    throw new LineInputException(_number, "the input ends before the closing ] of the message array");
                 }
 
                 yield break;
@@ -154,7 +154,7 @@ internal sealed class LineBatcher(Stream input, LineBatchOptions options)
         }
         catch (DecoderFallbackException)
         {
-            throw new LineInputException(_number, "the text is no valid UTF-16; save it as UTF-8");
+            throw new LineInputException(_number, "the input is not valid UTF-16; convert it to UTF-8");
         }
     }
 }

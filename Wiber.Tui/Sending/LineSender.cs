@@ -74,7 +74,7 @@ internal sealed class LineSender(
         }
         catch (WiberApiException error)
         {
-            string outcome = error.Code == WiberErrorCodes.OutcomeUnknown ? $" Lines {firstLine} to {lastLine} may be stored." : "";
+            string outcome = error.Code == WiberErrorCodes.OutcomeUnknown ? $" Lines {firstLine} to {lastLine} may have been stored." : "";
             throw Stopped(firstLine, error.LocalMessage + "." + outcome);
         }
     }
@@ -84,10 +84,10 @@ internal sealed class LineSender(
         string stored = AcknowledgedCount switch
         {
             0 => "",
-            1 => " (the message before it is stored)",
-            _ => $" (the {AcknowledgedCount} messages before it are stored)",
+            1 => " (the message before it was stored)",
+            _ => $" (the {AcknowledgedCount} messages before it were stored)",
         };
-        return new CommandException(ExitCode.Failed, $"line {line} and what follows it was not acknowledged: {cause}{stored}");
+        return new CommandException(ExitCode.Failed, $"line {line} and all later lines were not acknowledged: {cause}{stored}");
     }
 }
 

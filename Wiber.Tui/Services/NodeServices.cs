@@ -16,8 +16,9 @@ internal abstract class NodeServices
     public static NodeServices Of(ClusterConfig config, bool isForUser) =>
         OperatingSystem.IsLinux() ? new SystemdServices(config, isForUser ? SystemdPlace.OfUser() : SystemdPlace.OfSystem())
         : !OperatingSystem.IsWindows() ? throw new CommandException(
-            ExitCode.Failed, "services are made on Linux with systemd, and on Windows; elsewhere let the system run `wiber-node --id n1 --config FILE`")
-        : isForUser ? throw new CommandException(ExitCode.Usage, "Windows has no services of a user alone; leave out --user")
+            ExitCode.Failed, "services are supported only on Linux with systemd and on Windows; on this system, configure your service "
+                + "manager to run `wiber-node --id n1 --config FILE`")
+        : isForUser ? throw new CommandException(ExitCode.Usage, "--user is not supported on Windows, which has no per-user services")
         : new WindowsServices(config);
 
     /// <summary>What the system calls a node's service.</summary>
@@ -64,7 +65,7 @@ internal sealed record ServiceTool(int ExitCode, string Text)
         }
         catch (Win32Exception error)
         {
-            throw new CommandException(CommandLine.ExitCode.Failed, $"{program} cannot be run: {error.Message}");
+            throw new CommandException(CommandLine.ExitCode.Failed, $"cannot run {program}: {error.Message}");
         }
     }
 
@@ -75,7 +76,7 @@ internal sealed record ServiceTool(int ExitCode, string Text)
         if (run.ExitCode != 0)
         {
             throw new CommandException(
-                CommandLine.ExitCode.Failed, $"{program} {string.Join(' ', arguments)}: {run.Text} (exit code {run.ExitCode})");
+                CommandLine.ExitCode.Failed, $"{program} {string.Join(' ', arguments)} failed: {run.Text} (exit code {run.ExitCode})");
         }
     }
 }

@@ -89,8 +89,8 @@ internal sealed class SystemdServices(ClusterConfig config, SystemdPlace place) 
         {
             throw new CommandException(
                 ExitCode.Failed,
-                $"there is no user {SystemUser} to run the node; "
-                + $"`useradd --system --home-dir {StateFolder} --shell /usr/sbin/nologin {SystemUser}` makes one");
+                $"the service account {SystemUser} does not exist; "
+                + $"create it with `useradd --system --home-dir {StateFolder} --shell /usr/sbin/nologin {SystemUser}`");
         }
     }
 
@@ -99,7 +99,7 @@ internal sealed class SystemdServices(ClusterConfig config, SystemdPlace place) 
         if (!place.IsForUser && !Environment.IsPrivilegedProcess)
         {
             throw new CommandException(
-                ExitCode.Failed, "services of the system are for root to change: run it with sudo, or give --user for your own");
+                ExitCode.Failed, "changing system services requires root; run the command with sudo, or add --user for a per-user service");
         }
     }
 
@@ -134,15 +134,15 @@ internal sealed class SystemdServices(ClusterConfig config, SystemdPlace place) 
         {
             throw new CommandException(
                 ExitCode.Usage,
-                $"services of the system see no home and no temporary folder, and {hidden} is in one; move it, or give --user");
+                $"{hidden} is in a home or temporary directory, which system services cannot access; move it, or add --user");
         }
 
         if (config.DataDirectory != StateFolder && !config.DataDirectory.StartsWith($"{StateFolder}/", StringComparison.Ordinal))
         {
             throw new CommandException(
                 ExitCode.Usage,
-                $"services of the system keep their data in {StateFolder}, and {config.FilePath} says {config.DataDirectory}; "
-                + $"write data = \"{StateFolder}\" there and move what is in the old folder, or give --user");
+                $"system services must store their data in {StateFolder}, but {config.FilePath} specifies {config.DataDirectory}; set data "
+                + $"= \"{StateFolder}\" and move the existing data there, or add --user");
         }
     }
 

@@ -50,7 +50,7 @@ internal sealed partial class WindowsServices(ClusterConfig config) : NodeServic
         if (await WaitWhileChangingAsync(node, cancellationToken) != Running)
         {
             throw new CommandException(
-                ExitCode.Failed, $"{NameOf(node)} does not start: {LastWords.Of(Path.Combine(config.DataDirectory, node.Id))}");
+                ExitCode.Failed, $"{NameOf(node)} failed to start: {LastWords.Of(Path.Combine(config.DataDirectory, node.Id))}");
         }
 
         await ServiceTool.SucceedAsync(Control, RestartsOf(node), cancellationToken);
@@ -85,7 +85,8 @@ internal sealed partial class WindowsServices(ClusterConfig config) : NodeServic
     {
         if (!Environment.IsPrivilegedProcess)
         {
-            throw new CommandException(ExitCode.Failed, "services are for administrators to change: run it in a terminal that was opened as one");
+            throw new CommandException(
+                ExitCode.Failed, "changing services requires administrator rights; run the command in an elevated terminal");
         }
     }
 

@@ -107,7 +107,7 @@ internal sealed record CommandStreams
     {
         /// <summary>All other ways of reading lead here.</summary>
         public override int Read(byte[] buffer, int offset, int count) =>
-            throw new IOException("standard input is closed; give TEXT or --file, or something to read");
+            throw new IOException("standard input is closed; specify TEXT or --file, or pipe the messages to the command");
     }
 }
 

@@ -18,27 +18,28 @@ internal static class BackupVerbs
 
     public static Verb CreateBackup(CommandRunner runner)
     {
-        var verb = new Verb("backup", "Save all that the cluster holds into one file, while it runs.", $"""
-            Topics, messages with offsets, ids and times, consumer groups with their offsets, and what is remembered to tell a
-            retry from a new message, as of one entry of the log: everything acknowledged before is in it. It is taken from a
-            follower if there is one, read again from the disk, and checked; only then it gets its name. In a folder it gets a
-            name of its own, such as wiber-20260131T120000Z.wiberbackup. {JsonNote}
+        var verb = new Verb("backup", "Back up a running cluster to a single file.", $"""
+            The backup is a consistent snapshot as of one log entry, and includes everything acknowledged before it: topics,
+            messages with their offsets, IDs and timestamps, consumer groups with their offsets, and deduplication state. It is
+            taken from a follower if one is available. The file is read back from disk and verified before it gets its final name.
+            If FILE is a directory, a name such as wiber-20260131T120000Z.wiberbackup is generated.
+            {JsonNote}
 
             Examples:
               wiber backup /backups/
               wiber backup before-upgrade.wiberbackup --node n2
-              wiber backup rescue.wiberbackup --node n2 --offline      n2 does not run any more
+              wiber backup rescue.wiberbackup --node n2 --offline      n2 is stopped
               wiber backup verify before-upgrade.wiberbackup
             """);
-        var target = new Argument<string>("FILE") { Description = "The file to make, or a folder for it." };
-        var node = new Option<string?>("--node") { Description = "The node to take it from.", HelpName = "ID" };
+        var target = new Argument<string>("FILE") { Description = "The backup file to create, or a directory for it." };
+        var node = new Option<string?>("--node") { Description = "The node to back up from.", HelpName = "ID" };
         var offline = new Option<bool>("--offline")
         {
-            Description = "Take it from the folder of a node on this machine that does not run; --node says which.",
+            Description = "Read the data directory of a stopped node on this machine. Requires --node.",
         };
         Option<string?> consistency = ConsistencyOption.Create();
-        consistency.Description = "linearizable: everything acknowledged before. local: what the node has, also where no "
-            + "majority is up. Default: linearizable.";
+        consistency.Description = "linearizable includes everything acknowledged so far. local uses the node's own state, and works "
+            + "without a quorum. Default: linearizable.";
         verb.Arguments.Add(target);
         foreach (Option option in (Option[])[node, offline, consistency])
         {
@@ -54,7 +55,7 @@ internal static class BackupVerbs
             if (context.Arguments.GetValue(offline))
             {
                 NodeConfig found = CommandContext.FindNode(config, id ?? throw new CommandException(
-                    ExitCode.Usage, "--offline takes the backup from one node's folder; say which with --node"));
+                    ExitCode.Usage, "--offline requires --node, to select the node whose data directory is backed up"));
                 return Print(context, await new OfflineBackups(config).BackupAsync(found, file, context.CancellationToken));
             }
 
@@ -69,11 +70,12 @@ internal static class BackupVerbs
 
     public static Verb CreateRestore(CommandRunner runner)
     {
-        var verb = new Verb("restore", "Found a new cluster from a backup.", """
-            Checks the whole backup, then makes the folder of the first node of cluster.toml from it; run it on that node's
-            machine. Start all nodes then, the others with empty folders: they found a new cluster, and go on behind the last
-            entry of the backup. It has the name and the nodes of cluster.toml, whatever those of the saved one were. Refused if a
-            node of cluster.toml has data here. With --json: {"node", "dataDirectory", "manifest"}.
+        var verb = new Verb("restore", "Create a new cluster from a backup.", """
+            Verifies the whole backup, then creates the data directory of the first node in cluster.toml from it. Run the command on
+            that node's machine. Then start all nodes, the others with empty data directories. They bootstrap a new cluster that
+            continues after the last entry of the backup. The cluster name and nodes come from cluster.toml, not from the backup.
+            The command fails if a node in cluster.toml already has data on this machine.
+            With --json: {"node", "dataDirectory", "manifest"}.
 
             Examples:
               wiber restore before-upgrade.wiberbackup && wiber up
@@ -89,7 +91,7 @@ internal static class BackupVerbs
             BackupManifest manifest = await file.ReadManifestAsync(context.CancellationToken);
             context.Output.WriteLine(context.IsJson
                 ? JsonLine.Of(new RestoreDocument(made.Id, made.DataDirectory, manifest))
-                : $"{made.Id} holds {Describe(manifest)} in {made.DataDirectory}\nnext: wiber up");
+                : $"{made.Id} restored in {made.DataDirectory}: {Describe(manifest)}\nnext: wiber up");
             return ExitCode.Done;
         });
         return verb;
@@ -97,8 +99,9 @@ internal static class BackupVerbs
 
     private static Verb CreateVerify(CommandRunner runner)
     {
-        var verb = new Verb("verify", "Read a backup and check every checksum in it.", $"""
-            Says where it is damaged if it is, and ends with exit code 1. {JsonNote}
+        var verb = new Verb("verify", "Verify every checksum in a backup.", $"""
+            If the backup is corrupt, the command reports the position and exits with code 1.
+            {JsonNote}
 
             Examples:
               wiber backup verify before-upgrade.wiberbackup
@@ -111,7 +114,7 @@ internal static class BackupVerbs
         return verb;
     }
 
-    private static Argument<string> FileArgument() => new("FILE") { Description = "The backup." };
+    private static Argument<string> FileArgument() => new("FILE") { Description = "The backup file." };
 
     private static int Print(CommandContext context, BackupSummary backup)
     {
@@ -119,7 +122,7 @@ internal static class BackupVerbs
             ? JsonLine.Of(backup)
             : string.Create(
                 CultureInfo.InvariantCulture,
-                $"{backup.Path}: {backup.Bytes:N0} bytes, whole; {Describe(backup.Manifest)}"));
+                $"{backup.Path}: {backup.Bytes:N0} bytes, verified; {Describe(backup.Manifest)}"));
         return ExitCode.Done;
     }
 

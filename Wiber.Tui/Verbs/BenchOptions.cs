@@ -14,43 +14,44 @@ internal sealed class BenchOptions
     private static readonly TimeSpan DurationDefault = TimeSpan.FromSeconds(10);
 
     public Option<long?> Rate { get; } = Whole(
-        "--rate", "Messages a second of all producers together. Default: as many as are acknowledged.", 1, 10_000_000);
+        "--rate", "The total rate of all producers, in messages per second. Default: unlimited.", 1, 10_000_000);
 
     public Option<long?> Size { get; } = new("--size")
     {
-        Description = "Bytes of each payload, such as 256, 4K or 1M. Default: 256.",
+        Description = "The payload size, such as 256, 4K or 1M. Default: 256.",
         HelpName = "SIZE",
         CustomParser = QuantityRule.Bytes("--size", MessageBatchLimits.PayloadBytesMax),
     };
 
     public Option<long?> Producers { get; } = Whole(
-        "--producers", "How many publish at the same time, each waiting for its acknowledgement. Default: 8.", 1, ProducersMax);
+        "--producers", "The number of concurrent producers. Each waits for its acknowledgement. Default: 8.", 1, ProducersMax);
 
     public Option<long?> Batch { get; } = Whole(
         "--batch",
-        "Messages of each request, as one encoded batch into partition 0. Default: 1, as a JSON document.",
+        "Messages per request, sent as one encoded batch to partition 0. Default: 1, sent as JSON.",
         1,
         MessageBatchLimits.MessagesMax);
 
     public Option<long?> Duration { get; } = new("--duration")
     {
-        Description = "How long, such as 30s or 5m. Default: 10s, or until --count is reached.",
+        Description = "How long to run, such as 30s or 5m. Default: 10s, or until --count is reached.",
         HelpName = "TIME",
         CustomParser = QuantityRule.Time("--duration", DurationMsMax),
     };
 
-    public Option<long?> Count { get; } = Whole("--count", "How many messages.", 1, long.MaxValue);
+    public Option<long?> Count { get; } = Whole("--count", "The number of messages to publish.", 1, long.MaxValue);
 
     public Option<string?> Acks { get; } = AcksOption.Create(
-        "When a message counts as acknowledged: on the disks of a majority, on the leader's, or when it has it. Default: quorum.");
+        "When a message is acknowledged: once it is on disk on a majority of nodes (quorum), on disk on the leader (leader), or received "
+        + "by the leader (none). Default: quorum.");
 
     public Option<string?> Topic { get; } = new("--topic")
     {
-        Description = "The topic. Default: one of its own, deleted afterwards.",
+        Description = "The topic to publish to. Default: a temporary topic that is deleted afterwards.",
         HelpName = "TOPIC",
     };
 
-    public Option<bool> Csv { get; } = new("--csv") { Description = "Print the figures as CSV: a line of names and one of values." };
+    public Option<bool> Csv { get; } = new("--csv") { Description = "Print the results as CSV: a header row and a data row." };
 
     public void AddTo(Command verb)
     {
@@ -63,7 +64,7 @@ internal sealed class BenchOptions
         {
             if (result.GetResult(Csv) is not null && result.GetValue<bool>("--json"))
             {
-                result.AddError("--csv and --json are two forms of the same figures; give one of them");
+                result.AddError("--csv and --json cannot be used together; choose one output format");
             }
         });
     }
@@ -84,7 +85,7 @@ internal sealed class BenchOptions
 
     private TimeSpan? ReadDuration(ParseResult arguments) => arguments.GetValue(Duration) switch
     {
-        0 => throw new CommandException(ExitCode.Usage, "--duration must be more than 0"),
+        0 => throw new CommandException(ExitCode.Usage, "--duration must be greater than 0"),
         { } ms => TimeSpan.FromMilliseconds(ms),
         null => arguments.GetValue(Count) is null ? DurationDefault : null,
     };

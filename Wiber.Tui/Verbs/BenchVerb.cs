@@ -15,19 +15,19 @@ internal static class BenchVerb
 
     public static Verb Create(CommandRunner runner)
     {
-        var verb = new Verb("bench", "Publish a load and measure how fast it is acknowledged.", """
-            The load goes to a topic of its own, which is deleted afterwards. On a terminal it shows how it goes; Ctrl+C ends it and
-            prints what there is, with exit code 130. Exit code 1 if a message was not acknowledged, after all retries. With --rate
-            a message that could not be sent in time counts from the time it was due.
+        var verb = new Verb("bench", "Measure publish throughput and latency.", """
+            Publishes to a temporary topic, which is deleted afterwards. Progress is shown on a terminal. Ctrl+C stops the run,
+            prints the results so far and exits with code 130. The exit code is 1 if any message was not acknowledged after all
+            retries. With --rate, latency is measured from the time a message was scheduled, even if it was sent late.
             With --json: {"topic", "acks", "payloadBytes", "producers", "messagesPerRequest", "rate", "isComplete", "durationMs",
             "acknowledgedCount", "failedCount", "messagesPerSecond", "bytesPerSecond", "p50Ms", "p90Ms", "p99Ms", "p999Ms", "maxMs",
-            "histogram": [{"upToMs", "count"}]}; --csv has the same without the histogram.
+            "histogram": [{"upToMs", "count"}]}. --csv has the same fields, without the histogram.
 
             Examples:
               wiber bench                                        8 producers, 256 bytes, for 10 seconds
-              wiber bench --producers 1 --count 1000             what one sender sees that waits for each message
-              wiber bench --producers 4 --batch 1000             as much as goes through
-              wiber bench --rate 500 --duration 1m               kill a node meanwhile, and look at the longest
+              wiber bench --producers 1 --count 1000             latency of one synchronous producer
+              wiber bench --producers 4 --batch 1000             maximum throughput
+              wiber bench --rate 500 --duration 1m               kill a node during the run and check the maximum latency
               wiber bench --acks leader --json | jq .p99Ms
             """);
         var options = new BenchOptions();
@@ -91,7 +91,7 @@ internal static class BenchVerb
 
         if (run.LastError is { } error)
         {
-            context.Error.WriteLine($"wiber: {run.Load.FailedCount} messages were not acknowledged, the last one: {error.Message}");
+            context.Error.WriteLine($"wiber: {run.Load.FailedCount} messages were not acknowledged; last error: {error.Message}");
         }
 
         return isInterrupted ? ExitCode.Interrupted : run.LastError is null ? ExitCode.Done : ExitCode.Failed;

@@ -17,20 +17,21 @@ internal static class CertVerb
 
     public static Verb Create(CommandRunner runner)
     {
-        var verb = new Verb("cert", "Make an authority of your own, and certificates for the nodes.", """
-            Makes ca.pem and ca.key, and ID.pem and ID.key for each node of cluster.toml, in the folder tls beside it. What is
-            there is kept, never overwritten: to renew a certificate, delete its two files and run it again. Keys are for their
-            owner only. Keep ca.key off the nodes: whoever has it can make themselves a node. Each host needs ca.pem and the two
-            files of its own nodes; clients need ca.pem. With --json: {"authority", "made", "kept", "written"}.
+        var verb = new Verb("cert", "Create a certificate authority (CA) and TLS certificates for the nodes.", """
+            Creates ca.pem and ca.key, and ID.pem and ID.key for each node, in the directory tls next to cluster.toml. Existing
+            files are never overwritten: to renew a certificate, delete its two files and run the command again. Key files are
+            readable only by their owner. Do not store ca.key on the nodes, because anyone who has it can impersonate a node. Each
+            host needs ca.pem and the two files of each of its nodes. Clients need only ca.pem.
+            With --json: {"authority", "made", "kept", "written"}.
 
             Examples:
-              wiber cert                                  and says what to put in cluster.toml
-              wiber cert --write                          and puts it there
+              wiber cert                                  also prints the settings to add to cluster.toml
+              wiber cert --write                          also adds them to cluster.toml
               wiber cert node n4 --host 10.0.0.4          before `wiber node add n4`
               wiber cert gateway --host dash.example.org  for `wiber gateway --address 0.0.0.0`
             """);
         Option<int> days = DaysOption();
-        var write = new Option<bool>("--write") { Description = "Put [tls] into cluster.toml." };
+        var write = new Option<bool>("--write") { Description = "Add the [tls] section to cluster.toml." };
         verb.Options.Add(days);
         verb.Options.Add(write);
         verb.Subcommands.Add(CreateNode(runner));
@@ -51,13 +52,13 @@ internal static class CertVerb
 
     private static Verb CreateNode(CommandRunner runner)
     {
-        var verb = new Verb("node", "Make the certificate of one node, also of one that cluster.toml does not name yet.", """
+        var verb = new Verb("node", "Create the certificate of one node, even if it is not in cluster.toml yet.", """
             Examples:
               wiber cert node n4 --host 10.0.0.4
               wiber cert node n1 --host n1.example.org --host 10.0.0.1
             """);
-        var id = new Argument<string>("ID") { Description = "The node's id." };
-        Option<string[]> hosts = HostsOption("A name or address at which it is reached. Default: that of cluster.toml.");
+        var id = new Argument<string>("ID") { Description = "The node ID." };
+        Option<string[]> hosts = HostsOption("A host name or IP address of the node. Default: its host in cluster.toml.");
         Option<int> days = DaysOption();
         verb.Arguments.Add(id);
         verb.Options.Add(hosts);
@@ -76,11 +77,11 @@ internal static class CertVerb
 
     private static Verb CreateGateway(CommandRunner runner)
     {
-        var verb = new Verb("gateway", "Make the certificate with which `wiber gateway` serves other machines.", """
+        var verb = new Verb("gateway", "Create the certificate that `wiber gateway` uses to serve other machines.", """
             Examples:
               wiber cert gateway --host dash.example.org --host 10.0.0.1
             """);
-        Option<string[]> hosts = HostsOption("A name or address under which browsers open it.");
+        Option<string[]> hosts = HostsOption("A host name or IP address that browsers use to reach the gateway.");
         hosts.Required = true;
         Option<int> days = DaysOption();
         verb.Options.Add(hosts);
@@ -101,7 +102,7 @@ internal static class CertVerb
 
     private static Option<string[]> HostsOption(string description) => new("--host")
     {
-        Description = $"{description} May be given several times.",
+        Description = $"{description} Can be repeated.",
         HelpName = "HOST",
     };
 
@@ -110,7 +111,7 @@ internal static class CertVerb
         Func<System.CommandLine.Parsing.ArgumentResult, long?> parse = NumberRule.Whole("--days", DaysMin, DaysMax);
         return new Option<int>("--days")
         {
-            Description = "How long the certificates are valid.",
+            Description = "The validity period of the certificates, in days.",
             HelpName = "DAYS",
             DefaultValueFactory = _ => CertificateMaker.DaysDefault,
             CustomParser = result => (int)(parse(result) ?? CertificateMaker.DaysDefault),
@@ -139,8 +140,8 @@ internal static class CertVerb
             if (_maker.IsNew)
             {
                 _made.AddRange([_maker.AuthorityPath, _maker.AuthorityKeyPath]);
-                Tell($"made {_maker.AuthorityPath}, the authority");
-                Tell($"made {_maker.AuthorityKeyPath}, its key: keep it off the nodes");
+                Tell($"created the CA certificate {_maker.AuthorityPath}");
+                Tell($"created the CA key {_maker.AuthorityKeyPath}; do not store it on the nodes");
             }
         }
 
@@ -148,7 +149,7 @@ internal static class CertVerb
 
         /// <exception cref="CommandException">cluster.toml does not name the node.</exception>
         public NodeConfig Find(string node) => Config.FindNode(node) ?? throw new CommandException(
-            ExitCode.Usage, $"{node} is not in {Config.FilePath}; say with --host where it will be reached");
+            ExitCode.Usage, $"node {node} is not defined in {Config.FilePath}; specify its host name or address with --host");
 
         public void AddNode(string id, string[] hosts) => Add(id, hosts, _maker.MakeNode(Config.Name, id, hosts, _days));
 
@@ -161,13 +162,13 @@ internal static class CertVerb
             if (isChanged)
             {
                 ClusterConfigEditor.AddTls(Config.FilePath, $"{FolderDefault}/{AuthorityName}");
-                Tell($"{Config.FilePath} has [tls] now; restart all nodes together: with and without TLS they do not meet");
+                Tell($"added [tls] to {Config.FilePath}; restart all nodes together, because nodes with and without TLS cannot connect");
             }
             else if (Config.Tls is null)
             {
                 Tell($"""
 
-                    put into {Config.FilePath} (or run `wiber cert --write`), then restart all nodes together:
+                    add the following to {Config.FilePath} (or run `wiber cert --write`), then restart all nodes together:
 
                     [tls]
                     ca = "{FolderDefault}/{AuthorityName}"
@@ -188,14 +189,14 @@ internal static class CertVerb
             if (files is not var (certificate, key))
             {
                 _kept.Add(name);
-                Tell($"kept the certificate of {name}, which is there");
+                Tell($"kept the existing certificate of {name}");
                 return;
             }
 
             _made.AddRange([certificate, key]);
             Tell(string.Create(
                 CultureInfo.InvariantCulture,
-                $"made {certificate} and {key}, for {name} at {string.Join(", ", hosts)}, {_days} days"));
+                $"created {certificate} and {key} for {name} at {string.Join(", ", hosts)}, valid for {_days} days"));
         }
 
         private void Tell(string line)

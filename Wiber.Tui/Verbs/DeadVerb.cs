@@ -14,13 +14,14 @@ namespace Wiber.Tui.Verbs;
 /// <summary><c>wiber dead</c>: shows messages that groups gave up, and sends them back.</summary>
 internal static class DeadVerb
 {
-    private const string TopicNote = "The topic with the dead letters, such as orders.dead.";
+    private const string TopicNote = "The dead-letter topic, such as orders.dead.";
 
     public static Verb Create(CommandRunner runner)
     {
-        var verb = new Verb("dead", "List, show and send back messages that groups gave up.", """
-            A group that asks for it gives a message up after so many attempts (wiber run --attempts). The message is then in a
-            topic of its own, by default TOPIC.dead, with the reason and where it came from. wiber topics delete orders.dead drops all.
+        var verb = new Verb("dead", "List, inspect and redeliver dead-lettered messages.", """
+            A consumer group with an attempt limit (wiber run --attempts) moves a message that keeps failing to a dead-letter topic,
+            by default TOPIC.dead, together with the failure reason and its original position. To discard all dead letters, delete
+            that topic: wiber topics delete orders.dead.
 
             Examples:
               wiber dead list orders.dead
@@ -36,7 +37,8 @@ internal static class DeadVerb
     private static Verb CreateList(CommandRunner runner)
     {
         var verb = new Verb("list", "List the dead letters of a topic.", """
-            With --json: each message as one line, as wiber receive gives it; the reason and the place are in its headers wiber-dead-*.
+            With --json, prints one message per line, like wiber receive. The reason and the original position are in the
+            wiber-dead-* headers.
 
             Examples:
               wiber dead list orders.dead
@@ -76,12 +78,12 @@ internal static class DeadVerb
 
     private static Verb CreateShow(CommandRunner runner)
     {
-        var verb = new Verb("show", "Show one dead letter, with all of its reason.", """
+        var verb = new Verb("show", "Show one dead letter with its full failure reason.", """
             Examples:
               wiber dead show orders.dead 3
             """);
         Argument<string> topic = AddTopic(verb);
-        var offset = new Argument<long>("OFFSET") { Description = "Its offset.", CustomParser = NumberRule.Whole("OFFSET", 0) };
+        var offset = new Argument<long>("OFFSET") { Description = "The message offset.", CustomParser = NumberRule.Whole("OFFSET", 0) };
         verb.Arguments.Add(offset);
         Option<int?> partition = AddPartition(verb);
         runner.Bind(verb, async context =>
@@ -105,10 +107,10 @@ internal static class DeadVerb
 
     private static Verb CreateSendBack(CommandRunner runner)
     {
-        var verb = new Verb("send-back", "Send dead letters back to where they came from.", """
-            The group that gave a message up gets it again, behind what is in the topic by then; other groups pass over it. It is
-            taken out of the dead letters. If it fails half way, do it again: each message is stored once. With --json: where each
-            message is now, as wiber send says it.
+        var verb = new Verb("send-back", "Republish dead letters to their original topic.", """
+            Each message is appended to its original topic and removed from the dead-letter topic. Only the group that dead-lettered
+            it receives it again; other groups skip it. If the command fails partway, run it again: messages are deduplicated. With
+            --json, prints the new position of each message, like wiber send.
 
             Examples:
               wiber dead send-back orders.dead 3 4
@@ -117,11 +119,11 @@ internal static class DeadVerb
         Argument<string> topic = AddTopic(verb);
         var offsets = new Argument<long[]>("OFFSET")
         {
-            Description = "Which of them.",
+            Description = "The offsets of the dead letters to republish.",
             Arity = ArgumentArity.ZeroOrMore,
             CustomParser = ParseOffsets,
         };
-        var all = new Option<bool>("--all") { Description = "All that are there now." };
+        var all = new Option<bool>("--all") { Description = "Republish all dead letters that are currently in the topic." };
         verb.Arguments.Add(offsets);
         verb.Options.Add(all);
         Option<int?> partition = AddPartition(verb);
@@ -129,7 +131,7 @@ internal static class DeadVerb
         {
             if (result.GetResult(all) is null == (result.GetResult(offsets) is not { Tokens.Count: > 0 }))
             {
-                result.AddError("give the offsets of dead letters, or --all");
+                result.AddError("specify either the offsets of the dead letters or --all");
             }
         });
         runner.Bind(verb, async context =>
@@ -152,7 +154,8 @@ internal static class DeadVerb
             if (isKept)
             {
                 context.Error.WriteLine(
-                    $"wiber: some are still in {name} as well: it takes a token of an admin to delete them, or too many are deleted");
+                    $"wiber: some messages were republished but not removed from {name}; removal requires an admin token, and fails if too "
+                    + "many individual messages have already been deleted");
             }
 
             return ExitCode.Done;
@@ -172,7 +175,7 @@ internal static class DeadVerb
         Func<ArgumentResult, long> parse = NumberRule.Whole("--partition", 0);
         var partition = new Option<int?>("--partition", "-p")
         {
-            Description = "The partition, where the topic has several.",
+            Description = "The partition, if the topic has more than one.",
             HelpName = "N",
             CustomParser = result => (int)Math.Min(parse(result), int.MaxValue),
         };
@@ -187,7 +190,7 @@ internal static class DeadVerb
         {
             if (!long.TryParse(result.Tokens[i].Value, NumberStyles.None, CultureInfo.InvariantCulture, out offsets[i]))
             {
-                result.AddError($"OFFSET must be a whole number from 0 on, not \"{result.Tokens[i].Value}\"");
+                result.AddError($"OFFSET must be a non-negative integer, not \"{result.Tokens[i].Value}\"");
                 return null;
             }
         }
@@ -229,7 +232,9 @@ internal static class DeadVerb
             topic, FetchStart.At(offset), 1, partition: partition, cancellationToken: cancellationToken);
         return answer.Messages is [var message] && message.Offset == offset && DeadLetter.Find(message) is { } letter
             ? letter
-            : throw new CommandException(ExitCode.Failed, $"there is no dead letter {offset} in partition {partition} of {topic}");
+            : throw new CommandException(
+                ExitCode.Failed,
+                $"there is no dead letter at offset {offset} in partition {partition} of {topic}; run wiber dead list {topic}");
     }
 
     private static string PlaceOf(DeadLetter letter) =>

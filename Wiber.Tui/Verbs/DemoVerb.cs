@@ -13,18 +13,18 @@ internal static class DemoVerb
     public static Verb Create(CommandRunner runner)
     {
         var verb = new Verb(
-            "demo", "Start a cluster, kill its leader while 1,000 messages are published, and check them all.", """
-            Uses free ports and a temporary folder of its own; no cluster.toml is read, no running cluster is touched. Checks that
-            every acknowledged message is on every node exactly once, at the offset that was acknowledged, as it was sent, in the
-            order of its producer, and that all nodes hold the same log. Exit code 1 and a list of the differences if not. Stops
-            its nodes and deletes its folder, also when interrupted. Takes a few seconds.
+            "demo", "Start a cluster, kill its leader while publishing 1,000 messages, and verify them all.", """
+            Uses free ports and a temporary directory. It does not read cluster.toml or affect a running cluster. It verifies that
+            every acknowledged message is stored on every node exactly once, unchanged, at its acknowledged offset and in producer
+            order, and that all nodes have the same log. Otherwise it lists the differences and exits with code 1. The demo takes a
+            few seconds, and stops its nodes and deletes its directory even if it is interrupted.
 
             Examples:
               wiber demo
-              wiber demo --keep           leaves the folder, to look at the nodes' logs and files
+              wiber demo --keep           keep the directory, to inspect the nodes' logs and files
               wiber demo --json | jq .failoverMs
             """);
-        var keep = new Option<bool>("--keep") { Description = "Leave the folder. The nodes are stopped all the same." };
+        var keep = new Option<bool>("--keep") { Description = "Keep the temporary directory. The nodes are still stopped." };
         verb.Options.Add(keep);
         runner.Bind(verb, context => RunAsync(context, context.Arguments.GetValue(keep)));
         return verb;
@@ -39,7 +39,8 @@ internal static class DemoVerb
         {
             if (isKept)
             {
-                context.Error.WriteLine($"the folder is kept: go on with `wiber up --config {cluster.Config.FilePath}`");
+                context.Error.WriteLine(
+                    $"the directory is kept; to start the cluster again, run `wiber up --config {cluster.Config.FilePath}`");
             }
 
             try
@@ -48,7 +49,7 @@ internal static class DemoVerb
             }
             catch (OperationCanceledException) when (!context.CancellationToken.IsCancellationRequested)
             {
-                throw new CommandException(ExitCode.NoLeader, $"the demo was not done within {DemoTimeout.TotalSeconds:0} s");
+                throw new CommandException(ExitCode.NoLeader, $"the demo did not finish within {DemoTimeout.TotalSeconds:0} s");
             }
         }
 

@@ -13,12 +13,14 @@ internal static class DoctorVerb
 {
     public static Verb Create(CommandRunner runner)
     {
-        var verb = new Verb("doctor", "Look for what is wrong with the cluster and this machine, and say what to do.", """
-            Looks at cluster.toml, runtime, daemon and open file limit; of each node on this machine at ports, folder, space, how
-            long a sync of its disk takes, and its log since the last start; and at the cluster: leader, nodes, how many may still
-            fail, members, lag, same content, clocks, versions. A line a check: ok, warn (it works, and less can go wrong than
-            should) or fail, and what to do. Small files are written into the data folders to measure the disks, and removed.
-            The exit code is 1 if anything failed, 2 if cluster.toml cannot be used, else 0.
+        var verb = new Verb("doctor", "Diagnose problems with the cluster and this machine, and suggest fixes.", """
+            On this machine, checks cluster.toml, the runtime, the node executable and the open file limit. For each local node,
+            checks the ports, data directory, free space, fsync latency, and the log since the last start. For the cluster, checks
+            the leader, nodes, fault tolerance, membership, lag, replica consistency, clocks and versions. To measure the disks, it
+            writes small temporary files to the data directories.
+
+            Prints one line per check: ok, warn (working, but with less margin than it should have) or fail, with a suggested fix.
+            The exit code is 1 if a check failed, 2 if cluster.toml is missing or invalid, and 0 otherwise.
             With --json: {"ok", "findings": [{"result": "ok|warn|fail", "check", "target", "message", "action"}]}.
 
             Examples:
@@ -26,7 +28,7 @@ internal static class DoctorVerb
               wiber doctor --machine && wiber up
               wiber doctor --json | jq -r '.findings[] | select(.result != "ok") | .message'
             """);
-        var machine = new Option<bool>("--machine") { Description = "Look at this machine only; the cluster need not run." };
+        var machine = new Option<bool>("--machine") { Description = "Check only this machine. The cluster does not have to be running." };
         verb.Options.Add(machine);
         runner.Bind(verb, context => RunAsync(context, context.Arguments.GetValue(machine)));
         return verb;
@@ -41,7 +43,7 @@ internal static class DoctorVerb
         }
         catch (ClusterConfigException error)
         {
-            Print(context, [ClusterFinding.Error("Config", "cluster.toml", error.Message, "Mend it, or wiber init.")]);
+            Print(context, [ClusterFinding.Error("Config", "cluster.toml", error.Message, "Fix the file, or create one with wiber init.")]);
             return ExitCode.Usage;
         }
 

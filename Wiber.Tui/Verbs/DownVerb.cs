@@ -14,8 +14,8 @@ internal static class DownVerb
     public static Verb Create(CommandRunner runner)
     {
         var verb = new Verb("down", "Stop all nodes: the followers first, the leader last.", """
-            Messages stay on disk; `wiber up` serves them again. It does no harm to run it twice. A node that does not end in
-            10 seconds is killed, which costs no acknowledged message either. With --json the status document is printed.
+            Messages remain on disk, and are available again after `wiber up`. The command is safe to run twice. A node that does
+            not stop within 10 seconds is killed, which loses no acknowledged messages. With --json, prints the cluster status.
 
             Examples:
               wiber down

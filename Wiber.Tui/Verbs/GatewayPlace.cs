@@ -14,20 +14,20 @@ internal sealed class GatewayPlace
     private readonly Option<IPAddress> _address;
     private readonly Option<bool> _allowPlaintext = new("--allow-plaintext")
     {
-        Description = "Let other machines reach the dashboard without TLS.",
+        Description = "Allow other machines to access the dashboard without TLS.",
     };
 
     private GatewayPlace()
     {
         _port = new Option<int?>("--port")
         {
-            Description = $"The dashboard's port. Default: {GatewayOptions.PortVariable}, else {GatewayOptions.PortDefault}.",
+            Description = $"The dashboard port. Default: {GatewayOptions.PortVariable} if set, otherwise {GatewayOptions.PortDefault}.",
             HelpName = "PORT",
             CustomParser = NumberRule.Port("--port"),
         };
         _address = new Option<IPAddress>("--address")
         {
-            Description = "The address of this machine to listen on. Default: 127.0.0.1, for this machine only.",
+            Description = "The local IP address to listen on. Default: 127.0.0.1, which only this machine can reach.",
             HelpName = "IP",
             DefaultValueFactory = _ => IPAddress.Loopback,
             CustomParser = ParseAddress,
@@ -59,7 +59,7 @@ internal sealed class GatewayPlace
             ? port
             : throw new CommandException(
                 ExitCode.Usage,
-                $"{GatewayOptions.PortVariable} must be a port, 1 to {ushort.MaxValue}, not \"{variable}\"");
+                $"{GatewayOptions.PortVariable} must be a port number from 1 to {ushort.MaxValue}, not \"{variable}\"");
 
     private static IPAddress ParseAddress(ArgumentResult result)
     {

@@ -14,12 +14,12 @@ internal static class GatewayVerb
 {
     public static Verb Create(CommandRunner runner)
     {
-        var verb = new Verb("gateway", "Watch and steer the cluster in a browser.", """
-            Serves the dashboard, the API behind it, and /v1 of the cluster through a client that knows all nodes. Ends with
-            Ctrl+C; nodes go on. Only this machine reaches it, unless --address says otherwise: whoever reaches it can stop nodes
-            and read messages. Other machines reach it over TLS (`wiber cert gateway`), or in the clear with --allow-plaintext.
-            Where the cluster has API tokens, it wants one of an admin; browsers ask for it as a password. With --json: {"url"},
-            as soon as it listens.
+        var verb = new Verb("gateway", "Serve a web dashboard to monitor and control the cluster.", """
+            Serves the dashboard and its API, and proxies the cluster's /v1 API with failover across all nodes. Press Ctrl+C to stop
+            the gateway; the nodes keep running. By default only this machine can connect, because anyone with access can stop nodes
+            and read messages. With --address, other machines connect over TLS (see `wiber cert gateway`), or without encryption if
+            you add --allow-plaintext. If the cluster uses API tokens, the gateway requires an admin token, which browsers prompt
+            for as a password. With --json, prints {"url"} as soon as it is listening.
 
             Examples:
               wiber gateway
@@ -50,13 +50,13 @@ internal static class GatewayVerb
             string url = gateway.Address.GetLeftPart(UriPartial.Authority);
             context.Output.WriteLine(context.IsJson
                 ? JsonLine.Of(new GatewayDocument(url))
-                : $"dashboard: {url}    Ctrl+C ends it, nodes go on");
+                : $"dashboard: {url}    Ctrl+C stops the dashboard; the nodes keep running");
             await context.Output.FlushAsync(context.CancellationToken);
             if (!IPAddress.IsLoopback(address) && options.Cluster.Security.Tokens is null)
             {
                 context.Error.WriteLine(string.Create(
                     CultureInfo.InvariantCulture,
-                    $"whoever reaches port {port} of this machine can stop its nodes and read its messages"));
+                    $"warning: anyone who can reach port {port} on this machine can stop nodes and read messages"));
             }
 
             await TellProblemsAsync(context, options.Cluster);

@@ -24,9 +24,9 @@ internal static class GroupsVerb
             "groups",
             "List, describe, reset and delete consumer groups.",
             """
-            Alone it lists them. A group is made when its first member joins: wiber receive TOPIC --group NAME. KIND is kafka where
-            the members are Kafka clients. With --json:
-            {"groups": [{"group", "kind", "state", "generation", "memberCount", "offsetCount"}]}.
+            Without a subcommand, lists the groups. A group is created when its first member joins: wiber receive TOPIC --group
+            NAME. KIND is kafka if the members are Kafka clients.
+            With --json: {"groups": [{"group", "kind", "state", "generation", "memberCount", "offsetCount"}]}.
 
             Examples:
               wiber groups
@@ -41,9 +41,10 @@ internal static class GroupsVerb
                     : GroupsText.Of(groups, context.Palette);
             },
             verbs.CreateDescribe(
-                "Show a group's members, and how far it is in each partition.",
+                "Show a group's members, and its offset and lag in each partition.",
                 $"""
-                LAG is how many messages the group has before it. {ResultNote}
+                LAG is the number of messages that the group has not consumed yet.
+                {ResultNote}
 
                 Examples:
                   wiber groups describe billing
@@ -51,21 +52,22 @@ internal static class GroupsVerb
                 (client, group, cancellationToken) => client.GetGroupAsync(group, cancellationToken)),
             CreateReset(runner, verbs),
             verbs.CreateDelete(
-                "Forget a group and where it is.",
+                "Delete a group and its committed offsets.",
                 """
-                Only while the group has no members. Asks first; --yes does not.
+                The group must have no members. Asks for confirmation unless you specify --yes.
 
                 Examples:
                   wiber groups delete billing
                 """,
-                group => $"Forget group {group} and its offsets?",
+                group => $"Delete group {group} and its committed offsets?",
                 (client, group, cancellationToken) => client.DeleteGroupAsync(group, cancellationToken)));
     }
 
     private static Verb CreateReset(CommandRunner runner, NamedVerbs<GroupDescription> verbs)
     {
-        var verb = new Verb("reset", "Set where a group goes on in a topic.", $"""
-            Only while the group has no members. {ResultNote}
+        var verb = new Verb("reset", "Reset a group's offsets in a topic.", $"""
+            The group must have no members.
+            {ResultNote}
 
             Examples:
               wiber groups reset billing --topic orders --to earliest
@@ -77,12 +79,12 @@ internal static class GroupsVerb
         Func<ArgumentResult, long> parsePartition = NumberRule.Whole("--partition", 0);
         var partition = new Option<int?>("--partition", "-p")
         {
-            Description = "One partition. Default: all of the topic.",
+            Description = "Reset only this partition. Default: all partitions of the topic.",
             HelpName = "N",
             CustomParser = result => (int)Math.Min(parsePartition(result), int.MaxValue),
         };
-        var to = new Option<string?>("--to") { Description = "earliest, latest or an offset.", HelpName = "earliest|latest|N" };
-        Option<DateTimeOffset?> since = FilterOptions.Time("--since", "To the first message of this time or later.");
+        var to = new Option<string?>("--to") { Description = "The new position or offset.", HelpName = "earliest|latest|N" };
+        Option<DateTimeOffset?> since = FilterOptions.Time("--since", "Reset to the first message at or after this time.");
         foreach (Option option in (Option[])[topic, partition, to, since])
         {
             verb.Options.Add(option);
@@ -92,12 +94,12 @@ internal static class GroupsVerb
         {
             if (result.GetResult(to) is null == result.GetResult(since) is null)
             {
-                result.AddError("give one of --to and --since");
+                result.AddError("specify exactly one of --to and --since");
             }
 
             if (result.GetValue(to) is { } place && place is not ("earliest" or "latest") && !IsOffset(place, out _))
             {
-                result.AddError($"--to must be earliest, latest or an offset from 0 on, not \"{place}\"");
+                result.AddError($"--to must be earliest, latest or a non-negative offset, not \"{place}\"");
             }
         });
         runner.Bind(verb, async context =>

@@ -24,7 +24,7 @@ internal static class HistoryVerb
         var topic = new Argument<string>("TOPIC") { Description = "The topic." };
         var count = new Argument<long>("N")
         {
-            Description = "How many messages.",
+            Description = "The number of messages to print.",
             DefaultValueFactory = _ => CountDefault,
             CustomParser = NumberRule.Whole("N", 1),
         };

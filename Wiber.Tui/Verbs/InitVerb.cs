@@ -15,19 +15,19 @@ internal static class InitVerb
 
     public static Verb Create(CommandRunner runner)
     {
-        var verb = new Verb("init", "Write a cluster.toml that describes three nodes on this machine.", """
-            Writes ./cluster.toml, or the file that --config names. A file that exists is left alone unless --force is given.
-            The nodes get the ports 9101 to 9103, and 1000 more for their peers; where one of them is in use, the next free ones.
-            With --kafka they also serve Kafka clients, on 9092 to 9094 or the next free ones.
-            With --json: {"file", "overwritten", "ports", "kafkaPorts"}; the last only with --kafka.
+        var verb = new Verb("init", "Create a cluster.toml for a three-node cluster on this machine.", """
+            Writes ./cluster.toml, or the file specified by --config. An existing file is replaced only with --force. The nodes use
+            client ports 9101 to 9103, and peer ports that are 1000 higher. If one of these is in use, the next free ports are
+            chosen. With --kafka, the nodes also serve Kafka clients on ports 9092 to 9094, or the next free ports.
+            With --json: {"file", "overwritten", "ports", "kafkaPorts"}. "kafkaPorts" is present only with --kafka.
 
             Examples:
               wiber init && wiber up
               wiber init --kafka
               wiber init --config /srv/wiber/cluster.toml
             """);
-        var force = new Option<bool>("--force") { Description = "Replace a file that exists." };
-        var kafka = new Option<bool>("--kafka") { Description = "Give the nodes ports for Kafka clients." };
+        var force = new Option<bool>("--force") { Description = "Overwrite an existing file." };
+        var kafka = new Option<bool>("--kafka") { Description = "Enable a port for Kafka clients on each node." };
         verb.Options.Add(force);
         verb.Options.Add(kafka);
         runner.Bind(
@@ -41,7 +41,7 @@ internal static class InitVerb
         bool exists = File.Exists(path);
         if (exists && !isForced)
         {
-            throw new CommandException(ExitCode.Usage, $"{path} exists; --force replaces it");
+            throw new CommandException(ExitCode.Usage, $"{path} already exists; add --force to overwrite it");
         }
 
         Directory.CreateDirectory(Path.GetDirectoryName(path)!);

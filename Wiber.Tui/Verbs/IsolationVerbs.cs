@@ -18,7 +18,7 @@ internal static class IsolationVerbs
     {
         var from = new Option<string[]?>("--from")
         {
-            Description = "A node to cut it off from; may be repeated. Default: all others.",
+            Description = "A node to isolate it from. Can be repeated. Default: all other nodes.",
             HelpName = "NODE",
             Arity = ArgumentArity.OneOrMore,
             AllowMultipleArgumentsPerToken = false,
@@ -26,11 +26,12 @@ internal static class IsolationVerbs
         return Create(
             runner,
             "cut",
-            "Cut a node off from the others, as a broken network would.",
+            "Isolate a node from the others to simulate a network partition.",
             $"""
-            Nothing that nodes say to each other passes any more between it and them, in both directions; clients reach it as
-            before. A leader that is cut off from a majority stops leading. It replaces what the node was cut off from, and lasts
-            until `wiber heal` or a restart of the node. Nodes take this only from their own machine. {JsonNote}
+            Blocks all traffic between the node and those peers, in both directions. Clients can still reach the node. A leader that
+            is isolated from the majority steps down. The command replaces any previous isolation of the node, and lasts until
+            `wiber heal` or until the node restarts. A node accepts this command only from its own machine.
+            {JsonNote}
 
             Examples:
               wiber cut n1; wiber status
@@ -45,9 +46,10 @@ internal static class IsolationVerbs
     public static Verb CreateHeal(CommandRunner runner) => Create(
         runner,
         "heal",
-        "Let a node reach the others again that was cut off.",
+        "Reconnect a node that was isolated with wiber cut.",
         $"""
-        A node that was cut off by another one's cut is healed there. {JsonNote}
+        Heal the node that was named in `wiber cut`. For example, after `wiber cut n1 --from n2`, heal n1, not n2.
+        {JsonNote}
 
         Examples:
           wiber heal n1
@@ -64,7 +66,7 @@ internal static class IsolationVerbs
         Func<WiberClient, Uri, CommandContext, Task<NodeIsolation>> change)
     {
         var verb = new Verb(name, description, notes);
-        var node = new Argument<string>("NODE") { Description = "The node's id in cluster.toml, such as n1." };
+        var node = new Argument<string>("NODE") { Description = "The node ID in cluster.toml, such as n1." };
         verb.Arguments.Add(node);
         if (option is not null)
         {
@@ -85,5 +87,5 @@ internal static class IsolationVerbs
 
     private static string Describe(NodeIsolation node) => node.IsolatedFrom is { Count: > 0 } peers
         ? $"{node.Node} is cut off from {string.Join(", ", peers)}"
-        : $"{node.Node} is cut off from nobody";
+        : $"{node.Node} is not cut off from any node";
 }

@@ -17,9 +17,9 @@ internal static class LogsVerb
     public static Verb Create(CommandRunner runner)
     {
         var verb = new Verb("logs", "Print the last lines of a node's log, or follow it.", """
-            Works on this machine, whether the node runs or not. Following goes on when the node starts a new file. On a terminal
-            control characters are written out. A node that logs in JSON ([log] format in cluster.toml) is shown like any other,
-            unless --raw asks for the lines as they are in the file. With --json: {"node", "line"}, a line of the log a line.
+            Reads the log file on this machine, whether or not the node is running. --follow continues across log rotation. On a
+            terminal, control characters are escaped. JSON logs ([log] format in cluster.toml) are displayed as text unless you
+            specify --raw. With --json, prints {"node", "line"} for each log line.
 
             Examples:
               wiber logs n1
@@ -27,16 +27,16 @@ internal static class LogsVerb
               wiber logs n1 --follow
               wiber logs n1 --raw --follow | jq 'select(.level == "WRN")'
             """);
-        var node = new Argument<string>("NODE") { Description = "The node's id in cluster.toml, such as n1." };
-        var follow = new Option<bool>("--follow", "-f") { Description = "Go on with new lines as they come, until interrupted." };
+        var node = new Argument<string>("NODE") { Description = "The node ID in cluster.toml, such as n1." };
+        var follow = new Option<bool>("--follow", "-f") { Description = "Keep printing new lines until interrupted." };
         var tail = new Option<long>("--tail", "-n")
         {
-            Description = "Begin with so many of the last lines.",
+            Description = "Start with the last N lines.",
             HelpName = "N",
             DefaultValueFactory = _ => TailDefault,
             CustomParser = NumberRule.Whole("--tail", 0),
         };
-        var raw = new Option<bool>("--raw") { Description = "Print lines as they are in the file, also those in JSON." };
+        var raw = new Option<bool>("--raw") { Description = "Print lines exactly as they are in the file, including JSON lines." };
         verb.Arguments.Add(node);
         verb.Options.Add(follow);
         verb.Options.Add(tail);
@@ -78,7 +78,7 @@ internal static class LogsVerb
         catch (Exception error) when (error is FileNotFoundException or DirectoryNotFoundException)
         {
             throw new CommandException(
-                ExitCode.Failed, $"{node.Id} has no log yet: there is no {NodeFiles.ConsoleLog(node.DataDirectory)}");
+                ExitCode.Failed, $"{node.Id} has no log yet: {NodeFiles.ConsoleLog(node.DataDirectory)} does not exist");
         }
     }
 

@@ -12,8 +12,8 @@ namespace Wiber.Tui.Verbs;
 internal static class MemberVerbs
 {
     private const string ResultNote = """
-        With --json: {"id", "outcome": "added|removed|was_no_member", "role", "pid", "dataDirectory"}, and what is done on the way
-        goes to standard error.
+        With --json: {"id", "outcome": "added|removed|was_no_member", "role", "pid", "dataDirectory"}. Progress is then written
+        to standard error.
         """;
 
     public static Verb Create(CommandRunner runner)
@@ -32,26 +32,27 @@ internal static class MemberVerbs
 
     private static Verb CreateAdd(CommandRunner runner)
     {
-        var verb = new Verb("add", "Take a node into the running cluster.", $"""
-            Writes the node into cluster.toml behind the others, starts it, asks the leader to take it in, and waits until it has
-            the log and votes. A node that cluster.toml names already is taken as it stands there. If the cluster refuses,
-            cluster.toml is put back as it was and the node stopped. One node at a time is added or removed. {ResultNote}
+        var verb = new Verb("add", "Add a node to the running cluster.", $"""
+            Appends the node to cluster.toml, starts it, asks the leader to add it, and waits until it has caught up and become a
+            voter. If cluster.toml already defines the node, that definition is used. If the cluster rejects the change,
+            cluster.toml is restored and the node is stopped. Only one node can be added or removed at a time.
+            {ResultNote}
 
             Examples:
               wiber node add n4
               wiber node add n4 --learner
-              wiber node add n4 --host 10.0.0.4 --port 9101 --no-start      runs on another machine already
+              wiber node add n4 --host 10.0.0.4 --port 9101 --no-start      already running on another machine
             """);
-        var id = new Argument<string>("ID") { Description = "The new node's id." };
+        var id = new Argument<string>("ID") { Description = "The ID of the new node." };
         var host = new Option<string?>("--host")
         {
-            Description = "Name or address at which it is reached. Default: that of the last node.",
+            Description = "The host name or IP address of the node. Default: the host of the last node.",
             HelpName = "HOST",
         };
-        Option<int?> port = PortOption("--port", "Its port for clients. Default: the next free one behind those of the others.");
-        Option<int?> peerPort = PortOption("--peer-port", "Its port for the other nodes. Default: 1000 over the other.");
-        var learner = new Option<bool>("--learner") { Description = "It gets all messages and serves reads, and never votes." };
-        var noStart = new Option<bool>("--no-start") { Description = "Do not start it: it runs already, here or elsewhere." };
+        Option<int?> port = PortOption("--port", "The client port. Default: the next free port after those of the other nodes.");
+        Option<int?> peerPort = PortOption("--peer-port", "The port for traffic between nodes. Default: the client port plus 1000.");
+        var learner = new Option<bool>("--learner") { Description = "Add a learner, which replicates and serves reads but never votes." };
+        var noStart = new Option<bool>("--no-start") { Description = "Do not start the node, because it is already running." };
         verb.Arguments.Add(id);
         foreach (Option option in (Option[])[host, port, peerPort, learner, noStart])
         {
@@ -75,16 +76,17 @@ internal static class MemberVerbs
 
     private static Verb CreateRemove(CommandRunner runner)
     {
-        var verb = new Verb("remove", "Take a node out of the running cluster.", $"""
-            Asks the leader to let the node go, stops its process if it runs on this machine, and takes it out of cluster.toml. A
-            leader hands over first. Its files are left where they are. Refused if the nodes that are left could not go on: if no
-            majority of them is up. {ResultNote}
+        var verb = new Verb("remove", "Remove a node from the running cluster.", $"""
+            Asks the leader to remove the node, stops its process if it runs on this machine, and removes it from cluster.toml. If
+            the node is the leader, it transfers leadership first. Its files are not deleted. The command fails unless a majority of
+            the remaining nodes is up.
+            {ResultNote}
 
             Examples:
               wiber node remove n4
               wiber node remove $(wiber status --json | jq -r .leader)
             """);
-        var id = new Argument<string>("ID") { Description = "The node's id." };
+        var id = new Argument<string>("ID") { Description = "The node ID." };
         verb.Arguments.Add(id);
         runner.Bind(verb, context => ReportAsync(
             context,
@@ -98,12 +100,13 @@ internal static class MemberVerbs
 
     private static Verb CreateList(CommandRunner runner)
     {
-        var verb = new Verb("list", "Show who belongs to the cluster.", """
-            What the cluster itself has in its log, whatever cluster.toml says. The leader is marked with *. ROLE is voter,
-            joining (gets the log and votes when it has it) or learner (never votes). MATCH is the last log index that the leader
-            knows the node to have, ACTIVE whether it heard of the node not long ago. DISK changes when a node comes back without
-            its files. With --json: {"cluster", "node", "leader", "index", "committed", "commitIndex", "nodes": [{"id", "disk",
-            "role", "host", "port", "peerPort", "url", "matchIndex", "active"}]}.
+        var verb = new Verb("list", "List the members of the cluster.", """
+            Shows the membership recorded in the cluster's log, which can differ from cluster.toml. The leader is marked with *.
+            ROLE is voter, joining (becomes a voter when it has caught up) or learner (never votes). MATCH is the last log index
+            that the leader knows is replicated to the node. ACTIVE shows whether the leader has heard from the node recently. DISK
+            changes when a node restarts without its data.
+            With --json: {"cluster", "node", "leader", "index", "committed", "commitIndex", "nodes": [{"id", "disk", "role", "host",
+            "port", "peerPort", "url", "matchIndex", "active"}]}.
 
             Examples:
               wiber node list

@@ -34,8 +34,8 @@ internal static class ConsistencyOption
     {
         var option = new Option<string?>("--consistency")
         {
-            Description = "What is read: what the node that answers has, what the leader has, or everything acknowledged before. "
-                + "Default: local, asking the leader first.",
+            Description = "The read consistency: the state of the responding node (local), the state of the leader (leader), or everything "
+                + "acknowledged before the read (linearizable). Default: local, trying the leader first.",
             HelpName = "local|leader|linearizable",
         };
         option.AcceptOnlyFromAmong("local", "leader", "linearizable");
@@ -70,13 +70,13 @@ internal static class HeaderOption
             int equals = token.Value.IndexOf('=', StringComparison.Ordinal);
             if (equals <= 0)
             {
-                result.AddError($"--header \"{token.Value}\" is not NAME=VALUE");
+                result.AddError($"--header must have the form NAME=VALUE, not \"{token.Value}\"");
                 return null;
             }
 
             if (!headers.TryAdd(token.Value[..equals], token.Value[(equals + 1)..]))
             {
-                result.AddError($"--header {token.Value[..equals]} is given twice");
+                result.AddError($"--header {token.Value[..equals]} is specified more than once");
                 return null;
             }
         }
@@ -88,7 +88,7 @@ internal static class HeaderOption
 /// <summary>The option <c>--key-base64 BASE64</c>, for keys that are no text.</summary>
 internal static class KeyBytesOption
 {
-    public const string OneKey = "a message has one key; give --key or --key-base64";
+    public const string OneKey = "--key and --key-base64 cannot be used together; specify only one";
 
     public static Option<ReadOnlyMemory<byte>?> Create(string description) => new("--key-base64")
     {
@@ -103,7 +103,7 @@ internal static class KeyBytesOption
                 return bytes.AsMemory(0, count);
             }
 
-            result.AddError($"--key-base64 \"{text}\" is not base64");
+            result.AddError($"--key-base64 \"{text}\" is not valid base64");
             return null;
         },
     };
@@ -113,18 +113,18 @@ internal static class KeyBytesOption
 internal sealed class FilterOptions
 {
     private readonly Option<int?> _partition;
-    private readonly Option<string?> _sender = Text("--sender", "NAME", "Only messages of this sender.", "-s");
+    private readonly Option<string?> _sender = Text("--sender", "NAME", "Only messages from this sender.", "-s");
     private readonly Option<string?> _recipient = Text("--recipient", "NAME", "Only messages for this recipient.", "-r");
     private readonly Option<string?> _key = Text("--key", "KEY", "Only messages with this key.", "-k");
     private readonly Option<ReadOnlyMemory<byte>?> _keyBytes =
-        KeyBytesOption.Create("Only messages with this key, which is no text.");
+        KeyBytesOption.Create("Only messages with this binary key, given in base64.");
 
-    private readonly Option<string?> _id = Text("--id", "ID", "Only the message with this id.");
+    private readonly Option<string?> _id = Text("--id", "ID", "Only the message with this ID.");
     private readonly Option<string?> _text = Text(
-        "--text", "TEXT", "Only messages with this text in them; the case of A to Z does not matter.");
+        "--text", "TEXT", "Only messages that contain this text. Case-insensitive for the letters A to Z.");
 
     private readonly Option<Dictionary<string, string>?> _headers =
-        HeaderOption.Create("Only messages with this header; may be repeated.");
+        HeaderOption.Create("Only messages with this header. Can be repeated.");
 
     private readonly Option<DateTimeOffset?> _until = Time("--until", "Only messages before this time.");
 
@@ -133,7 +133,7 @@ internal sealed class FilterOptions
         Func<ArgumentResult, long> parse = NumberRule.Whole("--partition", 0);
         _partition = new Option<int?>("--partition", "-p")
         {
-            Description = "Only this partition. Default: all, in the order in which messages were stored.",
+            Description = "Only this partition. Default: all partitions, in the order in which messages were stored.",
             HelpName = "N",
             CustomParser = result => (int)Math.Min(parse(result), int.MaxValue),
         };
@@ -174,7 +174,7 @@ internal sealed class FilterOptions
     /// <summary>An option that is a time: RFC 3339, or how long ago, such as 90s or 2h.</summary>
     public static Option<DateTimeOffset?> Time(string name, string description) => new(name)
     {
-        Description = $"{description} RFC 3339, or how long ago: 2026-01-31T12:00:00Z, 90s, 2h.",
+        Description = $"{description} Use an RFC 3339 timestamp (2026-01-31T12:00:00Z) or an age (90s, 2h).",
         HelpName = "TIME",
         CustomParser = result =>
         {
@@ -189,7 +189,7 @@ internal sealed class FilterOptions
                 return time;
             }
 
-            result.AddError($"{name} must be a time such as 2026-01-31T12:00:00Z, or how long ago such as 90s or 2h, not \"{text}\"");
+            result.AddError($"{name} must be a timestamp such as 2026-01-31T12:00:00Z, or an age such as 90s or 2h, not \"{text}\"");
             return null;
         },
     };
@@ -206,14 +206,14 @@ internal sealed class OrderOptions
 
     private readonly Option<string?> _order = new("--order")
     {
-        Description = "log: as they were stored. timestamp: by their senders' times, corrected where a sender said how its clock "
-            + "stands; what comes too late for its place is marked. Default: log.",
+        Description = "log is the order in which messages were stored. timestamp sorts by sender timestamp, corrected for the sender's "
+            + "clock offset if it reported one, and marks messages that arrive too late to be sorted. Default: log.",
         HelpName = "log|timestamp",
     };
 
     private readonly Option<long?> _window = new("--window")
     {
-        Description = "With --order timestamp: how long to hold a message back for others that belong in front of it, up to 1m. "
+        Description = "With --order timestamp: how long to buffer a message to wait for messages with earlier timestamps, up to 1m. "
             + "Default: 5s.",
         HelpName = "TIME",
         CustomParser = QuantityRule.Time("--window", WindowMsMax),
@@ -236,7 +236,7 @@ internal sealed class OrderOptions
         bool isByTime = result.GetResult(_order)?.Tokens is [{ Value: ByTime }];
         if (result.GetResult(_window) is not null && !isByTime)
         {
-            result.AddError("--window goes with --order timestamp");
+            result.AddError("--window requires --order timestamp");
         }
     }
 

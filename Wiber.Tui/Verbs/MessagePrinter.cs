@@ -10,11 +10,11 @@ internal static class MessagePrinter
 {
     /// <summary>Help on what is printed.</summary>
     public const string Notes = """
-        A message is printed as [2026-11-21 03:04:05.123] sender: text, the time in UTC, without "sender: " if it has none. On a
-        terminal control characters are written out (\n, \x1b), so no message can steer the terminal; into a pipe or file they go
-        as they are. Bytes are shown in base64, and a payload that is null as (null). With --order timestamp the time is the
-        sender's, corrected, and what came too late for its place has "(late) " in front of its text. With --json a message is
-        printed as one line of JSON.
+        Each message is printed as [2026-11-21 03:04:05.123] sender: text. The time is in UTC, and "sender: " is omitted if
+        there is no sender. On a terminal, control characters are escaped (\n, \x1b), so that a message cannot control the
+        terminal. In a pipe or file they are written unchanged. Binary payloads are shown in base64, and a null payload as
+        (null). With --order timestamp, the time is the corrected sender timestamp, and a message that arrived too late to be
+        sorted is prefixed with "(late) ". With --json, each message is printed as one line of JSON.
         """;
 
     /// <summary>Prints messages until they end or there were enough.</summary>
@@ -33,7 +33,7 @@ internal static class MessagePrinter
         long? countMax,
         bool isByTime = false) =>
         context.Streams.IsOutputClosed
-            ? throw new CommandException(ExitCode.Usage, "standard output is closed; there is nowhere to print messages")
+            ? throw new CommandException(ExitCode.Usage, "cannot print messages because standard output is closed")
             : LinePrinter.PrintAsync(
                 output,
                 messages,

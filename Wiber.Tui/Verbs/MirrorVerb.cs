@@ -19,33 +19,38 @@ internal static class MirrorVerb
 
     public static Verb Create(CommandRunner runner)
     {
-        var verb = new Verb("mirror", "Copy topics to another cluster, of Wiber or of Apache Kafka, while both are in use.", """
-            A cluster is a cluster.toml, or a Kafka cluster: kafka://BROKER:PORT,BROKER:PORT, or a file NAME.properties with settings of
-            librdkafka. Kafka clusters take the tool Wiber.Kafka.
+        var verb = new Verb("mirror", "Copy topics between Wiber or Apache Kafka clusters while both are in use.", """
+            CLUSTER is a cluster.toml file, kafka://BROKER:PORT,BROKER:PORT, or a librdkafka properties file NAME.properties. Kafka
+            clusters require the Wiber.Kafka tool.
 
-            Topics that the target does not have are made. Partitions, keys, headers and times stay, and each copy has its offset of the
-            source in the header wiber-mirror-offset. By that the copying goes on where it ended, however it ended: start it again. It ends
-            when everything is copied, reads all of it from both sides, and compares. With --follow it goes on with what comes until Ctrl+C.
+            Topics that are missing on the target are created. Partitions, keys, headers and timestamps are preserved. Each copy
+            carries its source offset in the header wiber-mirror-offset, so after any interruption you can run the command again to
+            resume. When everything is copied, the command reads both clusters and compares them. With --follow, it keeps copying
+            new messages until you press Ctrl+C.
 
-            Exit code 1 says that the comparison found something. With --json: {"topics": [{"topic", "partition", "count", "missingCount",
-            "repeatedCount", "differentCount", "hash", "firstFault"}], "copiedCount", "groups": [...]}.
+            The exit code is 1 if the comparison finds differences.
+            With --json: {"topics": [{"topic", "partition", "count", "missingCount", "repeatedCount", "differentCount", "hash",
+            "firstFault"}], "copiedCount", "groups": [...]}.
 
             Examples:
               wiber mirror --from cluster.toml --to kafka://broker1:9092
               wiber mirror --from kafka://broker1:9092 --to cluster.toml --topic orders --topic prices
               wiber mirror --from cluster.toml --to client.properties --groups --follow
             """);
-        Option<string> from = ClusterOption("--from", "Where the messages are.");
-        Option<string> to = ClusterOption("--to", "Where they go.");
+        Option<string> from = ClusterOption("--from", "The source cluster.");
+        Option<string> to = ClusterOption("--to", "The target cluster.");
         var topics = new Option<string[]>("--topic")
         {
-            Description = "Only this topic; may be given several times. Default: all.",
+            Description = "Copy only this topic. Can be repeated. Default: all topics.",
             HelpName = "TOPIC",
             DefaultValueFactory = _ => [],
         };
-        var groups = new Option<bool>("--groups") { Description = "Let consumer groups go on at the target where they are." };
-        var follow = new Option<bool>("--follow", "-f") { Description = "Go on with new messages as they come." };
-        var noCheck = new Option<bool>("--no-check") { Description = "Do not compare at the end." };
+        var groups = new Option<bool>("--groups")
+        {
+            Description = "Also copy consumer group offsets, so that groups can resume on the target.",
+        };
+        var follow = new Option<bool>("--follow", "-f") { Description = "Keep copying new messages as they arrive." };
+        var noCheck = new Option<bool>("--no-check") { Description = "Skip the final comparison." };
         foreach (Option option in (Option[])[from, to, topics, groups, follow, noCheck])
         {
             verb.Options.Add(option);
@@ -158,7 +163,12 @@ internal static class MirrorVerb
             context.Output.WriteLine(line);
         }
 
-        string groupsPart = groups.Count switch { 0 => "", 1 => "; 1 group goes on at the target", _ => $"; {groups.Count} groups go on at the target" };
+        string groupsPart = groups.Count switch
+        {
+            0 => "",
+            1 => "; offsets of 1 group copied",
+            _ => $"; offsets of {groups.Count} groups copied",
+        };
         context.Output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{copied:N0} messages copied{groupsPart}"));
     }
 }

@@ -60,7 +60,7 @@ internal sealed class NamedVerbs<T>(
     {
         var verb = new Verb("delete", summary, notes);
         Argument<string> name = AddName(verb);
-        var yes = new Option<bool>("--yes", "-y") { Description = "Do not ask." };
+        var yes = new Option<bool>("--yes", "-y") { Description = "Do not ask for confirmation." };
         verb.Options.Add(yes);
         runner.Bind(verb, async context =>
         {

@@ -14,22 +14,25 @@ internal static class NodeVerbs
         """;
 
     public static Verb CreateStart(CommandRunner runner) => Create(runner, "start", "Start a node.", $"""
-        A node that runs already is left as it is. {JsonNote}
+        Does nothing if the node is already running.
+        {JsonNote}
 
         Examples:
           wiber start n1
         """, StartAsync);
 
-    public static Verb CreateStop(CommandRunner runner) => Create(runner, "stop", "Stop a node in good order.", $"""
-        A node that does not end in 10 seconds is killed. {JsonNote}
+    public static Verb CreateStop(CommandRunner runner) => Create(runner, "stop", "Stop a node gracefully.", $"""
+        A node that does not stop within 10 seconds is killed.
+        {JsonNote}
 
         Examples:
           wiber stop n1
         """, StopAsync);
 
     public static Verb CreateKill(CommandRunner runner) => Create(
-        runner, "kill", "End a node at once, as a crash would (SIGKILL).", $"""
-        No acknowledged message is lost by it. {JsonNote}
+        runner, "kill", "Kill a node immediately (SIGKILL) to simulate a crash.", $"""
+        No acknowledged message is lost.
+        {JsonNote}
 
         Examples:
           wiber kill n1; wiber status
@@ -44,7 +47,7 @@ internal static class NodeVerbs
         Func<NodeProcess, CancellationToken, Task<NodeActionResult>> act)
     {
         var verb = new Verb(name, description, notes);
-        var node = new Argument<string>("NODE") { Description = "The node's id in cluster.toml, such as n1." };
+        var node = new Argument<string>("NODE") { Description = "The node ID in cluster.toml, such as n1." };
         verb.Arguments.Add(node);
         runner.Bind(verb, async context =>
         {

@@ -19,11 +19,16 @@ internal static class ReceiveVerb
     public static Verb Create(CommandRunner runner)
     {
         var verb = new Verb("receive", "Print the messages of a topic, follow it, or consume it in a group.", $"""
-            Without --follow: from the first message to the last one there is. With --follow: what is published from now on, until
-            interrupted, and on a terminal the last {ShownCount} messages before it; goes on over failures of nodes without losing or
-            repeating a message, and waits for a topic that does not exist yet. With --group: shares the partitions with the other members of the group, goes on where the group is, and
-            commits what was printed; until interrupted or --max. A message that was printed and not yet committed when the
-            process dies is delivered to the group again; with --at-most-once it is not.
+            By default, prints the topic from the first message to its current end.
+
+            With --follow, prints newly published messages until interrupted. On a terminal, it first prints the last {ShownCount}
+            messages. It continues through node failures without losing or repeating a message, and waits for the topic if it does
+            not exist yet.
+
+            With --group, shares the partitions with the other members of the group, resumes from the committed offsets, and commits
+            the messages it has printed. It runs until interrupted or until --max is reached. If the process dies after printing a
+            message but before committing it, the message is redelivered, unless you specify --at-most-once.
+
             {MessagePrinter.Notes}
 
             Examples:
@@ -38,28 +43,28 @@ internal static class ReceiveVerb
         var topic = new Argument<string>("TOPIC") { Description = "The topic." };
         var from = new Option<FetchStart?>("--from")
         {
-            Description = "Where to begin: earliest, latest, or an offset (of --partition, where there are several). "
-                + "Default: latest with --follow, else earliest. With --group only where the group never committed, and all of "
-                + "partitions that came after it.",
+            Description = "Where to start: earliest, latest or an offset. An offset requires --partition if the topic has several. With "
+                + "--group, applies only if the group has no committed offset, and partitions added later are read from the start. "
+                + "Default: latest with --follow, otherwise earliest.",
             HelpName = "earliest|latest|N",
             CustomParser = ParseStart,
         };
-        Option<DateTimeOffset?> since = FilterOptions.Time("--since", "Begin with the first message of this time or later.");
+        Option<DateTimeOffset?> since = FilterOptions.Time("--since", "Start with the first message at or after this time.");
         Func<ArgumentResult, long> parseMax = NumberRule.Whole("--max", 1);
         var max = new Option<long?>("--max", "-n")
         {
-            Description = "End after so many messages.",
+            Description = "Exit after N messages.",
             HelpName = "N",
             CustomParser = result => parseMax(result),
         };
-        var follow = new Option<bool>("--follow", "-f") { Description = "Go on with new messages as they come." };
+        var follow = new Option<bool>("--follow", "-f") { Description = "Keep printing new messages as they arrive." };
         var group = new Option<string?>("--group", "-g") { Description = "Consume as a member of this group.", HelpName = "GROUP" };
         var member = new Option<string?>("--member")
         {
-            Description = "The member's name. Who comes back under it keeps its partitions. Default: one of its own.",
+            Description = "The member name. A consumer that rejoins with the same name keeps its partitions. Default: a generated name.",
             HelpName = "NAME",
         };
-        var atMostOnce = new Option<bool>("--at-most-once") { Description = "With --group: commit a message before it is printed." };
+        var atMostOnce = new Option<bool>("--at-most-once") { Description = "With --group: commit each message before it is printed." };
         Option<string?> consistency = ConsistencyOption.Create();
         var order = new OrderOptions();
         var filters = new FilterOptions();
@@ -76,17 +81,17 @@ internal static class ReceiveVerb
         {
             if (result.GetResult(from) is not null && result.GetResult(since) is not null)
             {
-                result.AddError("--from and --since both say where to begin; give one of them");
+                result.AddError("--from and --since cannot be used together; specify only one start position");
             }
 
             if (result.GetResult(group) is null && (result.GetResult(member) ?? result.GetResult(atMostOnce)) is not null)
             {
-                result.AddError("--member and --at-most-once go with --group");
+                result.AddError("--member and --at-most-once require --group");
             }
 
             if (result.GetResult(consistency) is not null && (result.GetResult(follow) ?? result.GetResult(group)) is not null)
             {
-                result.AddError("--consistency is for reading once: it does not go with --follow or --group");
+                result.AddError("--consistency applies only to a one-time read; it cannot be used with --follow or --group");
             }
 
             order.Check(result);
@@ -95,7 +100,8 @@ internal static class ReceiveVerb
             if (result.GetResult(group) is not null && narrows)
             {
                 result.AddError(
-                    "a group gets all messages as they come: --group does not go with --follow, --since, --order or a filter");
+                    "--group cannot be used with --follow, --since, --order or a filter, because a consumer group always receives every "
+                    + "message as it arrives");
             }
         });
         runner.AddKafka(verb);
@@ -124,7 +130,7 @@ internal static class ReceiveVerb
             FetchStart start = asked ?? (isFollowing ? FetchStart.Latest : FetchStart.Earliest);
             if (isFollowing && context.Streams.IsOutputTerminal)
             {
-                context.Error.WriteLine($"wiber: waiting for messages of {name}; Ctrl+C ends");
+                context.Error.WriteLine($"wiber: waiting for messages in {name}; press Ctrl+C to stop");
                 if (asked is null && arguments.GetValue(max) is null)
                 {
                     start = FetchStart.Last(ShownCount);
@@ -193,7 +199,7 @@ internal static class ReceiveVerb
             return FetchStart.At(offset);
         }
 
-        result.AddError($"--from must be earliest, latest or an offset from 0 on, not \"{text}\"");
+        result.AddError($"--from must be earliest, latest or a non-negative offset, not \"{text}\"");
         return null;
     }
 }

@@ -12,12 +12,12 @@ internal static class ReloadVerb
 {
     public static Verb Create(CommandRunner runner)
     {
-        var verb = new Verb("reload", "Have running nodes read cluster.toml again.", """
-            Each node reads the file that it was started with, on its own machine. Taken over at once: retention_bytes and
-            retention_ms of [log], auto_create and partitions of [topics], allowed_hosts of [security], where the other nodes are,
-            and kafka_advertised. What else was changed is named and needs a restart: `wiber restart --rolling`. A file with a mistake changes
-            nothing. SIGHUP does the same to one node. With --json a line for each node: {"node", "applied": [...],
-            "needsRestart": [...]}.
+        var verb = new Verb("reload", "Reload cluster.toml on running nodes.", """
+            Each node rereads the file that it was started with, on its own machine. These settings apply immediately: [log]
+            retention_bytes and retention_ms, [topics] auto_create and partitions, [security] allowed_hosts, the addresses of the
+            other nodes, and kafka_advertised. Other changed settings are listed, and require `wiber restart --rolling`. If the file
+            is invalid, nothing changes. Sending SIGHUP reloads a single node.
+            With --json, prints one line per node: {"node", "applied": [...], "needsRestart": [...]}.
 
             Examples:
               wiber reload
@@ -25,7 +25,7 @@ internal static class ReloadVerb
             """);
         var nodes = new Argument<string[]>("NODE")
         {
-            Description = "Ids of nodes in cluster.toml. Default: all.",
+            Description = "Node IDs in cluster.toml. Default: all nodes.",
             Arity = ArgumentArity.ZeroOrMore,
         };
         verb.Arguments.Add(nodes);

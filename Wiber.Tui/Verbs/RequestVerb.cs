@@ -13,29 +13,30 @@ internal static class RequestVerb
 {
     public static Verb Create(CommandRunner runner)
     {
-        var verb = new Verb("request", "Send a request and print the answer.", """
-            The request is a message like any other: whoever receives from the topic may answer it, such as wiber run --reply. The
-            first answer counts. If none comes in time, the exit code is 3. With --json the whole answer is printed, as one line.
+        var verb = new Verb("request", "Send a request and print the reply.", """
+            The request is an ordinary message, and any consumer of the topic can reply to it, for example wiber run --reply. The
+            first reply is printed. If no reply arrives in time, the exit code is 3. With --json, prints the whole reply message as
+            one line.
 
             Examples:
               wiber request prices tea
               wiber request reports '{"year": 2026}' --content-type application/json --within 5m
             """);
-        var topic = new Argument<string>("TOPIC") { Description = "The topic of those who answer." };
-        var text = new Argument<string>("TEXT") { Description = "What is asked." };
+        var topic = new Argument<string>("TOPIC") { Description = "The topic that the responders consume." };
+        var text = new Argument<string>("TEXT") { Description = "The payload of the request." };
         var within = new Option<long?>("--within")
         {
-            Description = "How long to wait for the answer, up to 1h. Default: 10s.",
+            Description = "How long to wait for the reply, up to 1h. Default: 10s.",
             HelpName = "TIME",
             CustomParser = QuantityRule.Time("--within", (long)RequestOptions.TimeoutMax.TotalMilliseconds),
         };
         var key = new Option<string?>("--key", "-k") { Description = "The request's key.", HelpName = "KEY" };
         var contentType = new Option<string?>("--content-type", "-t")
         {
-            Description = "Media type of the request. Default: text.",
+            Description = "The media type of the request. Default: text.",
             HelpName = "TYPE",
         };
-        Option<Dictionary<string, string>?> headers = HeaderOption.Create("A header; may be repeated.");
+        Option<Dictionary<string, string>?> headers = HeaderOption.Create("A header to add. Can be repeated.");
         verb.Arguments.Add(topic);
         verb.Arguments.Add(text);
         foreach (Option option in (Option[])[within, key, contentType, headers])
@@ -55,7 +56,7 @@ internal static class RequestVerb
             RequestOptions? options = context.Arguments.GetValue(within) switch
             {
                 null => null,
-                0 => throw new CommandException(ExitCode.Usage, "--within must be longer than 0"),
+                0 => throw new CommandException(ExitCode.Usage, "--within must be greater than 0"),
                 { } ms => new RequestOptions { Timeout = TimeSpan.FromMilliseconds(ms) },
             };
             using WiberClient client = await context.ConnectToLeaderAsync(context.LoadConfig());

@@ -13,13 +13,17 @@ internal static class RestartVerb
 {
     public static Verb Create(CommandRunner runner)
     {
-        var verb = new Verb("restart", "Restart a node, or all of them one after the other while the cluster goes on.", """
-            One node is stopped if it runs, and started. With --rolling, the nodes named, or all, are restarted one at a time: the
-            leader last, after it has handed leadership over, and each only when all members are up and have applied what was
-            committed by then. It ends at the first node that does not come back, with exit code 1, and leaves the others as they
-            are. --with names the command that restarts a node where wiber does not start it, such as a service's; {id} and {host}
-            in it stand for the node's. With --json: {"id", "outcome": "restarted", "pid"}, with --rolling a line for each node,
-            {"id", "wasLeader", "durationMs"}.
+        var verb = new Verb("restart", "Restart a node, or perform a rolling restart while the cluster stays available.", """
+            Without --rolling, stops one node if it is running, and starts it again.
+
+            With --rolling, restarts the specified nodes, or all nodes, one at a time. Each restart waits until all members are up
+            and have applied the entries committed so far. The leader is restarted last, after it transfers leadership. If a node
+            does not come back, the command exits with code 1 and does not restart the remaining nodes. For nodes that wiber does
+            not start itself, such as services, specify the restart command with --with. {id} and {host} in the command are replaced
+            with the node's ID and host.
+
+            With --json: {"id", "outcome": "restarted", "pid"}, or with --rolling one line per node: {"id", "wasLeader",
+            "durationMs"}.
 
             Examples:
               wiber restart n1
@@ -28,10 +32,10 @@ internal static class RestartVerb
             """);
         var nodes = new Argument<string[]>("NODE")
         {
-            Description = "Ids of nodes in cluster.toml, such as n1; one, but with --rolling any number.",
+            Description = "A node ID in cluster.toml, such as n1. With --rolling, any number of IDs.",
             Arity = ArgumentArity.ZeroOrMore,
         };
-        var rolling = new Option<bool>("--rolling") { Description = "One after the other; all nodes if none is named." };
+        var rolling = new Option<bool>("--rolling") { Description = "Restart one node at a time. Without NODE, restarts all nodes." };
         var command = new Option<string?>("--with")
         {
             Description = "With --rolling: the command that restarts a node.",
@@ -39,7 +43,7 @@ internal static class RestartVerb
         };
         var patience = new Option<double>("--node-timeout")
         {
-            Description = "With --rolling: seconds that the cluster may take to be whole again after each node. Default: 120.",
+            Description = "With --rolling: how many seconds to wait for the cluster to recover after each restart. Default: 120.",
             HelpName = "SECONDS",
             DefaultValueFactory = _ => 120,
             CustomParser = NumberRule.Seconds("--node-timeout", 1, 86_400),
@@ -65,7 +69,8 @@ internal static class RestartVerb
                 : named is [var only] && with is null
                     ? RestartAsync(context, config, only)
                     : throw new CommandException(
-                        ExitCode.Usage, "name one node, or say --rolling for several, all, or a command --with which to do it");
+                        ExitCode.Usage,
+                            "specify exactly one node, or add --rolling to restart several nodes, to restart all nodes, or to use --with");
         });
         return verb;
     }
@@ -92,7 +97,7 @@ internal static class RestartVerb
 
         return ExitCode.Done;
 
-        static string Note(RestartedNode node) => node.WasLeader ? ", after it handed leadership over" : "";
+        static string Note(RestartedNode node) => node.WasLeader ? ", after transferring leadership" : "";
 
         void Tell(string line)
         {

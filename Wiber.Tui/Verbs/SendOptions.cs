@@ -12,12 +12,12 @@ internal sealed class SendOptions
 {
     public Argument<string> Topic { get; } = new("TOPIC")
     {
-        Description = "The topic; the first message makes it.",
+        Description = "The topic. The first message creates it.",
     };
 
     public Argument<string?> Text { get; } = new("TEXT")
     {
-        Description = "The message. Without it, standard input is sent, a message a line.",
+        Description = "The payload. If omitted, each line of standard input is sent as a message.",
         Arity = ArgumentArity.ZeroOrOne,
     };
 
@@ -29,41 +29,41 @@ internal sealed class SendOptions
 
     public Option<string?> Id { get; } = new("--id")
     {
-        Description = "The message's id: however often it is sent, it is stored once.",
+        Description = "The message ID, used for deduplication: a message sent again with the same ID is stored once.",
         HelpName = "ID",
     };
 
     public Option<string?> Key { get; } = new("--key", "-k") { Description = "The message's key.", HelpName = "KEY" };
 
-    public Option<ReadOnlyMemory<byte>?> KeyBytes { get; } = KeyBytesOption.Create("The message's key, if it is no text.");
+    public Option<ReadOnlyMemory<byte>?> KeyBytes { get; } = KeyBytesOption.Create("A binary message key, in base64.");
 
     public Option<bool> Null { get; } = new("--null")
     {
-        Description = "Send a message whose payload is null: to programs of Kafka, what the key names is deleted.",
+        Description = "Send a null payload (a tombstone), which Kafka applications treat as a deletion of the key.",
     };
 
-    public Option<string?> Sender { get; } = new("--sender", "-s") { Description = "Who sends it.", HelpName = "NAME" };
+    public Option<string?> Sender { get; } = new("--sender", "-s") { Description = "The sender name.", HelpName = "NAME" };
 
-    public Option<string?> Recipient { get; } = new("--recipient", "-r") { Description = "Whom it is for.", HelpName = "NAME" };
+    public Option<string?> Recipient { get; } = new("--recipient", "-r") { Description = "The recipient name.", HelpName = "NAME" };
 
     public Option<string?> ContentType { get; } = new("--content-type", "-t")
     {
-        Description = "Media type of the payload. Default: text. With application/json the payload must be one JSON value.",
+        Description = "The media type of the payload. With application/json, the payload must be a single JSON value. Default: text.",
         HelpName = "TYPE",
     };
 
-    public Option<Dictionary<string, string>?> Headers { get; } = HeaderOption.Create("A header; may be repeated.");
+    public Option<Dictionary<string, string>?> Headers { get; } = HeaderOption.Create("A header to add. Can be repeated.");
 
     public Option<long?> Delay { get; } = new("--delay")
     {
-        Description = "Deliver the message so much later, such as 90s, 10m or 7d; 366d at most. It is kept at once.",
+        Description = "Delay delivery by this long, such as 90s, 10m or 7d, up to 366d. The message is stored immediately.",
         HelpName = "TIME",
         CustomParser = QuantityRule.Time("--delay", (long)PlannedDelivery.DelayMax.TotalMilliseconds),
     };
 
     public Option<DateTimeOffset?> At { get; } = new("--at")
     {
-        Description = "Deliver the message at this time, in UTC unless it says otherwise: 2026-01-31T12:00:00Z.",
+        Description = "Deliver the message at this time, such as 2026-01-31T12:00:00Z. A time without an offset is in UTC.",
         HelpName = "TIME",
         CustomParser = result =>
         {
@@ -73,22 +73,23 @@ internal sealed class SendOptions
                 return time;
             }
 
-            result.AddError($"--at must be a time such as 2026-01-31T12:00:00Z, not \"{text}\"; --delay says how long to wait");
+            result.AddError($"--at must be a timestamp such as 2026-01-31T12:00:00Z, not \"{text}\"; for a relative time, use --delay");
             return null;
         },
     };
 
     public Option<bool> Ndjson { get; } = new("--ndjson")
     {
-        Description = "Standard input is a JSON message a line, or an array of them, with payload and any of id, key, sender, "
-            + "recipient, headers, contentType, encoding, timestamp, and all else that wiber receive --json prints.",
+        Description = "Read standard input as one JSON message per line, or as a JSON array of messages. Each has a payload, and "
+            + "optionally id, key, sender, recipient, headers, contentType, encoding, timestamp, or any other field that wiber receive "
+            + "--json prints.",
     };
 
     public Option<int?> Partition { get; } = PartitionOption();
 
     public Option<string?> Acks { get; } = AcksOption.Create(
-        "When a message counts as sent: on the disks of a majority, on the leader's, or when it has it. "
-        + "Default: the topic's own, which is quorum unless changed.");
+        "When a message is acknowledged: once it is on disk on a majority of nodes (quorum), on disk on the leader (leader), or received "
+        + "by the leader (none). Default: the topic's setting, initially quorum.");
 
     public void AddTo(Command verb)
     {
@@ -108,22 +109,22 @@ internal sealed class SendOptions
             bool isNull = result.GetResult(Null) is not null;
             if (hasText && hasFile)
             {
-                result.AddError("TEXT and --file are two messages; give one of them");
+                result.AddError("TEXT and --file cannot be used together; specify only one payload");
             }
 
             if (isNull && (hasText || hasFile))
             {
-                result.AddError("--null is a message without a payload; leave out TEXT and --file");
+                result.AddError("--null sends a message without a payload; it cannot be used with TEXT or --file");
             }
 
             if ((hasText || hasFile || isNull) && result.GetResult(Ndjson) is not null)
             {
-                result.AddError("--ndjson reads standard input; TEXT, --file and --null are messages of their own");
+                result.AddError("--ndjson reads messages from standard input; it cannot be used with TEXT, --file or --null");
             }
 
             if (!hasText && !hasFile && !isNull && result.GetResult(Id) is not null)
             {
-                result.AddError("--id names one message; give TEXT or --file with it");
+                result.AddError("--id identifies a single message; it requires TEXT, --file or --null");
             }
 
             if (result.GetResult(Key) is not null && result.GetResult(KeyBytes) is not null)
@@ -133,7 +134,7 @@ internal sealed class SendOptions
 
             if (result.GetResult(Delay) is not null && result.GetResult(At) is not null)
             {
-                result.AddError("a message is delivered once; give --delay or --at");
+                result.AddError("--delay and --at cannot be used together; specify only one delivery time");
             }
         });
     }
@@ -161,7 +162,7 @@ internal sealed class SendOptions
         Func<ArgumentResult, long> parse = NumberRule.Whole("--partition", 0);
         return new Option<int?>("--partition", "-p")
         {
-            Description = "The partition. Default: by the key, or the next one in turn.",
+            Description = "The partition. Default: chosen by key, or round-robin without a key.",
             HelpName = "N",
             CustomParser = result => (int)Math.Min(parse(result), int.MaxValue),
         };

@@ -16,21 +16,24 @@ internal static class SendVerb
 {
     public static Verb Create(CommandRunner runner)
     {
-        var verb = new Verb("send", "Publish a message, or standard input a message a line.", """
-            Returns when a majority of the nodes has the message on disk, and prints where it is: TOPIC[PARTITION]@OFFSET id=ID.
-            Standard input is published in batches, in order; a line is sent within about 20 ms also if no other follows. An empty
-            line is an empty message. Ends at the first line that is not acknowledged, with exit code 1 and the line's number. What
-            was sent is summed up on standard error. With --json, a publish answer a line is printed for every message:
-            {"topic", "partition", "offset", "id", "duplicate", "timestamp"}, and "deliverAt" if it comes later.
-            A text that is written like an option goes behind --. Standard input may be in UTF-8 or UTF-16.
+        var verb = new Verb("send", "Publish a message, or one message for each line of standard input.", """
+            Returns when the message is on disk on a majority of nodes, and prints its position: TOPIC[PARTITION]@OFFSET id=ID. If
+            the text looks like an option, put it after --.
+
+            Standard input can be UTF-8 or UTF-16, and is published in order, in batches. Each line is sent within about 20 ms, even
+            if no more input follows. An empty line is an empty message. If a line is not acknowledged, the command reports its line
+            number and exits with code 1. A summary is written to standard error.
+
+            With --json, prints one line per message: {"topic", "partition", "offset", "id", "duplicate", "timestamp"}, plus
+            "deliverAt" for a delayed message.
 
             Examples:
               wiber send chat "hello" --sender alice
               wiber send chat -- "--json"
               wiber send orders --file order.json --content-type application/json --header source=web
-              wiber send payments "42" --id payment-4711         stored once however often it is run
+              wiber send payments "42" --id payment-4711         stored once, even if you run it again
               wiber send reminders "call ana" --delay 2h         delivered in two hours; it waits in wiber.delayed until then
-              wiber send customers --key 4711 --null             to programs of Kafka: customer 4711 is deleted
+              wiber send customers --key 4711 --null             a tombstone for customer 4711
               seq 100000 | wiber send numbers
               tail -f app.log | wiber send logs --key app
               wiber receive orders --json | wiber send orders-copy --ndjson
@@ -78,7 +81,7 @@ internal static class SendVerb
     {
         if (context.Streams.IsInputTerminal)
         {
-            context.Error.WriteLine("type a message a line; Ctrl+D ends");
+            context.Error.WriteLine("type one message per line; press Ctrl+D to finish");
         }
 
         long start = Stopwatch.GetTimestamp();
@@ -131,14 +134,15 @@ internal static class SendVerb
     {
         if (!file.Exists)
         {
-            throw new CommandException(ExitCode.Usage, $"--file {file}: there is no such file");
+            throw new CommandException(ExitCode.Usage, $"--file {file}: the file does not exist");
         }
 
         if (file.Length > MessageBatchLimits.PayloadBytesMax)
         {
             throw new CommandException(
                 ExitCode.Usage,
-                $"--file {file} has {file.Length} bytes; a message has at most {MessageBatchLimits.PayloadBytesMax}");
+                $"--file {file} is {file.Length} bytes, which exceeds the maximum message size of {MessageBatchLimits.PayloadBytesMax} "
+                + "bytes");
         }
 
         byte[] payload = await File.ReadAllBytesAsync(file.FullName, context.CancellationToken);
@@ -157,7 +161,7 @@ internal static class SendVerb
         if (InputText.FindEncoding(payload) is not UTF8Encoding)
         {
             context.Error.WriteLine(
-                $"wiber: {file} goes as bytes; if it is a text in UTF-16, say --content-type text/plain, and it goes as text");
+                $"wiber: sending {file} as binary data; if it is UTF-16 text, add --content-type text/plain to send it as text");
         }
 
         return template with { Payload = payload, ContentType = "application/octet-stream" };

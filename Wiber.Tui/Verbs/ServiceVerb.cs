@@ -10,18 +10,19 @@ namespace Wiber.Tui.Verbs;
 /// <summary><c>wiber service install|uninstall|status</c>: nodes that the system starts.</summary>
 internal static class ServiceVerb
 {
-    private const string NodesNote = "Without NODE: all nodes of cluster.toml whose address is one of this machine.";
+    private const string NodesNote = "Without NODE, applies to every node in cluster.toml whose address belongs to this machine.";
 
     public static Verb Create(CommandRunner runner)
     {
-        var verb = new Verb("service", "Let the system start nodes, and start them again when they fail.", """
-            They are units of systemd, or services of Windows: wiber@n1 and so on. Do not mix them with `wiber up`, `wiber start`
-            and `wiber restart NODE`, which start processes of their own. A service keeps its program until it is installed again.
+        var verb = new Verb("service", "Run nodes as system services that restart after a failure.", """
+            Each node becomes a systemd unit or a Windows service, such as wiber@n1. Do not combine services with `wiber up`, `wiber
+            start` or `wiber restart NODE`, which start their own processes. A service runs its own copy of the executable, which is
+            updated only when you install the service again.
 
             Examples:
-              sudo wiber service install        all nodes of this machine; on Windows in a terminal of an administrator
-              wiber service install n1 --user   for you alone
-              wiber service install --print     only show what would be done
+              sudo wiber service install        all local nodes; on Windows, use an elevated terminal
+              wiber service install n1 --user   a per-user service
+              wiber service install --print     dry run
               wiber service status
             """);
         verb.Subcommands.Add(CreateInstall(runner));
@@ -32,15 +33,15 @@ internal static class ServiceVerb
 
     private static Verb CreateInstall(CommandRunner runner)
     {
-        var verb = new Verb("install", "Make nodes services and start them.", $"""
-            {NodesNote} One that is a service already is made anew. With --json: one line a node,
-            {"{\"id\", \"service\", \"state\"}"}.
+        var verb = new Verb("install", "Install nodes as services and start them.", $"""
+            {NodesNote}
+            An existing service is reinstalled. With --json, prints one line per node: {"{\"id\", \"service\", \"state\"}"}.
 
             Examples:
               sudo wiber service install n1
-              wiber service install --user      # loginctl enable-linger: also while you are not logged in
+              wiber service install --user      # use loginctl enable-linger to keep it running after you log out
             """);
-        var print = new Option<bool>("--print") { Description = "Show what would be written or run, and do nothing." };
+        var print = new Option<bool>("--print") { Description = "Show the files and commands without writing or running them." };
         verb.Options.Add(print);
         Bind(runner, verb, async (context, services, nodes) =>
         {
@@ -61,8 +62,9 @@ internal static class ServiceVerb
 
     private static Verb CreateUninstall(CommandRunner runner)
     {
-        var verb = new Verb("uninstall", "Stop nodes that are services, and remove the services.", $"""
-            {NodesNote} Their data stays; `wiber up` serves it again.
+        var verb = new Verb("uninstall", "Stop and remove the services of nodes.", $"""
+            {NodesNote}
+            The data is kept, and is available again after `wiber up`.
 
             Examples:
               sudo wiber service uninstall n1
@@ -80,8 +82,9 @@ internal static class ServiceVerb
 
     private static Verb CreateStatus(CommandRunner runner)
     {
-        var verb = new Verb("status", "Show which nodes are services, and their states in the system's words.", $"""
-            {NodesNote} `wiber status` shows how the cluster is. With --json: one line a node, {"{\"id\", \"service\", \"state\"}"}.
+        var verb = new Verb("status", "Show the service state of each node, as reported by the service manager.", $"""
+            {NodesNote}
+            For the state of the cluster, use `wiber status`. With --json, prints one line per node: {"{\"id\", \"service\", \"state\"}"}.
 
             Examples:
               wiber service status
@@ -101,10 +104,10 @@ internal static class ServiceVerb
     {
         var chosen = new Argument<string[]>("NODE")
         {
-            Description = "Ids in cluster.toml, such as n1.",
+            Description = "Node IDs in cluster.toml, such as n1.",
             Arity = ArgumentArity.ZeroOrMore,
         };
-        var user = new Option<bool>("--user") { Description = "Your own units of systemd, which need no root." };
+        var user = new Option<bool>("--user") { Description = "Use per-user systemd units, which do not require root." };
         verb.Arguments.Add(chosen);
         verb.Options.Add(user);
         runner.Bind(verb, async context =>
@@ -116,7 +119,8 @@ internal static class ServiceVerb
                 : [.. config.Nodes.Where(MachineCheck.IsLocal)];
             if (nodes.Length == 0)
             {
-                throw new CommandException(ExitCode.Usage, $"{config.FilePath} has no node with an address of this machine");
+                throw new CommandException(
+                    ExitCode.Usage, $"no node in {config.FilePath} has an address of this machine; specify the node IDs");
             }
 
             await run(context, NodeServices.Of(config, context.Arguments.GetValue(user)), nodes);

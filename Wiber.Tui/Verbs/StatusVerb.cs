@@ -17,15 +17,16 @@ internal static class StatusVerb
 
     public static Verb Create(CommandRunner runner)
     {
-        var verb = new Verb("status", "Show all nodes: state, role, term, how far their logs are, process.", """
-            The leader is marked with *. ROLE is joining for a node that gets the log and will vote when it has it, learner for
-            one that never votes, waiting for one that is not a member, or not yet. LAG is how many committed entries a node has
-            still to apply. A node that does not answer within a second is shown with what is known of its process. Members that
-            are not in cluster.toml are shown too, and nodes that were cut off from others. The exit code is 0 whatever the state of the cluster is.
+        var verb = new Verb("status", "Show the state, role, term, log position and process of every node.", """
+            The leader is marked with *. ROLE is joining for a node that becomes a voter when it has caught up, learner for a node
+            that never votes, and waiting for a node that is not a member. LAG is the number of committed entries that the node has
+            not applied yet. For a node that does not respond within a second, only its process state is shown. The output also
+            lists isolated nodes, and members that are not in cluster.toml. If nodes have a kafka_port, it includes the Kafka
+            bootstrap servers. The exit code is 0 regardless of the state of the cluster.
+
             With --json: {"cluster", "leader", "term", "kafka", "nodes": [{"id", "url", "pid", "state": "up|down|suspended", "role",
-            "term", "commitIndex", "appliedIndex", "lastLogIndex", "clock", "commitLatency", "isolatedFrom", "member",
-            "configured", "problem"}]}; what is not known is null. What Kafka clients begin with is shown, and "kafka" is there,
-            if nodes have a kafka_port.
+            "term", "commitIndex", "appliedIndex", "lastLogIndex", "clock", "commitLatency", "isolatedFrom", "member", "configured",
+            "problem"}]}. Unknown values are null. "kafka" is present only if nodes have a kafka_port.
 
             Examples:
               wiber status
@@ -37,7 +38,7 @@ internal static class StatusVerb
             NumberRule.Seconds("--watch", WatchSecondsMin, WatchSecondsMax);
         var watch = new Option<double?>("--watch", "-w")
         {
-            Description = "Repeat every so many seconds, 1 if not said, until interrupted.",
+            Description = "Refresh at this interval, in seconds, until interrupted. Without a value, refreshes every second.",
             HelpName = "SECONDS",
             Arity = ArgumentArity.ZeroOrOne,
             CustomParser = result => result.Tokens.Count == 0 ? WatchSecondsDefault : parse(result),

@@ -10,17 +10,20 @@ namespace Wiber.Tui.Verbs;
 internal static class TimeVerb
 {
     private const string Notes = """
-        The leader's clock is cluster time and marked with *; the others follow it. WALL is how far a node's wall clock is ahead
-        of cluster time (+) or behind it (-); BOUND how far its synchronized clock can be from cluster time; DELAY the round trip
-        to the leader; DRIFT how much faster than its own clock cluster time runs; AGE how long ago a round succeeded. CHECK is
-        ok, wall off (beyond max_skew_ms) or WRONG (the clock contradicts the others, and is left out). A node in holdover did
-        not reach the leader in its latest round. With --json: {"nodes": [as GET /v1/time answers], "unreached": [ids]}.
-        docs/reference/time.md says what the bound means.
+        The leader, marked with *, defines cluster time, and the other nodes synchronize with it.
+          WALL    how far the node's wall clock is ahead of (+) or behind (-) cluster time
+          BOUND   the maximum error of its synchronized clock; see docs/reference/time.md
+          DELAY   the round-trip time to the leader
+          DRIFT   how much faster cluster time runs than the node's own clock
+          AGE     the time since the last successful synchronization round
+          CHECK   ok, wall off (skew exceeds max_skew_ms) or WRONG (the clock disagrees with the others and is ignored)
+        A node is in holdover if it did not reach the leader in its latest round.
+        With --json: {"nodes": [responses of GET /v1/time], "unreached": [ids]}.
         """;
 
     public static Verb Create(CommandRunner runner)
     {
-        var verb = new Verb("time", "Show the clocks of all nodes: offset, error bound, drift, who lies.", $"""
+        var verb = new Verb("time", "Show the clock offset, error bound and drift of every node, and any outliers.", $"""
             {Notes}
 
             Examples:
@@ -29,9 +32,9 @@ internal static class TimeVerb
               wiber time --json | jq '.nodes[] | [.node, .boundUs]'
             """);
         runner.Bind(verb, context => ShowAsync(context, (client, node, token) => client.GetTimeAsync(node, token)));
-        var show = new Verb("show", "The same as wiber time alone.", Notes);
+        var show = new Verb("show", "Show the clocks of all nodes, like wiber time without a subcommand.", Notes);
         runner.Bind(show, context => ShowAsync(context, (client, node, token) => client.GetTimeAsync(node, token)));
-        var sync = new Verb("sync", "Let all nodes measure each other's clocks now, and show what came of it.", Notes);
+        var sync = new Verb("sync", "Run a clock synchronization round on all nodes now, and show the result.", Notes);
         runner.Bind(sync, context => ShowAsync(context, (client, node, token) => client.SyncTimeAsync(node, token)));
         verb.Subcommands.Add(show);
         verb.Subcommands.Add(sync);
@@ -41,10 +44,11 @@ internal static class TimeVerb
 
     private static Verb CreateStatistics(CommandRunner runner)
     {
-        var verb = new Verb("stats", "Show how far the wall clocks were from cluster time of late.", """
-            ROUNDS is how often a node measured the others, GOOD in how many of them it reached the leader or, on the leader, a
-            majority. The rest is how far its wall clock was ahead of cluster time (+) or behind it (-), in milliseconds: the last
-            time, and over the last 100 good rounds. With --json: {"nodes": [as GET /v1/time/stats answers], "unreached": [ids]}.
+        var verb = new Verb("stats", "Show statistics of recent offsets between wall clocks and cluster time.", """
+            ROUNDS is the number of synchronization rounds that the node has run. GOOD is the percentage in which it reached the
+            leader or, for the leader, a majority. The other columns show how far its wall clock was ahead of (+) or behind (-)
+            cluster time, in milliseconds: the latest value, and statistics over the last 100 successful rounds.
+            With --json: {"nodes": [responses of GET /v1/time/stats], "unreached": [ids]}.
             """);
         runner.Bind(verb, async context =>
         {
@@ -89,7 +93,7 @@ internal static class TimeVerb
         return answers.Length > 0
             ? (answers, [.. all.Where(pair => pair.Answer is null).Select(pair => pair.Id)])
             : throw all.Select(pair => pair.Error).FirstOrDefault(error => error?.Code == WiberErrorCodes.OtherCluster)
-                ?? (Exception)new CommandException(ExitCode.NoLeader, "no node answers; wiber up starts them");
+                ?? (Exception)new CommandException(ExitCode.NoLeader, "no node responded; run wiber up to start the cluster");
     }
 
     private static void Print(CommandContext context, IEnumerable<string> lines)

@@ -11,9 +11,9 @@ internal static class TokenVerb
 {
     public static Verb Create(CommandRunner runner)
     {
-        var verb = new Verb("token", "Make, list and revoke the tokens that the API wants.", """
-            Works on the file that [security] tokens in cluster.toml names; nodes see a change within a second or two. Nodes on
-            other machines need the file too. Roles: read, write (publish and consume in groups), admin (everything).
+        var verb = new Verb("token", "Create, list and revoke API tokens.", """
+            Edits the token file specified by [security] tokens in cluster.toml. Nodes pick up changes within a second or two. Nodes
+            on other machines need a copy of the file. Roles: read, write (publish, and consume in groups), admin (everything).
 
             Examples:
               export WIBER_TOKEN=$(wiber token create me --role admin)
@@ -29,16 +29,17 @@ internal static class TokenVerb
 
     private static Verb CreateCreate(CommandRunner runner)
     {
-        var verb = new Verb("create", "Make a token and print it.", """
-            It is printed once; the file has its SHA-256 only, and nothing can show it again. With --json: {"name", "role", "token"}.
+        var verb = new Verb("create", "Create a token and print it.", """
+            The token is printed once and cannot be recovered, because the token file stores only its SHA-256 hash.
+            With --json: {"name", "role", "token"}.
 
             Examples:
               export WIBER_TOKEN=$(wiber token create me --role admin)
             """);
-        Argument<string> name = NameArgument("Who gets it; names the token in the list and in logs.");
+        Argument<string> name = NameArgument("The token name, which identifies it in the token list and in logs.");
         var role = new Option<ApiRole>("--role")
         {
-            Description = "read, write (publish and consume in groups) or admin (everything).",
+            Description = "The role: read, write (publish, and consume in groups) or admin (everything).",
             HelpName = "read|write|admin",
             Required = true,
         };
@@ -51,7 +52,8 @@ internal static class TokenVerb
             string token = TokenFile.Add(PathOf(context), who, what);
             context.Output.WriteLine(
                 context.IsJson ? JsonLine.Of(new NewTokenDocument(who, TokenFile.NameOf(what), token)) : token);
-            context.Error.WriteLine($"the role of {who} is {TokenFile.NameOf(what)}; nobody can show this token again");
+            context.Error.WriteLine(
+                $"created token {who} with role {TokenFile.NameOf(what)}; save it now, because it cannot be shown again");
             return Task.FromResult(ExitCode.Done);
         });
         return verb;
@@ -59,7 +61,7 @@ internal static class TokenVerb
 
     private static Verb CreateList(CommandRunner runner)
     {
-        var verb = new Verb("list", "List the tokens: whose they are, and what they may do.", """
+        var verb = new Verb("list", "List the names and roles of all tokens.", """
             With --json: {"tokens": [{"name", "role"}]}.
 
             Examples:
@@ -84,20 +86,20 @@ internal static class TokenVerb
 
     private static Verb CreateRevoke(CommandRunner runner)
     {
-        var verb = new Verb("revoke", "Take a token back.", """
-            Within a second or two nodes refuse it and cut off whoever streams with it. With --json: {"name"}.
+        var verb = new Verb("revoke", "Revoke a token.", """
+            Within a second or two, nodes reject the token and close the streams that use it. With --json: {"name"}.
 
             Examples:
               wiber token revoke sensors
             """);
-        Argument<string> name = NameArgument("Whose token.");
+        Argument<string> name = NameArgument("The token name.");
         verb.Arguments.Add(name);
         runner.Bind(verb, context =>
         {
             string who = context.Arguments.GetRequiredValue(name);
             TokenFile.Remove(PathOf(context), who);
             context.Output.WriteLine(
-                context.IsJson ? JsonLine.Of(new RevokedTokenDocument(who)) : $"the token of {who} is revoked");
+                context.IsJson ? JsonLine.Of(new RevokedTokenDocument(who)) : $"revoked token {who}");
             return Task.FromResult(ExitCode.Done);
         });
         return verb;
@@ -112,7 +114,7 @@ internal static class TokenVerb
         ClusterConfig config = context.LoadConfig();
         return config.Security.Tokens ?? throw new CommandException(
             ExitCode.Usage,
-            $"{config.FilePath} names no file of tokens, so the API is open to all who reach it; add to it:\n\n"
+            $"{config.FilePath} does not specify a token file, so the API does not require authentication; to enable tokens, add:\n\n"
             + "[security]\ntokens = \"api-tokens\"");
     }
 }

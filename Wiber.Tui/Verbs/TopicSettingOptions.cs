@@ -9,26 +9,28 @@ namespace Wiber.Tui.Verbs;
 internal sealed class TopicSettingOptions
 {
     private readonly Option<long?> _partitions = Number(
-        "--partitions", "Into how many partitions messages are spread by their key, 1 to 256.", min: 1);
+        "--partitions", "The number of partitions, 1 to 256. Messages are distributed by key.", min: 1);
 
     private readonly Option<long?> _age = Quantity(
-        "--retention-age", "TIME", "Messages older than this go: 90s, 12h, 7d; 0 keeps them.", QuantityRule.Time("--retention-age"));
+        "--retention-age",
+        "TIME",
+            "Delete messages older than this, such as 90s, 12h or 7d. 0 means no limit.", QuantityRule.Time("--retention-age"));
 
     private readonly Option<long?> _bytes = Quantity(
         "--retention-bytes",
         "SIZE",
-        "The oldest messages of a partition go when those behind them have this size: 512M, 10G; 0 keeps them.",
+        "Delete the oldest messages of a partition once the newer ones reach this size, such as 512M or 10G. 0 means no limit.",
         QuantityRule.Bytes("--retention-bytes"));
 
     private readonly Option<long?> _messages = Number(
-        "--retention-messages", "So many of the last messages of a partition are kept; 0 keeps all.", min: 0);
+        "--retention-messages", "Keep the last N messages of each partition. 0 means no limit.", min: 0);
 
     private readonly Option<long?> _messageBytesMax = Quantity(
-        "--max-message-bytes", "SIZE", "The largest payload that is taken, up to 1M.", QuantityRule.Bytes("--max-message-bytes"));
+        "--max-message-bytes", "SIZE", "The maximum payload size, up to 1M.", QuantityRule.Bytes("--max-message-bytes"));
 
     private readonly Option<string?> _acks = new("--acks")
     {
-        Description = "When a publish that does not say otherwise is acknowledged.",
+        Description = "The acknowledgement level for publishes that do not specify one.",
         HelpName = "quorum|leader|none",
     };
 

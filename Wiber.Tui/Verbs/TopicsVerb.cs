@@ -19,10 +19,10 @@ internal static class TopicsVerb
         var verbs = new NamedVerbs<TopicDescription>(runner, "topic", JsonLine.Of, TopicText.Of);
         return verbs.CreateList(
             "topics",
-            "List, make, alter and delete topics.",
+            "List, create, alter and delete topics.",
             """
-            Alone it lists them. A topic need not be made: the first message does that, unless cluster.toml says otherwise
-            ([topics] auto_create). With --json: {"topics": [...]}, each as in wiber topics describe.
+            Without a subcommand, lists the topics. A topic is created automatically by its first message, unless [topics]
+            auto_create is disabled in cluster.toml. With --json: {"topics": [...]}, each as in wiber topics describe.
 
             Examples:
               wiber topics
@@ -49,22 +49,23 @@ internal static class TopicsVerb
                 (client, topic, cancellationToken) => client.GetTopicAsync(topic, cancellationToken)),
             CreateAlter(runner, verbs),
             verbs.CreateDelete(
-                "Delete a topic with all its messages.",
+                "Delete a topic and all its messages.",
                 """
-                Asks first; --yes does not. Consumer groups lose their offsets in it.
+                Asks for confirmation unless you specify --yes. Consumer groups lose their offsets for the topic.
 
                 Examples:
                   wiber topics delete orders
                   wiber topics delete orders --yes
                 """,
-                topic => $"Delete topic {topic} with all its messages?",
+                topic => $"Delete topic {topic} and all its messages?",
                 (client, topic, cancellationToken) => client.DeleteTopicAsync(topic, cancellationToken)));
     }
 
     private static Verb CreateCreate(CommandRunner runner, NamedVerbs<TopicDescription> verbs)
     {
-        var verb = new Verb("create", "Make a topic.", $"""
-            A topic that is there with the same settings is fine; with others it is an error. {ResultNote}
+        var verb = new Verb("create", "Create a topic.", $"""
+            Succeeds if the topic already exists with the same settings, and fails if its settings differ.
+            {ResultNote}
 
             Examples:
               wiber topics create chat
@@ -96,8 +97,9 @@ internal static class TopicsVerb
     private static Verb CreateAlter(CommandRunner runner, NamedVerbs<TopicDescription> verbs)
     {
         var verb = new Verb("alter", "Change a topic's settings.", $"""
-            What is not given stays as it is. Partitions can be added, never taken away; messages that are there stay where they
-            are, so those of one key may then lie in two partitions. {ResultNote}
+            Settings that you do not specify are unchanged. Partitions can be added but not removed. Existing messages are not
+            moved, so messages with the same key can then be in two partitions.
+            {ResultNote}
 
             Examples:
               wiber topics alter orders --retention-age 30d
@@ -110,7 +112,7 @@ internal static class TopicsVerb
             TopicSettings changes = options.Read(context.Arguments);
             if (changes == new TopicSettings())
             {
-                throw new CommandException(ExitCode.Usage, "nothing to change; give a setting, see wiber topics alter --help");
+                throw new CommandException(ExitCode.Usage, "no setting to change was specified; see wiber topics alter --help");
             }
 
             using WiberClient client = await context.ConnectAsync();

@@ -16,10 +16,10 @@ internal static class UpVerb
 
     public static Verb Create(CommandRunner runner)
     {
-        var verb = new Verb("up", "Start all nodes that do not run, and wait until a leader is ready.", """
-            Nodes that run already are left as they are, so it does no harm to run it twice. Nodes go on after wiber has ended;
-            `wiber down` stops them. With --monitor, `wiber monitor` follows; with --web, `wiber gateway`. With --json the status
-            document is printed, as `wiber status --json` does.
+        var verb = new Verb("up", "Start all nodes that are not running, and wait until a leader is ready.", """
+            Running nodes are not affected, so the command is safe to run twice. The nodes keep running after the command exits;
+            stop them with `wiber down`. --monitor then runs `wiber monitor`, and --web runs `wiber gateway`. With --json, prints
+            the cluster status, like `wiber status --json`.
 
             Examples:
               wiber up
@@ -28,8 +28,8 @@ internal static class UpVerb
               wiber up --config /srv/wiber/cluster.toml
               wiber up --json | jq -r .leader
             """);
-        var monitor = new Option<bool>("--monitor") { Description = "Watch and steer the nodes on the whole terminal then." };
-        var web = new Option<bool>("--web") { Description = "Serve the dashboard then, until Ctrl+C." };
+        var monitor = new Option<bool>("--monitor") { Description = "Open the full-screen monitor after starting the nodes." };
+        var web = new Option<bool>("--web") { Description = "Serve the web dashboard after starting the nodes, until Ctrl+C." };
         verb.Options.Add(monitor);
         verb.Options.Add(web);
         GatewayPlace place = GatewayPlace.AddTo(verb);
@@ -58,7 +58,8 @@ internal static class UpVerb
     {
         if (hasMonitor)
         {
-            throw new CommandException(ExitCode.Usage, "--monitor and --web do not go together; run `wiber gateway` beside it");
+            throw new CommandException(
+                ExitCode.Usage, "--monitor and --web cannot be used together; run `wiber gateway` in a second terminal");
         }
 
         await RunAsync(context);
@@ -107,7 +108,7 @@ internal static class UpVerb
 
         foreach (StartedNode node in nodes.Where(node => node.Before == NodeRunState.Suspended))
         {
-            context.Error.WriteLine($"{node.Node.Id} is suspended; `wiber restart {node.Node.Id}` brings it back");
+            context.Error.WriteLine($"{node.Node.Id} is suspended; run `wiber restart {node.Node.Id}` to recover it");
         }
     }
 
@@ -134,6 +135,6 @@ internal static class UpVerb
 
     private static CommandException NoLeader(ClusterConfig config) => new(
         ExitCode.NoLeader,
-        $"no leader within {LeaderTimeout.TotalSeconds:0} s; the nodes' logs are "
+        $"no leader was elected within {LeaderTimeout.TotalSeconds:0} s; see the node logs: "
         + string.Join(", ", config.Nodes.Select(node => NodeFiles.ConsoleLog(node.DataDirectory))));
 }

@@ -54,7 +54,7 @@ public sealed class ConsoleTests : IAsyncLifetime
         Assert.Equal(Pids(up), Pids(again));
 
         using JsonDocument well = JsonDocument.Parse(await SucceedAsync(null, "doctor", "--json"));
-        Assert.Contains("held by the node", well.RootElement.GetRawText(), StringComparison.Ordinal);
+        Assert.Contains("in use by the node", well.RootElement.GetRawText(), StringComparison.Ordinal);
         Assert.Contains("all 3 nodes respond", well.RootElement.GetRawText(), StringComparison.Ordinal);
 
         using JsonDocument sent = JsonDocument.Parse(await SucceedAsync(null, "send", "chat", "hello", "--json"));
@@ -82,7 +82,7 @@ public sealed class ConsoleTests : IAsyncLifetime
         await SucceedAsync(null, "start", leader);
         using JsonDocument cut = JsonDocument.Parse(await SucceedAsync(null, "cut", leader, "--json"));
         Assert.Equal(2, cut.RootElement.GetProperty("isolatedFrom").GetArrayLength());
-        Assert.Contains("cut off from nobody", await SucceedAsync(null, "heal", leader), StringComparison.Ordinal);
+        Assert.Contains("not cut off from any node", await SucceedAsync(null, "heal", leader), StringComparison.Ordinal);
         using JsonDocument down = JsonDocument.Parse(await SucceedAsync(null, "down", "--json"));
         Assert.All(
             down.RootElement.GetProperty("nodes").EnumerateArray(),

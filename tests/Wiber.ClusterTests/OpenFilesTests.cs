@@ -45,7 +45,7 @@ public sealed class OpenFilesTests
                 ["doctor", "--config", cluster.Config.FilePath],
                 null,
                 TimeSpan.FromMinutes(1));
-            Assert.Contains($"it may have {FilesMax}", doctor.Output, StringComparison.Ordinal);
+            Assert.Contains($"the node's limit is {FilesMax}", doctor.Output, StringComparison.Ordinal);
         }
         finally
         {

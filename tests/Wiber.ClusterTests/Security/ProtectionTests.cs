@@ -146,9 +146,9 @@ public sealed class ProtectionTests : IDisposable
         }.Save();
         try
         {
-            Assert.Contains("has [tls] now", await SucceedAsync("cert", "--write"), StringComparison.Ordinal);
+            Assert.Contains("added [tls] to", await SucceedAsync("cert", "--write"), StringComparison.Ordinal);
             string again = await SucceedAsync("cert");
-            Assert.Contains("kept the certificate of n1", again, StringComparison.Ordinal);
+            Assert.Contains("kept the existing certificate of n1", again, StringComparison.Ordinal);
             Assert.DoesNotContain("made", again, StringComparison.Ordinal);
 
             string tokenPath = Path.Combine(_folder.Path, "me");

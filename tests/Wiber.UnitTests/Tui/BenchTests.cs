@@ -36,7 +36,7 @@ public sealed class BenchTests
     {
         string text = string.Join('\n', BenchText.Of(Document() with { FailedCount = 3 }, new Palette(false)));
 
-        Assert.Contains("1,000 messages of 256 bytes in 2.0 s, 1 producer, 10 a request, acks quorum", text);
+        Assert.Contains("1,000 messages of 256 bytes in 2.0 s, 1 producer, 10 per request, acks quorum", text);
         Assert.Contains("500 messages/s, 0.1 MB/s", text);
         Assert.Contains("p99 12.50", text);
         Assert.Contains("3 messages were not acknowledged", text);

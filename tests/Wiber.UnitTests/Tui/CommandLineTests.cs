@@ -71,12 +71,12 @@ public sealed class CommandLineTests : IDisposable
     [InlineData("receive chat --from -1", "-1")]
     [InlineData("receive chat --max 0", "--max")]
     [InlineData("receive chat --order size", "size")]
-    [InlineData("receive chat --order size --window 5s", "--window goes with --order timestamp")]
-    [InlineData("receive chat --window 5s", "--window goes with --order timestamp")]
-    [InlineData("receive chat --order log --window 5s", "--window goes with --order timestamp")]
-    [InlineData("receive chat --order timestamp --window 61s", "1m at most")]
-    [InlineData("receive chat --order timestamp --window soon", "--window must be a time")]
-    [InlineData("receive chat --group g --order timestamp", "--group does not go with")]
+    [InlineData("receive chat --order size --window 5s", "--window requires --order timestamp")]
+    [InlineData("receive chat --window 5s", "--window requires --order timestamp")]
+    [InlineData("receive chat --order log --window 5s", "--window requires --order timestamp")]
+    [InlineData("receive chat --order timestamp --window 61s", "at most 1m, not \"61s\"")]
+    [InlineData("receive chat --order timestamp --window soon", "--window must be a duration")]
+    [InlineData("receive chat --group g --order timestamp", "--group cannot be used with")]
     [InlineData("node", "command")]
     [InlineData("node add", "ID")]
     [InlineData("node add n4 --port 0", "--port must be a port")]
@@ -91,19 +91,19 @@ public sealed class CommandLineTests : IDisposable
     [InlineData("send chat hello --file x", "--file")]
     [InlineData("send chat --id 1", "--id")]
     [InlineData("send chat hello --header nonsense", "nonsense")]
-    [InlineData("send chat hello --header a=1 --header a=2", "twice")]
+    [InlineData("send chat hello --header a=1 --header a=2", "more than once")]
     [InlineData("send chat {oops --content-type application/json", "JSON")]
     [InlineData("send chat --file /does/not/exist", "/does/not/exist")]
-    [InlineData("bench --rate 0", "--rate must be a whole number, 1 to")]
-    [InlineData("bench --producers 257", "--producers must be a whole number, 1 to 256")]
+    [InlineData("bench --rate 0", "--rate must be an integer from 1 to")]
+    [InlineData("bench --producers 257", "--producers must be an integer from 1 to 256")]
     [InlineData("bench --batch 0", "--batch")]
     [InlineData("bench --count many", "many")]
-    [InlineData("bench --size 2M", "--size must be 1M at most")]
+    [InlineData("bench --size 2M", "--size must be at most 1M")]
     [InlineData("bench --size big", "big")]
-    [InlineData("bench --duration 10", "--duration must be a time")]
-    [InlineData("bench --duration 0", "--duration must be more than 0")]
+    [InlineData("bench --duration 10", "--duration must be a duration")]
+    [InlineData("bench --duration 0", "--duration must be greater than 0")]
     [InlineData("bench --acks most", "most")]
-    [InlineData("bench --csv --json", "give one of them")]
+    [InlineData("bench --csv --json", "cannot be used together")]
     [InlineData("status --timeout 0", "--timeout")]
     [InlineData("down --unheard-of", "--unheard-of")]
     public async Task Wrong_usage_is_named_and_ends_with_2(string arguments, string named)
@@ -187,7 +187,7 @@ public sealed class CommandLineTests : IDisposable
             ["send", "chat", "--timeout", "0.3", "--config", _config], input: "first\nsecond\n");
 
         Assert.Equal((ExitCode.Failed, ""), (run.ExitCode, run.Output));
-        Assert.Contains("line 1 and what follows it was not acknowledged", run.Error);
+        Assert.Contains("line 1 and all later lines were not acknowledged", run.Error);
     }
 
     [Theory]

@@ -72,7 +72,7 @@ public sealed class DemoVerifierTests
         _read.Add(_read[5] with { Offset = MessageCount });
 
         Finding finding = Assert.Single(DemoVerifier.Verify(_acknowledged, _read), each => each.Kind == FindingKind.Doubled);
-        Assert.Contains("id-5 is at the offsets 5, 30", finding.Detail);
+        Assert.Contains("id-5 is duplicated at offsets 5, 30", finding.Detail);
     }
 
     [Fact]
@@ -105,7 +105,7 @@ public sealed class DemoVerifierTests
 
         Finding finding = Assert.Single(DemoVerifier.Verify(_acknowledged, _read));
         Assert.Equal(
-            (FindingKind.Altered, "id-8 at offset 8 was sent as \"payload 8\" and is \"payload 9\""),
+            (FindingKind.Altered, "id-8 at offset 8 was sent as \"payload 8\" but is stored as \"payload 9\""),
             (finding.Kind, finding.Detail));
     }
 
@@ -125,7 +125,7 @@ public sealed class DemoVerifierTests
 
         Finding finding = Assert.Single(DemoVerifier.Verify(_acknowledged, _read));
         Assert.Equal(FindingKind.WrongOffset, finding.Kind);
-        Assert.Contains("id-12 was acknowledged at offset 13 and is at 12", finding.Detail);
+        Assert.Contains("id-12 was acknowledged at offset 13 but is stored at 12", finding.Detail);
     }
 
     [Fact]
@@ -162,7 +162,7 @@ public sealed class DemoVerifierTests
         Assert.All(findings, finding => Assert.Equal(FindingKind.NodesDiffer, finding.Kind));
         Assert.Equal(2, findings.Count);
         Assert.Contains("another time", findings[0].Detail);
-        Assert.Contains("nothing on n2", findings[1].Detail);
+        Assert.Contains("missing on n2", findings[1].Detail);
     }
 
     [Fact]

@@ -35,8 +35,8 @@ public sealed class DoctorTests : IDisposable
         Assert.Equal(ExitCode.Done, exitCode);
         Assert.True(report.GetProperty("ok").GetBoolean());
         Assert.Equal("free", MessageOf(report, "ok", "Ports", _nodes[0].Id));
-        Assert.Contains("can be written", MessageOf(report, "ok", "Folder", _nodes[1].Id));
-        Assert.Equal("it was never started", MessageOf(report, "ok", "Log", _nodes[2].Id));
+        Assert.Contains("is writable", MessageOf(report, "ok", "Folder", _nodes[1].Id));
+        Assert.Equal("the node has never been started", MessageOf(report, "ok", "Log", _nodes[2].Id));
         Assert.Equal(before, Directory.GetFileSystemEntries(_directory));
     }
 
@@ -64,7 +64,7 @@ public sealed class DoctorTests : IDisposable
 
         Assert.Equal(ExitCode.Failed, exitCode);
         Assert.Contains($"kafka_port {port} ", MessageOf(report, "fail", "Ports", "n1"));
-        Assert.EndsWith("leads: n2, n3", MessageOf(report, "warn", "Kafka", "patients"));
+        Assert.EndsWith("without kafka_port: n2, n3", MessageOf(report, "warn", "Kafka", "patients"));
     }
 
     [Fact]
@@ -77,7 +77,7 @@ public sealed class DoctorTests : IDisposable
         (int exitCode, JsonElement report) = await RunAsync("--machine");
         File.Delete(folder);
         Assert.Equal(ExitCode.Failed, exitCode);
-        Assert.Contains("cannot be written", MessageOf(report, "fail", "Folder", _nodes[0].Id));
+        Assert.Contains("is not writable", MessageOf(report, "fail", "Folder", _nodes[0].Id));
     }
 
     [Fact]
@@ -110,15 +110,15 @@ public sealed class DoctorTests : IDisposable
     }
 
     [Theory]
-    [InlineData(FindingSeverity.Ok, "nothing torn")]
+    [InlineData(FindingSeverity.Ok, "no incomplete write")]
     [InlineData(FindingSeverity.Ok, "4096 bytes", "log recovered: last index 7, term 2, applied 7, 4096 torn bytes cut")]
     [InlineData(
         FindingSeverity.Ok,
-        "nothing torn",
+        "no incomplete write",
         "log recovered: last index 7, term 2, applied 7, 4096 torn bytes cut",
         "log recovered: last index 9, term 2, applied 9, 0 torn bytes cut")]
-    [InlineData(FindingSeverity.Error, "room on the disk", "[n1] DISK FULL: this node stores nothing until there is room again")]
-    [InlineData(FindingSeverity.Ok, "nothing torn", "[n1] DISK FULL: this node stores nothing", "[n1] DISK has room again")]
+    [InlineData(FindingSeverity.Error, "free disk space", "[n1] DISK FULL: this node stores nothing until there is room again")]
+    [InlineData(FindingSeverity.Ok, "no incomplete write", "[n1] DISK FULL: this node stores nothing", "[n1] DISK has room again")]
     public void A_log_is_judged_by_what_it_says_since_the_last_start(
         FindingSeverity severity, string expected, params string[] texts)
     {

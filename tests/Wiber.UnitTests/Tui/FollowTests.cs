@@ -53,7 +53,7 @@ public sealed class FollowTests : IAsyncLifetime
         Assert.Equal(ExitCode.Interrupted, exitCode);
         Assert.Equal(
             Enumerable.Range(first, 3).Select(i => $"message {i}"), output.Lines.Take(3).Select(line => line.Split("] ")[^1]));
-        Assert.Equal(isTerminal ? "wiber: waiting for messages of chat; Ctrl+C ends\n" : "", error.ToString());
+        Assert.Equal(isTerminal ? "wiber: waiting for messages in chat; press Ctrl+C to stop\n" : "", error.ToString());
     }
 
     [Fact]

@@ -96,9 +96,9 @@ public sealed class FormattingTests
         Assert.Contains("learner", lines[4]);
         Assert.Equal(
             [
-                "n4 is a member of the cluster and not in cluster.toml",
-                "n4 is cut off from n1, n2: wiber heal n4",
-                "n1 is not a member of the cluster: wiber node add n1",
+                "n4 is a member of the cluster but is not in cluster.toml",
+                "n4 is isolated from n1, n2; run wiber heal n4",
+                "n1 is not a member of the cluster; run wiber node add n1",
             ],
             lines[5..]);
     }
@@ -149,9 +149,9 @@ public sealed class FormattingTests
                 "NODE  ROLE     URL                    PEERS  MATCH  ACTIVE  DISK",
                 "n1 *  voter    http://127.0.0.1:9101  10101     12  yes     00000000000000aa",
                 "n4    joining  http://127.0.0.1:9104  10104      3  no      00000000000000bb",
-                "a change is not committed yet",
-                "n4 is a member of the cluster and not in cluster.toml",
-                "n2 is in cluster.toml and not a member: wiber node add n2",
+                "a membership change is not committed yet",
+                "n4 is a member of the cluster but is not in cluster.toml",
+                "n2 is in cluster.toml but is not a member; run wiber node add n2",
             ],
             MembersText.Of(members, config, new Palette(false)));
     }
@@ -254,7 +254,7 @@ public sealed class FormattingTests
             [
                 "TOPIC  PARTITIONS  MESSAGES  KEPT                 ACKS",
                 "chat            2      1200  7d, 10G, 5 messages  leader",
-                "x               0         0  for ever             quorum",
+                "x               0         0  forever              quorum",
             ],
             TopicsText.Of(topics.Topics, new Palette(false)));
     }

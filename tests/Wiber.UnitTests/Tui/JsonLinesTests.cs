@@ -79,22 +79,27 @@ public sealed class JsonLinesTests
     }
 
     [Theory]
-    [InlineData("NaN", "no JSON ('N' is an invalid start of a value); a message takes one line, unless it stands in an array")]
-    [InlineData("[1]", "no JSON object")]
-    [InlineData("""{"id":"a"}""", "a message without \"payload\"")]
-    [InlineData("""{"payload":"a","sendr":"b"}""", "a message whose \"sendr\" is unknown or not what it should be")]
-    [InlineData("""{"payload":"a","id":7}""", "a message whose \"id\" is unknown or not what it should be")]
-    [InlineData("""{"payload":"!","encoding":"base64"}""", "a message whose payload is not base64")]
+    [InlineData(
+        "NaN", "not valid JSON ('N' is an invalid start of a value); write each message on one line, or put the messages in a JSON array")]
+    [InlineData("[1]", "not a JSON object")]
+    [InlineData("""{"id":"a"}""", "a message without the required field \"payload\"")]
+    [InlineData("""{"payload":"a","sendr":"b"}""", "a message whose field \"sendr\" is unknown or has the wrong type")]
+    [InlineData("""{"payload":"a","id":7}""", "a message whose field \"id\" is unknown or has the wrong type")]
+    [InlineData("""{"payload":"!","encoding":"base64"}""", "a message whose payload is not valid base64")]
     [InlineData("""{"payload":"aGk=","encoding":"utf-8"}""", "a message whose \"encoding\" is not \"base64\"")]
     [InlineData("""{"payload":"aGk=","encoding":1}""", "a message whose \"encoding\" is not \"base64\"")]
-    [InlineData("""{"payload":"a","headers":{"h":"1","h":"2"}}""", "a message with two headers \"h\"")]
+    [InlineData("""{"payload":"a","headers":{"h":"1","h":"2"}}""", "a message with two headers named \"h\"")]
     [InlineData("""{"payload":"a","headers":{"h":1}}""", "a message whose header \"h\" is not a string")]
-    [InlineData("""{"payload":"\ud800"}""", "a message with half a surrogate pair, such as \"\\ud800\", in its text")]
-    [InlineData("""{"payload":"a","headers":{"\udc00":"x"}}""", "a message with half a surrogate pair, such as \"\\ud800\", in its text")]
-    [InlineData("""{"payload":"a","key":"k","keyBase64":"AA=="}""", "a message with both \"key\" and \"keyBase64\"")]
-    [InlineData("""{"payload":"a","keyBase64":"!"}""", "a message whose \"keyBase64\" is not base64")]
-    [InlineData("""{"payload":"a","headerList":[{"name":"h"}]}""", "a message whose \"headerList\" is wrong: header \"h\" has neither \"value\" nor \"valueBase64\"")]
-    [InlineData("""{"payload":"a","timestamp":"noon"}""", "a message whose \"timestamp\" is no time such as 2026-01-31T12:00:00Z")]
+    [InlineData("""{"payload":"\ud800"}""", "a message whose text contains an unpaired surrogate, such as \"\\ud800\"")]
+    [InlineData(
+        """{"payload":"a","headers":{"\udc00":"x"}}""",
+        "a message whose text contains an unpaired surrogate, such as \"\\ud800\"")]
+    [InlineData("""{"payload":"a","key":"k","keyBase64":"AA=="}""", "a message with both \"key\" and \"keyBase64\"; specify only one")]
+    [InlineData("""{"payload":"a","keyBase64":"!"}""", "a message whose \"keyBase64\" is not valid base64")]
+    [InlineData(
+        """{"payload":"a","headerList":[{"name":"h"}]}""",
+        "a message whose \"headerList\" is invalid: header \"h\" has neither \"value\" nor \"valueBase64\"")]
+    [InlineData("""{"payload":"a","timestamp":"noon"}""", "a message whose \"timestamp\" is not a timestamp such as 2026-01-31T12:00:00Z")]
     public void What_is_no_message_is_named(string line, string fault)
     {
         Assert.Null(new JsonLines(Template).Read(Encoding.UTF8.GetBytes(line), out string? found));
@@ -109,7 +114,7 @@ public sealed class JsonLinesTests
         Assert.InRange(Encoding.UTF8.GetByteCount(escaped), 0, format.LineBytesMax);
         Assert.Equal(1024 * 1024, Read(escaped).Payload.Length);
         Assert.Null(format.Read(Encoding.UTF8.GetBytes(escaped.Replace("\":\"", "\":\"x", StringComparison.Ordinal)), out string? fault));
-        Assert.Equal("a message whose payload is longer than 1048576 bytes", fault);
+        Assert.Equal("a message whose payload exceeds the limit of 1048576 bytes", fault);
     }
 
     private static OutgoingMessage Read(string line)

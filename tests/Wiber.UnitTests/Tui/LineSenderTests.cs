@@ -36,8 +36,8 @@ public sealed class LineSenderTests
     }
 
     [Theory]
-    [InlineData("overloaded", "line 21 and what follows", "the 20 messages before it are stored", false)]
-    [InlineData("outcome_unknown", "line 21 and what follows", "Lines 21 to 30 may be stored", true)]
+    [InlineData("overloaded", "line 21 and all later lines", "the 20 messages before it were stored", false)]
+    [InlineData("outcome_unknown", "line 21 and all later lines", "Lines 21 to 30 may have been stored", true)]
     public async Task A_batch_that_is_not_acknowledged_ends_it_and_its_first_line_is_named(
         string code, string expected, string alsoExpected, bool maybeStored)
     {
@@ -50,7 +50,7 @@ public sealed class LineSenderTests
         Assert.Equal(ExitCode.Failed, error.ExitCode);
         Assert.Contains(expected, error.Message);
         Assert.Contains(alsoExpected, error.Message);
-        Assert.Equal(maybeStored, error.Message.Contains("may be stored"));
+        Assert.Equal(maybeStored, error.Message.Contains("may have been stored"));
         Assert.Equal(3, publisher.BatchSizes.Count);
         Assert.Equal(20, sender.AcknowledgedCount);
     }
@@ -66,7 +66,7 @@ public sealed class LineSenderTests
             () => sender.SendAsync(new MemoryStream(input), TenLines, CancellationToken.None));
 
         Assert.Equal(ExitCode.Failed, error.ExitCode);
-        Assert.Contains("line 3 and what follows", error.Message);
+        Assert.Contains("line 3 and all later lines", error.Message);
         Assert.Equal(["one", "two"], publisher.Published);
     }
 

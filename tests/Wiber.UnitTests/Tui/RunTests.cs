@@ -179,8 +179,8 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
     [Theory]
     [InlineData("50ms", ExitCode.NoLeader, "nobody answered the request to \"unasked\" within 0.05 s")]
     [InlineData("2h", ExitCode.Usage, "--within must be 1h at most")]
-    [InlineData("0", ExitCode.Usage, "--within must be longer than 0")]
-    [InlineData("soon", ExitCode.Usage, "--within must be a time")]
+    [InlineData("0", ExitCode.Usage, "--within must be greater than 0")]
+    [InlineData("soon", ExitCode.Usage, "--within must be a duration")]
     public async Task A_request_without_an_answer_says_so(string within, int exitCode, string said)
     {
         ConsoleRun run = await ConsoleRun.OfAsync(["request", "unasked", "tea", "--within", within, "--config", _config]);

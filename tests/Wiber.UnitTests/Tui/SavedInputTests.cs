@@ -78,16 +78,16 @@ public sealed class SavedInputTests
         CommandException error = await Assert.ThrowsAsync<CommandException>(
             () => sender.SendAsync(new PieceStream(input, 2), new LineBatchOptions(), CancellationToken.None));
 
-        Assert.StartsWith("line 2 and what follows it was not acknowledged: the text is no valid UTF-16", error.Message);
+        Assert.StartsWith("line 2 and all later lines were not acknowledged: the input is not valid UTF-16", error.Message);
         Assert.Equal("a"u8.ToArray(), Assert.Single(publisher.Payloads));
     }
 
     [Theory]
     [InlineData("{\"payload\":\"a\"}\n\n{\"payload\":\"caf\u00e9\"}\n", "line 3 ", "Windows-1252")]
-    [InlineData("[\n{\"payload\":\"a\"},\n{\"payload\":\"caf\u00e9\"}]", "line 3 ", "save it as UTF-8")]
-    [InlineData("{\"payload\":\"a\"}\n{\n  \"payload\": 1\n}\n", "line 2 ", "a message takes one line")]
-    [InlineData("[{\"payload\":\"a\"},\n {\"payload\":\"b\"", "line 2 ", "no JSON")]
-    [InlineData("[{\"payload\":\"a\"}\n", "line 2 ", "ends within an array")]
+    [InlineData("[\n{\"payload\":\"a\"},\n{\"payload\":\"caf\u00e9\"}]", "line 3 ", "convert it to UTF-8")]
+    [InlineData("{\"payload\":\"a\"}\n{\n  \"payload\": 1\n}\n", "line 2 ", "write each message on one line")]
+    [InlineData("[{\"payload\":\"a\"},\n {\"payload\":\"b\"", "line 2 ", "not valid JSON")]
+    [InlineData("[{\"payload\":\"a\"}\n", "line 2 ", "ends before the closing ]")]
     public async Task What_cannot_be_read_is_named_with_its_line_and_the_way_out(string latin1, string line, string reason)
     {
         var publisher = new RecordingPublisher();
@@ -99,7 +99,7 @@ public sealed class SavedInputTests
 
         Assert.StartsWith(line, error.Message);
         Assert.Contains(reason, error.Message);
-        Assert.Contains("the message before it is stored", error.Message);
+        Assert.Contains("the message before it was stored", error.Message);
         Assert.Equal("a"u8.ToArray(), Assert.Single(publisher.Payloads));
     }
 

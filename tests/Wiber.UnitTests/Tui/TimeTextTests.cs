@@ -24,10 +24,10 @@ public sealed class TimeTextTests
         Assert.Equal("NODE  CLOCK           WALL MS  BOUND MS  DELAY MS  DRIFT PPM    AGE  CHECK", lines[1]);
         Assert.StartsWith("n1 *  cluster time  -2999.987     0.000", lines[2], StringComparison.Ordinal);
         Assert.EndsWith("2.5 s  WRONG", lines[2], StringComparison.Ordinal);
-        Assert.StartsWith("n2    no answer", lines[3], StringComparison.Ordinal);
+        Assert.StartsWith("n2    no response", lines[3], StringComparison.Ordinal);
         Assert.EndsWith("2.5 s  ok", lines[4], StringComparison.Ordinal);
-        Assert.Contains("n1: its wall clock is 2999.987 ms behind cluster time, more than max_skew_ms", lines);
-        Assert.Contains("n1's clock is 120.400 ms outside, says n3; it is left out", lines);
+        Assert.Contains("n1: its wall clock is 2999.987 ms behind cluster time, which exceeds max_skew_ms", lines);
+        Assert.Contains("n1's clock is 120.400 ms outside the agreed range according to n3; it is ignored as an outlier", lines);
         Assert.All(lines[..5], line => Assert.InRange(line.Length, 1, TerminalColumns));
     }
 
@@ -39,7 +39,7 @@ public sealed class TimeTextTests
         string last = TimeText.Of(new ClusterTimeDocument([node], []), new Palette(false)).Last();
 
         Assert.StartsWith(
-            "new messages are stamped 59m 58s ahead of the clock, until 2026-11-21 12:59:58 UTC", last, StringComparison.Ordinal);
+            "timestamps of new messages are 59m 58s ahead of the clock, until 2026-11-21 12:59:58 UTC", last, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -53,7 +53,7 @@ public sealed class TimeTextTests
 
         Assert.Contains(
             TimeText.Of(new ClusterTimeDocument(nodes, []), new Palette(false)),
-            line => line.Contains("it is cluster time which is ahead", StringComparison.Ordinal));
+            line => line.Contains("cluster time is ahead of most wall clocks", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -85,7 +85,7 @@ public sealed class TimeTextTests
 
     [Fact]
     public void A_cluster_that_knows_no_time_says_so() => Assert.Equal(
-        "no node knows cluster time yet",
+        "no node is synchronized with cluster time yet",
         TimeText.Of(new ClusterTimeDocument([Node("n1", "unsynchronized", 0, null, null)], []), new Palette(false)).First());
 
     private static NodeTime Node(
