@@ -61,11 +61,13 @@ internal static class PeerRoutes
     private static Task RejectWebPages(HttpContext context, RequestDelegate next) => context.Request.Headers.Origin.Count == 0
         ? next(context)
         : throw new ProblemException(new Problem(
-            StatusCodes.Status403Forbidden, ProblemCode.ForbiddenOrigin, "web pages may not use the peer port; use the client port"));
+            StatusCodes.Status403Forbidden, ProblemCode.ForbiddenOrigin,
+            "requests from web pages are not allowed on the peer port; use the client port"));
 
     private static Task RefuseClientAsync(HttpContext context)
     {
         context.Response.StatusCode = StatusCodes.Status404NotFound;
-        return context.Response.WriteAsync("this port is for the other nodes of the cluster\n", context.RequestAborted);
+        return context.Response.WriteAsync(
+            "this is the peer port, which only the nodes of the cluster use; connect to the client port\n", context.RequestAborted);
     }
 }

@@ -18,7 +18,7 @@ internal static class Query
         string text = context.Request.RouteValues["offset"] as string ?? "";
         return long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out long offset)
             ? offset
-            : throw new ProblemException(Problem.InvalidArgument($"the offset must be a whole number from 0 on, not \"{text}\""));
+            : throw new ProblemException(Problem.InvalidArgument($"the offset must be a non-negative integer, not \"{text}\""));
     }
 
     /// <summary>Refuses parameters that the path does not know: a misspelt one must not be ignored.</summary>
@@ -28,7 +28,8 @@ internal static class Query
         {
             if (!known.Contains(name))
             {
-                string here = known.IsEmpty ? "this path takes none" : $"known here: {string.Join(", ", known.ToArray())}";
+                string here = known.IsEmpty ? "this path "
+                    + "accepts no query parameters" : $"supported parameters: {string.Join(", ", known.ToArray())}";
                 throw new ProblemException(Problem.InvalidArgument($"unknown query parameter \"{name}\"; {here}"));
             }
         }
@@ -48,7 +49,9 @@ internal static class Query
         return texts is [{ Length: > 0 } text]
             ? text
             : throw new ProblemException(Problem.InvalidArgument(
-                texts.Count > 1 ? $"{name} is given {texts.Count} times; give it once" : $"{name} is empty; leave it out"));
+                texts.Count > 1 ? $"query parameter {name} is specified {texts.Count} times; "
+                    + "specify it once" : $"query parameter {name} is empty; "
+                    + "specify a value or omit it"));
     }
 
     /// <summary>A text in UTF-8, of so many bytes at most.</summary>
@@ -93,7 +96,7 @@ internal static class Query
         return bytes.Length <= bytesMax
             ? bytes
             : throw new ProblemException(Problem.InvalidArgument(
-                $"{name} has {bytes.Length} bytes in UTF-8; no message can have more than {bytesMax} there"));
+                $"{name} is {bytes.Length} bytes long in UTF-8, which exceeds the limit of {bytesMax} bytes"));
     }
 
     /// <summary>A whole number between two bounds, or nothing if it is not given.</summary>
@@ -109,7 +112,7 @@ internal static class Query
             && value <= max
                 ? value
                 : throw new ProblemException(
-                    Problem.InvalidArgument($"{name} must be a whole number from {min} to {max}, not \"{text}\""));
+                    Problem.InvalidArgument($"{name} must be an integer from {min} to {max}, not \"{text}\""));
     }
 
     /// <summary>One of a few words, or the first of them if it is not given.</summary>
@@ -138,6 +141,6 @@ internal static class Query
         return ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out ulong value)
             ? value
             : throw new ProblemException(
-                Problem.InvalidArgument($"header {name} must be an unsigned 64-bit number, not \"{text}\""));
+                Problem.InvalidArgument($"header {name} must be an unsigned 64-bit integer, not \"{text}\""));
     }
 }

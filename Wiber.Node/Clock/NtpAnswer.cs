@@ -43,13 +43,13 @@ internal sealed record NtpAnswer(int Stratum, long ReceivedUs, long SentUs, long
     {
         if (packet.Length < PacketBytes || (packet[0] & 7) != ServerMode)
         {
-            return (null, "it is no answer of an NTP server");
+            return (null, "the response is not an NTP server packet");
         }
 
         // Before anything else: what does not answer this question must not be acted upon, a kiss of death neither.
         if (BinaryPrimitives.ReadUInt64BigEndian(packet[OriginateOffset..]) != cookie)
         {
-            return (null, "it answers another question");
+            return (null, "the response does not match the request");
         }
 
         int stratum = packet[1];
@@ -61,7 +61,7 @@ internal sealed record NtpAnswer(int Stratum, long ReceivedUs, long SentUs, long
         ulong transmitted = BinaryPrimitives.ReadUInt64BigEndian(packet[TransmitOffset..]);
         if (stratum > StratumMax || packet[0] >> 6 == LeapUnknown || transmitted == 0)
         {
-            return (null, "the server is not synchronized itself");
+            return (null, "the server's own clock is not synchronized");
         }
 
         long rootDelayUs = ShortUs(packet[4..]);
@@ -122,7 +122,8 @@ internal sealed record NtpMeasurement
         long delayUs = (receivedUs - sentUs) - (answer.SentUs - answer.ReceivedUs);
         if (Math.Abs(delayUs) > DelayUsMax)
         {
-            return new NtpMeasurement { Server = server, Problem = $"its times give a delay of {delayUs} us" };
+            return new NtpMeasurement { Server = server, Problem =
+                $"the response's timestamps imply an implausible round-trip delay of {delayUs} us" };
         }
 
         long oneEndUs = answer.SentUs - receivedUs;

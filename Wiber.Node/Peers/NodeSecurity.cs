@@ -61,7 +61,7 @@ internal sealed class NodeSecurity : IAsyncDisposable
         if (Tls is not null && Tls.ValidUntil - DateTime.UtcNow < ShortValidity)
         {
             logger.LogWarning(
-                "[{Node}] the certificate ends on {End:u}; docs/guides/security.md says how to renew it", node, Tls.ValidUntil);
+                "[{Node}] the certificate expires on {End:u}; to renew it, see docs/guides/security.md", node, Tls.ValidUntil);
         }
     }
 }
@@ -104,7 +104,7 @@ internal sealed class PeerSecret
             ? new PeerSecret(text)
             : throw new SecurityFileException(
                 path,
-                $"a peer secret has {CharsMin} to {CharsMax} printable characters without spaces; make one: "
+                $"a peer secret must have {CharsMin} to {CharsMax} printable characters without spaces; generate one with: "
                 + "openssl rand -hex 32");
     }
 

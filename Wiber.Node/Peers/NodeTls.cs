@@ -36,11 +36,12 @@ internal sealed class NodeTls : IDisposable
         TrustedAuthority authority = TrustedAuthority.Load(tls.Authority);
         ServerCertificate own = ServerCertificate.Load(certificatePath, keyPath);
         string? problem = authority.FindProblem(own.Certificate, own.Between) is { } found
-            ? $"it is not valid as a node's certificate of {tls.Authority}: {found}"
+            ? $"the certificate is not a valid node certificate of the CA {tls.Authority}: {found}"
             : NodeName.Read(own.Certificate, cluster.Name) != node.Id
-                ? $"it is not for node {node.Id}: {NodeName.Of(cluster.Name, node.Id)} must be among its alternative names"
+                ? $"the certificate is not for node {node.Id}: "
+                    + $"its subject alternative names must include {NodeName.Of(cluster.Name, node.Id)}"
                 : !own.Certificate.MatchesHostname(node.Host)
-                    ? $"it is not for {node.Host}, where cluster.toml says that {node.Id} is reached"
+                    ? $"the certificate is not valid for {node.Host}, the host of {node.Id} in cluster.toml"
                     : null;
         if (problem is null)
         {
@@ -87,7 +88,8 @@ internal sealed class NodeTls : IDisposable
         return connection.InitialRequestMessage.Headers.TryGetValues(PeerProtocol.ToHeader, out IEnumerable<string>? names)
             && names.All(name => name == reached)
                 ? ValueTask.FromResult(connection.PlaintextStream)
-                : throw new AuthenticationException($"the certificate there is that of {reached ?? "no node"}");
+                : throw new AuthenticationException(
+                    $"the peer is not the expected node: its certificate identifies {reached ?? "no node"}");
     }
 
     /// <summary>The node of this cluster that a certificate is for; null if it is for none.</summary>
@@ -108,12 +110,12 @@ internal sealed class NodeTls : IDisposable
     private bool IsNode(X509Certificate2 certificate, X509Chain? chain)
     {
         string? problem = _authority.FindProblem(certificate, chain?.ChainPolicy.ExtraStore ?? []);
-        problem ??= ReadNode(certificate) is null ? $"it names no node of {_cluster}" : null;
+        problem ??= ReadNode(certificate) is null ? $"the certificate identifies no node of cluster {_cluster}" : null;
         if (problem is not null && problem != _lastRefusal)
         {
             // Whoever tries, tries again and again; the log says once why they are refused.
             _lastRefusal = problem;
-            _logger.LogWarning("refused a peer by its certificate {Subject}: {Problem}", certificate.Subject, problem);
+            _logger.LogWarning("rejected the peer certificate {Subject}: {Problem}", certificate.Subject, problem);
         }
 
         return problem is null;

@@ -135,8 +135,8 @@ internal sealed class PeerClient : IDisposable
     private static async Task<T> ReadAsync<T>(
         HttpResponseMessage response, JsonTypeInfo<T> type, CancellationToken cancellationToken) =>
         response.IsSuccessStatusCode
-            ? await response.Content.ReadFromJsonAsync(type, cancellationToken) ?? throw new JsonException("the answer is null")
-            : throw new HttpRequestException($"it answers with status {(int)response.StatusCode}");
+            ? await response.Content.ReadFromJsonAsync(type, cancellationToken) ?? throw new JsonException("the response body is null")
+            : throw new HttpRequestException($"it returned status {(int)response.StatusCode}");
 
     private static bool IsFailure(Exception exception, CancellationToken cancellationToken) =>
         exception is not PeerAnswerException && TransportError.IsFailedTry(exception, cancellationToken);
@@ -146,7 +146,7 @@ internal sealed class PeerClient : IDisposable
         // What is wrong with a certificate, only the inner one says.
         Exception cause = exception.InnerException as AuthenticationException ?? exception;
         string detail = cause is OperationCanceledException ? " in time" : $": {cause.Message}";
-        return new PeerAnswerException($"no node answers at {peer.Authority}{detail}", exception);
+        return new PeerAnswerException($"no node responded at {peer.Authority}{detail}", exception);
     }
 }
 

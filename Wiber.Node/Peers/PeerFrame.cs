@@ -175,7 +175,7 @@ internal static class PeerFrame
                     reply.StateIndexMin.Value);
                 break;
             default:
-                Invariant.Fail($"no frame for a {message.GetType().Name}");
+                Invariant.Fail($"internal error: no frame type for {message.GetType().Name}");
                 break;
         }
 
@@ -188,31 +188,32 @@ internal static class PeerFrame
     {
         if (BinaryPrimitives.ReadUInt32LittleEndian(header[ChecksumOffset..]) != Crc32C.Compute(header[..ChecksumOffset]))
         {
-            throw new PeerFrameException("the checksum of a frame header is wrong");
+            throw new PeerFrameException("checksum mismatch in a frame header");
         }
 
         if (header[ReservedOffset..HeaderBytes].ContainsAnyExcept((byte)0))
         {
-            throw new PeerFrameException("a frame header ends with bytes that are not zero");
+            throw new PeerFrameException("the reserved bytes of a frame header are not zero");
         }
 
         ushort version = BinaryPrimitives.ReadUInt16LittleEndian(header[10..]);
         if (version is < MessageVersion.First or > MessageVersion.Newest)
         {
             throw new PeerFrameException(
-                $"the peer speaks message version {version}, this node versions {MessageVersion.First} to {MessageVersion.Newest}");
+                $"the peer uses message version {version}, "
+                + $"but this node supports only versions {MessageVersion.First} to {MessageVersion.Newest}");
         }
 
         uint frameGroup = BinaryPrimitives.ReadUInt32LittleEndian(header[4..]);
         if (frameGroup != group)
         {
-            throw new PeerFrameException($"a frame for Raft group {frameGroup} came to group {group}");
+            throw new PeerFrameException($"received a frame for Raft group {frameGroup}, but this node serves group {group}");
         }
 
         uint payloadBytes = BinaryPrimitives.ReadUInt32LittleEndian(header);
         if (payloadBytes > PayloadBytesMax)
         {
-            throw new PeerFrameException($"a frame of {payloadBytes} bytes is larger than {PayloadBytesMax}");
+            throw new PeerFrameException($"a frame of {payloadBytes} bytes exceeds the limit of {PayloadBytesMax} bytes");
         }
 
         return (int)payloadBytes;
@@ -263,7 +264,7 @@ internal static class PeerFrame
     /// <summary>No cluster counts this far; what comes next after a number must be a number too.</summary>
     private static ulong InRange(ulong value) => value <= long.MaxValue
         ? value
-        : throw new PeerFrameException($"{value} cannot be a term, an index or a length");
+        : throw new PeerFrameException($"{value} is out of range for a term, an index or a length");
 
     private static LogEntry[] ReadEntries(
         Memory<byte> payload, ReadOnlySpan<byte> header, LogIndex previous, Term leaderTerm, uint group)
@@ -271,7 +272,7 @@ internal static class PeerFrame
         uint count = BinaryPrimitives.ReadUInt32LittleEndian(header[12..]);
         if (count > payload.Length / LogRecordHeader.Bytes)
         {
-            throw new PeerFrameException($"{count} entries do not fit into {payload.Length} bytes");
+            throw new PeerFrameException($"a frame specifies {count} entries, but has only {payload.Length} bytes");
         }
 
         var entries = new LogEntry[count];
@@ -283,7 +284,7 @@ internal static class PeerFrame
                 || (entry?.Header.Chain == entries[i - 1].Header.Checksum && entry.Term >= entries[i - 1].Term);
             if (bytes == 0 || entry!.Index != previous || entry.Header.Group != group || entry.Term > leaderTerm || !isChained)
             {
-                throw new PeerFrameException($"entry {previous} is damaged or out of place");
+                throw new PeerFrameException($"entry {previous} is corrupt or out of order");
             }
 
             entries[i] = entry;
@@ -292,7 +293,7 @@ internal static class PeerFrame
 
         if (payload.Length > 0)
         {
-            throw new PeerFrameException($"{payload.Length} bytes are left behind the last entry");
+            throw new PeerFrameException($"a frame has {payload.Length} unexpected bytes after its last entry");
         }
 
         return entries;

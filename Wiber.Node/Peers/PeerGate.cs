@@ -25,7 +25,7 @@ internal sealed class PeerGate(NodeTls? tls, PeerSecret? secret, ILogger logger)
             X509Certificate2? certificate = context.Connection.ClientCertificate;
             if (certificate is null || tls.ReadNode(certificate) is not { } node || node != from)
             {
-                return "the certificate is not that of the node that asks";
+                return "the client certificate does not identify the node that sent the request";
             }
         }
 
@@ -38,7 +38,7 @@ internal sealed class PeerGate(NodeTls? tls, PeerSecret? secret, ILogger logger)
         if (refusal != _lastRefusal)
         {
             _lastRefusal = refusal;
-            logger.LogWarning("refused a peer at {Refusal}", refusal);
+            logger.LogWarning("rejected a peer at {Refusal}", refusal);
         }
 
         context.Response.StatusCode = StatusCodes.Status403Forbidden;

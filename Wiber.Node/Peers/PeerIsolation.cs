@@ -75,7 +75,7 @@ internal sealed class IsolatedHttpHandler(PeerIsolation isolation, HttpMessageHa
     {
         if (isolation.IsFrom(peer))
         {
-            throw new HttpRequestException("this node is cut off from it");
+            throw new HttpRequestException("this node is isolated from that peer by fault injection; `wiber heal` ends the isolation");
         }
     }
 }

@@ -59,7 +59,7 @@ internal static class PeerMessageKind
         ReadIndexReply => "read_index_reply",
         InstallSnapshot => "install_snapshot",
         InstallSnapshotReply => "install_snapshot_reply",
-        _ => throw new InvariantException($"no name for a {message.GetType().Name}"),
+        _ => throw new InvariantException($"internal error: no name for {message.GetType().Name}"),
     };
 
     /// <summary>The last log index that a message carries, asks for or confirms.</summary>

@@ -38,7 +38,7 @@ internal static class PeerRequest
         {
             if (input.Waiting.Length > HeadBytesMax)
             {
-                throw new BadHttpRequestException("the head is too large", StatusCodes.Status431RequestHeaderFieldsTooLarge);
+                throw new BadHttpRequestException("the request headers are too large", StatusCodes.Status431RequestHeaderFieldsTooLarge);
             }
 
             if (!input.TryFill())
@@ -53,7 +53,7 @@ internal static class PeerRequest
         input.Take(bytes);
         return Parser.ParseRequestLine(head, ref reader) && Parser.ParseHeaders(head, ref reader)
             ? head
-            : throw new BadHttpRequestException("the head of the request cannot be read");
+            : throw new BadHttpRequestException("the request line or headers are malformed");
     }
 
     /// <summary>Reads the body behind a head.</summary>
@@ -157,10 +157,10 @@ internal static class PeerRequest
         return line;
     }
 
-    private static BadHttpRequestException Broken() => new("the body of the request cannot be read");
+    private static BadHttpRequestException Broken() => new("the request body is malformed");
 
     private static BadHttpRequestException TooLarge() =>
-        new("the body is too large", StatusCodes.Status413PayloadTooLarge);
+        new("the request body is too large", StatusCodes.Status413PayloadTooLarge);
 
     /// <summary>A request's head as it is parsed.</summary>
     private sealed class HeadFeature : HttpRequestFeature, IHttpRequestLineHandler, IHttpHeadersHandler
@@ -174,7 +174,7 @@ internal static class PeerRequest
                 : throw new BadHttpRequestException("the request target must be a path that starts with /");
             Protocol = versionAndMethod.Version == HttpVersion.Http11
                 ? HttpProtocol.Http11
-                : throw new BadHttpRequestException("nodes speak HTTP/1.1", StatusCodes.Status505HttpVersionNotsupported);
+                : throw new BadHttpRequestException("the peer port supports only HTTP/1.1", StatusCodes.Status505HttpVersionNotsupported);
         }
 
         public void OnHeader(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value) =>
@@ -184,7 +184,7 @@ internal static class PeerRequest
         {
         }
 
-        public void OnStaticIndexedHeader(int index) => throw new NotSupportedException("HTTP/1.1 has no table of headers");
+        public void OnStaticIndexedHeader(int index) => throw new NotSupportedException("HTTP/1.1 has no static header table");
 
         public void OnStaticIndexedHeader(int index, ReadOnlySpan<byte> value) => OnStaticIndexedHeader(index);
     }

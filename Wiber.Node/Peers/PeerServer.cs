@@ -96,7 +96,7 @@ internal sealed class PeerServer : IAsyncDisposable
             }
             catch (OutOfMemoryException exception)
             {
-                _logger.LogError("no thread for a connection of another node: {Reason}", exception.Message);
+                _logger.LogError("cannot start a thread for a peer connection: {Reason}", exception.Message);
                 _stop.Token.WaitHandle.WaitOne(RetryDelay);
             }
         }

@@ -44,7 +44,7 @@ internal static class SnapshotPayload
         ReadOnlySpan<byte> span = payload.Span;
         if (!IsWhole(span))
         {
-            throw new PeerFrameException("a piece of a snapshot is damaged");
+            throw new PeerFrameException("a snapshot chunk is corrupt");
         }
 
         ulong offset = BinaryPrimitives.ReadUInt64LittleEndian(span);
@@ -63,7 +63,7 @@ internal static class SnapshotPayload
             || link.Index > stateIndex
             || membershipIndex > link.Index)
         {
-            throw new PeerFrameException("a piece of a snapshot makes no sense");
+            throw new PeerFrameException("a snapshot chunk has inconsistent offsets or indexes");
         }
 
         return new InstallSnapshot(

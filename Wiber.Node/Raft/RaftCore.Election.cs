@@ -22,7 +22,7 @@ public sealed partial class RaftCore
     {
         if (Role != Role.Leader && MayCampaign)
         {
-            StartPreVote("asked to campaign");
+            StartPreVote("an election was requested");
         }
     }
 
@@ -145,12 +145,12 @@ public sealed partial class RaftCore
             {
                 // Two that saw their leader go and ask each other at the same moment would both be told that they win, and split
                 // the vote. The later one in order gives way; its timer runs on, in case the other does not win.
-                BecomeFollower(CurrentTerm, null, $"{from} asks for votes, too");
+                BecomeFollower(CurrentTerm, null, $"{from} is also requesting votes");
             }
             else if (!IsUpToDate(request) && Role == Role.Follower && Leader is null && _hurriedTries > 0)
             {
                 // The first in order has less of the log and cannot win: there is nothing to wait for.
-                StartPreVote($"{from} asks for votes with a shorter log");
+                StartPreVote($"{from} is requesting votes with an outdated log");
             }
 
             return;
@@ -198,7 +198,7 @@ public sealed partial class RaftCore
         {
             if (Role == Role.PreCandidate)
             {
-                StartElection("a majority would vote for this node", isTransfer: false);
+                StartElection("won the pre-vote", isTransfer: false);
             }
             else
             {
@@ -207,7 +207,7 @@ public sealed partial class RaftCore
         }
         else if (CountVoters(_refused) >= majority)
         {
-            BecomeFollower(CurrentTerm, null, "a majority refused its vote");
+            BecomeFollower(CurrentTerm, null, "a majority rejected its vote request");
         }
     }
 
@@ -242,7 +242,7 @@ public sealed partial class RaftCore
         ResetElectionTimer();
         if (Leader is not null)
         {
-            BecomeFollower(CurrentTerm, null, "nothing heard from a leader");
+            BecomeFollower(CurrentTerm, null, "no heartbeat from a leader");
         }
 
         FailForwardedReads();

@@ -120,7 +120,7 @@ public sealed partial class RaftCore
             Array.ForEach(_followers, follower => follower.EndPeriod());
             if (!hasQuorum && !Has(RaftDefects.NoCheckQuorum))
             {
-                BecomeFollower(CurrentTerm, null, "lost touch with the majority");
+                BecomeFollower(CurrentTerm, null, "lost contact with the majority");
                 return;
             }
         }
@@ -216,7 +216,7 @@ public sealed partial class RaftCore
             ?? throw new InvariantException($"no term known for entry {previous}, needed by {follower.Id}");
         if (entries.Count > 0)
         {
-            Invariant.Require(entries[0].Index == previous.Next, "entries would be sent in another place than theirs");
+            Invariant.Require(entries[0].Index == previous.Next, "the entries to send do not follow the previous index");
             follower.Sent(entries[^1].Index, LogEntry.MeasureBytes(entries));
         }
 

@@ -43,7 +43,7 @@ public sealed partial class RaftCore
         // The others may not be able to answer yet; it need not wait for a whole timeout each time it asks.
         _hurriedTries = HurriedTriesMax;
         _hurriedTicks = _options.HeartbeatTicks;
-        StartPreVote("founds the cluster");
+        StartPreVote("bootstrapping the cluster");
     }
 
     /// <summary>Appends a change of members to the leader's log. It is in force at once, and done when it is committed.</summary>
@@ -95,7 +95,7 @@ public sealed partial class RaftCore
         }
         else if (Role != Role.Follower && !MayCampaign)
         {
-            BecomeFollower(CurrentTerm, null, "it has no vote any more");
+            BecomeFollower(CurrentTerm, null, "it is no longer a voter");
         }
     }
 

@@ -126,7 +126,7 @@ public sealed partial class RaftCore
         Follow(from);
         SnapshotChunk chunk = request.Chunk;
         LogLink link = request.Base.Link;
-        Invariant.Require(link.Index <= chunk.StateIndex, "between the snapshot and the log there would be a gap");
+        Invariant.Require(link.Index <= chunk.StateIndex, "there would be a gap between the snapshot and the log");
         bool hasLog = link.Index <= CommitIndex
             || (_log.TermAt(link.Index) == link.Term && !Has(RaftDefects.ResetsMatchingLog));
         if (hasLog)

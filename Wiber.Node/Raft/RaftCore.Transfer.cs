@@ -54,7 +54,7 @@ public sealed partial class RaftCore
     {
         if (Role == Role.Follower && Leader == from && IsVoter)
         {
-            StartElection($"{from} hands over leadership", isTransfer: true);
+            StartElection($"{from} is transferring leadership", isTransfer: true);
         }
     }
 }

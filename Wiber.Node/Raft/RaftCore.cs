@@ -80,7 +80,7 @@ public sealed partial class RaftCore
 
         if (MayCampaign)
         {
-            StartPreVote("nothing heard from a leader");
+            StartPreVote("no heartbeat from a leader");
         }
         else
         {
@@ -155,7 +155,7 @@ public sealed partial class RaftCore
                 OnInstallSnapshotReply(from, reply);
                 break;
             default:
-                Invariant.Fail($"no rule for a {message.GetType().Name}");
+                Invariant.Fail($"internal error: no handler for {message.GetType().Name}");
                 break;
         }
     }
@@ -165,7 +165,7 @@ public sealed partial class RaftCore
     /// </summary>
     public void Restore(LogIndex applied)
     {
-        Invariant.Require(applied <= _log.LastIndex, "the log ends before what was already applied");
+        Invariant.Require(applied <= _log.LastIndex, "the log ends before the last applied entry");
         CommitIndex = LogIndex.Max(CommitIndex, applied);
         IsStateMissing = applied < PreviousIndex && AwaitedStateIndex < PreviousIndex;
     }

@@ -74,7 +74,7 @@ internal static class JsonAnswer
             if (body.Length > bytesMax)
             {
                 throw new ProblemException(new GatewayProblem(
-                    StatusCodes.Status413PayloadTooLarge, "too_large", $"the body is larger than {bytesMax} bytes"));
+                    StatusCodes.Status413PayloadTooLarge, "too_large", $"the request body exceeds the limit of {bytesMax} bytes"));
             }
         }
 
@@ -87,7 +87,7 @@ internal static class JsonAnswer
             : throw new ProblemException(new GatewayProblem(
                 StatusCodes.Status415UnsupportedMediaType,
                 "unsupported_content_type",
-                $"the gateway unpacks no {context.Request.Headers.ContentEncoding}; send the body as it is"));
+                $"the gateway does not support Content-Encoding {context.Request.Headers.ContentEncoding}; send the body uncompressed"));
 
     private static T Parse<T>(ReadOnlyMemory<byte> body, JsonTypeInfo<T> type)
         where T : class
@@ -95,11 +95,11 @@ internal static class JsonAnswer
         try
         {
             return JsonSerializer.Deserialize(body.Span, type)
-                ?? throw new ProblemException(GatewayProblem.Invalid("the body must be a JSON object, not null"));
+                ?? throw new ProblemException(GatewayProblem.Invalid("the request body must be a JSON object, not null"));
         }
         catch (JsonException error)
         {
-            throw new ProblemException(GatewayProblem.Invalid($"the body cannot be read as JSON: {error.Message}"));
+            throw new ProblemException(GatewayProblem.Invalid($"the request body is not JSON of the expected form: {error.Message}"));
         }
     }
 }

@@ -19,7 +19,7 @@ internal sealed class BridgeProblem(int status, string code, string detail) : Ex
     public static BridgeProblem NeedsWiber(string what) => new(StatusCodes.Status400BadRequest, WiberErrorCodes.NeedsWiber, what);
 
     public static BridgeProblem UnknownTopic(string topic) =>
-        new(StatusCodes.Status404NotFound, WiberErrorCodes.UnknownTopic, $"there is no topic \"{topic}\"");
+        new(StatusCodes.Status404NotFound, WiberErrorCodes.UnknownTopic, $"topic \"{topic}\" does not exist");
 
     public static BridgeProblem UnknownPartition(string topic, int partition) =>
         new(StatusCodes.Status404NotFound, "unknown_partition", $"topic \"{topic}\" has no partition {partition}");
@@ -28,7 +28,9 @@ internal sealed class BridgeProblem(int status, string code, string detail) : Ex
     /// <param name="kafka">Knows what went wrong last.</param>
     public static BridgeProblem Silent(KafkaConnection kafka) => kafka.FindFault() is { } fault
         ? Of(fault, kafka)
-        : new BridgeProblem(StatusCodes.Status503ServiceUnavailable, WiberErrorCodes.KafkaUnreachable, "the cluster does not answer");
+        : new BridgeProblem(
+            StatusCodes.Status503ServiceUnavailable, WiberErrorCodes.KafkaUnreachable,
+            "the Kafka cluster did not respond; check the bootstrap servers and the security settings");
 
     /// <summary>The first thing that went wrong, of answers that speak of several.</summary>
     public static Error ErrorIn(KafkaException exception)

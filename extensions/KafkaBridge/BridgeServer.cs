@@ -83,7 +83,8 @@ internal sealed class BridgeServer : IAsyncDisposable
             if (!CryptographicOperations.FixedTimeEquals(shown, _authorization))
             {
                 throw new BridgeProblem(
-                    StatusCodes.Status401Unauthorized, WiberErrorCodes.Unauthorized, "this is for the program that started it");
+                    StatusCodes.Status401Unauthorized, WiberErrorCodes.Unauthorized,
+                    "wiber-kafka accepts requests only from the program that started it");
             }
 
             await RouteAsync(context, context.Request.Path.Value!.Split('/')[1..]);
@@ -109,7 +110,8 @@ internal sealed class BridgeServer : IAsyncDisposable
 #pragma warning restore CA1031
         {
             await WriteAsync(context, new BridgeProblem(
-                StatusCodes.Status500InternalServerError, "internal_error", $"wiber-kafka failed, please report it: {error}"));
+                StatusCodes.Status500InternalServerError, "internal_error",
+                $"wiber-kafka encountered an internal error; please report it: {error}"));
         }
     }
 
@@ -125,18 +127,18 @@ internal sealed class BridgeServer : IAsyncDisposable
         ("POST", ["v1", "topics", var topic, "messages"]) => _publish.HandleMessagesAsync(context, topic),
         ("POST", ["v1", "batches"]) => _publish.HandleBatchAsync(context),
         ("DELETE", ["v1", "topics", _, "messages", _]) => throw BridgeProblem.NeedsWiber(
-            "a Kafka cluster deletes no single message: it takes Wiber's nodes"),
+            "Apache Kafka cannot delete a single message; this requires a Wiber cluster"),
         ("GET", ["v1", "groups"]) => _groups.ListAsync(context),
         ("GET", ["v1", "groups", var group]) => _groups.DescribeAsync(context, group),
         ("DELETE", ["v1", "groups", var group]) => _groups.DeleteAsync(context, group),
         ("POST", ["v1", "groups", var group, "reset"]) => _groups.ResetAsync(context, group),
         ("POST", ["v1", "groups", var group, "commits"]) => _groups.CommitAsync(context, group),
         ("POST", ["v1", "groups", _, "attempts"]) => throw BridgeProblem.NeedsWiber(
-            "a Kafka cluster does not count attempts: retries with an end and dead letters take Wiber's nodes"),
+            "Apache Kafka does not count delivery attempts; attempt limits and dead letters require a Wiber cluster"),
         ("PUT", ["v1", "groups", var group, "members", var member]) => _members.JoinAsync(context, group, member),
         ("POST", ["v1", "groups", var group, "members", var member, "heartbeat"]) => _members.HeartbeatAsync(context, group, member),
         ("DELETE", ["v1", "groups", var group, "members", var member]) => _members.LeaveAsync(context, group, member),
-        _ => throw BridgeProblem.NeedsWiber("a Kafka cluster has nothing like this: it takes Wiber's nodes"),
+        _ => throw BridgeProblem.NeedsWiber("Apache Kafka does not support this operation; it requires a Wiber cluster"),
     };
 
     /// <summary>A cluster that answers counts as one node that leads.</summary>

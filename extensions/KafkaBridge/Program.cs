@@ -15,7 +15,7 @@ internal static class Program
     private const int Usage = 2;
 
     private const string Help = """
-        wiber-kafka lets the console wiber and the PowerShell module Wiber work with an Apache Kafka cluster. They start it themselves:
+        wiber-kafka connects the wiber CLI and the Wiber PowerShell module to an Apache Kafka cluster. They start it automatically:
 
           wiber send orders "hello" --kafka broker1:9092
           Connect-WiberCluster -Kafka broker1:9092

@@ -28,7 +28,7 @@ internal abstract record ChatRequest
         catch (InvalidOperationException)
         {
             // What is raised for half a surrogate pair, in the name of any field too.
-            return new Refused("a text in the object is not valid Unicode");
+            return new Refused("a string in the JSON object is not valid Unicode");
         }
     }
 
@@ -36,7 +36,7 @@ internal abstract record ChatRequest
     {
         if (json.ValueKind != JsonValueKind.Object)
         {
-            return new Refused("send objects such as {\"type\": \"login\", \"sender\": \"ana\"}");
+            return new Refused("each request must be a JSON object such as {\"type\": \"login\", \"sender\": \"ana\"}");
         }
 
         string? sender = Text(json, "sender");
@@ -44,10 +44,10 @@ internal abstract record ChatRequest
         {
             "login" => IsName(sender)
                 ? new Login(sender!, Text(json, "token"))
-                : new Refused($"a login needs a sender of 1 to {ChatLimits.NameBytesMax} bytes without control characters"),
+                : new Refused($"a login request requires a sender of 1 to {ChatLimits.NameBytesMax} bytes without control characters"),
             "chat" => Text(json, "content") is { } content
                 ? new Say(content, Time(json))
-                : new Refused("a chat needs its content, as text"),
+                : new Refused("a chat request requires a content field that is a string"),
             "logout" => new Logout(),
             _ => new Refused("the type must be login, chat or logout"),
         };
@@ -126,18 +126,18 @@ internal sealed class ChatReader(PipeReader input, TimeSpan objectTimeout, Resou
         }
         catch (JsonException)
         {
-            return new ChatRequest.Refused("that is no JSON", IsLast: true);
+            return new ChatRequest.Refused("the request is not valid JSON", IsLast: true);
         }
     }
 
     protected override ChatRequest TooSlow(TimeSpan limit) => new ChatRequest.Refused(
-        $"an object must end {limit.TotalSeconds} s after it began", IsLast: true);
+        $"the request timed out: a JSON object must be complete within {limit.TotalSeconds} s", IsLast: true);
 
     protected override ChatRequest TooLong(int limit) => new ChatRequest.Refused(
-        $"an object has at most {limit} bytes", IsLast: true);
+        $"the JSON object exceeds the limit of {limit} bytes", IsLast: true);
 
     protected override ChatRequest TooMuch() => new ChatRequest.Refused(
-        "this node has too much to do; try another one, or later", IsLast: true);
+        "this node is overloaded; retry later, or connect to another node", IsLast: true);
 
     private static void SkipWhiteSpace(ref ReadOnlySequence<byte> buffer)
     {

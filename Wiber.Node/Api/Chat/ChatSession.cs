@@ -25,7 +25,7 @@ internal sealed class ChatSession : ClientSession
     private string? _name;
 
     public ChatSession(ClientConnection connection, NodeContext node, ReadGate gate, RelayPublisher relay)
-        : base(connection, node, gate, "the login must have it as token")
+        : base(connection, node, gate, "add a token field to the login request")
     {
         _relay = relay;
         _input = new ChatReader(connection.Input, ChatLimits.ObjectTimeout, node.Limits.RequestBytes);
@@ -74,16 +74,16 @@ internal sealed class ChatSession : ClientSession
             case ChatRequest.Login login when _name is null:
                 return await TryAsync("you are not logged in", () => LogInAsync(login));
             case ChatRequest.Login:
-                await AnswerAsync($"you are logged in as {_name}");
+                await AnswerAsync($"you are already logged in as {_name}");
                 return true;
             case ChatRequest.Say when _name is null:
                 await AnswerAsync("log in first: {\"type\": \"login\", \"sender\": \"your name\"}");
                 return true;
             case ChatRequest.Say say:
                 OutgoingMessage message = OutgoingMessage.Text(say.Content) with { Sender = _name, Timestamp = say.Timestamp };
-                return await TryAsync("your message may not be stored", () => StoreAsync(message, Ended));
+                return await TryAsync("your message may not have been stored", () => StoreAsync(message, Ended));
             default:
-                throw new ArgumentException("not known", nameof(request));
+                throw new ArgumentException("unknown chat request type", nameof(request));
         }
     }
 

@@ -56,12 +56,12 @@ internal sealed class IsolationEndpoint(NodeContext node, ILogger logger)
             throw new ProblemException(new Problem(
                 StatusCodes.Status403Forbidden,
                 ProblemCode.LocalOnly,
-                $"this is for who is on the node's own machine, not for {client}"));
+                $"this request is accepted only from the node's own machine, not from {client}"));
         }
     }
 
     private static Problem Invalid(string detail) => Problem.InvalidArgument(
-        $"{detail}; say {{\"peers\": [ID, ...]}}, or {{}} for all");
+        $"{detail}; send {{\"peers\": [ID, ...]}} to select peers, or {{}} for all peers");
 
     private void Change(Action<PeerIsolation> change)
     {
@@ -75,8 +75,8 @@ internal sealed class IsolationEndpoint(NodeContext node, ILogger logger)
     }
 
     private string Describe() => node.IsolatedFrom is { Count: > 0 } peers
-        ? $"cut off from {string.Join(", ", peers)}"
-        : node.Peers.Isolation.IsAny ? "cut off from whoever comes" : "healed: cut off from nobody";
+        ? $"isolated from {string.Join(", ", peers)}"
+        : node.Peers.Isolation.IsAny ? "isolated from any node that joins" : "healed: not isolated from any peer";
 
     /// <summary>Where the nodes are reached that are named, if all of them are other nodes of this cluster.</summary>
     private Dictionary<string, IReadOnlyList<NodeAddress>> Choose(IReadOnlyList<string> names)
@@ -84,14 +84,14 @@ internal sealed class IsolationEndpoint(NodeContext node, ILogger logger)
         SmallBody.RequireNoNull(names, "peers", Invalid);
         if (names.Count == 0)
         {
-            throw new ProblemException(Invalid("peers is empty"));
+            throw new ProblemException(Invalid("the peers list is empty"));
         }
 
         var chosen = new Dictionary<string, IReadOnlyList<NodeAddress>>(StringComparer.Ordinal);
         foreach (string name in names)
         {
             chosen[name] = name == node.Self.Value
-                ? throw new ProblemException(Invalid($"{name} is this node itself"))
+                ? throw new ProblemException(Invalid($"node {name} cannot be isolated from itself"))
                 : node.Addresses.Of(name, node.Peers.Members.FindName(name)) is { Count: > 0 } places
                     ? places
                     : throw new ProblemException(MemberProblems.Unknown(name));

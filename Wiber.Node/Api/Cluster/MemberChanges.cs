@@ -139,7 +139,9 @@ internal sealed class MemberChanges(NodeContext node, PeerClient peers)
                 }
 
                 first ??= new ProblemException(
-                    MemberProblems.WrongNode($"at {address.Authority}, the address of {id}, answers another disk"));
+                    MemberProblems.WrongNode(
+                        $"the node at {address.Authority} has a different disk id than member {id}, "
+                        + "so its data folder was replaced or emptied"));
             }
             catch (ProblemException problem)
             {
@@ -165,7 +167,8 @@ internal sealed class MemberChanges(NodeContext node, PeerClient peers)
         if (found.Cluster != node.Cluster.Name || found.Node != name || !DiskText.TryParse(found.Disk, out ulong disk))
         {
             throw new ProblemException(MemberProblems.WrongNode(
-                $"at {peer.Authority} answers node \"{found.Node}\" of cluster \"{found.Cluster}\", not \"{name}\""));
+                $"the node at {peer.Authority} is \"{found.Node}\" of cluster \"{found.Cluster}\", not \"{name}\" of this cluster; "
+                + "check the host and the peer port"));
         }
 
         return disk;
@@ -243,7 +246,9 @@ internal sealed class MemberChanges(NodeContext node, PeerClient peers)
         {
             throw new ProblemException(Problem.NoLeader() with
             {
-                Detail = "this node leads and could not hand over in time; nothing was changed, ask again",
+                Detail =
+                    "this node is the leader, and the leadership transfer did not complete in time; "
+                    + "the membership is unchanged, so retry the request",
             });
         }
     }
@@ -259,27 +264,26 @@ internal static class MemberProblems
         MembershipStatus.InProgress => InProgress(),
         MembershipStatus.AlreadyMember => Conflict(
             ProblemCode.AlreadyMember,
-            $"{name} is a member already, with another address, disk or role; remove it first, or choose another id"),
+            $"{name} is already a member with a different address, disk id or role; remove it first, or choose another id"),
         MembershipStatus.UnknownMember => Unknown(name),
         MembershipStatus.WouldLoseQuorum => Conflict(
             ProblemCode.WouldLoseQuorum,
-            "of the voters that would be left no majority is up, so nothing could be stored any more; "
-            + "start the missing ones first"),
+            "the change would leave the cluster without a running majority of voters, so it could not store messages; "
+            + "start the stopped nodes first"),
         MembershipStatus.TooMany => Conflict(
-            ProblemCode.TooManyNodes, $"the cluster has {Membership.MembersMax} members, the most it may have"),
+            ProblemCode.TooManyNodes, $"the cluster has reached its limit of {Membership.MembersMax} members; remove a member first"),
         MembershipStatus.OutcomeUnknown => new Problem(
             StatusCodes.Status504GatewayTimeout,
             ProblemCode.OutcomeUnknown,
-            "not confirmed in time: the members may or may not change; GET /v1/nodes tells, "
-            + "and the same request may be sent again"),
-        _ => throw new InvariantException($"a change of members came to {status}"),
+            "the membership change was not confirmed in time and may still take effect; check GET /v1/nodes, or retry the same request"),
+        _ => throw new InvariantException($"internal error: unexpected result of a membership change: {status}"),
     };
 
     public static Problem Unknown(string name) => new(
-        StatusCodes.Status404NotFound, ProblemCode.UnknownNode, $"there is no member \"{name}\"");
+        StatusCodes.Status404NotFound, ProblemCode.UnknownNode, $"\"{name}\" is not a member of the cluster");
 
     public static Problem InProgress() => Conflict(
-        ProblemCode.ChangeInProgress, "another change of the members is not done yet, or the leader is new; ask again in a moment");
+        ProblemCode.ChangeInProgress, "another membership change is in progress, or the leader was just elected; retry shortly");
 
     public static Problem Unreachable(string detail) => Conflict(
         ProblemCode.NodeUnreachable, $"{detail}; start the node first");
@@ -287,13 +291,16 @@ internal static class MemberProblems
     public static Problem WrongNode(string detail) => Conflict(ProblemCode.WrongNode, detail);
 
     public static Problem OnlyVoter(string name) => Conflict(
-        ProblemCode.WouldLoseQuorum, $"{name} is the only voter, and without one nothing could be stored any more");
+        ProblemCode.WouldLoseQuorum,
+        $"{name} is the only voter, and a cluster without voters cannot store messages; add another node first");
 
     public static Problem NoSuccessor() => Conflict(
-        ProblemCode.WouldLoseQuorum, "this node leads, and no other voter is there to take over");
+        ProblemCode.WouldLoseQuorum,
+        "this node is the leader, and no other voter is available to take over; start or add another node first");
 
     public static Problem NoVoter(string name) => new(
-        StatusCodes.Status400BadRequest, ProblemCode.InvalidNode, $"{name} does not vote, so it cannot lead");
+        StatusCodes.Status400BadRequest, ProblemCode.InvalidNode,
+        $"{name} cannot become the leader because it is not a voter; choose a voter");
 
     private static Problem Conflict(string code, string detail) => new(StatusCodes.Status409Conflict, code, detail);
 }
@@ -306,12 +313,13 @@ internal sealed class JoinEndpoint(NodeContext node, MemberChanges changes)
         JoinRequest request = await SmallBody.ReadAsync(context.Request, PeerJsonContext.Default.JoinRequest, Invalid);
         if (request.Cluster != node.Cluster.Name)
         {
-            throw new ProblemException(Invalid($"this is cluster \"{node.Cluster.Name}\""));
+            throw new ProblemException(Invalid(
+                $"the request is for another cluster: this node belongs to cluster \"{node.Cluster.Name}\""));
         }
 
         if (!DiskText.TryParse(request.Disk, out ulong disk))
         {
-            throw new ProblemException(Invalid("the disk must be 16 hexadecimal digits"));
+            throw new ProblemException(Invalid("the disk id must be 16 hexadecimal digits"));
         }
 
         if (NodeAddress.TryRead(context.Request.Headers, node.Addresses.Scheme, out NodeAddress? address))

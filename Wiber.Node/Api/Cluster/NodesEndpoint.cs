@@ -82,7 +82,7 @@ internal sealed class NodesEndpoint(NodeContext node, MemberChanges changes)
     private static Problem Invalid(string detail) => new(
         StatusCodes.Status400BadRequest,
         ProblemCode.InvalidNode,
-        $"{detail}; a node is {{\"id\", \"host\", \"port\", \"peerPort\"?, \"learner\"?}}");
+        $"{detail}; expected {{\"id\", \"host\", \"port\", \"peerPort\"?, \"learner\"?}}, where ? marks an optional field");
 }
 
 /// <summary><c>POST /v1/leader</c>: hands leadership over; answered when another node leads. On the leader.</summary>
@@ -107,7 +107,8 @@ internal sealed class LeaderEndpoint(NodeContext node, MemberChanges changes)
     }
 
     private static Problem Invalid(string detail) => new(
-        StatusCodes.Status400BadRequest, ProblemCode.InvalidNode, $"{detail}; say {{\"node\": ID}}, or {{}} for any");
+        StatusCodes.Status400BadRequest, ProblemCode.InvalidNode,
+        $"{detail}; send {{\"node\": ID}} to select the new leader, or {{}} for any voter");
 }
 
 /// <summary>

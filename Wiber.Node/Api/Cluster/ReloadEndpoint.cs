@@ -31,7 +31,7 @@ internal sealed class ReloadEndpoint(NodeId self, LiveSettings settings, ILogger
         catch (ClusterConfigException exception)
         {
             throw new ProblemException(new Problem(
-                StatusCodes.Status409Conflict, ProblemCode.InvalidConfig, $"{exception.Message}; nothing was changed"));
+                StatusCodes.Status409Conflict, ProblemCode.InvalidConfig, $"{exception.Message}; the previous settings remain in effect"));
         }
     }
 }
@@ -60,7 +60,7 @@ internal sealed class BackupEndpoint(NodeContext node, ReadGate gate, ILogger lo
         }
 
         using IDisposable held = node.Backups.Hold.TryTake() ?? throw new ProblemException(
-            Problem.Overloaded() with { Detail = "a backup is being taken from this node already" });
+            Problem.Overloaded() with { Detail = "a backup of this node is already in progress; retry later, or back up another node" });
         using CancellationTokenSource ended =
             CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, node.Stopping);
         using BackupContent content = await TakeAsync(ended.Token);
@@ -75,7 +75,7 @@ internal sealed class BackupEndpoint(NodeContext node, ReadGate gate, ILogger lo
         catch (BackupException exception)
         {
             // Too late for a status; without its end it is no backup.
-            logger.LogWarning("[{Node}] BACKUP -> cut off: {Reason}", node.Self, exception.Message);
+            logger.LogWarning("[{Node}] BACKUP -> aborted: {Reason}", node.Self, exception.Message);
             context.Abort();
         }
     }
@@ -93,7 +93,8 @@ internal sealed class BackupEndpoint(NodeContext node, ReadGate gate, ILogger lo
         catch (BrokerStoreFullException)
         {
             throw new ProblemException(
-                Problem.NotReady("this node's disk has no room for a copy of its lookups; ask another one"));
+                Problem.NotReady(
+                    "this node does not have enough free disk space to copy its state store for the backup; back up another node"));
         }
     }
 }

@@ -113,7 +113,7 @@ internal sealed class ClientConnection : IDisposable
         await PacedWrite.WaitAsync(flushing, _socket, _connection.Abort, ended);
         if ((await flushing).IsCompleted)
         {
-            throw new IOException("the client takes no more");
+            throw new IOException("the client closed the connection");
         }
     }
 }

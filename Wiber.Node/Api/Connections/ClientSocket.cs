@@ -105,7 +105,7 @@ internal sealed class ClientSocket : DefaultConnectionContext, IConnectionSocket
     /// <summary>Ends the connection, and returns when nothing of what was lent is sent any more.</summary>
     public async Task TakeBackAsync()
     {
-        Abort(new ConnectionAbortedException("the answer was broken off"));
+        Abort(new ConnectionAbortedException("the response was aborted"));
         await _lending.Sending.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 

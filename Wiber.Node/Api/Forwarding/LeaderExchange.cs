@@ -82,18 +82,19 @@ internal sealed class LeaderExchange : IDisposable
 
     /// <summary>Leadership moved, and what was read of the request's body is gone.</summary>
     public static Problem LeaderChanged =>
-        Problem.NoLeader() with { Detail = "another node just took over as leader; nothing was changed, send it again" };
+        Problem.NoLeader() with { Detail = "the leader changed, so the request was not applied; retry it" };
 
     private static Problem NotReached(Uri leader) => Problem.NoLeader() with
     {
-        Detail = $"this node cannot reach the leader at {leader.Authority}; nothing was changed",
+        Detail =
+            $"this node cannot reach the leader at {leader.Authority}, so the request was not applied; retry shortly, or use another node",
     };
 
     private static Problem OutcomeUnknown(Uri leader) => new(
         StatusCodes.Status504GatewayTimeout,
         ProblemCode.OutcomeUnknown,
-        $"this was passed on to the leader at {leader.Authority}, which did not answer: it may or may not be done. "
-        + "Messages with ids, or with a producer and sequence, are stored once however often they are sent");
+        $"the request was forwarded to the leader at {leader.Authority}, which did not respond, so it may or may not have been applied. "
+        + "You can safely retry messages that have ids, or a producer id and sequence number: they are deduplicated");
 
     private HttpRequestMessage Describe(HttpRequest request, Uri leader, ForwardedBody? body)
     {
@@ -234,7 +235,7 @@ internal sealed class ForwardedBody(HttpRequest request, CancellationTokenSource
     {
         if (bytes > ApiLimits.BodyBytesMax)
         {
-            Failure = new ProblemException(Problem.TooLarge($"the body is larger than {ApiLimits.BodyBytesMax} bytes"));
+            Failure = new ProblemException(Problem.TooLarge($"the request body exceeds the limit of {ApiLimits.BodyBytesMax} bytes"));
             throw Failure;
         }
     }

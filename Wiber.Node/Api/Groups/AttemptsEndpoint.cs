@@ -96,7 +96,7 @@ internal sealed class AttemptsEndpoint(
         return topic is null || TopicName.TryValidate(topic, out _)
             ? topic
             : throw new ProblemException(GroupProblems.Invalid(
-                $"\"{topic}\" cannot be the name of a topic for dead letters; name another one in deadTopic. {TopicName.Rule}"));
+                $"\"{topic}\" is not a valid name for the dead-letter topic; specify another name in deadTopic. {TopicName.Rule}"));
     }
 
     private static void RequireValid(GroupAttempt wanted)
@@ -108,7 +108,8 @@ internal sealed class AttemptsEndpoint(
         RequireRange(wanted.PauseMsMax, "pauseMsMax", wanted.PauseMs ?? 0, PauseMsLimit);
         if (wanted.DeadTopic == wanted.Topic)
         {
-            throw new ProblemException(GroupProblems.Invalid("dead letters need a topic of their own; name another one in deadTopic"));
+            throw new ProblemException(GroupProblems.Invalid(
+                "the dead-letter topic must differ from the topic being consumed; specify another name in deadTopic"));
         }
     }
 
@@ -116,7 +117,7 @@ internal sealed class AttemptsEndpoint(
     {
         if (value < min || value > max)
         {
-            throw new ProblemException(GroupProblems.Invalid($"{field} must be {min} to {max}, not {value}"));
+            throw new ProblemException(GroupProblems.Invalid($"{field} must be between {min} and {max}, not {value}"));
         }
     }
 
@@ -134,7 +135,8 @@ internal sealed class AttemptsEndpoint(
             ? throw new ProblemException(new Problem(
                 StatusCodes.Status409Conflict,
                 ProblemCode.OffsetOutOfRange,
-                $"partition {wanted.Partition} of topic \"{wanted.Topic}\" ends at {bounds.EndOffset}; there is no message {wanted.Offset}"))
+                $"there is no message at offset {wanted.Offset}: "
+                + $"partition {wanted.Partition} of topic \"{wanted.Topic}\" has end offset {bounds.EndOffset}"))
             : new TopicPartition(topic.Number, wanted.Partition);
     }
 
@@ -164,8 +166,8 @@ internal sealed class AttemptsEndpoint(
         if (!commit.IsValid)
         {
             throw new ProblemException(Problem.TooLarge(
-                "the text that is kept with this offset leaves no room for the count of attempts: commit one of "
-                + $"{GroupLimits.MetadataBytesMax - AttemptCount.Write(AttemptCount.Max, "").Length} bytes at most"));
+                "the metadata committed with this offset is too long to also store the attempt count; "
+                + $"commit at most {GroupLimits.MetadataBytesMax - AttemptCount.Write(AttemptCount.Max, "").Length} bytes of metadata"));
         }
 
         GroupOutcome outcome = (await proposer.ProposeAsync(commit, request)).Group!;

@@ -22,7 +22,7 @@ namespace Wiber.Node.Api.Groups;
 /// </summary>
 internal sealed class DeadLetterWriter(MessageBroker broker, Leadership leadership, Publisher publisher)
 {
-    private const string Abandoned = "the consumer ended while it worked on this message";
+    private const string Abandoned = "the consumer stopped while it was processing this message";
 
     /// <summary>What is kept of a reason, in UTF-8.</summary>
     private const int ReasonBytesMax = 4_000;
@@ -43,7 +43,7 @@ internal sealed class DeadLetterWriter(MessageBroker broker, Leadership leadersh
         catch (ProblemException exception) when (exception.Problem.Code == ProblemCode.UnknownTopic)
         {
             // By its own code it would be taken for the topic that is consumed, which a node may not know yet.
-            throw new ProblemException(GroupProblems.Invalid($"dead letters have nowhere to go: {exception.Problem.Detail}"));
+            throw new ProblemException(GroupProblems.Invalid($"the dead-letter topic is not available: {exception.Problem.Detail}"));
         }
     }
 

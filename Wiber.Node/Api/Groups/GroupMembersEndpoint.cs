@@ -113,19 +113,20 @@ internal sealed class GroupMembersEndpoint(
         if (join.SessionTimeoutMs is < GroupLimits.SessionTimeoutMsMin or > GroupLimits.SessionTimeoutMsMax)
         {
             throw new ProblemException(GroupProblems.Invalid(
-                $"sessionTimeoutMs must be {GroupLimits.SessionTimeoutMsMin} to {GroupLimits.SessionTimeoutMsMax}, "
+                $"sessionTimeoutMs must be between {GroupLimits.SessionTimeoutMsMin} and {GroupLimits.SessionTimeoutMsMax}, "
                 + $"not {join.SessionTimeoutMs}"));
         }
 
         if (wanted.Topics.FirstOrDefault(topic => !TopicName.TryValidate(topic, out _)) is { } bad)
         {
-            throw new ProblemException(GroupProblems.Invalid($"\"{bad}\" cannot be the name of a topic; {TopicName.Rule}"));
+            throw new ProblemException(GroupProblems.Invalid($"\"{bad}\" is not a valid topic name; {TopicName.Rule}"));
         }
 
         if (!join.IsValid)
         {
             throw new ProblemException(GroupProblems.Invalid(
-                $"a member has 1 to {GroupLimits.TopicsPerMember} topics, and a client of at most {GroupLimits.ClientBytesMax} bytes"));
+                $"a member must subscribe to 1 to {GroupLimits.TopicsPerMember} topics, "
+                + $"and its client field must not exceed {GroupLimits.ClientBytesMax} bytes"));
         }
     }
 
@@ -162,7 +163,8 @@ internal sealed class GroupMembersEndpoint(
         }
         catch (TooManyWaitersException)
         {
-            throw new ProblemException(Problem.Overloaded() with { Detail = "too many members wait on this node" });
+            throw new ProblemException(Problem.Overloaded() with { Detail =
+                "this node has reached its limit of waiting group members; retry shortly" });
         }
     }
 

@@ -20,7 +20,7 @@ internal static class GroupProblems
         GroupStatus.TooManyGroups or GroupStatus.TooManyMembers or GroupStatus.TooManySubscriptions
             or GroupStatus.TooManyPartitions or GroupStatus.TooManyOffsets
             or GroupStatus.TooMuchMetadata => ProblemCode.TooManyInGroup,
-        _ => throw new InvariantException($"{status} is no refusal"),
+        _ => throw new InvariantException($"internal error: {status} is not an error status"),
     };
 
     public static Problem Of(GroupStatus status, string group, string? member = null)
@@ -32,34 +32,43 @@ internal static class GroupProblems
     }
 
     public static Problem TooManyGroups(int max) => new(
-        StatusCodes.Status409Conflict, ProblemCode.TooManyInGroup, $"there are {max} groups, the most there may be");
+        StatusCodes.Status409Conflict, ProblemCode.TooManyInGroup,
+        $"the cluster has reached its limit of {max} consumer groups; delete unused groups");
 
     public static Problem Invalid(string detail) => Problem.InvalidArgument(detail);
 
-    public static Problem InvalidName(string name, string kind) => Invalid($"\"{name}\" cannot be the name of a {kind}; {TopicName.Rule}");
+    public static Problem InvalidName(string name, string kind) => Invalid($"\"{name}\" is not a valid {kind} name; {TopicName.Rule}");
 
     private static string Describe(GroupStatus status, string group, string? member) => status switch
     {
-        GroupStatus.UnknownGroup => $"there is no consumer group \"{group}\"",
-        GroupStatus.UnknownMember => $"group \"{group}\" has no member \"{member}\": it left or was silent too long; join again",
-        GroupStatus.Fenced => $"another consumer joined group \"{group}\" as \"{member}\"; this one has no part in it any more",
-        GroupStatus.GroupActive => $"group \"{group}\" has members; this can be done when they have left",
+        GroupStatus.UnknownGroup => $"consumer group \"{group}\" does not exist",
+        GroupStatus.UnknownMember =>
+            $"group \"{group}\" has no member \"{member}\": the member left or its session expired; join the group again",
+        GroupStatus.Fenced =>
+            $"this member was fenced: another consumer joined group \"{group}\" as \"{member}\"; give each consumer its own member name",
+        GroupStatus.GroupActive => $"group \"{group}\" has active members; stop its consumers, then retry",
         GroupStatus.OtherKind =>
-            $"the members of group \"{group}\" are Kafka clients; consumers of Wiber can join when they have left, or another group",
-        GroupStatus.OffsetOutOfRange => "an offset is behind the end of its partition",
-        GroupStatus.UnknownPartition => "there is no such partition",
-        GroupStatus.NotOwner => "a partition is not this member's",
+            $"group \"{group}\" is in use by Kafka clients, and Wiber consumers cannot share it with them; "
+            + "stop the Kafka clients, or use another group",
+        GroupStatus.OffsetOutOfRange => "an offset in the request is past the end of its partition",
+        GroupStatus.UnknownPartition => "a partition in the request does not exist",
+        GroupStatus.NotOwner => "a partition in the request is not assigned to this member",
         GroupStatus.TooManyGroups => TooManyGroups(GroupLimits.GroupsMax).Detail,
         GroupStatus.TooManyMembers =>
-            $"a group has at most {GroupLimits.MembersPerGroup} members, and all groups together {GroupLimits.MembersMax}",
+            $"the member limit is reached: {GroupLimits.MembersPerGroup} members per group and {GroupLimits.MembersMax} in all groups; "
+            + "stop some consumers",
         GroupStatus.TooManySubscriptions =>
-            $"the topics of a group's members, added up, are at most {GroupLimits.SubscriptionsPerGroup}, "
-            + $"and those of all groups {GroupLimits.SubscriptionsMax}",
-        GroupStatus.TooManyPartitions => $"all groups together consume at most {GroupLimits.OwnershipsMax} partitions",
-        GroupStatus.TooManyOffsets => $"all groups together have at most {GroupLimits.OffsetsMax} offsets",
+            $"the subscription limit is reached: {GroupLimits.SubscriptionsPerGroup} per group and {GroupLimits.SubscriptionsMax} in all "
+            + "groups, counting each topic of each member; use fewer topics or members",
+        GroupStatus.TooManyPartitions =>
+            $"the limit of {GroupLimits.OwnershipsMax} assigned partitions in all groups is reached; "
+            + "stop some groups, or subscribe to fewer topics",
+        GroupStatus.TooManyOffsets =>
+            $"the limit of {GroupLimits.OffsetsMax} committed offsets in all groups is reached; delete unused groups",
         GroupStatus.TooMuchMetadata =>
-            $"the metadata of all groups together is at most {GroupLimits.MetadataBytesOfAllMax} bytes",
-        _ => throw new InvariantException($"{status} is no refusal"),
+            $"the limit of {GroupLimits.MetadataBytesOfAllMax} bytes of metadata in all groups is reached; "
+            + "commit less metadata, or delete unused groups",
+        _ => throw new InvariantException($"internal error: {status} is not an error status"),
     };
 }
 
@@ -81,7 +90,8 @@ internal static class GroupPath
             if (joinedAt is not > 0)
             {
                 throw new ProblemException(GroupProblems.Invalid(
-                    "a commit of a member needs the joinedAt of its join, so that one that was replaced cannot commit"));
+                    "a commit that specifies member must also specify the joinedAt value from the join response, "
+                    + "so that a replaced member cannot commit"));
             }
         }
     }

@@ -69,8 +69,8 @@ internal sealed class GroupsEndpoint(MessageBroker broker, Leadership leadership
         if (wanted.Offsets.Count is < 1 or > GroupLimits.PartitionsPerCommand || (!isEmpty && !commit.IsValid))
         {
             throw new ProblemException(GroupProblems.Invalid(
-                $"a commit has 1 to {GroupLimits.PartitionsPerCommand} offsets from 0 on, each partition once, "
-                + $"with at most {GroupLimits.MetadataBytesMax} bytes of metadata"));
+                $"a commit must contain 1 to {GroupLimits.PartitionsPerCommand} non-negative offsets, one per partition, "
+                + $"each with at most {GroupLimits.MetadataBytesMax} bytes of metadata"));
         }
 
         GroupOutcome outcome = isEmpty
@@ -159,7 +159,7 @@ internal sealed class GroupsEndpoint(MessageBroker broker, Leadership leadership
     {
         long end = topic.Partitions.First(each => each.Partition == partition).EndOffset;
         long offset = offsets.First(each => each.Partition.Partition == partition).Offset;
-        return $"partition {partition} of topic \"{topic.Name}\" ends at {end}; no group can go on at {offset}";
+        return $"offset {offset} is past the end of partition {partition} of topic \"{topic.Name}\" (end offset {end})";
     }
 
     private long FindOffset(GroupReset wanted, string topic, PartitionDescription partition)
@@ -167,7 +167,7 @@ internal sealed class GroupsEndpoint(MessageBroker broker, Leadership leadership
         int given = (wanted.To is null ? 0 : 1) + (wanted.Offset is null ? 0 : 1) + (wanted.Time is null ? 0 : 1);
         if (given != 1)
         {
-            throw new ProblemException(GroupProblems.Invalid("give one of to, offset and time"));
+            throw new ProblemException(GroupProblems.Invalid("specify exactly one of the fields to, offset and time"));
         }
 
         if (wanted.Time is { } time)
@@ -182,7 +182,7 @@ internal sealed class GroupsEndpoint(MessageBroker broker, Leadership leadership
             (_, "earliest") => partition.FirstOffset,
             (_, "latest") => partition.EndOffset,
             ({ } offset, _) => throw new ProblemException(GroupProblems.Invalid($"offset must be 0 or more, not {offset}")),
-            _ => throw new ProblemException(GroupProblems.Invalid($"to must be earliest or latest, not \"{wanted.To}\"")),
+            _ => throw new ProblemException(GroupProblems.Invalid($"the field to must be earliest or latest, not \"{wanted.To}\"")),
         };
     }
 

@@ -140,12 +140,12 @@ internal static class SmallBody
         ReadOnlySequence<byte> body = await ReadToEndAsync(request, bytesMax);
         try
         {
-            return Deserialize(body, type) ?? throw new ProblemException(refuse("the body is null"));
+            return Deserialize(body, type) ?? throw new ProblemException(refuse("the request body must be a JSON object, not null"));
         }
         catch (JsonException exception)
         {
             string place = exception.Path is { Length: > 1 } path ? $" at {path}" : "";
-            throw new ProblemException(refuse($"the body is not the JSON object that is wanted here{place}"));
+            throw new ProblemException(refuse($"the request body is not a JSON object of the expected form{place}"));
         }
         finally
         {
@@ -160,7 +160,7 @@ internal static class SmallBody
     {
         if (items.Contains(null!))
         {
-            throw new ProblemException(refuse($"null stands in {field}"));
+            throw new ProblemException(refuse($"{field} must not contain null"));
         }
     }
 
@@ -169,7 +169,7 @@ internal static class SmallBody
     {
         var reader = new Utf8JsonReader(body);
         T? value = JsonSerializer.Deserialize(ref reader, type);
-        return reader.Read() ? throw new JsonException("something stands behind the document") : value;
+        return reader.Read() ? throw new JsonException("unexpected data after the JSON document") : value;
     }
 
     private static async Task<ReadOnlySequence<byte>> ReadToEndAsync(HttpRequest request, int bytesMax)
@@ -180,7 +180,7 @@ internal static class SmallBody
             if (result.Buffer.Length > bytesMax)
             {
                 request.BodyReader.AdvanceTo(result.Buffer.End);
-                throw new ProblemException(Problem.TooLarge($"the body is larger than {bytesMax} bytes"));
+                throw new ProblemException(Problem.TooLarge($"the request body exceeds the limit of {bytesMax} bytes"));
             }
 
             if (result.IsCompleted)

@@ -46,7 +46,7 @@ internal sealed class PackedBody(RequestDelegate next)
         _ => throw new ProblemException(new Problem(
             StatusCodes.Status415UnsupportedMediaType,
             ProblemCode.UnsupportedContentType,
-            $"content encoding \"{encoding}\" is not understood here; send gzip, deflate, br, or the body as it is")),
+            $"unsupported content encoding \"{encoding}\"; use gzip, deflate or br, or send the body uncompressed")),
     };
 }
 

@@ -40,7 +40,8 @@ internal sealed class ConfigsAnswer(NodeContext node, KafkaCluster cluster, Topi
                 {
                     OperationSet => each.Value,
                     OperationDelete => null,
-                    _ => throw new KafkaException(KafkaError.InvalidConfig, $"{each.Name} is no list that can be added to"),
+                    _ => throw new KafkaException(
+                        KafkaError.InvalidConfig, $"{each.Name} is not a list, so it supports only the SET and DELETE operations"),
                 })),
                 request.ValidateOnly,
                 call);
@@ -102,7 +103,9 @@ internal sealed class ConfigsAnswer(NodeContext node, KafkaCluster cluster, Topi
             else if (value is not null && (!int.TryParse(value, CultureInfo.InvariantCulture, out int number) || number < 1 || number > Majority))
             {
                 throw new KafkaException(
-                    KafkaError.InvalidConfig, $"a message is on the disks of {Majority} nodes before it counts; {MinInSync} cannot be {value}");
+                    KafkaError.InvalidConfig,
+                    $"{MinInSync} must be between 1 and {Majority}, not {value}: "
+                    + "Wiber commits a message when a majority of the nodes has it on disk");
             }
         }
 
@@ -118,7 +121,7 @@ internal sealed class ConfigsAnswer(NodeContext node, KafkaCluster cluster, Topi
         {
             if (type != OfTopic)
             {
-                return (KafkaError.InvalidRequest, "only settings of topics can be changed here; those of nodes are in cluster.toml");
+                return (KafkaError.InvalidRequest, "only topic configs can be altered; broker settings are in cluster.toml");
             }
 
             call.Require(name);
@@ -157,7 +160,7 @@ internal sealed class ConfigsAnswer(NodeContext node, KafkaCluster cluster, Topi
         else
         {
             result.ErrorCode = (short)(resource.ResourceType == OfTopic ? KafkaError.UnknownTopicOrPartition : KafkaError.InvalidRequest);
-            result.ErrorMessage = call.ErrorMessage($"there is no \"{resource.ResourceName}\"");
+            result.ErrorMessage = call.ErrorMessage($"resource \"{resource.ResourceName}\" does not exist, or is not a topic or a broker");
         }
 
         result.Configs = [.. settings.Where(each => resource.ConfigurationKeys?.Contains(each.Name) ?? true)];

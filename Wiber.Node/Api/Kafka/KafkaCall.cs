@@ -54,7 +54,7 @@ internal sealed record KafkaCall(
     {
         if (!(_changed ??= []).Add(topic))
         {
-            throw new KafkaException(KafkaError.InvalidRequest, $"the request names topic \"{topic}\" more than once");
+            throw new KafkaException(KafkaError.InvalidRequest, $"the request specifies topic \"{topic}\" more than once");
         }
     }
 

@@ -29,11 +29,11 @@ internal sealed class KafkaMeter(string api)
         Metric.Counters(
             "wiber.kafka.requests",
             MetricUnit.Count,
-            "Requests of Kafka clients that were answered, by kind and by the first error in the answer.",
+            "Completed Kafka requests, by API and by the first error in the response.",
             () => meters.SelectMany(meter => meter.ByError)),
         Metric.Durations(
             "wiber.kafka.request.duration",
-            "How long requests of Kafka clients took, waiting for messages, for other members and for slow clients included.",
+            "Duration of Kafka requests, including waiting for messages, for other group members and for slow clients.",
             [.. meters.Select(meter => meter._durations)]),
     ];
 

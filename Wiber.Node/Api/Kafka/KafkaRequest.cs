@@ -80,7 +80,7 @@ internal sealed class KafkaRequestReader(PipeReader input, TimeSpan requestTimeo
 
         if (bytes > AnonymousBytesMax && !access.IsOpen)
         {
-            return new KafkaRequest($"a request of {bytes} bytes before login; {KafkaSession.HowToLogIn}");
+            return new KafkaRequest($"the client sent a request of {bytes} bytes before it authenticated; {KafkaSession.HowToLogIn}");
         }
 
         if (buffer.Length - SizeBytes < bytes)
@@ -93,16 +93,17 @@ internal sealed class KafkaRequestReader(PipeReader input, TimeSpan requestTimeo
         return request;
     }
 
-    protected override KafkaRequest TooSlow(TimeSpan limit) => new($"a request did not end within {limit.TotalSeconds} s");
+    protected override KafkaRequest TooSlow(TimeSpan limit) => new(
+        $"the request timed out: it was not complete within {limit.TotalSeconds} s");
 
-    protected override KafkaRequest TooLong(int limit) => new($"a request is longer than {limit} bytes");
+    protected override KafkaRequest TooLong(int limit) => new($"the request exceeds the limit of {limit} bytes");
 
-    protected override KafkaRequest TooMuch() => new("the node holds as much of requests as it may");
+    protected override KafkaRequest TooMuch() => new("the requests on this node have reached request_bytes_max");
 
     private static string Explain(ReadOnlySpan<byte> size) =>
         BinaryPrimitives.ReadInt16BigEndian(size) == TlsHandshake
-            ? "it begins with TLS, and this port takes connections in the clear: set security.protocol to plaintext or sasl_plaintext"
+            ? "the client started a TLS handshake, but this port does not use TLS: set security.protocol to plaintext or sasl_plaintext"
         : size.IndexOfAnyExceptInRange((byte)' ', (byte)'z') < 0
-            ? "it speaks no Kafka but text, as HTTP does; that has a port of its own"
-        : $"a request of {BinaryPrimitives.ReadInt32BigEndian(size)} bytes; {BytesMax} are the most";
+            ? "the client sent text, such as HTTP, instead of the Kafka protocol; HTTP clients must use the node's HTTP port"
+        : $"invalid request size of {BinaryPrimitives.ReadInt32BigEndian(size)} bytes; the limit is {BytesMax}";
 }

@@ -201,7 +201,9 @@ internal sealed class ProduceAnswer(NodeContext node, KafkaCluster cluster)
             largestValueBytes = Math.Max(largestValueBytes, record.Value?.Length ?? 0);
             if (record.TimestampMs > StoredRecords.TimestampMsMax)
             {
-                throw new KafkaException(KafkaError.InvalidTimestamp, $"{record.TimestampMs} ms since 1970 is after the year 9999");
+                throw new KafkaException(
+                    KafkaError.InvalidTimestamp,
+                    $"the record timestamp {record.TimestampMs} is after the year 9999; it must be in milliseconds since the Unix epoch");
             }
 
             var message = new MessageContent
@@ -254,7 +256,8 @@ internal sealed class ProduceAnswer(NodeContext node, KafkaCluster cluster)
             PartitionAnswer? failed = answers.Find(answer => answer.ErrorCode != (short)KafkaError.None);
             return failed is null
                 ? null
-                : throw new KafkaException((KafkaError)failed.ErrorCode, failed.ErrorMessage ?? "a batch without acks was not stored");
+                : throw new KafkaException((KafkaError)failed.ErrorCode, failed.ErrorMessage ?? "a batch produced "
+                    + "with acks=0 was not stored");
         }
 
         var topics = new List<ProduceResponse.TopicProduceResponse>(request.TopicData.Count);

@@ -102,19 +102,19 @@ internal sealed record TopicSetting(
         TopicSetting? setting = All.FirstOrDefault(each => each.Name == name);
         if (setting is null)
         {
-            return Harmless.Contains(name) ? settings : throw Refuse($"there is no setting {name} here");
+            return Harmless.Contains(name) ? settings : throw Refuse($"Wiber does not support the topic config {name}");
         }
 
         string otherwise = setting.Read(TopicConfig.Default);
         value ??= otherwise;
         if (setting.Change is null)
         {
-            return value == otherwise ? settings : throw Refuse($"{name} is {otherwise} for all topics, and cannot be {value}");
+            return value == otherwise ? settings : throw Refuse($"{name} cannot be set to {value}: Wiber supports only {otherwise}");
         }
 
         return long.TryParse(value, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long number)
             ? setting.Change(settings, number)
-            : throw Refuse($"{name} must be a number, not {value}");
+            : throw Refuse($"{name} must be an integer, not {value}");
     }
 
     private static KafkaException Refuse(string problem) => new(KafkaError.InvalidConfig, problem);

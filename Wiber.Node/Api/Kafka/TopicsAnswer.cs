@@ -59,7 +59,7 @@ internal sealed class TopicsAnswer(
             string? name = given ?? cluster.FindTopic(id);
             var result = new DeleteTopicsResponse.DeletableTopicResult { Name = name, TopicId = id };
             (result.ErrorCode, result.ErrorMessage) = await TryAsync(call, name, () => name is null
-                ? throw new KafkaException(KafkaError.UnknownTopicId, $"there is no topic of the id {id}")
+                ? throw new KafkaException(KafkaError.UnknownTopicId, $"no topic has the id {id}")
                 : topics.DeleteAsync(call.Access.Caller, name));
             results.Add(result);
         }
@@ -80,7 +80,8 @@ internal sealed class TopicsAnswer(
                 if (count >= topic.Count)
                 {
                     throw new KafkaException(
-                        KafkaError.InvalidPartitions, $"topic \"{topic.Name}\" has {count} partitions, and gets more or stays as it is");
+                        KafkaError.InvalidPartitions,
+                        $"topic \"{topic.Name}\" already has {count} partitions; the new partition count must be higher");
                 }
 
                 if (!request.ValidateOnly)
@@ -123,18 +124,19 @@ internal sealed class TopicsAnswer(
         KafkaError refusal = await confirmed;
         if (refusal != KafkaError.None)
         {
-            throw new KafkaException(refusal, "this node does not lead, or not yet");
+            throw new KafkaException(refusal, "this node is not the leader, or has not yet confirmed its leadership; retry shortly");
         }
 
         if (node.Broker.FindTopic(topic) is not { } known || node.Broker.FindBounds(topic, partition) is not { } bounds)
         {
-            throw new KafkaException(KafkaError.UnknownTopicOrPartition, $"there is no partition {partition} of topic \"{topic}\"");
+            throw new KafkaException(KafkaError.UnknownTopicOrPartition, $"partition {partition} of topic \"{topic}\" does not exist");
         }
 
         long first = before == ToTheEnd ? bounds.EndOffset : before;
         if (first < 0 || first > bounds.EndOffset)
         {
-            throw new KafkaException(KafkaError.OffsetOutOfRange, $"the partition ends at {bounds.EndOffset}");
+            throw new KafkaException(
+                KafkaError.OffsetOutOfRange, $"offset {first} is out of range: the partition's end offset is {bounds.EndOffset}");
         }
 
         if (first <= bounds.FirstOffset)
@@ -153,13 +155,14 @@ internal sealed class TopicsAnswer(
         {
             throw new KafkaException(
                 KafkaError.InvalidReplicationFactor,
-                $"every node has every message, so the replication factor is {members}; {topic.ReplicationFactor} cannot be");
+                $"replication factor {topic.ReplicationFactor} is invalid: Wiber replicates every topic to all {members} nodes; "
+                + $"specify {members}, or -1 for the default");
         }
 
         int partitions = topic.Assignments.Count > 0 ? topic.Assignments.Count : topic.NumPartitions;
         if (partitions is 0 or < ByDefault)
         {
-            throw new KafkaException(KafkaError.InvalidPartitions, $"a topic has at least one partition, not {partitions}");
+            throw new KafkaException(KafkaError.InvalidPartitions, $"a topic must have at least one partition, not {partitions}");
         }
 
         TopicSettings settings = configs.Read(new TopicSettings(), topic.Configs.Select(each => (each.Name, each.Value)));
@@ -178,7 +181,7 @@ internal sealed class TopicsAnswer(
     {
         if (node.Broker.FindTopic(topic) is not null)
         {
-            throw new KafkaException(KafkaError.TopicAlreadyExists, $"there is a topic \"{topic}\"");
+            throw new KafkaException(KafkaError.TopicAlreadyExists, $"topic \"{topic}\" already exists");
         }
     }
 

@@ -79,7 +79,8 @@ internal sealed class NodeLimits(LimitOptions options, OpenFiles? files = null)
         {
             throw new ProblemException(Problem.Overloaded() with
             {
-                Detail = "this node holds as much as it may for readers that take it slowly; try another one, or later",
+                Detail =
+                    "the responses buffered for readers on this node have reached answer_bytes_max; retry later, or read from another node",
             });
         }
     }
@@ -90,16 +91,16 @@ internal sealed class NodeLimits(LimitOptions options, OpenFiles? files = null)
 
     /// <summary>Counts a stream until it ends.</summary>
     /// <exception cref="ProblemException">As many are open as may be.</exception>
-    public LimitUse OpenStream() => Open(Streams, "streams are open on this node");
+    public LimitUse OpenStream() => Open(Streams, "open streams");
 
     /// <summary>Counts a request that is passed on to the leader until it is answered.</summary>
     /// <exception cref="ProblemException">As many are passed on as may be.</exception>
-    public LimitUse OpenForwarded() => Open(Forwarded, "requests wait at this node for the leader");
+    public LimitUse OpenForwarded() => Open(Forwarded, "requests being forwarded to the leader");
 
     private static LimitUse Open(ResourceLimit limit, string what) =>
         LimitUse.TryOf(limit, 1) ?? throw new ProblemException(Problem.Overloaded() with
         {
-            Detail = $"{limit.Max} {what}, the most there may be; try another one, or later",
+            Detail = $"this node has reached its limit of {limit.Max} {what}; retry later, or use another node",
         });
 }
 
@@ -160,7 +161,7 @@ internal static class LimitMetrics
         Metric.Gauges(
             "wiber.limit.used",
             MetricUnit.Count,
-            "How much of a limit is used now; bytes where the name says so.",
+            "Current usage of a limit, in bytes if its name ends in _bytes.",
             () =>
             [
                 .. limits.All.Select(each => MetricSample.Of(each.Limit.Used, Label, each.Name)),
@@ -170,7 +171,7 @@ internal static class LimitMetrics
         Metric.Gauges(
             "wiber.limit.max",
             MetricUnit.Count,
-            "The most that may be used.",
+            "Maximum value of a limit.",
             () =>
             [
                 .. limits.All.Select(each => MetricSample.Of(each.Limit.Max, Label, each.Name)),
@@ -180,7 +181,7 @@ internal static class LimitMetrics
         Metric.Counters(
             "wiber.limit.refused",
             MetricUnit.Count,
-            "How often something was refused, or had to wait, because a limit was reached.",
+            "Times that a request or connection was rejected or delayed because a limit was reached.",
             () =>
             [
                 .. limits.All.Select(each => MetricSample.Of(each.Limit.Refused, Label, each.Name)),

@@ -76,7 +76,8 @@ internal sealed class ConnectionGuard(OpenFiles? files, ILogger logger)
         if (files?.ClientsMax < connectionsMax)
         {
             logger.LogWarning(
-                "{Max} open files are enough for {Clients} connections, not for {Wanted}: give it more (ulimit -n, LimitNOFILE=)",
+                "the limit of {Max} open files allows only {Clients} of the {Wanted} configured connections; "
+                + "raise it (ulimit -n, LimitNOFILE=)",
                 files.Max,
                 files.ClientsMax,
                 connectionsMax);
@@ -96,7 +97,8 @@ internal sealed class ConnectionGuard(OpenFiles? files, ILogger logger)
         if (now >= next && Interlocked.CompareExchange(ref _nextLog, now + (long)LogInterval.TotalMilliseconds, next) == next)
         {
             logger.LogWarning(
-                "REFUSED connections: what is left of {Max} open files is kept for the log; give the node more (ulimit -n, LimitNOFILE=)",
+                "REFUSED connections: the node is near its limit of {Max} open files and reserves the rest for its log; "
+                + "raise the limit (ulimit -n, LimitNOFILE=)",
                 files.Max);
         }
 

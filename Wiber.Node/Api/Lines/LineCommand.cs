@@ -149,13 +149,13 @@ internal sealed class LineReader(PipeReader input, TimeSpan lineTimeout, Resourc
     }
 
     protected override LineCommand TooSlow(TimeSpan limit) => new LineCommand.Refused(
-        $"too_slow a line must end {limit.TotalSeconds} s after it began", IsLast: true);
+        $"too_slow a line must be complete within {limit.TotalSeconds} s", IsLast: true);
 
     protected override LineCommand TooLong(int limit) => new LineCommand.Refused(
-        $"line_too_long at most {limit} bytes", IsLast: true);
+        $"line_too_long the limit is {limit} bytes", IsLast: true);
 
     protected override LineCommand TooMuch() => new LineCommand.Refused(
-        "unavailable this node has too much to do; try another one, or later", IsLast: true);
+        "unavailable this node is overloaded; retry later, or connect to another node", IsLast: true);
 
     private static LineCommand Parse(ReadOnlySequence<byte> line)
     {
@@ -177,7 +177,7 @@ internal static class LineError
     {
         ProblemException { Problem: { } problem } => Of(problem.Code, problem.Detail),
         WiberApiException fromLeader => Of(fromLeader.Code, fromLeader.Message),
-        _ => throw new ArgumentException("not told to clients", nameof(exception), exception),
+        _ => throw new ArgumentException("this exception type has no line protocol error", nameof(exception), exception),
     };
 
     private static string Of(string code, string detail) => code switch

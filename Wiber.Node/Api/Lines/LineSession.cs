@@ -22,7 +22,7 @@ internal sealed class LineSession : ClientSession
     private readonly LineReader _input;
 
     public LineSession(ClientConnection connection, NodeContext node, ReadGate gate, LinePublisher publisher)
-        : base(connection, node, gate, "say AUTH TOKEN first")
+        : base(connection, node, gate, "send AUTH <token> first")
     {
         _publisher = publisher;
         _input = new LineReader(connection.Input, LineLimits.LineTimeout, node.Limits.RequestBytes);
@@ -134,7 +134,7 @@ internal sealed class LineSession : ClientSession
     {
         if (Pushes.Count == LineLimits.SubscriptionsPerConnectionMax)
         {
-            await AnswerAsync($"ERR too_many_subscriptions at most {LineLimits.SubscriptionsPerConnectionMax}");
+            await AnswerAsync($"ERR too_many_subscriptions the limit is {LineLimits.SubscriptionsPerConnectionMax} per connection");
             return;
         }
 
@@ -158,7 +158,7 @@ internal sealed class LineSession : ClientSession
 
             if (pages.IsCut)
             {
-                await AnswerAsync($"ERR history_cut these are the last {pages.Count}, and there may be more");
+                await AnswerAsync($"ERR history_cut returned only the last {pages.Count} messages; there may be older ones");
                 return;
             }
         }

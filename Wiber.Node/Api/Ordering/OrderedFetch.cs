@@ -148,12 +148,12 @@ internal sealed record OrderQuery(ReorderLimits Limits, OrderedCursor? Cursor)
         {
             if (Names.FirstOrDefault(name => name != "order" && request.Query.ContainsKey(name)) is { } name)
             {
-                throw new ProblemException(Problem.InvalidArgument($"{name} goes with order=timestamp only"));
+                throw new ProblemException(Problem.InvalidArgument($"{name} requires order=timestamp"));
             }
 
             return isMeant
                 ? throw new ProblemException(Problem.InvalidArgument(
-                    $"\"{cursorText}\" is of a read with order=timestamp; give that too"))
+                    $"cursor \"{cursorText}\" was issued for a read with order=timestamp; add order=timestamp to the request"))
                 : null;
         }
 
@@ -161,14 +161,15 @@ internal sealed record OrderQuery(ReorderLimits Limits, OrderedCursor? Cursor)
         if (isMeant && !OrderedCursor.TryParse(cursorText!, out cursor))
         {
             throw new ProblemException(Problem.InvalidArgument(
-                $"the cursor \"{cursorText}\" is damaged; give it as an answer or an event had it"));
+                $"cursor \"{cursorText}\" is malformed; pass it exactly as a response or an event returned it"));
         }
 
         int? windowMs = (int?)Query.Number(request, "windowMs", 0, ReorderLimits.WindowMsMax);
         if (windowMs is { } given && cursor is not null && cursor.WindowMs != given)
         {
             throw new ProblemException(Problem.InvalidArgument(
-                $"the cursor is of a read with windowMs={cursor.WindowMs}, not {given}; another window is another order"));
+                $"the cursor was issued for windowMs={cursor.WindowMs}, not {given}; "
+                + "use the same window, because the order depends on it"));
         }
 
         int countMax = (int)(Query.Number(request, "bufferMax", 1, ReorderLimits.CountMost) ?? ReorderLimits.CountDefault);

@@ -79,7 +79,7 @@ internal sealed class OrderedReads(LogHorizon horizon, ResourceLimit memory)
             {
                 throw new ProblemException(Problem.Overloaded() with
                 {
-                    Detail = $"{ReadersMax} ordered reads are open on this node; try another one, or later",
+                    Detail = $"this node has reached its limit of {ReadersMax} reads in timestamp order; retry later, or use another node",
                 });
             }
 
@@ -108,7 +108,7 @@ internal sealed class OrderedReads(LogHorizon horizon, ResourceLimit memory)
         {
             throw new ProblemException(Problem.Overloaded() with
             {
-                Detail = "the ordered reads of this node hold as much as they may; go on at another one, or later",
+                Detail = "reads in timestamp order have reached their memory limit on this node; retry later, or resume at another node",
             });
         }
     }

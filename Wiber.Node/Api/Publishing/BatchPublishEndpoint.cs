@@ -82,7 +82,8 @@ internal sealed class BatchPublishEndpoint(NodeContext node, Publisher publisher
         {
             if (targets.Count == ApiLimits.BatchesMax)
             {
-                throw new ProblemException(Problem.TooLarge($"a request holds at most {ApiLimits.BatchesMax} batches"));
+                throw new ProblemException(Problem.TooLarge(
+                    $"the request exceeds the limit of {ApiLimits.BatchesMax} batches; split it into several requests"));
             }
 
             if (!BatchFrame.TryRead(ref body, out ReadOnlySpan<byte> batch, out uint checksum, out string problem))

@@ -32,7 +32,7 @@ internal static class HeadersJsonReader
             json.Read();
             if (headers.Exists(header => header.Name == name))
             {
-                throw MessageJsonReader.Invalid(batch, $"header \"{name}\" is given twice; headerList takes it");
+                throw MessageJsonReader.Invalid(batch, $"header \"{name}\" is specified twice; use headerList to repeat a header name");
             }
 
             Add(headers, batch, json.TokenType == JsonTokenType.String

@@ -38,7 +38,7 @@ internal ref struct MessageJsonFields
     public readonly bool TryGetKey(out MessageField key, out string problem)
     {
         key = KeyBytes is null ? Key : KeyBytes;
-        problem = Key is not null && KeyBytes is not null ? "a message has one key; give key or keyBase64" : "";
+        problem = Key is not null && KeyBytes is not null ? "key and keyBase64 cannot be used together; specify one of them" : "";
         return problem.Length == 0;
     }
 
@@ -51,7 +51,7 @@ internal ref struct MessageJsonFields
         headers = HeaderList ?? Headers;
         problem = HeaderList is null || Headers is null or [] || IsSaidBy(HeaderList)
             ? ""
-            : "headers and headerList say different things; give one of them";
+            : "headers and headerList do not match; specify only one of them";
         return problem.Length == 0;
     }
 
@@ -59,8 +59,8 @@ internal ref struct MessageJsonFields
     public readonly bool TryGetClock(out ClientClock? clock, out string problem)
     {
         clock = ClockOffsetUs is { } offsetUs ? new ClientClock(offsetUs, (uint?)ClockBoundUs) : null;
-        problem = ClockOffsetUs is not null && TimestampUs is null ? "clockOffsetMs goes with timestamp only"
-            : ClockBoundUs is not null && ClockOffsetUs is null ? "clockBoundMs goes with clockOffsetMs only"
+        problem = ClockOffsetUs is not null && TimestampUs is null ? "clockOffsetMs requires timestamp"
+            : ClockBoundUs is not null && ClockOffsetUs is null ? "clockBoundMs requires clockOffsetMs"
             : "";
         return problem.Length == 0;
     }
@@ -79,9 +79,9 @@ internal ref struct MessageJsonFields
 
         long fromUs = nowUs();
         long untilUs = DeliverAtUs ?? (fromUs + DelayUs!.Value);
-        problem = DelayUs is not null && DeliverAtUs is not null ? "delayMs and deliverAt say two things; give one of them"
+        problem = DelayUs is not null && DeliverAtUs is not null ? "delayMs and deliverAt cannot be used together; specify one of them"
             : untilUs - fromUs > PlannedDelivery.DelayMax.TotalMicroseconds
-                ? $"deliverAt is more than {PlannedDelivery.DelayMax.TotalDays} days ahead, the longest delay"
+                ? $"deliverAt is more than {PlannedDelivery.DelayMax.TotalDays} days in the future, which exceeds the maximum delay"
             : "";
         time = untilUs > fromUs ? DateTimeOffset.UnixEpoch.AddTicks(untilUs * TimeSpan.TicksPerMicrosecond) : null;
         return problem.Length == 0;
@@ -114,12 +114,12 @@ internal ref struct MessageJsonFields
         }
         else if (ContentType is null && PayloadJson.SequenceEqual("null"u8))
         {
-            problem = "payload is null; send an empty string for an empty message, or payloadIsNull for one without a payload";
+            problem = "payload is null; send an empty string for an empty message, or set payloadIsNull to true for a tombstone";
         }
         else
         {
             contentType ??= JsonContentType;
-            problem = Encoding is null ? "" : "encoding has no meaning for a JSON payload";
+            problem = Encoding is null ? "" : "encoding applies only to a string payload; omit it for a JSON payload";
         }
 
         return problem.Length == 0;
@@ -144,7 +144,7 @@ internal ref struct MessageJsonFields
 
         if (Encoding != "base64")
         {
-            problem = $"encoding must be base64 or left out, not \"{Encoding}\"";
+            problem = $"encoding must be base64 or omitted, not \"{Encoding}\"";
             return false;
         }
 

@@ -36,7 +36,7 @@ internal static class MessageJsonReader
         ReadOnlySpan<byte> text = body.TrimStart(" \t\r\n"u8);
         if (text.IsEmpty)
         {
-            throw Invalid(batch, "the body is empty; expected a message in JSON");
+            throw Invalid(batch, "the request body is empty; expected a message in JSON");
         }
 
         bool isArray = text[0] == '[';
@@ -91,7 +91,8 @@ internal static class MessageJsonReader
             ReadOnlySpan<byte> text = InputText.ToUtf8(body);
             return Utf8.IsValid(text)
                 ? read(text, batch)
-                : throw Invalid(batch, "the body is not valid UTF-8; if it is in an old code page such as Windows-1252, convert it");
+                : throw Invalid(
+                    batch, "the request body is not valid UTF-8; if it uses a legacy code page such as Windows-1252, convert it to UTF-8");
         }
         catch (TextEncodingException exception)
         {
@@ -104,7 +105,7 @@ internal static class MessageJsonReader
         catch (InvalidOperationException)
         {
             // What the reader raises for half a surrogate pair.
-            throw Invalid(batch, "a text is not valid Unicode");
+            throw Invalid(batch, "a JSON string is not valid Unicode");
         }
     }
 
@@ -180,11 +181,11 @@ internal static class MessageJsonReader
             "payloadIsNull" => FieldSet.PayloadIsNull,
             "delayMs" => FieldSet.Delay,
             "deliverAt" => FieldSet.DeliverAt,
-            _ => throw Invalid(batch, $"unknown field \"{name}\"; known: {MessageJsonFields.Known}"),
+            _ => throw Invalid(batch, $"unknown field \"{name}\"; supported fields: {MessageJsonFields.Known}"),
         };
         if ((seen & field) != 0)
         {
-            throw Invalid(batch, $"\"{name}\" is given twice");
+            throw Invalid(batch, $"field \"{name}\" is specified twice");
         }
 
         seen |= field;
@@ -311,7 +312,7 @@ internal static class MessageJsonReader
         JsonTokenType.Number => "a number",
         JsonTokenType.True or JsonTokenType.False => "true or false",
         JsonTokenType.Null => "null",
-        _ => "something else",
+        _ => "another JSON token",
     };
 
     [Flags]

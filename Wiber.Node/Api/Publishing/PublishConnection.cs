@@ -31,8 +31,8 @@ internal sealed class PublishConnectionEndpoint(NodeContext node, Publisher publ
             await ProblemWriter.WriteAsync(context, new Problem(
                 StatusCodes.Status426UpgradeRequired,
                 ProblemCode.InvalidArgument,
-                $"this path is for connections that are upgraded to {PublishFrame.Protocol}; "
-                + "POST /v1/topics/TOPIC/messages takes messages without that"));
+                $"this path requires a connection upgrade to {PublishFrame.Protocol}; "
+                + "to publish over plain HTTP, use POST /v1/topics/TOPIC/messages"));
             return;
         }
 

@@ -76,7 +76,7 @@ internal sealed class PublishEndpoint(
         if (producer is null != sequence is null)
         {
             throw new ProblemException(
-                Problem.InvalidArgument($"headers {WiberHeaders.Producer} and {WiberHeaders.Sequence} go together"));
+                Problem.InvalidArgument($"headers {WiberHeaders.Producer} and {WiberHeaders.Sequence} must be specified together"));
         }
 
         return producer switch
@@ -135,7 +135,7 @@ internal static class RequestContentType
     private static ProblemException Unsupported(string mediaType, string wanted) => new(new Problem(
         StatusCodes.Status415UnsupportedMediaType,
         ProblemCode.UnsupportedContentType,
-        $"content type \"{mediaType}\" is not understood here; send {wanted}"));
+        $"unsupported content type \"{mediaType}\"; send {wanted}"));
 }
 
 /// <summary>

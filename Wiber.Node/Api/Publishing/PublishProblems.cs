@@ -38,13 +38,13 @@ internal static class PublishProblems
         ProposalStatus.Overloaded => Problem.Overloaded(),
         ProposalStatus.Superseded => Problem.NoLeader() with
         {
-            Detail = "this node lost leadership before the message was committed; nothing was stored",
+            Detail = "this node lost leadership before the message was committed, so the message was not stored; retry the request",
         },
         _ => new Problem(
             StatusCodes.Status504GatewayTimeout,
             ProblemCode.OutcomeUnknown,
-            "not confirmed in time: it may or may not be stored. "
-            + $"Retry with the same id, or the same {WiberHeaders.Producer} and {WiberHeaders.Sequence}"),
+            "the write was not confirmed in time, so it may or may not have been stored. "
+            + $"To avoid duplicates, retry with the same message id, or the same {WiberHeaders.Producer} and {WiberHeaders.Sequence}"),
     };
 
     /// <summary>Why a message of a request cannot be stored.</summary>
@@ -55,7 +55,8 @@ internal static class PublishProblems
     {
         string where = problem.Position == MessageBatchProblem.WholeBatch ? "" : $"message {problem.Position}: ";
         string detail = problem.Error == MessageBatchError.PayloadTooLarge
-            ? $"{where}the payload is larger than {payloadBytesMax} bytes, the most that this topic takes"
+            ? $"{where}the payload exceeds the topic's limit of {payloadBytesMax} bytes; "
+                + "send a smaller message, or raise the topic's messageBytesMax"
             : problem.ToString();
         return problem.Error
             is MessageBatchError.PayloadTooLarge or MessageBatchError.BatchTooLarge or MessageBatchError.TooManyMessages
@@ -65,14 +66,15 @@ internal static class PublishProblems
 
     /// <summary>A batch of version 2 is accepted only when every node of the cluster can read it.</summary>
     public static Problem NotUpgraded() => Problem.NotReady(
-        "not all nodes are upgraded yet; until they are, no payload is null, a key is text of at most "
-        + $"{MessageBatchLimits.KeyBytesMax} bytes, and a header one of at most {MessageBatchLimits.HeaderValueBytesMax}");
+        "not all nodes are upgraded yet; until they are, payloads cannot be null, "
+        + $"keys must be text of at most {MessageBatchLimits.KeyBytesMax} bytes, "
+        + $"and header values must be text of at most {MessageBatchLimits.HeaderValueBytesMax} bytes");
 
     /// <summary>No message can be delayed for now.</summary>
     public static Problem TooManyDelayed(int max) => new(
         StatusCodes.Status409Conflict,
         ProblemCode.TooManyDelayed,
-        $"{max} messages wait for their time already, the most there may be; nothing was stored");
+        $"the cluster has reached its limit of {max} delayed messages, so nothing was stored; retry after some have been delivered");
 
     /// <summary>Refuses a batch whose messages are numbered one by one.</summary>
     /// <exception cref="ProblemException">They are: only what comes by the protocol of Kafka may be.</exception>
@@ -80,7 +82,8 @@ internal static class PublishProblems
     {
         if (batch.Numbers is not null)
         {
-            throw new ProblemException(Problem.InvalidMessage("batches with messages that are numbered one by one are not taken"));
+            throw new ProblemException(Problem.InvalidMessage(
+                "batches with per-message sequence numbers are accepted only on the Kafka port"));
         }
     }
 
@@ -91,22 +94,24 @@ internal static class PublishProblems
         ApplyStatus.SequenceTooOld => new Problem(
             StatusCodes.Status409Conflict,
             ProblemCode.SequenceTooOld,
-            $"more than {BrokerLimits.SequencesPerProducer} later sequences of this producer came, or partitions were added since; "
-            + "whether this one was stored is not known any more"),
+            $"this sequence number cannot be deduplicated: the producer has since sent more than {BrokerLimits.SequencesPerProducer} later "
+            + "ones, or partitions were added. An earlier attempt may or may not have been stored"),
         ApplyStatus.SequenceReused => new Problem(
             StatusCodes.Status409Conflict,
             ProblemCode.SequenceReused,
-            "this producer used the sequence for other messages; nothing was stored"),
+            "this producer already used the sequence number for different messages, so nothing was stored; use a new sequence number"),
         ApplyStatus.TooManyTopics or ApplyStatus.TooManyPartitions => TopicProblems.Of(outcome, outcome.Topic),
-        ApplyStatus.MessageTooLarge => Problem.TooLarge("a payload is larger than its topic allows; nothing was stored"),
+        ApplyStatus.MessageTooLarge => Problem.TooLarge(
+            "a payload exceeds the topic's size limit, so nothing was stored; "
+            + "send a smaller message, or raise the topic's messageBytesMax"),
         ApplyStatus.PartitionsChanged => Problem.NotReady(
-            $"topic \"{outcome.Topic}\" just got other partitions; nothing was stored, send it again"),
+            $"the partition count of topic \"{outcome.Topic}\" just changed, so nothing was stored; retry the request"),
         ApplyStatus.UnknownTopic => Problem.UnknownTopic(outcome.Topic) with
         {
-            Detail = $"topic \"{outcome.Topic}\" was deleted meanwhile; nothing was stored",
+            Detail = $"topic \"{outcome.Topic}\" was deleted while the request was in flight, so nothing was stored",
         },
         ApplyStatus.UnknownPartition => Problem.UnknownPartition(outcome.Topic, outcome.Partition),
-        _ => throw new InvariantException($"a message entry came to {outcome.Status}"),
+        _ => throw new InvariantException($"internal error: unexpected result of a message entry: {outcome.Status}"),
     };
 }
 

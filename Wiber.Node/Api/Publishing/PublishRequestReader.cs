@@ -20,7 +20,7 @@ internal sealed class PublishRequestReader(PipeReader input, TimeSpan requestTim
         {
             if (bytes > PublishFrame.RequestBytesMax)
             {
-                return Faulty(requests, 0, Problem.TooLarge($"a request has at most {PublishFrame.RequestBytesMax} bytes"));
+                return Faulty(requests, 0, Problem.TooLarge($"the request exceeds the limit of {PublishFrame.RequestBytesMax} bytes"));
             }
 
             if (buffer.Length - PublishFrame.LengthBytes < bytes)
@@ -33,7 +33,8 @@ internal sealed class PublishRequestReader(PipeReader input, TimeSpan requestTim
             if (!PublishFrame.TryReadRequest(frame, out PublishFrameRequest header, out ReadOnlySpan<byte> batch)
                 || !MessageBatchReader.TryOpen(batch, out MessageBatchReader reader, out _))
             {
-                return Faulty(requests, header.Number, Problem.InvalidMessage("a request is damaged, or none of this protocol"));
+                return Faulty(requests, header.Number, Problem.InvalidMessage(
+                    "the request is corrupt, or is not a frame of the binary publish protocol"));
             }
 
             requests.Add(new PipelinedRequest(header, Encoding.ASCII.GetString(reader.Topic), frame, frame.Length - batch.Length));
@@ -43,10 +44,10 @@ internal sealed class PublishRequestReader(PipeReader input, TimeSpan requestTim
     }
 
     protected override PipelinedRequests TooSlow(TimeSpan limit) =>
-        Faulty([], 0, Problem.InvalidArgument($"a request did not end within {limit.TotalSeconds:0} s"));
+        Faulty([], 0, Problem.InvalidArgument($"the request timed out: it was not complete within {limit.TotalSeconds:0} s"));
 
     protected override PipelinedRequests TooLong(int limit) =>
-        Faulty([], 0, Problem.TooLarge($"a request has at most {limit} bytes"));
+        Faulty([], 0, Problem.TooLarge($"the request exceeds the limit of {limit} bytes"));
 
     protected override PipelinedRequests TooMuch() => Faulty([], 0, Problem.Overloaded());
 

@@ -81,7 +81,8 @@ internal sealed class Publisher(
         MessageBatchReader.TryOpen(batch, out MessageBatchReader reader, out _);
         if (reader.Count != 1 || reader.ChosenOutOf > 0)
         {
-            throw new ProblemException(Problem.InvalidMessage("this connection takes batches of one message, as clients write them"));
+            throw new ProblemException(Problem.InvalidMessage(
+                "each request on this connection must be an unfiltered batch of exactly one message"));
         }
 
         PublishProblems.RequireOwnNumber(reader);
@@ -168,12 +169,14 @@ internal sealed class Publisher(
     {
         if (broker.ClusterVersion < ClusterVersion.Kafka)
         {
-            throw new ProblemException(Problem.NotReady("not all nodes are upgraded yet; until they are, no message can be delayed"));
+            throw new ProblemException(Problem.NotReady(
+                "delayed messages are not available because not all nodes are upgraded yet; upgrade the remaining nodes"));
         }
 
         if (delays.Now.BoundUs is null)
         {
-            throw new ProblemException(Problem.NotReady("this node does not know the cluster's time yet; nothing was stored"));
+            throw new ProblemException(Problem.NotReady(
+                "this node cannot schedule delayed messages until its clock is synchronized, so nothing was stored; retry shortly"));
         }
 
         TopicDescription waiting = broker.FindTopic(PlannedDelivery.WaitingTopic)
@@ -206,7 +209,9 @@ internal sealed class Publisher(
         return found is null && !settings.Topics.AutoCreate
             ? throw new ProblemException(Problem.UnknownTopic(name) with
             {
-                Detail = $"there is no topic \"{name}\", and this cluster makes none by itself: wiber topics create {name}",
+                Detail =
+                    $"topic \"{name}\" does not exist, and automatic topic creation is disabled; create it with: "
+                    + $"wiber topics create {name}",
             })
             : found;
     }

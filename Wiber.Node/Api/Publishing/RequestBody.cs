@@ -73,9 +73,9 @@ internal readonly struct RequestBody : IDisposable
     }
 
     private static Problem Refused =>
-        Problem.Overloaded() with { Detail = "too many large requests at a time; nothing was stored" };
+        Problem.Overloaded() with { Detail = "the node is processing too many large requests, so nothing was stored; retry shortly" };
 
-    private static Problem TooLarge(int bytesMax) => Problem.TooLarge($"the body is larger than {bytesMax} bytes");
+    private static Problem TooLarge(int bytesMax) => Problem.TooLarge($"the request body exceeds the limit of {bytesMax} bytes");
 
     private static RequestBody Take(PipeReader reader, ResourceLimit budget, ReadOnlySequence<byte> body)
     {

@@ -82,7 +82,7 @@ internal sealed class BatchFetchEndpoint(NodeContext node, ReadGate gate)
         return count <= 1
             ? 0
             : throw new ProblemException(Problem.InvalidArgument(
-                $"batches are of one partition, and topic \"{topic}\" has {count}; give partition too"));
+                $"batches are read from one partition, but topic \"{topic}\" has {count} partitions; specify partition"));
     }
 
     /// <summary>Nothing is there, all was looked at, and something may come.</summary>

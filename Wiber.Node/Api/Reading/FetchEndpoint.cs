@@ -167,13 +167,13 @@ internal sealed record FetchQuery
             && request.Query.Keys.FirstOrDefault(
                 name => name is "offset" or "cursor" or "from" or "limit" or "waitMs") is { } other)
         {
-            throw new ProblemException(Problem.InvalidArgument($"last and {other} do not go together"));
+            throw new ProblemException(Problem.InvalidArgument($"last and {other} cannot be used together"));
         }
 
         var order = OrderQuery.Read(request, Query.Text(request, "cursor"));
         if (last is not null && order is not null)
         {
-            throw new ProblemException(Problem.InvalidArgument("last and order=timestamp do not go together"));
+            throw new ProblemException(Problem.InvalidArgument("last and order=timestamp cannot be used together"));
         }
 
         StartOffset start = StartQuery.Read(request, order?.Cursor);
@@ -201,13 +201,13 @@ internal sealed record FetchQuery
 
         if (!isLast)
         {
-            throw new ProblemException(Problem.InvalidArgument("before goes with last only"));
+            throw new ProblemException(Problem.InvalidArgument("the before parameter requires the last parameter"));
         }
 
         return LogPlace.TryParse(Encoding.UTF8.GetBytes(text), out LogPlace place)
             ? place
             : throw new ProblemException(
-                Problem.InvalidArgument($"before must be a place such as 1234.5, as an answer gave it, not \"{text}\""));
+                Problem.InvalidArgument($"before must be a log position from an earlier response, such as 1234.5, not \"{text}\""));
     }
 }
 

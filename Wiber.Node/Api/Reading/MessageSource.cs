@@ -229,7 +229,8 @@ internal static class LongPoll
         }
         catch (TooManyWaitersException)
         {
-            throw new ProblemException(Problem.Overloaded() with { Detail = "too many readers wait for messages on this node" });
+            throw new ProblemException(Problem.Overloaded() with { Detail =
+                "this node has reached its limit of readers waiting for messages; retry later, or read from another node" });
         }
     }
 }

@@ -47,7 +47,7 @@ internal static class PacedWrite
                 if (idleChecks == IdleChecksMax)
                 {
                     cutOff();
-                    throw new OperationCanceledException("the reader has stopped");
+                    throw new OperationCanceledException("the client stopped reading the response");
                 }
             }
         }

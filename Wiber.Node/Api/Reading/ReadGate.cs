@@ -39,7 +39,8 @@ internal sealed class ReadGate(ReplicaLoop loop, Leadership leadership, Applier 
     {
         if (loop.Status.AwaitsSnapshot)
         {
-            throw new ProblemException(Problem.NotReady("this node is getting its state from the leader; ask another one"));
+            throw new ProblemException(Problem.NotReady(
+                "this node is installing a snapshot from the leader; retry later, or read from another node"));
         }
     }
 
@@ -71,7 +72,7 @@ internal sealed class ReadGate(ReplicaLoop loop, Leadership leadership, Applier 
         var read = new PendingRead();
         if (!loop.TryBring(new ReplicaEvent.ReadRequested(read)))
         {
-            throw new ProblemException(Problem.Overloaded() with { Detail = "the node has too much to do" });
+            throw new ProblemException(Problem.Overloaded() with { Detail = "the node is overloaded; retry shortly" });
         }
 
         try
@@ -86,5 +87,6 @@ internal sealed class ReadGate(ReplicaLoop loop, Leadership leadership, Applier 
     }
 
     private static Problem NotConfirmed() =>
-        Problem.NoLeader() with { Detail = "no leader confirmed the read; ask again, or read with consistency=local" };
+        Problem.NoLeader() with { Detail =
+            "the leader did not confirm that this node is up to date; retry, or use consistency=local to accept a possibly stale read" };
 }

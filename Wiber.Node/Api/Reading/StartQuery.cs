@@ -26,7 +26,7 @@ internal static class StartQuery
     {
         if (Names.Count(request.Query.ContainsKey) > 1)
         {
-            throw new ProblemException(Problem.InvalidArgument("give one of offset, cursor, from and since"));
+            throw new ProblemException(Problem.InvalidArgument("specify only one of offset, cursor, from and since"));
         }
 
         if (Query.Number(request, "offset", 0, long.MaxValue) is { } offset)
@@ -44,7 +44,7 @@ internal static class StartQuery
             return TopicCursor.TryParse(text, out TopicCursor? cursor)
                 ? new StartOffset(StartKind.Cursor, Cursor: cursor)
                 : throw new ProblemException(Problem.InvalidArgument(
-                    $"cursor must be partitions and offsets such as 7~0-12.1-40, as an answer gave it, not \"{text}\""));
+                    $"cursor must be a value from an earlier response, such as 7~0-12.1-40, not \"{text}\""));
         }
 
         if (Query.Time(request, "since") is { } timestampUs)
@@ -97,7 +97,8 @@ internal static class StartQuery
         if (start.Kind == StartKind.Offset && partition is null && count > 1)
         {
             throw new ProblemException(Problem.InvalidArgument(
-                $"offset is of one partition, and topic \"{topic}\" has {count}; give partition too, or cursor instead"));
+                $"an offset applies to one partition, but topic \"{topic}\" has {count} partitions; "
+                + "specify partition too, or use cursor instead"));
         }
 
         if (start.Cursor is { TopicNumber: { } number } cursor && number != known?.Number)
@@ -106,7 +107,8 @@ internal static class StartQuery
             if (!broker.HasReached(topic, cursor))
             {
                 throw new ProblemException(Problem.NotReady(
-                    $"this node does not have the topic \"{topic}\" of the cursor yet; ask again, or another one"));
+                    $"this node has not yet replicated the topic \"{topic}\" that the cursor refers to; "
+                    + "retry shortly, or read from another node"));
             }
 
             return;
@@ -115,13 +117,14 @@ internal static class StartQuery
         if (start.Kind == StartKind.Cursor && count > 0 && start.Cursor!.LastPartition >= count)
         {
             throw new ProblemException(Problem.InvalidArgument(
-                $"cursor names partition {start.Cursor.LastPartition}, and topic \"{topic}\" has {count} of them"));
+                $"the cursor refers to partition {start.Cursor.LastPartition}, but topic \"{topic}\" has only {count} partitions, "
+                + "numbered from 0"));
         }
 
         if (start.Kind == StartKind.Cursor && partition is { } one && !start.Cursor!.Covers(one))
         {
             throw new ProblemException(
-                Problem.InvalidArgument($"cursor {start.Cursor} does not say where partition {one} goes on"));
+                Problem.InvalidArgument($"cursor {start.Cursor} contains no offset for partition {one}"));
         }
     }
 }
@@ -188,7 +191,7 @@ internal static class FilterQuery
         byte[]? bytes = Query.Base64(request, "keyBase64");
         return text is null || bytes is null
             ? text ?? bytes
-            : throw new ProblemException(Problem.InvalidArgument("a message has one key; give key or keyBase64"));
+            : throw new ProblemException(Problem.InvalidArgument("key and keyBase64 cannot be used together; specify one of them"));
     }
 
     private static HeaderCondition[] ReadHeaders(HttpRequest request)
@@ -197,7 +200,7 @@ internal static class FilterQuery
         return headers.Length <= HeadersMax
             ? Array.ConvertAll(headers, ReadHeader)
             : throw new ProblemException(
-                Problem.InvalidArgument($"header is given {headers.Length} times; at most {HeadersMax} are looked for"));
+                Problem.InvalidArgument($"the header filter is specified {headers.Length} times; the limit is {HeadersMax}"));
     }
 
     private static HeaderCondition ReadHeader(string? header)
@@ -205,9 +208,9 @@ internal static class FilterQuery
         int colon = header?.IndexOf(':', StringComparison.Ordinal) ?? -1;
         return colon > 0
             ? new HeaderCondition(
-                Query.Utf8(header![..colon], "the name in header", MessageBatchLimits.WideHeaderNameBytesMax),
-                Query.Utf8(header[(colon + 1)..], "the value in header", MessageBatchLimits.WideHeaderValueBytesMax))
+                Query.Utf8(header![..colon], "the name in the header filter", MessageBatchLimits.WideHeaderNameBytesMax),
+                Query.Utf8(header[(colon + 1)..], "the value in the header filter", MessageBatchLimits.WideHeaderValueBytesMax))
             : throw new ProblemException(
-                Problem.InvalidArgument($"header must be name:value such as header=trace:7, not \"{header}\""));
+                Problem.InvalidArgument($"the header filter must have the form name:value, such as header=trace:7, not \"{header}\""));
     }
 }

@@ -70,17 +70,19 @@ internal static class AccessProblems
     private const string HowToOfHttp = $"set {ApiToken.Variable}, or send Authorization: Bearer TOKEN";
 
     public static Problem NoToken(string? howTo) => new(
-        StatusCodes.Status401Unauthorized, ProblemCode.Unauthorized, $"this cluster wants an API token and none came; {howTo ?? HowToOfHttp}");
+        StatusCodes.Status401Unauthorized, ProblemCode.Unauthorized,
+        $"this cluster requires an API token, but the request has none; {howTo ?? HowToOfHttp}");
 
     public static Problem UnknownToken() => new(
         StatusCodes.Status401Unauthorized,
         ProblemCode.Unauthorized,
-        "this API token is not known here: it was revoked, or is for another cluster");
+        "unknown API token: it was revoked or belongs to another cluster; create one with `wiber token create`");
 
     public static Problem WeakRole(Grant grant, ApiRole needed) => new(
         StatusCodes.Status403Forbidden,
         ProblemCode.Forbidden,
-        $"this needs a token of the role {TokenFile.NameOf(needed)}; \"{grant.Name}\" has the role {TokenFile.NameOf(grant.Role)}");
+        $"this request requires a token with the role {TokenFile.NameOf(needed)}, "
+        + $"but token \"{grant.Name}\" has the role {TokenFile.NameOf(grant.Role)}");
 
     public static Problem NoRule() => new(
         StatusCodes.Status403Forbidden, ProblemCode.Forbidden, "this request is denied because the node has no access rule for it");

@@ -119,7 +119,7 @@ internal static class SeedMessageReader
         catch (InvalidOperationException)
         {
             // What the reader raises for half a surrogate pair.
-            throw Invalid("a text is not valid Unicode");
+            throw Invalid("a JSON string is not valid Unicode");
         }
     }
 

@@ -131,18 +131,19 @@ internal static class TopicProblems
     public static Problem Exists(string topic) => new(
         StatusCodes.Status409Conflict,
         ProblemCode.TopicExists,
-        $"there is a topic \"{topic}\" with other settings; change them with PATCH /v1/topics/{topic}");
+        $"topic \"{topic}\" already exists with different settings; change them with PATCH /v1/topics/{topic}");
 
     public static Problem InvalidSettings(string detail) => new(
         StatusCodes.Status400BadRequest, ProblemCode.InvalidTopic, detail);
 
     public static Problem TooManyTopics(int max) => new(
-        StatusCodes.Status409Conflict, ProblemCode.TooManyTopics, $"the cluster has {max} topics, the most it may have");
+        StatusCodes.Status409Conflict, ProblemCode.TooManyTopics,
+        $"the cluster has reached its limit of {max} topics; delete unused topics");
 
     public static Problem TooManyPartitions(int max) => new(
         StatusCodes.Status409Conflict,
         ProblemCode.TooManyPartitions,
-        $"the topics of the cluster would have more than {max} partitions together");
+        $"the cluster would exceed its limit of {max} partitions in all topics; use fewer partitions, or delete unused topics");
 
     public static Problem UnknownMessage(string topic, int partition, long offset) => new(
         StatusCodes.Status404NotFound,
@@ -160,8 +161,8 @@ internal static class TopicProblems
         ApplyStatus.TooManyDeleted => new Problem(
             StatusCodes.Status409Conflict,
             ProblemCode.TooManyDeleted,
-            "as many messages are deleted one by one as may be; retention removes them for good"),
-        ApplyStatus.FewerPartitions => InvalidSettings("a topic cannot have fewer partitions than before"),
-        _ => throw new InvariantException($"a change of topics came to {outcome.Status}"),
+            "the cluster has reached its limit of individually deleted messages; retry after retention has removed some of them"),
+        ApplyStatus.FewerPartitions => InvalidSettings("the partition count of a topic can only be increased"),
+        _ => throw new InvariantException($"internal error: unexpected result of a topic change: {outcome.Status}"),
     };
 }

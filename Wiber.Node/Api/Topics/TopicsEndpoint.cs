@@ -84,8 +84,8 @@ internal sealed class TopicsEndpoint(MessageBroker broker, ReadGate gate, TopicC
     }
 
     private static Problem Invalid(string detail) => TopicProblems.InvalidSettings(
-        $"{detail}; a topic is {{\"topic\", \"partitions\"?, \"retentionMs\"?, \"retentionBytes\"?, \"retentionMessages\"?, "
-        + "\"messageBytesMax\"?, \"acks\"?}");
+        $"{detail}; expected {{\"topic\", \"partitions\"?, \"retentionMs\"?, \"retentionBytes\"?, \"retentionMessages\"?, "
+        + $"\"messageBytesMax\"?, \"acks\"?}}, where ? marks an optional field");
 
     private void WriteAll(Utf8JsonWriter json)
     {
@@ -154,11 +154,11 @@ internal static class TopicConfigReader
         Acks = settings.Acks is null ? config.Acks
             : AcksText.TryParse(settings.Acks, out TopicAcks acks) ? acks
             : throw new ProblemException(TopicProblems.InvalidSettings(
-                $"acks must be {string.Join(", ", AcksText.All)}, not \"{settings.Acks}\"")),
+                $"acks must be one of {string.Join(", ", AcksText.All)}, not \"{settings.Acks}\"")),
     };
 
     private static long Check(long? value, string name, long min, long max, long otherwise) =>
         value is null ? otherwise
         : value >= min && value <= max ? value.Value
-        : throw new ProblemException(TopicProblems.InvalidSettings($"{name} must be {min} to {max}, not {value}"));
+        : throw new ProblemException(TopicProblems.InvalidSettings($"{name} must be between {min} and {max}, not {value}"));
 }

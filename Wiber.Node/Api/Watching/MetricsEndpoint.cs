@@ -34,23 +34,25 @@ internal sealed class HealthEndpoints(ReplicaLoop loop, Applier applier, PeerNet
         ReplicaStatus status = loop.Status;
         if (status.AwaitsSnapshot)
         {
-            return ProblemWriter.WriteAsync(context, Problem.NotReady("this node is getting its state from the leader"));
+            return ProblemWriter.WriteAsync(context, Problem.NotReady("this node is installing a snapshot from the leader"));
         }
 
         if (status.Leader is not { } leader)
         {
-            return ProblemWriter.WriteAsync(context, Problem.NotReady("no leader is known"));
+            return ProblemWriter.WriteAsync(context, Problem.NotReady(
+                "this node knows no leader; check that a majority of the nodes is running and reachable"));
         }
 
         // A follower that receives heartbeats but cannot reply is of no use to the cluster.
         if (status.Role != Role.Leader && !peers.IsConnected(leader))
         {
-            return ProblemWriter.WriteAsync(context, Problem.NotReady("the link between this node and the leader does not deliver"));
+            return ProblemWriter.WriteAsync(context, Problem.NotReady("this node has no working connection to the leader"));
         }
 
         ulong applied = applier.AppliedIndex.Value;
         return applied + ApiLimits.ReadyLagMax < status.CommitIndex.Value
-            ? ProblemWriter.WriteAsync(context, Problem.NotReady($"applied {applied} of {status.CommitIndex} committed entries"))
+            ? ProblemWriter.WriteAsync(context, Problem.NotReady(
+                $"this node is catching up: it has applied {applied} of {status.CommitIndex} committed entries"))
             : context.Response.WriteAsync("ready\n", context.RequestAborted);
     }
 }
@@ -72,7 +74,7 @@ internal static class OpenApiEndpoint
     private static byte[] ReadDocument()
     {
         using Stream resource = typeof(OpenApiEndpoint).Assembly.GetManifestResourceStream(ResourceName)
-            ?? throw new InvariantException($"{ResourceName} is not in the program");
+            ?? throw new InvariantException($"the embedded resource {ResourceName} is missing");
         byte[] document = new byte[resource.Length];
         resource.ReadExactly(document);
         return document;

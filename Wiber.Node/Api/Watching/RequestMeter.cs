@@ -94,11 +94,11 @@ internal sealed class RequestKinds
                 Metric.Counters(
                     "wiber.http.requests",
                     MetricUnit.Count,
-                    "Requests of clients that were answered, by operation and status.",
+                    "Completed HTTP requests from clients, by operation and status.",
                     () => kinds.SelectMany(kind => kind.ByStatus)),
                 Metric.Durations(
                     "wiber.http.request.duration",
-                    "How long requests of clients took, waiting for messages and for slow clients included.",
+                    "Duration of HTTP requests from clients, including long polling and writing to slow clients.",
                     [.. kinds.Select(kind => kind.Durations).OfType<DurationHistogram>()]),
             ];
         }

@@ -27,7 +27,7 @@ internal static partial class PageBundle
         {
             if (needing.Contains(name))
             {
-                throw new InvalidDataException($"{name} needs itself by way of {string.Join(", ", needing)}");
+                throw new InvalidDataException($"{name} has a circular import through {string.Join(", ", needing)}");
             }
 
             string source = read(name);

@@ -31,7 +31,9 @@ internal sealed class NodeActionEndpoint(GatewayContext gateway)
             "sync-time" => await SyncTimeAsync(process, context.RequestAborted),
             "force-ordering" => await ForceOrderingAsync(process, context),
             _ => throw new ProblemException(new GatewayProblem(
-                StatusCodes.Status404NotFound, "unknown_path", $"nothing called \"{action}\" can be done to a node")),
+                StatusCodes.Status404NotFound, "unknown_path",
+                $"unknown node action \"{action}\"; supported actions: "
+                + "start, stop, kill, restart, suspend, resume, lead, cut, heal, sync-time, force-ordering")),
         };
         await JsonAnswer.WriteAsync(
             context, new NodeActionAnswer("ok", id, done), GatewayJsonContext.Default.NodeActionAnswer);

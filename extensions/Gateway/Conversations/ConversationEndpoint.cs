@@ -65,7 +65,7 @@ internal sealed class ConversationEndpoint(GatewayContext gateway)
                 && count is > 0 and <= GatewayLimits.HistoryMax
                     ? count
                     : throw new ProblemException(GatewayProblem.Invalid(
-                        $"\"count\" must be 1 to {GatewayLimits.HistoryMax}, not \"{text}\""));
+                        $"\"count\" must be between 1 and {GatewayLimits.HistoryMax}, not \"{text}\""));
     }
 
     private static string MakeId()

@@ -73,12 +73,12 @@ internal static class ConversationText
         string text = OneLine(message);
         if (text.Length == 0)
         {
-            throw new ProblemException(GatewayProblem.Invalid("\"message\" is missing or empty; it must be a text"));
+            throw new ProblemException(GatewayProblem.Invalid("\"message\" is missing or empty; it must be a string"));
         }
 
         string name = OneLine(sender);
         return name.Length > SenderCharsMax
-            ? throw new ProblemException(GatewayProblem.Invalid($"\"sender\" is longer than {SenderCharsMax} characters"))
+            ? throw new ProblemException(GatewayProblem.Invalid($"\"sender\" exceeds the limit of {SenderCharsMax} characters"))
             : name.Length == 0 ? text : $"{name}: {text}";
     }
 

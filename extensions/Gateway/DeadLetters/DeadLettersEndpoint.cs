@@ -51,13 +51,14 @@ internal sealed class DeadLettersEndpoint(GatewayContext gateway)
             "send-back" => (place, token) => SendBackAsync(topic, place, token),
             "remove" => (place, token) => RemoveAsync(topic, place, token),
             var other => throw new ProblemException(new GatewayProblem(
-                StatusCodes.Status404NotFound, "unknown_path", $"\"{other}\" is none of send-back and remove")),
+                StatusCodes.Status404NotFound, "unknown_path", $"unknown action \"{other}\"; use send-back or remove")),
         };
         LetterChoice choice = await JsonAnswer.ReadAsync(context, GatewayJsonContext.Default.LetterChoice, ChoiceBytesMax);
         if (choice.Letters is not { Count: > 0 and <= LetterChoice.LettersMax } chosen)
         {
             throw new ProblemException(GatewayProblem.Invalid(
-                $"say which: {{\"letters\": [{{\"partition\": 0, \"offset\": 3}}]}}, 1 to {LetterChoice.LettersMax} of them"));
+                $"the request must list 1 to {LetterChoice.LettersMax} dead letters, such as {{\"letters\": [{{\"partition\": "
+                + $"0, \"offset\": 3}}]}}"));
         }
 
         int done = 0;
@@ -109,7 +110,7 @@ internal sealed class DeadLettersEndpoint(GatewayContext gateway)
             cancellationToken: cancellationToken);
         return answer.Messages is [var message] && message.Offset == place.Offset && DeadLetter.Find(message) is { } letter
             ? (await gateway.Client.SendBackAsync(letter, cancellationToken)).IsRemoved
-            : throw new WiberApiException(WiberErrorCodes.UnknownMessage, null, "it is not there any more");
+            : throw new WiberApiException(WiberErrorCodes.UnknownMessage, null, "the dead letter no longer exists");
     }
 
     private async Task<bool> RemoveAsync(string topic, LetterPlace place, CancellationToken cancellationToken)
@@ -124,5 +125,5 @@ internal sealed class DeadLettersEndpoint(GatewayContext gateway)
         string.IsNullOrEmpty(text) ? LettersDefault
         : int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int limit) && limit is > 0 and <= LetterChoice.LettersMax
             ? limit
-            : throw new ProblemException(GatewayProblem.Invalid($"limit must be 1 to {LetterChoice.LettersMax}, not {text}"));
+            : throw new ProblemException(GatewayProblem.Invalid($"limit must be between 1 and {LetterChoice.LettersMax}, not {text}"));
 }

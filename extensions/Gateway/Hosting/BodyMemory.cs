@@ -37,7 +37,7 @@ internal sealed class HeldBody(ResourceLimit limit)
             throw new ProblemException(new GatewayProblem(
                 StatusCodes.Status503ServiceUnavailable,
                 WiberErrorCodes.Overloaded,
-                "the gateway holds as much of requests as it may; nothing was stored"));
+                "the gateway has reached its memory limit for request bodies, so nothing was stored; retry shortly"));
         }
 
         _bytes += bytes;

@@ -133,8 +133,8 @@ internal sealed class GatewaySecurity : IAsyncDisposable
         if (isForOthers && cluster.Tls is null && !options.AllowPlaintext)
         {
             throw new GatewayStartException(
-                $"{options.Address} is no loopback address, and without TLS whoever is on the way could read and change "
-                + "everything; `wiber cert` makes certificates, or say --allow-plaintext");
+                $"{options.Address} is not a loopback address, and without TLS anyone on the network path could read and modify the "
+                + "traffic; create certificates with `wiber cert`, or specify --allow-plaintext");
         }
 
         return new GatewaySecurity
@@ -161,6 +161,6 @@ internal sealed class GatewaySecurity : IAsyncDisposable
         return File.Exists(certificate)
             ? ServerCertificate.Load(certificate, key)
             : throw new SecurityFileException(
-                certificate, "the gateway's certificate is missing; `wiber cert gateway --host NAME` makes one");
+                certificate, "the gateway's certificate is missing; create one with `wiber cert gateway --host NAME`");
     }
 }

@@ -77,8 +77,8 @@ public sealed class GatewayHost : IAsyncDisposable
                 && (inner is SocketException { SocketErrorCode: SocketError.AddressAlreadyInUse }
                     || inner.InnerException is SocketException { SocketErrorCode: SocketError.AddressAlreadyInUse });
         string cause = isTaken
-            ? "is in use by another program; stop it or choose another port with --port"
-            : $"cannot be listened on: {error.Message}";
+            ? "is in use by another program; stop that program or choose another port with --port"
+            : $"cannot be bound: {error.Message}";
         return new GatewayStartException(
             string.Create(CultureInfo.InvariantCulture, $"port {options.Port} on {options.Address} {cause}"), error);
     }

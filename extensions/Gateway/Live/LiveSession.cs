@@ -43,7 +43,7 @@ internal sealed class LiveSession : IAsyncDisposable
         }
         catch (JsonException error)
         {
-            await TellAsync(null, $"the command cannot be read: {error.Message}", cancellationToken);
+            await TellAsync(null, $"the command is not JSON of the expected form: {error.Message}", cancellationToken);
             return;
         }
 
@@ -59,7 +59,9 @@ internal sealed class LiveSession : IAsyncDisposable
                 await _streams.EndAsync(id);
                 break;
             default:
-                await TellAsync(command?.Id, "the command is none of watch, follow and unfollow", cancellationToken);
+                await TellAsync(
+                    command?.Id,
+                    "the command type must be watch, follow or unfollow, and follow and unfollow require an id", cancellationToken);
                 break;
         }
     }
@@ -80,7 +82,11 @@ internal sealed class LiveSession : IAsyncDisposable
             : null;
         if (run is null || !await _streams.BeginAsync(id, run))
         {
-            await TellAsync(id, "there is no such topic or node to follow, or too many are followed", cancellationToken);
+            await TellAsync(
+                id,
+                "cannot follow: the command specifies neither a topic nor a known node, "
+                + "or this connection has reached its limit of streams",
+                cancellationToken);
         }
     }
 

@@ -47,6 +47,6 @@ internal sealed class NodeLogSocket(GatewayContext gateway)
                 && tail <= GatewayLimits.TailLinesMax
                     ? tail
                     : throw new ProblemException(GatewayProblem.Invalid(
-                        $"\"tail\" must be 0 to {GatewayLimits.TailLinesMax}, not \"{text}\""));
+                        $"\"tail\" must be between 0 and {GatewayLimits.TailLinesMax}, not \"{text}\""));
     }
 }

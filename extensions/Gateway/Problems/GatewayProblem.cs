@@ -17,7 +17,7 @@ namespace Wiber.Gateway.Problems;
 internal sealed record GatewayProblem(int Status, string Code, string Detail)
 {
     /// <summary>What is said of a failure that nobody foresaw.</summary>
-    public const string FailureDetail = "the gateway failed; its output says how";
+    public const string FailureDetail = "the gateway encountered an internal error; see its console output for details";
 
     private const int RetryAfterSeconds = 1;
 
@@ -30,7 +30,7 @@ internal sealed record GatewayProblem(int Status, string Code, string Detail)
     public static GatewayProblem UnknownNode(string id, IEnumerable<string> known) => new(
         StatusCodes.Status404NotFound,
         WiberErrorCodes.UnknownNode,
-        $"Unknown node {id}; there are {string.Join(", ", known)}");
+        $"Unknown node {id}; the nodes are {string.Join(", ", known)}");
 
     public static GatewayProblem Invalid(string detail) =>
         new(StatusCodes.Status422UnprocessableEntity, "invalid_argument", detail);
@@ -129,11 +129,11 @@ internal sealed partial class ProblemMiddleware(RequestDelegate next, ILogger<Pr
             : context.Response.StatusCode switch
             {
                 StatusCodes.Status404NotFound => new GatewayProblem(
-                    StatusCodes.Status404NotFound, "unknown_path", $"there is nothing at {context.Request.Path}"),
+                    StatusCodes.Status404NotFound, "unknown_path", $"unknown path {context.Request.Path}"),
                 StatusCodes.Status405MethodNotAllowed => new GatewayProblem(
                     StatusCodes.Status405MethodNotAllowed,
                     "method_not_allowed",
-                    $"{context.Request.Path} does not know {context.Request.Method}; it knows {context.Response.Headers.Allow}"),
+                    $"{context.Request.Path} does not support {context.Request.Method}; allowed methods: {context.Response.Headers.Allow}"),
                 _ => null,
             };
 

@@ -32,7 +32,7 @@ internal static class PassedPath
         if (target.Authority != AnyNode.Authority || !path.StartsWith(Root, StringComparison.OrdinalIgnoreCase))
         {
             throw new ProblemException(new GatewayProblem(
-                StatusCodes.Status404NotFound, "unknown_path", $"there is nothing at {request.Path}"));
+                StatusCodes.Status404NotFound, "unknown_path", $"unknown path {request.Path}"));
         }
 
         foreach ((string method, string changed, string action) in ChangesOfOneNode)
@@ -43,8 +43,8 @@ internal static class PassedPath
                 throw new ProblemException(new GatewayProblem(
                     StatusCodes.Status400BadRequest,
                     "names_no_node",
-                    $"{method} {changed} changes one node, and the gateway passes requests on to any; "
-                        + $"name the node with POST /cluster/node/{{id}}/{action}"));
+                    $"{method} {changed} changes a single node, but the gateway forwards requests to any node; "
+                    + $"specify the node with POST /cluster/node/{{id}}/{action}"));
             }
         }
 

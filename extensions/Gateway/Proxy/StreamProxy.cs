@@ -41,7 +41,7 @@ internal sealed class StreamProxy(GatewayContext gateway)
     private async Task<(WebSocket Socket, Uri Address)> ConnectAsync(HttpContext context)
     {
         string pathAndQuery = PassedPath.Of(context.Request);
-        string last = "no node answers";
+        string last = "no node responded";
         foreach (Uri address in gateway.Cluster.Nodes.Select(node => node.ClientUri))
         {
             using var patience = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
@@ -57,7 +57,7 @@ internal sealed class StreamProxy(GatewayContext gateway)
                 throw new ProblemException(new GatewayProblem(
                     error.Status.Value,
                     "refused",
-                    string.Create(CultureInfo.InvariantCulture, $"the node refuses this stream with status {error.Status}")));
+                    string.Create(CultureInfo.InvariantCulture, $"the node rejected this stream with status {error.Status}")));
             }
             catch (Exception error) when (error is WiberApiException or OperationCanceledException)
             {
@@ -102,7 +102,7 @@ internal sealed class StreamProxy(GatewayContext gateway)
             {
                 (WebSocketCloseStatus status, string? reason) = node.CloseStatus is { } said and not WebSocketCloseStatus.Empty
                     ? (said, node.CloseStatusDescription)
-                    : (TryAgainLater, "the node is gone; take the stream up again");
+                    : (TryAgainLater, "the connection to the node was lost; reconnect to resume the stream");
                 await page.CloseOutputAsync(status, reason, patience.Token);
             }
         }

@@ -29,7 +29,9 @@ internal sealed class TokenGate(RequestDelegate next, TokenStore tokens)
         {
             context.Response.Headers.WWWAuthenticate = Challenge;
             await new GatewayProblem(
-                StatusCodes.Status401Unauthorized, "unauthorized", "this gateway wants an API token of the role admin")
+                StatusCodes.Status401Unauthorized, "unauthorized",
+                "this gateway requires an API token with the role admin; "
+                + "send it as a Bearer token, or as the password of Basic authentication")
                 .WriteAsync(context);
             return;
         }
@@ -39,7 +41,8 @@ internal sealed class TokenGate(RequestDelegate next, TokenStore tokens)
             throw new ProblemException(new GatewayProblem(
                 StatusCodes.Status403Forbidden,
                 "forbidden",
-                $"the gateway is for admins; the token \"{grant.Name}\" has the role {TokenFile.NameOf(grant.Role)}"));
+                "the gateway requires a token with the role admin, "
+                + $"but token \"{grant.Name}\" has the role {TokenFile.NameOf(grant.Role)}"));
         }
 
         await using CancellationTokenRegistration revoked = grant.Revoked.UnsafeRegister(

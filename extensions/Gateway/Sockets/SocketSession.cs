@@ -20,7 +20,7 @@ internal static class SocketSession
         if (!context.WebSockets.IsWebSocketRequest)
         {
             throw new ProblemException(new GatewayProblem(
-                StatusCodes.Status426UpgradeRequired, "upgrade_required", $"{context.Request.Path} is a WebSocket"));
+                StatusCodes.Status426UpgradeRequired, "upgrade_required", $"{context.Request.Path} accepts only WebSocket connections"));
         }
     }
 
@@ -53,7 +53,7 @@ internal static class SocketSession
         serving.Exception?.InnerException is ProblemException error
             ? (WebSocketCloseStatus.InternalServerError, error.Message)
             : serving.IsFaulted
-                ? (WebSocketCloseStatus.InternalServerError, "the gateway failed")
+                ? (WebSocketCloseStatus.InternalServerError, "the gateway encountered an internal error")
                 : (WebSocketCloseStatus.NormalClosure, "");
 
     /// <summary>Waits for the end of a task; that the connection is gone, or why it was closed, is no failure any more.</summary>

@@ -43,7 +43,7 @@ internal sealed class GroupsEndpoint(KafkaConnection kafka, TopicOffsets offsets
         if (found.State == ConsumerGroupState.Dead && committed.Count == 0)
         {
             throw new BridgeProblem(
-                StatusCodes.Status404NotFound, WiberErrorCodes.UnknownGroup, $"there is no consumer group \"{group}\"");
+                StatusCodes.Status404NotFound, WiberErrorCodes.UnknownGroup, $"consumer group \"{group}\" does not exist");
         }
 
         Dictionary<TopicPartition, string> owners = found.Members
@@ -90,7 +90,7 @@ internal sealed class GroupsEndpoint(KafkaConnection kafka, TopicOffsets offsets
     public async Task ResetAsync(HttpContext context, string group)
     {
         GroupReset wanted = await context.Request.ReadFromJsonAsync(WiberJsonContext.Default.GroupReset, context.RequestAborted)
-            ?? throw BridgeProblem.Invalid("the body is empty");
+            ?? throw BridgeProblem.Invalid("the request body must be a JSON object, not null");
         await RequireNoMembersAsync(group);
         int count = await offsets.CountPartitionsAsync(wanted.Topic);
         if (wanted.Partition is { } one && (one < 0 || one >= count))
@@ -116,7 +116,8 @@ internal sealed class GroupsEndpoint(KafkaConnection kafka, TopicOffsets offsets
             throw new BridgeProblem(
                 StatusCodes.Status409Conflict,
                 "offset_out_of_range",
-                $"partition {beyond.Partition.Value} of topic \"{beyond.Topic}\" ends at {ends[beyond]}; no group can go on at {places[beyond]}");
+                $"offset {places[beyond]} is past the end of partition {beyond.Partition.Value} of topic \"{beyond.Topic}\" "
+                + $"(end offset {ends[beyond]})");
         }
 
         await SetAsync(group, places.Select(each => new TopicPartitionOffset(each.Key, each.Value)));
@@ -126,7 +127,7 @@ internal sealed class GroupsEndpoint(KafkaConnection kafka, TopicOffsets offsets
     public async Task CommitAsync(HttpContext context, string group)
     {
         GroupCommit wanted = await context.Request.ReadFromJsonAsync(WiberJsonContext.Default.GroupCommit, context.RequestAborted)
-            ?? throw BridgeProblem.Invalid("the body is empty");
+            ?? throw BridgeProblem.Invalid("the request body must be a JSON object, not null");
         CommitAnswer answer;
         if (wanted.Member is not null)
         {
@@ -186,7 +187,7 @@ internal sealed class GroupsEndpoint(KafkaConnection kafka, TopicOffsets offsets
         if ((await FindAsync([group]))[0].Members.Count > 0)
         {
             throw new BridgeProblem(
-                StatusCodes.Status409Conflict, "group_active", $"group \"{group}\" has members; stop them first");
+                StatusCodes.Status409Conflict, "group_active", $"group \"{group}\" has active members; stop its consumers, then retry");
         }
     }
 

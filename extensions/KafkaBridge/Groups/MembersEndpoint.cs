@@ -13,7 +13,7 @@ internal sealed class MembersEndpoint(KafkaConnection kafka)
     public async Task JoinAsync(HttpContext context, string group, string name)
     {
         GroupJoin wanted = await context.Request.ReadFromJsonAsync(WiberJsonContext.Default.GroupJoin, context.RequestAborted)
-            ?? throw BridgeProblem.Invalid("the body is empty");
+            ?? throw BridgeProblem.Invalid("the request body must be a JSON object, not null");
         await kafka.RequireAnswerAsync();
         if (_members.TryRemove((group, name), out GroupMember? before))
         {
@@ -28,7 +28,7 @@ internal sealed class MembersEndpoint(KafkaConnection kafka)
     public async Task HeartbeatAsync(HttpContext context, string group, string name)
     {
         GroupHeartbeat said = await context.Request.ReadFromJsonAsync(WiberJsonContext.Default.GroupHeartbeat, context.RequestAborted)
-            ?? throw BridgeProblem.Invalid("the body is empty");
+            ?? throw BridgeProblem.Invalid("the request body must be a JSON object, not null");
         _ = int.TryParse(context.Request.Query["waitMs"], CultureInfo.InvariantCulture, out int waitMs);
         GroupMember member = Find(group, name, said.JoinedAt);
         await WriteAsync(context, await member.BeatAsync(said, TimeSpan.FromMilliseconds(waitMs), context.RequestAborted));
@@ -60,9 +60,11 @@ internal sealed class MembersEndpoint(KafkaConnection kafka)
     private GroupMember Find(string group, string name, long joinedAt) =>
         !_members.TryGetValue((group, name), out GroupMember? member)
             ? throw new BridgeProblem(
-                StatusCodes.Status404NotFound, WiberErrorCodes.UnknownMember, $"group \"{group}\" has no member \"{name}\"")
+                StatusCodes.Status404NotFound, WiberErrorCodes.UnknownMember,
+                $"group \"{group}\" has no member \"{name}\"; join the group again")
             : member.JoinedAt == joinedAt
                 ? member
                 : throw new BridgeProblem(
-                    StatusCodes.Status409Conflict, WiberErrorCodes.MemberReplaced, $"another consumer joined as \"{name}\" since");
+                    StatusCodes.Status409Conflict, WiberErrorCodes.MemberReplaced,
+                    $"this member was fenced: another consumer joined as \"{name}\"; give each consumer its own member name");
 }

@@ -143,15 +143,17 @@ internal sealed class PublishEndpoint(KafkaConnection kafka) : IDisposable
             ? new BridgeProblem(
                 StatusCodes.Status504GatewayTimeout,
                 WiberErrorCodes.OutcomeUnknown,
-                $"not confirmed in time: {problem.Message}; {stored} of {reports.Length} messages are stored, the others may be")
+                $"the write was not confirmed in time: {problem.Message}; "
+                + $"{stored} of {reports.Length} messages were stored, and the others may or may not have been")
             : stored > 0
                 ? new BridgeProblem(
                     StatusCodes.Status409Conflict,
                     "partly_stored",
-                    $"message {refused} is refused: {problem.Message}; {stored} of {reports.Length} messages are stored")
+                    $"message {refused} was rejected: {problem.Message}; {stored} of {reports.Length} messages were stored")
                 : problem.Code == WiberErrorCodes.UnknownTopic
                     ? new BridgeProblem(
-                        problem.Status, problem.Code, $"there is no topic \"{topic}\", and the cluster makes none by itself; make it first")
+                        problem.Status, problem.Code,
+                        $"topic \"{topic}\" does not exist, and the Kafka cluster did not create it automatically; create it first")
                     : problem;
     }
 }

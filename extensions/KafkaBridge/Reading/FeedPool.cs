@@ -90,7 +90,8 @@ internal sealed class FeedPool : IDisposable
             throw new BridgeProblem(
                 StatusCodes.Status503ServiceUnavailable,
                 WiberErrorCodes.Overloaded,
-                $"{ConsumersMax} readers are at different places of {partition.Topic}[{partition.Partition.Value}] at once, and there may be no more");
+                $"the limit of {ConsumersMax} concurrent readers at different offsets of "
+                + $"{partition.Topic}[{partition.Partition.Value}] is reached; retry later");
         }
 
         _consumers.Add(new FeedConsumer(_kafka));

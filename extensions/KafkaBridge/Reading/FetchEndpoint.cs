@@ -55,7 +55,8 @@ internal sealed class FetchEndpoint : IDisposable
         IQueryCollection query = context.Request.Query;
         if (query["order"] == "timestamp")
         {
-            throw BridgeProblem.NeedsWiber("a Kafka cluster gives messages in the order of its log: only Wiber's nodes sort them by time");
+            throw BridgeProblem.NeedsWiber(
+                "Apache Kafka returns messages in log order only; reading in timestamp order requires a Wiber cluster");
         }
 
         TopicPartition[] partitions = await FindPartitionsAsync(topic, query);
@@ -84,7 +85,7 @@ internal sealed class FetchEndpoint : IDisposable
     private static int ReadNumber(IQueryCollection query, string name, int missing) =>
         !query.TryGetValue(name, out StringValues text) ? missing
         : int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int number) ? number
-        : throw BridgeProblem.Invalid($"{name} must be a whole number from 0 on, not \"{text}\"");
+        : throw BridgeProblem.Invalid($"{name} must be a non-negative integer, not \"{text}\"");
 
     private async Task<TopicPartition[]> FindPartitionsAsync(string topic, IQueryCollection query)
     {
@@ -104,11 +105,12 @@ internal sealed class FetchEndpoint : IDisposable
         {
             long offset = long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out long number)
                 ? number
-                : throw BridgeProblem.Invalid($"offset must be a whole number from 0 on, not \"{text}\"");
+                : throw BridgeProblem.Invalid($"offset must be a non-negative integer, not \"{text}\"");
             return partitions.Length == 1
                 ? new Dictionary<TopicPartition, long> { [partitions[0]] = offset }
                 : throw BridgeProblem.Invalid(
-                    $"offset is of one partition, and topic \"{partitions[0].Topic}\" has {partitions.Length}; give partition too");
+                    $"an offset applies to one partition, but topic \"{partitions[0].Topic}\" has {partitions.Length} partitions; "
+                    + "specify partition too");
         }
 
         if (query.TryGetValue("cursor", out StringValues cursor))

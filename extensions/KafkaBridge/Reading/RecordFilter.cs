@@ -66,6 +66,6 @@ internal sealed class RecordFilter
         int colon = header.IndexOf(':', StringComparison.Ordinal);
         return colon > 0
             ? (header[..colon], Encoding.UTF8.GetBytes(header[(colon + 1)..]))
-            : throw BridgeProblem.Invalid($"header must be name:value such as trace:7, not \"{header}\"");
+            : throw BridgeProblem.Invalid($"the header filter must have the form name:value, such as trace:7, not \"{header}\"");
     }
 }

@@ -59,7 +59,7 @@ internal sealed class TopicsEndpoint(KafkaConnection kafka, TopicOffsets offsets
             if (!IsLike(there, wanted))
             {
                 throw new BridgeProblem(
-                    StatusCodes.Status409Conflict, "topic_exists", $"there is a topic \"{wanted.Topic}\" with other settings");
+                    StatusCodes.Status409Conflict, "topic_exists", $"topic \"{wanted.Topic}\" already exists with different settings");
             }
         }
 
@@ -109,18 +109,21 @@ internal sealed class TopicsEndpoint(KafkaConnection kafka, TopicOffsets offsets
         topic, WiberJsonContext.Default.TopicDescription, cancellationToken: context.RequestAborted);
 
     private static async Task<T> ReadAsync<T>(HttpContext context, System.Text.Json.Serialization.Metadata.JsonTypeInfo<T> type) =>
-        await context.Request.ReadFromJsonAsync(type, context.RequestAborted) ?? throw BridgeProblem.Invalid("the body is empty");
+        await context.Request.ReadFromJsonAsync(type, context.RequestAborted) ?? throw BridgeProblem.Invalid(
+            "the request body must be a JSON object, not null");
 
     private static void RefuseOwnSettings(TopicSettings settings)
     {
         if (settings.RetentionMessages > 0)
         {
-            throw BridgeProblem.NeedsWiber("a Kafka cluster keeps messages by age and size: only Wiber's nodes keep them by number");
+            throw BridgeProblem.NeedsWiber(
+                "Apache Kafka retains messages by age and size only; retention by message count requires a Wiber cluster");
         }
 
         if (settings.Acks is not null)
         {
-            throw BridgeProblem.NeedsWiber("in a Kafka cluster it is producers that say when a message is acknowledged, and not its topic");
+            throw BridgeProblem.NeedsWiber(
+                "Apache Kafka has no acks setting for a topic, because each producer sets acks; this setting requires a Wiber cluster");
         }
     }
 

@@ -53,7 +53,7 @@ internal ref struct KafkaReader(ReadOnlyMemory<byte> input)
         return length switch
         {
             < 0 => null,
-            > short.MaxValue => throw Fault($"a string of {length} bytes, and {short.MaxValue} are allowed"),
+            > short.MaxValue => throw Fault($"a string of {length} bytes exceeds the limit of {short.MaxValue} bytes"),
             _ => Decode(Take(length)),
         };
     }
@@ -86,12 +86,12 @@ internal ref struct KafkaReader(ReadOnlyMemory<byte> input)
         int count = isFlexible ? ReadVarintLength() : ReadInt32();
         if (count > Left)
         {
-            throw Fault($"an array of {count} items in the last {Left} bytes");
+            throw Fault($"an array specifies {count} items, but only {Left} bytes remain");
         }
 
         if (count > ItemsMax - _items)
         {
-            throw Fault($"more than {ItemsMax} items in a message");
+            throw Fault($"the message exceeds the limit of {ItemsMax} items");
         }
 
         if (count > 0)
@@ -112,12 +112,12 @@ internal ref struct KafkaReader(ReadOnlyMemory<byte> input)
     {
         tag = ReadVarint();
         int length = ReadVarint();
-        return length <= Left ? _position + length : throw Fault($"a tagged field of {length} bytes in the last {Left}");
+        return length <= Left ? _position + length : throw Fault($"a tagged field specifies {length} bytes, but only {Left} remain");
     }
 
     /// <summary>Goes behind a tagged field, whatever of it was read.</summary>
     public void EndTag(int end) =>
-        _position = _position <= end ? end : throw Fault($"tagged field is longer than it says, which is up to {end}");
+        _position = _position <= end ? end : throw Fault($"a tagged field extends past its declared end at byte {end}");
 
     /// <summary>Goes behind the tagged fields of a struct for which none are known.</summary>
     public void SkipTags()
@@ -151,18 +151,18 @@ internal ref struct KafkaReader(ReadOnlyMemory<byte> input)
             if (next < 0x80)
             {
                 long number = isOneTooHigh ? (long)value - 1 : value;
-                return number <= int.MaxValue ? (int)number : throw Fault($"a length or number of {number}");
+                return number <= int.MaxValue ? (int)number : throw Fault($"the length or number {number} is out of range");
             }
         }
 
-        throw Fault("a varint of more than 5 bytes");
+        throw Fault("a varint is longer than 5 bytes");
     }
 
     private ReadOnlySpan<byte> Take(int count)
     {
         if ((uint)count > (uint)Left)
         {
-            throw Fault($"{count} bytes are needed and {Left} left");
+            throw Fault($"{count} bytes are needed, but only {Left} remain");
         }
 
         ReadOnlySpan<byte> taken = _span.Slice(_position, count);
@@ -170,7 +170,7 @@ internal ref struct KafkaReader(ReadOnlyMemory<byte> input)
         return taken;
     }
 
-    private readonly KafkaFormatException UnexpectedNull(string what) => Fault($"{what} is null and must not be");
+    private readonly KafkaFormatException UnexpectedNull(string what) => Fault($"{what} must not be null");
 
     private readonly KafkaFormatException Fault(string what) => new($"at byte {_position} of {_span.Length}: {what}");
 }
@@ -193,7 +193,7 @@ internal sealed class KafkaFormatException(string message) : Exception(message)
     {
         if (version < min || version > max)
         {
-            throw new KafkaFormatException($"version {version} is not known, only {min} to {max}");
+            throw new KafkaFormatException($"version {version} is not supported; supported versions are {min} to {max}");
         }
     }
 }

@@ -59,7 +59,7 @@ internal sealed class RecordBatch : IDisposable
         uint checksum = BinaryPrimitives.ReadUInt32BigEndian(batch[RecordBatchFormat.Crc..]);
         if (Crc32C.Compute(batch[RecordBatchFormat.Attributes..]) != checksum)
         {
-            throw new KafkaException(KafkaError.CorruptMessage, "the checksum of the batch is wrong: it was damaged on the way");
+            throw new KafkaException(KafkaError.CorruptMessage, "the record batch is corrupt: checksum mismatch");
         }
 
         int attributes = BinaryPrimitives.ReadInt16BigEndian(batch[RecordBatchFormat.Attributes..]);
@@ -113,14 +113,15 @@ internal sealed class RecordBatch : IDisposable
     {
         if (batch.IsEmpty)
         {
-            throw new KafkaException(KafkaError.InvalidRecord, "there is no batch for the partition");
+            throw new KafkaException(KafkaError.InvalidRecord, "the request contains no record batch for the partition");
         }
 
         int magic = batch.Length > RecordBatchFormat.MagicOffset ? batch[RecordBatchFormat.MagicOffset] : RecordBatchFormat.Magic;
         if (magic != RecordBatchFormat.Magic)
         {
             throw new KafkaException(
-                KafkaError.InvalidRecord, $"records came in format {magic}; clients since Kafka 0.11 send format 2");
+                KafkaError.InvalidRecord,
+                $"message format {magic} is not supported; use a client for Kafka 0.11 or later, which sends format 2");
         }
 
         long bytes = batch.Length < RecordBatchFormat.HeaderBytes
@@ -128,21 +129,25 @@ internal sealed class RecordBatch : IDisposable
             : RecordBatchFormat.LeaderEpoch + (long)BinaryPrimitives.ReadInt32BigEndian(batch[RecordBatchFormat.Length..]);
         if (bytes > batch.Length || bytes < RecordBatchFormat.HeaderBytes)
         {
-            throw new KafkaException(KafkaError.CorruptMessage, $"a batch of {bytes} bytes came in {batch.Length} bytes");
+            throw new KafkaException(
+                KafkaError.CorruptMessage,
+                $"invalid record batch length: the header specifies {bytes} bytes, and {batch.Length} bytes were received");
         }
 
         if (bytes < batch.Length)
         {
-            throw new KafkaException(KafkaError.InvalidRecord, "something follows the one batch for the partition");
+            throw new KafkaException(
+                KafkaError.InvalidRecord, "unexpected data after the record batch; a request must contain one batch per partition");
         }
     }
 
     private static void CheckAttributes(int attributes)
     {
         string? refusal =
-            (attributes & RecordBatchFormat.IsControl) != 0 ? "control batches are for brokers, not for clients"
-            : (attributes & RecordBatchFormat.IsTransactional) != 0 ? "there are no transactions here"
-            : (attributes & RecordBatchFormat.HasLogTimestamps) != 0 ? "producers may not say that the log sets the timestamps"
+            (attributes & RecordBatchFormat.IsControl) != 0 ? "clients cannot produce control batches"
+            : (attributes & RecordBatchFormat.IsTransactional) != 0 ? "Wiber does not support transactions; "
+                + "remove transactional.id from the producer's configuration"
+            : (attributes & RecordBatchFormat.HasLogTimestamps) != 0 ? "producers cannot set the timestamp type to LogAppendTime"
             : null;
         if (refusal is not null)
         {
@@ -155,14 +160,16 @@ internal sealed class RecordBatch : IDisposable
         int count = BinaryPrimitives.ReadInt32BigEndian(batch[RecordBatchFormat.Count..]);
         if (count <= 0 || count > contentBytes / RecordBatchFormat.RecordBytesMin)
         {
-            throw new KafkaException(KafkaError.InvalidRecord, $"a batch announces {count} records in {contentBytes} bytes");
+            throw new KafkaException(
+                KafkaError.InvalidRecord, $"invalid record count: the batch specifies {count} records in {contentBytes} bytes");
         }
 
         int lastOffsetDelta = BinaryPrimitives.ReadInt32BigEndian(batch[RecordBatchFormat.LastOffsetDelta..]);
         if (lastOffsetDelta != count - 1)
         {
             throw new KafkaException(
-                KafkaError.InvalidRecord, $"a batch of {count} records says that the last one has number {lastOffsetDelta}");
+                KafkaError.InvalidRecord,
+                $"the record batch has {count} records, which does not match its last offset delta of {lastOffsetDelta}");
         }
     }
 }

@@ -200,7 +200,7 @@ internal sealed class RecordBatchWriter(int capacityBytes = 0) : IDisposable
     {
         if (_headersLeft > 0 != areToCome)
         {
-            throw new InvalidOperationException($"{_headersLeft} headers of the last record are still to come");
+            throw new InvalidOperationException($"unexpected call with {_headersLeft} headers of the last record left to write");
         }
     }
 

@@ -34,14 +34,14 @@ internal ref struct RecordReader
         {
             return _position == _bytes.Length
                 ? false
-                : throw new KafkaException(KafkaError.InvalidRecord, "the batch goes on behind its last record");
+                : throw new KafkaException(KafkaError.InvalidRecord, "unexpected data after the last record of the batch");
         }
 
         _left--;
         int bytes = RecordView.ReadLength(_bytes, ref _position);
         if (bytes < RecordBatchFormat.RecordBytesMin - 1)
         {
-            throw new KafkaException(KafkaError.InvalidRecord, $"a record cannot have {bytes} bytes");
+            throw new KafkaException(KafkaError.InvalidRecord, $"invalid record length of {bytes} bytes");
         }
 
         _current = new RecordView(_records.Slice(_position, bytes), _baseTimestampMs);

@@ -37,7 +37,7 @@ internal readonly struct RecordView
         if (HeaderCount < 0 || HeaderCount > headersMax || (HeaderCount == 0 && headerBytes > 0))
         {
             throw new KafkaException(
-                KafkaError.InvalidRecord, $"a record announces {HeaderCount} headers in {headerBytes} bytes");
+                KafkaError.InvalidRecord, $"invalid header count: a record specifies {HeaderCount} headers in {headerBytes} bytes");
         }
     }
 
@@ -73,7 +73,7 @@ internal readonly struct RecordView
             ? bytes
             : throw new KafkaException(
                 KafkaError.InvalidRecord,
-                $"a record announces a field of {bytes} bytes where {source.Length - position} are left");
+                $"invalid field length: a record specifies {bytes} bytes, and {source.Length - position} remain");
     }
 }
 
@@ -102,7 +102,7 @@ internal struct RecordHeaderReader(ReadOnlyMemory<byte> headers, int count)
         {
             return _position == _headers.Length
                 ? false
-                : throw new KafkaException(KafkaError.InvalidRecord, "a record goes on behind its headers");
+                : throw new KafkaException(KafkaError.InvalidRecord, "unexpected data after the headers of a record");
         }
 
         _left--;

@@ -61,5 +61,5 @@ internal static class ZigZag
     private static ulong Encode(long value) => (ulong)((value << 1) ^ (value >> 63));
 
     private static KafkaException Invalid() =>
-        new(KafkaError.InvalidRecord, "a record holds a number that is cut off or too large");
+        new(KafkaError.InvalidRecord, "a record contains a varint that is truncated or too large");
 }

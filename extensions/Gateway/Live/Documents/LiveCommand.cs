@@ -87,7 +87,7 @@ internal sealed record LiveCommand
     private static Dictionary<string, string> ReadHeader(string header) =>
         header.Split(':', 2) is [{ Length: > 0 } name, var value]
             ? new(StringComparer.Ordinal) { [name] = value }
-            : throw new FormatException($"header must be name:value such as trace:7, not \"{header}\"");
+            : throw new FormatException($"the header filter must have the form name:value, such as trace:7, not \"{header}\"");
 
     private static string? NullIfEmpty(string? text) => string.IsNullOrEmpty(text) ? null : text;
 }

@@ -175,7 +175,7 @@ internal sealed class LogStream(NodeConfig node, Outbox page, string id, int tai
         string path = NodeFiles.ConsoleLog(node.DataDirectory);
         if (!File.Exists(path))
         {
-            string detail = $"{node.Id} has written no log on this machine yet";
+            string detail = $"{node.Id} has no log file on this machine yet";
             await page.AddAsync(new NoticeFrame(id, detail).ToJson(), cancellationToken);
         }
 

@@ -38,7 +38,7 @@ internal static class Lz4Records
         int flags = packed[sizeof(uint)];
         if (BinaryPrimitives.ReadUInt32LittleEndian(packed) != Magic || (flags & (VersionMask | HasDictionary)) != Version)
         {
-            throw new InvalidDataException("not a frame of lz4 that needs nothing else");
+            throw new InvalidDataException("not an LZ4 frame, or one that requires a dictionary");
         }
 
         int blockBytesMax = BlockBytesMax(packed[sizeof(uint) + 1]);
@@ -71,7 +71,7 @@ internal static class Lz4Records
 
         if (rest.Length != ((flags & HasContentChecksum) != 0 ? ChecksumBytes : 0))
         {
-            throw new InvalidDataException("something follows the frame");
+            throw new InvalidDataException("unexpected data after the LZ4 frame");
         }
     }
 
@@ -83,7 +83,7 @@ internal static class Lz4Records
         int bytes = LZ4Codec.Decode(block, target, window);
         if (bytes < 0)
         {
-            throw new InvalidDataException("a damaged block");
+            throw new InvalidDataException("an LZ4 block is corrupt");
         }
 
         unpacked.Advance(bytes);
@@ -95,6 +95,6 @@ internal static class Lz4Records
         5 => 256 * 1024,
         6 => 1024 * 1024,
         7 => 4 * 1024 * 1024,
-        _ => throw new InvalidDataException("blocks of a size that lz4 does not have"),
+        _ => throw new InvalidDataException("invalid LZ4 block size"),
     };
 }

@@ -46,7 +46,7 @@ internal static class RecordUnpacker
                 default:
                     throw new KafkaException(
                         KafkaError.UnsupportedCompressionType,
-                        $"codec {(int)codec} is not known here; use gzip, snappy, lz4 or zstd");
+                        $"unsupported compression codec {(int)codec}; use gzip, snappy, lz4 or zstd");
             }
 
             return unpacked;
@@ -60,7 +60,7 @@ internal static class RecordUnpacker
             }
 
             // Whatever a library throws: the checksum was right, so the producer has packed them wrongly.
-            throw new KafkaException(KafkaError.InvalidRecord, $"the records cannot be unpacked as {codec}");
+            throw new KafkaException(KafkaError.InvalidRecord, $"the record batch is corrupt: it cannot be decompressed as {codec}");
         }
     }
 }

@@ -19,7 +19,9 @@ internal sealed class UnpackedRecords(int bytesMax, int bytesExpected, IMemoryBu
     public int BytesLeft => bytesMax - _bytes;
 
     public static KafkaException TooLarge(int bytesMax) =>
-        new(KafkaError.MessageTooLarge, $"the records of a batch have more than {bytesMax} bytes");
+        new(
+            KafkaError.MessageTooLarge,
+            $"the uncompressed records of the batch exceed the limit of {bytesMax} bytes; lower the producer's batch.size");
 
     /// <exception cref="KafkaException">So many more are too many.</exception>
     public void RequireRoom(long bytes)

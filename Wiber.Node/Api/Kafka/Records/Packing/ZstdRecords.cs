@@ -21,7 +21,7 @@ internal static class ZstdRecords
             if (!decompressor.TryUnwrap(packed, unpacked.GetSpan(room)[..room], out int bytes))
             {
                 unpacked.RequireRoom((long)Math.Min(bytesMax, long.MaxValue));
-                throw new InvalidDataException("more comes out than the frame says");
+                throw new InvalidDataException("the decompressed data is larger than the zstd frame specifies");
             }
 
             unpacked.Advance(bytes);
