@@ -12,7 +12,7 @@ public static class ClusterConfigTemplate
     internal const string DataDirectory = ".wiber";
 
     private const string FirstPortNote =
-        "                            # clients; the other nodes use peer_port, by default port + 1000";
+        "                            # for clients; the other nodes connect to peer_port (default: port + 1000)";
 
     private const string FirstKafkaPortNote = "                      # Kafka clients";
 

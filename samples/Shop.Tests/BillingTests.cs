@@ -15,16 +15,16 @@ public sealed class ClusterFixture : IAsyncLifetime
     public async Task DisposeAsync() => await Cluster.DisposeAsync();
 }
 
-/// <summary>The shop, with a real cluster that fails in the middle of its work.</summary>
+/// <summary>Tests the shop against a real cluster that fails while orders are being processed.</summary>
 public sealed class BillingTests(ClusterFixture fixture) : IClassFixture<ClusterFixture>, IAsyncLifetime
 {
     private const int OrderCount = 200;
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(1);
 
     private readonly WiberTestCluster _cluster = fixture.Cluster;
     private readonly string _charged = Path.GetTempFileName();
 
-    /// <summary>The test before this one may have left nodes down.</summary>
+    /// <summary>Restarts any nodes that the previous test left stopped.</summary>
     public Task InitializeAsync() => _cluster.RecoverAsync();
 
     public Task DisposeAsync()
@@ -44,8 +44,8 @@ public sealed class BillingTests(ClusterFixture fixture) : IClassFixture<Cluster
 
         for (int order = 0; order < OrderCount; order++)
         {
-            using HttpResponseMessage answer = await client.PostAsJsonAsync("/orders", new { id = $"{order}", amount = 10 });
-            answer.EnsureSuccessStatusCode();
+            using HttpResponseMessage response = await client.PostAsJsonAsync("/orders", new { id = $"{order}", amount = 10 });
+            response.EnsureSuccessStatusCode();
         }
 
         await killed;
@@ -55,16 +55,16 @@ public sealed class BillingTests(ClusterFixture fixture) : IClassFixture<Cluster
 
     private async Task<string[]> ReadChargedAsync(int count)
     {
-        using var patience = new CancellationTokenSource(Patience);
+        using var timeout = new CancellationTokenSource(WaitTimeout);
         while (true)
         {
-            string[] charged = await File.ReadAllLinesAsync(_charged, patience.Token);
+            string[] charged = await File.ReadAllLinesAsync(_charged, timeout.Token);
             if (charged.Length >= count)
             {
                 return charged;
             }
 
-            await Task.Delay(50, patience.Token);
+            await Task.Delay(50, timeout.Token);
         }
     }
 }

@@ -1,8 +1,8 @@
 namespace Wiber.Samples.Shop;
 
 /// <summary>
-/// Charges orders, each once: a message may come again after a crash, so what was charged is looked up first. Here it is a file; in a
-/// service of your own it is a row in the same transaction.
+/// Charges each order once. A message can be redelivered after a crash, so the handler first checks whether the order was charged.
+/// This sample records charges in a file; a real service would write a database row in the same transaction as the charge.
 /// </summary>
 internal sealed class Billing(IConfiguration configuration, ILogger<Billing> logger) : IDisposable
 {

@@ -20,7 +20,7 @@ app.Run();
 
 namespace Wiber.Samples.Shop
 {
-    /// <summary>What somebody buys.</summary>
+    /// <summary>A customer's order.</summary>
     internal sealed record Order(string Id, decimal Amount);
 
     [JsonSerializable(typeof(Order))]
