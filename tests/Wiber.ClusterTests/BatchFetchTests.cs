@@ -102,7 +102,7 @@ public sealed class BatchFetchTests(ThreeNodesWithLines nodes) : IClassFixture<T
         var address = new Uri(Cluster.Address("n1").ClientUri, "/v1/topics/two/batches");
         using HttpResponseMessage unnamed = await _http.GetAsync(address);
         Assert.Equal(HttpStatusCode.BadRequest, unnamed.StatusCode);
-        Assert.Contains("give partition too", await unnamed.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+        Assert.Contains("specify partition", await unnamed.Content.ReadAsStringAsync(), StringComparison.Ordinal);
 
         using HttpResponseMessage named = await _http.GetAsync(new Uri(address, "?partition=1"));
         Assert.Equal((HttpStatusCode.OK, 0L), (named.StatusCode, named.Content.Headers.ContentLength));

@@ -73,10 +73,10 @@ public sealed class ChatTests(ThreeNodesWithChat nodes) : IClassFixture<ThreeNod
 
     [Theory]
     [InlineData("""{"type":"chat","content":"x"}""", "log in first")]
-    [InlineData("""{"type":"login","sender":""}""", "a login needs a sender")]
-    [InlineData("""{"type":"login"}""", "a login needs a sender")]
+    [InlineData("""{"type":"login","sender":""}""", "a login request requires a sender")]
+    [InlineData("""{"type":"login"}""", "a login request requires a sender")]
     [InlineData("""{"type":"dance"}""", "the type must be")]
-    [InlineData("[1]", "send objects")]
+    [InlineData("[1]", "each request must be a JSON object")]
     public async Task What_is_no_request_is_refused_and_the_next_one_served(string request, string reason)
     {
         using LineClient client = await ConnectAsync(isLeader: true);

@@ -18,7 +18,7 @@ public sealed class CompactionTests
     private static async Task WaitForSnapshotAsync(TestCluster cluster, string node)
     {
         using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(30));
-        while (!cluster.LogLines(node, "SNAPSHOT -> took over the state").Any())
+        while (!cluster.LogLines(node, "SNAPSHOT -> installed the snapshot").Any())
         {
             await Task.Delay(20, deadline.Token);
         }

@@ -24,7 +24,7 @@ public sealed class DaemonTests : IDisposable
         (int exitCode, string errors) = await RunAsync("--id", "n1", "--config", file);
         Assert.Equal(2, exitCode);
         Assert.Equal(
-            $"{file}:8: node[0].port: port {port} on 127.0.0.1 is in use by another program; stop it or choose another port",
+            $"{file}:8: node[0].port: port {port} on 127.0.0.1 is in use by another program; stop that program or choose another port",
             errors);
         string log = await File.ReadAllTextAsync(NodeFiles.ConsoleLog(Path.Combine(_folder, "data", "n1")));
         Assert.Contains($"[n1] ENDS: {errors}", log, StringComparison.Ordinal);
@@ -51,7 +51,7 @@ public sealed class DaemonTests : IDisposable
     }
 
     [Theory]
-    [InlineData("--id is missing")]
+    [InlineData("--id is required")]
     [InlineData("there is no node \"n9\"", "--id", "n9")]
     [InlineData("unknown argument", "--id", "n1", "--what")]
     public async Task Wrong_usage_exits_with_two(string expected, params string[] arguments)

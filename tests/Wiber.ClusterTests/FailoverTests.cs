@@ -167,7 +167,7 @@ public sealed class FailoverTests
         Assert.NotEmpty(cluster.LogLines(leader, "stopping"));
         Assert.Contains(
             cluster.NodeIds.SelectMany(id => cluster.LogLines(id, "CANDIDATE")),
-            line => line.Contains("hands over leadership", StringComparison.Ordinal));
+            line => line.Contains("is transferring leadership", StringComparison.Ordinal));
         Assert.True(ended < TimeSpan.FromSeconds(2), $"it took {ended.TotalSeconds:F2} s");
         await cluster.Node(leader).StartAsync();
         await LoadOutcome.AssertNothingWentWrongAsync(cluster, load);

@@ -52,7 +52,7 @@ public sealed class IsolationTests
         // Mostly as a follower; on a busy machine an election may follow, and it may win it.
         await TestCluster.WaitUntilAsync(
             async () => (await cluster.Client.GetStatusAsync(address)).Leader is not null, $"{cut} to have a leader");
-        Assert.Single(cluster.LogLines(cut, $"ISOLATION -> cut off from {string.Join(", ", others)}"));
+        Assert.Single(cluster.LogLines(cut, $"ISOLATION -> isolated from {string.Join(", ", others)}"));
         Assert.Single(cluster.LogLines(cut, "ISOLATION -> healed"));
         await LoadOutcome.AssertNothingWentWrongAsync(cluster, load);
     }

@@ -74,7 +74,7 @@ public sealed class LineEndTests(OneNodeWithLines nodes) : IClassFixture<OneNode
             Assert.Equal($"OK subscribed t{topic}", await client.AskAsync($"SUB t{topic}"));
         }
 
-        Assert.Equal($"ERR too_many_subscriptions at most {SubscriptionsMax}", await client.AskAsync("SUB one-more"));
+        Assert.Equal($"ERR too_many_subscriptions the limit is {SubscriptionsMax} per connection", await client.AskAsync("SUB one-more"));
         Assert.Equal("PONG", await client.AskAsync("PING"));
         await Cluster.Client.PublishAsync("one-more", OutgoingMessage.Text("unheard"));
         await Cluster.Client.PublishAsync("t15", OutgoingMessage.Text("heard"));

@@ -34,7 +34,7 @@ public sealed class LineHistoryTests(OneNodeWithLines nodes) : IClassFixture<One
 
         string[] lines = await AskHistoryAsync(Messages);
 
-        Assert.StartsWith($"ERR history_cut these are the last {lines.Length - 1}", lines[^1], StringComparison.Ordinal);
+        Assert.StartsWith($"ERR history_cut returned only the last {lines.Length - 1}", lines[^1], StringComparison.Ordinal);
         Assert.InRange(lines.Length - 1, 64, Messages - 1);
         Assert.Equal(
             Enumerable.Range(Messages - lines.Length + 1, lines.Length - 1).Select(n => $"{n}"),

@@ -38,7 +38,7 @@ public sealed class MembershipTests
         await load.WaitForMoreAsync(100);
         await load.StopAsync();
 
-        Assert.Single(cluster.LogLines(wiped, $"{wiped} lost its disk and joins again"));
+        Assert.Single(cluster.LogLines(wiped, $"{wiped} lost its data and is rejoining the cluster"));
         await LoadOutcome.AssertNothingWentWrongAsync(cluster, load);
     }
 
@@ -86,7 +86,7 @@ public sealed class MembershipTests
         foreach (string wiped in (string[])["n1", "n2"])
         {
             await TestCluster.WaitUntilAsync(
-                () => Task.FromResult(cluster.LogLines(wiped, "lost its disk and joins again as soon as").Any()),
+                () => Task.FromResult(cluster.LogLines(wiped, "lost its data and will rejoin the cluster when").Any()),
                 $"{wiped} to hear that it is known");
         }
 
@@ -95,7 +95,7 @@ public sealed class MembershipTests
             () => impatient.PublishAsync(Topic, OutgoingMessage.Text("must not be")));
         Assert.Equal("no_leader", refusal.Code);
         Assert.DoesNotContain(await cluster.GetStatusesAsync(), status => status.Role == "leader");
-        Assert.Empty(cluster.LogLines("n1", "founds cluster"));
+        Assert.Empty(cluster.LogLines("n1", "bootstraps cluster"));
         Assert.Equal(
             new Dictionary<string, long> { ["n1"] = 0, ["n2"] = 0, ["n3"] = kept }, await LastIndexesAsync(cluster));
 
@@ -126,7 +126,7 @@ public sealed class MembershipTests
 
         await cluster.Node("n3").StartAsync();
         await cluster.WaitForLeaderAsync();
-        Assert.Single(cluster.LogLines("n1", "n1 founds cluster test with n1, n2, n3"));
+        Assert.Single(cluster.LogLines("n1", "n1 bootstraps cluster test with n1, n2, n3"));
         await cluster.Client.PublishAsync(Topic, OutgoingMessage.Text("first"));
 
         await cluster.KillAllAsync();
@@ -181,7 +181,7 @@ public sealed class MembershipTests
 
         await cluster.Node(removed).StartAsync();
         await TestCluster.WaitUntilAsync(
-            () => Task.FromResult(cluster.LogLines(removed, $"{removed} is not a member: wiber node add {removed}").Any()),
+            () => Task.FromResult(cluster.LogLines(removed, $"{removed} is not a member of the cluster; to add it, run: wiber node add {removed}").Any()),
             $"{removed} to hear that it was removed");
 
         NodeConfig node = cluster.Address(removed);

@@ -31,7 +31,7 @@ public sealed class LoginTests
         ProduceException<Null, string> refused = await Assert.ThrowsAsync<ProduceException<Null, string>>(
             () => SendAsync(With(security.Tokens[ApiRole.Read])));
         Assert.Equal(ErrorCode.TopicAuthorizationFailed, refused.Error.Code);
-        Assert.Contains("not known here", FindRefusal(With("wrong")), StringComparison.Ordinal);
+        Assert.Contains("unknown API token", FindRefusal(With("wrong")), StringComparison.Ordinal);
         _ = FindRefusal(With(null));
         using IConsumer<Ignore, string> reader = new ConsumerBuilder<Ignore, string>(
             new ConsumerConfig(With(security.Tokens[ApiRole.Read])) { GroupId = "none" }).Build();

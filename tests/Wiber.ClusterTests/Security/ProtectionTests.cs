@@ -31,7 +31,7 @@ public sealed class ProtectionTests : IDisposable
         ProgramRun refused = await RunNodeAsync();
         Assert.Equal(2, refused.ExitCode);
         Assert.StartsWith(
-            $"{ConfigPath}:5: node[0].host: 192.0.2.1 is no loopback address", refused.Errors, StringComparison.Ordinal);
+            $"{ConfigPath}:5: node[0].host: 192.0.2.1 is not a loopback address", refused.Errors, StringComparison.Ordinal);
         Assert.Contains("wiber cert", refused.Errors, StringComparison.Ordinal);
         Assert.Contains("allow_plaintext = true", refused.Errors, StringComparison.Ordinal);
 
@@ -69,11 +69,11 @@ public sealed class ProtectionTests : IDisposable
             maker.MakeServer("n1", ["127.0.0.1"], 30);
         }
 
-        Assert.Contains("it is not valid as a node's certificate", await RefusedAsync(), StringComparison.Ordinal);
+        Assert.Contains("the certificate is not a valid node certificate", await RefusedAsync(), StringComparison.Ordinal);
         Replace("another", "n1", "127.0.0.1");
-        Assert.Contains("it is not for node n1: urn:wiber:node:test:n1 must be", await RefusedAsync(), StringComparison.Ordinal);
+        Assert.Contains("the certificate is not for node n1: its subject alternative names must include urn:wiber:node:test:n1", await RefusedAsync(), StringComparison.Ordinal);
         Replace("test", "n1", "10.0.0.1");
-        Assert.Contains("it is not for 127.0.0.1", await RefusedAsync(), StringComparison.Ordinal);
+        Assert.Contains("the certificate is not valid for 127.0.0.1", await RefusedAsync(), StringComparison.Ordinal);
 
         Write("127.0.0.1", "[security]\ntokens = \"tokens\"\n");
         Assert.Contains("there is no such file", await RefusedAsync(), StringComparison.Ordinal);
@@ -172,7 +172,7 @@ public sealed class ProtectionTests : IDisposable
 
             ProgramRun refused = await RunAsync("status");
             Assert.Equal(1, refused.ExitCode);
-            Assert.Contains("this cluster wants an API token", refused.Errors, StringComparison.Ordinal);
+            Assert.Contains("this cluster requires an API token", refused.Errors, StringComparison.Ordinal);
             Assert.Contains("me", await SucceedAsync("token", "list"), StringComparison.Ordinal);
         }
         finally

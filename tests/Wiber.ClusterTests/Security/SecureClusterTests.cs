@@ -170,7 +170,7 @@ public sealed class SecureClusterTests(SecureClusterFixture fixture) : IClassFix
         SslClientAuthenticationOptions tls = TrustedAuthority.Load(fixture.Authority).CreateClientOptions();
         using LineClient client = await LineClient.OpenAsync(_cluster.Address("n1").ChatPort!.Value, tls: tls);
         Assert.Contains(
-            "wants an API token", await client.AskAsync("{\"type\":\"login\",\"sender\":\"ana\"}"), StringComparison.Ordinal);
+            "requires an API token", await client.AskAsync("{\"type\":\"login\",\"sender\":\"ana\"}"), StringComparison.Ordinal);
         string token = _security.Tokens[ApiRole.Write];
         Assert.Contains(
             "Welcome, ana!",

@@ -60,7 +60,7 @@ public sealed class PackedBodyTests(SingleNode node) : IClassFixture<SingleNode>
             HttpStatusCode.UnsupportedMediaType,
             "unsupported_content_type",
             await PostAsync("/v1/topics/packed/messages", encoding, [1, 2, 3]));
-        Assert.Contains("gzip, deflate, br", detail, StringComparison.Ordinal);
+        Assert.Contains("gzip, deflate or br", detail, StringComparison.Ordinal);
     }
 
     private static byte[] Pack(string encoding, byte[] content)

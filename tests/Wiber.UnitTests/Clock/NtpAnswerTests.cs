@@ -47,7 +47,7 @@ public sealed class NtpAnswerTests
     [Fact]
     public void What_is_no_good_answer_is_refused_by_name()
     {
-        AssertRefused("another question", packet => packet[24] ^= 1);
+        AssertRefused("does not match the request", packet => packet[24] ^= 1);
         AssertRefused("kiss of death RATE", packet =>
         {
             packet[1] = 0;
@@ -56,7 +56,7 @@ public sealed class NtpAnswerTests
         AssertRefused("not synchronized", packet => packet[1] = 16);
         AssertRefused("not synchronized", packet => packet[0] |= 0xc0);
         AssertRefused("not synchronized", packet => packet.AsSpan(40, 8).Clear());
-        AssertRefused("no answer of an NTP server", packet => packet[0] = 0x23);
+        AssertRefused("not an NTP server packet", packet => packet[0] = 0x23);
         Assert.Contains("no answer", NtpAnswer.Read(new byte[47], Cookie).Problem, StringComparison.Ordinal);
     }
 

@@ -62,7 +62,7 @@ public sealed partial class AssetTests
 
         var error = Assert.Throws<InvalidDataException>(() => PageBundle.JoinScripts(name => sources[name]));
 
-        Assert.Equal("js/a.js needs itself by way of js/main.js, js/a.js, js/core/b.js", error.Message);
+        Assert.Equal("js/a.js has a circular import through js/main.js, js/a.js, js/core/b.js", error.Message);
     }
 
     [Fact]

@@ -211,8 +211,8 @@ public sealed class LiveTests
         Assert.Contains("\"type\":\"failure\"", refused, StringComparison.Ordinal);
         Assert.Contains("\"feed\":\"failing\"", refused, StringComparison.Ordinal);
         Assert.Contains("nobody answers", refused, StringComparison.Ordinal);
-        Assert.Contains("the gateway failed", await NextAsync(), StringComparison.Ordinal);
-        Assert.Contains("the gateway failed", await NextAsync(), StringComparison.Ordinal);
+        Assert.Contains("the gateway encountered an internal error", await NextAsync(), StringComparison.Ordinal);
+        Assert.Contains("the gateway encountered an internal error", await NextAsync(), StringComparison.Ordinal);
         Assert.Equal("look 4", await NextAsync());
         loop.Remove(page);
 

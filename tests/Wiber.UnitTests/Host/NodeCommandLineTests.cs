@@ -39,11 +39,11 @@ public sealed class NodeCommandLineTests
     [InlineData("--log-format must be text or json, not \"xml\"", "--id", "n1", "--log-format", "xml")]
     [InlineData("from -10000 to 10000, not \"x\"", "--id", "n1", "--test-clock-drift-ppm", "x")]
     [InlineData("from -3600000 to 3600000", "--id", "n1", "--test-clock-offset-ms", "-2147483648")]
-    [InlineData("--id is missing")]
-    [InlineData("--id needs a value", "--id")]
+    [InlineData("--id is required")]
+    [InlineData("--id requires a value", "--id")]
     [InlineData("unknown argument --port", "--id", "n1", "--port", "1")]
-    [InlineData("given twice", "--id", "n1", "--id", "n2")]
-    [InlineData("--id is missing", "--id", "")]
+    [InlineData("specified more than once", "--id", "n1", "--id", "n2")]
+    [InlineData("--id is required", "--id", "")]
     public void Problems_are_named(string expected, params string[] arguments)
     {
         Assert.False(NodeCommandLine.TryParse(arguments, out _, out string? problem));

@@ -55,7 +55,7 @@ public sealed class FoundingRuleTests
 
     [Fact]
     public void Only_the_first_node_of_the_file_founds() => Assert.Equal(
-        new FoundingStep.Wait("waiting for n1 to found the cluster"),
+        new FoundingStep.Wait("waiting for n1 to bootstrap the cluster"),
         Rule("n2").Decide(Nothing, Answers(Fresh("n1"), Fresh("n3"))));
 
     [Theory]
@@ -70,7 +70,7 @@ public sealed class FoundingRuleTests
         FoundingStep step = Rule(wiped).Decide(Nothing, Answers(others));
 
         Assert.Equal(
-            new FoundingStep.Wait($"{wiped} lost its disk and joins again as soon as the others have a leader"), step);
+            new FoundingStep.Wait($"{wiped} lost its data and will rejoin the cluster when the other nodes have elected a leader"), step);
     }
 
     [Fact]
@@ -98,7 +98,7 @@ public sealed class FoundingRuleTests
     {
         PeerIdentity[] others = [Knowing("n1", index: 7, members: [("n1", 1), ("n2", 2)])];
 
-        Assert.Equal(new FoundingStep.Wait("n3 is not a member: wiber node add n3"), Rule("n3").Decide(Nothing, Answers(others)));
+        Assert.Equal(new FoundingStep.Wait("n3 is not a member of the cluster; to add it, run: wiber node add n3"), Rule("n3").Decide(Nothing, Answers(others)));
     }
 
     [Fact]
@@ -110,7 +110,7 @@ public sealed class FoundingRuleTests
 
         Assert.IsType<FoundingStep.Settled>(Rule("n3").Decide(own, Answers()));
         Assert.IsType<FoundingStep.Settled>(Rule("n3").Decide(own, Answers(behind)));
-        Assert.Equal(new FoundingStep.Wait("n3 is not a member: wiber node add n3"), Rule("n3").Decide(own, Answers(ahead)));
+        Assert.Equal(new FoundingStep.Wait("n3 is not a member of the cluster; to add it, run: wiber node add n3"), Rule("n3").Decide(own, Answers(ahead)));
     }
 
     [Fact]
@@ -138,10 +138,10 @@ public sealed class FoundingRuleTests
         };
 
         Assert.Equal(
-            new FoundingStep.Wait("waiting for n2: at its address answers node n7 of cluster c"),
+            new FoundingStep.Wait("waiting for n2: its address is in use by node n7 of cluster c"),
             Rule("n1").Decide(Nothing, answers));
         Assert.Equal(
-            new FoundingStep.Wait("waiting for n2: at its address answers node n2 of cluster d"),
+            new FoundingStep.Wait("waiting for n2: its address is in use by node n2 of cluster d"),
             Rule("n1").Decide(Nothing, elsewhere));
     }
 
@@ -152,7 +152,7 @@ public sealed class FoundingRuleTests
             Nothing, Answers(Fresh("n2"), Fresh("n3") with { Configured = ["n1", "n3"] }));
 
         Assert.Equal(
-            new FoundingStep.Wait("the cluster.toml of n3 names other nodes: n1, n3; this one names n1, n2, n3"), step);
+            new FoundingStep.Wait("the cluster.toml of n3 lists different nodes: n1, n3; this node's file lists n1, n2, n3"), step);
     }
 
     [Fact]
@@ -167,7 +167,7 @@ public sealed class FoundingRuleTests
         Assert.IsType<FoundingStep.Found>(rule.Decide(Nothing, Answers(Fresh("n2"), Fresh("n3"))));
         Assert.Equal(
             new FoundingStep.Wait(
-                "n1 was restored from a backup, and n3 belongs to a cluster already: stop n3 and empty its folder"),
+                "n1 was restored from a backup, but n3 already belongs to a cluster: stop n3 and empty its data folder"),
             rule.Decide(Nothing, Answers(Fresh("n2"), old)));
     }
 
@@ -178,7 +178,7 @@ public sealed class FoundingRuleTests
 
         Assert.Equal(
             new FoundingStep.Wait(
-                "n2 was restored from a backup, and only the first node of cluster.toml can be: make it the first on all nodes"),
+                "n2 was restored from a backup, so it must be the first node in cluster.toml: list it first on all nodes"),
             step);
     }
 

@@ -188,7 +188,7 @@ public sealed class LiveSettingsTests : IDisposable
         File.WriteAllText(_file, (Start + Node).Replace("n1", "n2", StringComparison.Ordinal));
 
         var refused = Assert.Throws<ClusterConfigException>(_settings.Reload);
-        Assert.Contains("there is no node \"n1\" any more", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("the running node \"n1\" is missing", refused.Message, StringComparison.Ordinal);
     }
 
     private void Write(string change) => File.WriteAllText(_file, Start + "\n" + change + Node);

@@ -63,7 +63,7 @@ public sealed class NtpClientTests : IDisposable
 
         await Task.WhenAll(check.AskAsync(CancellationToken.None), AnswerAsync());
 
-        Assert.Equal(["no answer within a second", null], check.Servers.Select(server => server.Problem));
+        Assert.Equal(["no response within one second", null], check.Servers.Select(server => server.Problem));
         Assert.NotNull(check.Reference);
         Assert.False(await check.AskAsync(CancellationToken.None));
     }

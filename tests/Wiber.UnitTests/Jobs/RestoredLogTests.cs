@@ -82,7 +82,7 @@ public sealed class RestoredLogTests : IDisposable
         log.Append(FrameOf(Entries[0], Entries[1]));
 
         Assert.Contains(
-            "and not with entry 3 of term 2", Assert.Throws<BackupException>(log.Complete).Message, StringComparison.Ordinal);
+            "but its manifest specifies entry 3 of term 2", Assert.Throws<BackupException>(log.Complete).Message, StringComparison.Ordinal);
     }
 
     private static LogEntry[] Chain(LogLink previous, params ulong[] terms)

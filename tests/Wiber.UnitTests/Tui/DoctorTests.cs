@@ -117,8 +117,8 @@ public sealed class DoctorTests : IDisposable
         "no incomplete write",
         "log recovered: last index 7, term 2, applied 7, 4096 torn bytes cut",
         "log recovered: last index 9, term 2, applied 9, 0 torn bytes cut")]
-    [InlineData(FindingSeverity.Error, "free disk space", "[n1] DISK FULL: this node stores nothing until there is room again")]
-    [InlineData(FindingSeverity.Ok, "no incomplete write", "[n1] DISK FULL: this node stores nothing", "[n1] DISK has room again")]
+    [InlineData(FindingSeverity.Error, "free disk space", "[n1] DISK FULL: this node cannot write until disk space is freed")]
+    [InlineData(FindingSeverity.Ok, "no incomplete write", "[n1] DISK FULL: this node cannot write", "[n1] DISK has room again")]
     public void A_log_is_judged_by_what_it_says_since_the_last_start(
         FindingSeverity severity, string expected, params string[] texts)
     {
@@ -130,7 +130,7 @@ public sealed class DoctorTests : IDisposable
     [Fact]
     public void Damage_that_stopped_a_node_is_found_until_it_was_started_again()
     {
-        const string Damage = "2026-01-31T12:00:00.123456Z CRT n1: [n1] STOPS: going on could lose or double messages";
+        const string Damage = "2026-01-31T12:00:00.123456Z CRT n1: [n1] STOPS: continuing after this error could lose or duplicate messages";
         const string Recovered =
             "2026-01-31T12:01:00.123456Z INF n1: log recovered: last index 9, term 2, applied 9, 0 torn bytes cut";
         Assert.Equal(FindingSeverity.Error, Assert.Single(Judge([Recovered, Damage])).Severity);

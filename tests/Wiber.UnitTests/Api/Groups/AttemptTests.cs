@@ -93,7 +93,7 @@ public sealed class AttemptTests(SingleNode node) : IClassFixture<SingleNode>, I
         AttemptAnswer last = await FailAsync("deadly", 0, reason: null);
 
         Assert.Equal((3, null), (last.Attempt, last.PauseMs));
-        Assert.Contains("consumer ended", DeadLetter.Find(await ReadDeadAsync("deadly.dead"))!.Reason);
+        Assert.Contains("consumer stopped", DeadLetter.Find(await ReadDeadAsync("deadly.dead"))!.Reason);
     }
 
     [Fact]

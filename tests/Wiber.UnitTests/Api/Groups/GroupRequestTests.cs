@@ -135,7 +135,7 @@ public sealed class GroupRequestTests(SingleNode node) : IClassFixture<SingleNod
             """{"member":"a b","joinedAt":1,"offsets":[{"topic":"none","partition":0,"offset":0}]}""",
             HttpStatusCode.BadRequest);
 
-        Assert.StartsWith("\"a b\" cannot be the name of a member", problem.GetProperty("detail").GetString());
+        Assert.StartsWith("\"a b\" is not a valid member name", problem.GetProperty("detail").GetString());
     }
 
     [Fact]
@@ -147,7 +147,7 @@ public sealed class GroupRequestTests(SingleNode node) : IClassFixture<SingleNod
             HttpMethod.Post, $"{Base}/far/reset", """{"topic":"short","offset":4711}""", HttpStatusCode.Conflict);
 
         Assert.Equal(
-            "partition 0 of topic \"short\" ends at 1; no group can go on at 4711", problem.GetProperty("detail").GetString());
+            "offset 4711 is past the end of partition 0 of topic \"short\" (end offset 1)", problem.GetProperty("detail").GetString());
     }
 
     /// <summary>Makes a topic with one message and joins a group that has nothing else.</summary>

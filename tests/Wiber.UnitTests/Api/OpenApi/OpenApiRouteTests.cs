@@ -59,6 +59,6 @@ public sealed partial class OpenApiRouteTests(SingleNode node) : IClassFixture<S
     [GeneratedRegex(@"\{(\w+)\}")]
     private static partial Regex Placeholder();
 
-    [GeneratedRegex("^unknown query parameter \"misspelt\"; known here: (.*)$")]
+    [GeneratedRegex("^unknown query parameter \"misspelt\"; supported parameters: (.*)$")]
     private static partial Regex KnownParameters();
 }

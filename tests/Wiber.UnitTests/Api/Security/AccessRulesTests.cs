@@ -104,9 +104,9 @@ public sealed partial class AccessRulesTests(GuardedNode node) : IClassFixture<G
         Assert.Equal("Bearer", none.Headers.WwwAuthenticate.ToString());
         Assert.Contains("set WIBER_TOKEN", await none.Content.ReadAsStringAsync(), StringComparison.Ordinal);
         string said = await unknown.Content.ReadAsStringAsync();
-        Assert.Contains("is not known here", said, StringComparison.Ordinal);
+        Assert.Contains("unknown API token", said, StringComparison.Ordinal);
         Assert.DoesNotContain(wrong, said, StringComparison.Ordinal);
-        Assert.Contains("needs a token of the role write", await weak.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+        Assert.Contains("requires a token with the role write", await weak.Content.ReadAsStringAsync(), StringComparison.Ordinal);
     }
 
     /// <summary>

@@ -222,7 +222,7 @@ public sealed class TrimTests
             var log = new TestLog();
             var broker = new MessageBroker(new MemoryBrokerStore(), log);
             var failure = Assert.Throws<InvariantException>(() => broker.Apply(log.Append(Proposal.Of(EntryKind.Command, body))));
-            Assert.Contains("log entry 1 holds a command", failure.Message, StringComparison.Ordinal);
+            Assert.Contains("log entry 1 contains a command", failure.Message, StringComparison.Ordinal);
         }
     }
 

@@ -111,14 +111,14 @@ public sealed class KafkaReaderTests
 
         var reader = new KafkaReader(input);
         Assert.Equal(KafkaReader.ItemsMax, reader.ReadCount(isFlexible: false));
-        AssertFault(ref reader, "items in a message", static (ref reader) => reader.ReadCount(isFlexible: false));
+        AssertFault(ref reader, "the message exceeds the limit", static (ref reader) => reader.ReadCount(isFlexible: false));
     }
 
     [Theory]
     [InlineData("ffff", "a string is null")]
     [InlineData("ffffffff", "an array is null")]
     [InlineData("ffffffffff01", "5 bytes")]
-    [InlineData("00" + "01" + "0000", "tagged field is longer")]
+    [InlineData("00" + "01" + "0000", "tagged field extends past")]
     public void A_fault_says_what_is_wrong(string bytes, string expected)
     {
         var reader = new KafkaReader(Convert.FromHexString(bytes));
