@@ -132,6 +132,9 @@ public static class WiberErrorCodes
     /// <summary>The node has no room for the request now.</summary>
     public const string Overloaded = "overloaded";
 
+    /// <summary>A node's disk is full, and nothing was stored. Writes resume when space is freed.</summary>
+    public const string DiskFull = "disk_full";
+
     /// <summary>The topic's name is not allowed.</summary>
     public const string InvalidTopic = "invalid_topic";
 

@@ -11,6 +11,7 @@ internal static class ClusterConfigReader
     private const int ClockMsMax = 3_600_000;
     private const int DriftPpmMax = 1_000;
     private const int SegmentBytesMax = 1024 * 1024 * 1024;
+    private const long ReserveBytesMax = 1L << 50;
 
     private static readonly string[] LimitKeys =
     [
@@ -65,7 +66,8 @@ internal static class ClusterConfigReader
         IdentityRule.Check(cluster, "name", name);
         string data = cluster.OptionalPath("data") ?? ".wiber";
         RaftOptions raft = ReadRaft(root.OptionalTable("raft", ["election_timeout_ms", "heartbeat_ms"]));
-        LogOptions log = ReadLog(root.OptionalTable("log", ["segment_bytes", "retention_bytes", "retention_ms", "format"]));
+        LogOptions log = ReadLog(
+            root.OptionalTable("log", ["segment_bytes", "retention_bytes", "retention_ms", "reserve_bytes", "format"]));
         ClockOptions clock = ReadClock(root.OptionalTable(
             "clock", ["sync_interval_ms", "drift_ppm_max", "wall_error_ms", "max_skew_ms", "ntp_servers"]));
         TopicOptions topics = ReadTopics(root.OptionalTable("topics", ["auto_create", "partitions"]));
@@ -117,6 +119,7 @@ internal static class ClusterConfigReader
                 ?? log.SegmentBytes,
             RetentionBytes = section.OptionalLong("retention_bytes", 0, long.MaxValue) ?? log.RetentionBytes,
             RetentionMs = section.OptionalLong("retention_ms", 0, long.MaxValue / 1000) ?? log.RetentionMs,
+            ReserveBytes = section.OptionalLong("reserve_bytes", 0, ReserveBytesMax),
             Format = section.OptionalString("format") switch
             {
                 null => log.Format,

@@ -27,6 +27,11 @@ public static class ClusterConfigWriter
             toml.Append($"segment_bytes = {config.Log.SegmentBytes}\n");
             toml.Append($"retention_bytes = {config.Log.RetentionBytes}\n");
             toml.Append($"retention_ms = {config.Log.RetentionMs}\n");
+            if (config.Log.ReserveBytes is { } reserveBytes)
+            {
+                toml.Append($"reserve_bytes = {reserveBytes}\n");
+            }
+
             toml.Append($"format = {TomlText.String(config.Log.Format == LogFormat.Json ? "json" : "text")}\n");
         }
 

@@ -36,6 +36,12 @@ public sealed record LogOptions
     /// </summary>
     public long RetentionMs { get; init; }
 
+    /// <summary>
+    /// The disk space per node that producers cannot use; 0 turns the reserve off. The default, null, is 256 MiB, or on a small
+    /// disk a tenth of its capacity for all nodes on it together.
+    /// </summary>
+    public long? ReserveBytes { get; init; }
+
     /// <summary>Gets the format of the nodes' diagnostic logs, as opposed to the message log. The default is text.</summary>
     public LogFormat Format { get; init; }
 }

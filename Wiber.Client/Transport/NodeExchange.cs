@@ -287,6 +287,7 @@ internal sealed class NodeExchange : IDisposable
             AttemptOutcome.NotDone,
         HttpStatusCode.ServiceUnavailable or HttpStatusCode.TooManyRequests => AttemptOutcome.NotDone,
         < HttpStatusCode.InternalServerError => AttemptOutcome.Refused,
+        _ when code == WiberErrorCodes.DiskFull => AttemptOutcome.Refused,
         _ => AttemptOutcome.Unknown,
     };
 

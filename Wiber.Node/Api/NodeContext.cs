@@ -43,6 +43,9 @@ internal sealed record NodeContext(
     /// <summary>Whether the node stores nothing until there is room on its disk.</summary>
     public required Func<bool> IsDiskFull { get; init; }
 
+    /// <summary>Tracks the free space of the voters' disks.</summary>
+    public required DiskWatch Disk { get; init; }
+
     /// <summary>Signals that the node receives no new messages.</summary>
     public required StallWatch Stall { get; init; }
 

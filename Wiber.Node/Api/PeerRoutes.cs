@@ -51,6 +51,8 @@ internal static class PeerRoutes
             ("POST", PeerProtocol.StreamPath) => streams.HandleAsync(context),
             ("POST", PeerProtocol.TimePath) => time.HandleAsync(context),
             ("GET", PeerProtocol.IdentityPath) => identity.HandleAsync(context),
+            ("GET", PeerProtocol.DiskPath) => context.Response.WriteAsJsonAsync(
+                node.Disk.Report(), PeerJsonContext.Default.PeerDisk, cancellationToken: context.RequestAborted),
             ("POST", PeerProtocol.JoinPath) => join.HandleAsync(context),
             ("POST", PeerProtocol.ProducerIdsPath) => producerIds.HandleAsync(context),
             _ => RefuseClientAsync(context),

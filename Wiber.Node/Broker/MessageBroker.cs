@@ -54,6 +54,9 @@ internal sealed partial class MessageBroker
     /// <summary>How much of the log is no longer needed, as of the last entry applied.</summary>
     public LogTrim Trim => _state.Trim;
 
+    /// <summary>The bytes of all applied entries, including those that were removed from the log.</summary>
+    public long LogBytes => _state.LogBytes;
+
     /// <summary>
     /// What may be proposed, see <see cref="Broker.ClusterVersion"/>; as of the last entry applied. On a node that was restored
     /// from a backup it is the first one until it is raised anew, see <see cref="Duplicates.ProducerHorizon"/>.

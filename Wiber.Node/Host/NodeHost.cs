@@ -92,7 +92,7 @@ internal sealed class NodeHost
             }
             catch (Exception exception) when (!commandLine.IsOffline && IsDiskFull(exception))
             {
-                if (SpareRoom.Release(host._node.DataDirectory))
+                if (new Ballast(host._node.DataDirectory).TryRelease(keptBytes: 0))
                 {
                     continue;
                 }
@@ -260,7 +260,6 @@ internal sealed class NodeHost
             MetricSample.Label("wiber.cluster", _cluster.Name));
         await StartServerAsync(server);
         services.Start();
-        SpareRoom.Keep(_node.DataDirectory);
         SayWhereItListens(self, logger);
         if (_commandLine.IsDetached)
         {

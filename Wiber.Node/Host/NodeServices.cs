@@ -54,6 +54,7 @@ internal sealed class NodeServices : IAsyncDisposable
         NodeConfig node,
         LiveSettings settings,
         PhysicalDisk disk,
+        DiskSpace space,
         LogStore log,
         NodeSecurity security,
         IClockSource clockSource,
@@ -69,13 +70,14 @@ internal sealed class NodeServices : IAsyncDisposable
         _logger = loggers.CreateLogger(node.Id);
         _log = log;
         _roles = new RoleLog(addresses, self, _logger);
-        var room = new DiskRoom(node.DataDirectory, _roles, () => Loop!.TryBring(new ReplicaEvent.TransferRequested()));
+        var room = new DiskRoom(_roles, () => Loop!.TryBring(new ReplicaEvent.TransferRequested()));
         var identity = new BrokerStoreIdentity(cluster.Name, node.Id);
         _brokerStore = SqliteBrokerStore.Open(
             Path.Combine(node.DataDirectory, StorageLayout.Broker),
             identity,
             log.LastIndex,
             _logger);
+        _brokerStore.Space = space;
         var reader = new StoreLogReader(log);
         LogIndex restoredTo = RestoredMark.Read(disk);
         var broker = new MessageBroker(_brokerStore, reader) { RestoredTo = restoredTo };
@@ -111,11 +113,14 @@ internal sealed class NodeServices : IAsyncDisposable
         output.Attach(Loop, _storage);
         var groupSessions = new GroupSessions(
             broker.Groups, () => Environment.TickCount64, (long)GroupSessionWatch.PauseMax.TotalMilliseconds);
-        _delays = new DelayedDelivery(broker, Loop, synchronized, _logger, onFatal);
+        var budget = new DiskBudget();
+        var diskWatch = new DiskWatch(
+            new DiskWatchParts(self, space, () => room.IsFull, broker, Loop, Peers, PeerClient, addresses), budget, _logger);
+        _delays = new DelayedDelivery(broker, Loop, synchronized, budget, _logger, onFatal);
         var backups = new BackupSource(log, _storage, _brokerStore, broker, identity);
         var leadership = new Leadership(Loop, addresses, cluster.Raft.ElectionTimeoutMsMax);
         var admission = new AdmissionControl(
-            security.Tokens is not null, settings, broker, new ClusterLimits(cluster.Limits, broker), _logger);
+            security.Tokens is not null, settings, broker, new ClusterLimits(cluster.Limits, broker), budget, _logger);
         var proposer = new LogProposer(Loop, leadership, admission);
         Context = new NodeContext(
             cluster,
@@ -139,6 +144,7 @@ internal sealed class NodeServices : IAsyncDisposable
         {
             RestoredTo = state.RestoredTo,
             IsDiskFull = () => room.IsFull,
+            Disk = diskWatch,
             Stall = new StallWatch(() => Loop.Status, () => Applier.AppliedIndex, cluster.Raft.ElectionTimeoutMsMax),
             Delays = _delays,
             Admission = admission,
@@ -150,6 +156,7 @@ internal sealed class NodeServices : IAsyncDisposable
             .. ProcessMetrics.Of(node.Id, cluster.Name),
             .. RaftMetrics.Of(Loop, Applier, Peers),
             .. StorageMetrics.Of(log, _storage, Context.IsDiskFull),
+            .. DiskMetrics.Of(space, budget),
             .. BrokerMetrics.Of(broker, Applier),
             .. ClockMetrics.Of(Clocks),
         ]);
@@ -189,11 +196,13 @@ internal sealed class NodeServices : IAsyncDisposable
         CancellationToken stopping)
     {
         var disk = new PhysicalDisk(node.DataDirectory);
-        LogStore log = LogStore.Open(disk, Recovery.LogOptionsOf(cluster, node, RandomNumber.Next()));
+        var space = new DiskSpace(
+            node.DataDirectory, () => FindNeighbors(node, settings.Nodes), () => settings.Log.ReserveBytes, Volume.Measure);
+        LogStore log = LogStore.Open(disk, Recovery.LogOptionsOf(cluster, node, RandomNumber.Next()) with { Space = space });
         try
         {
             return new NodeServices(
-                cluster, node, settings, disk, log, security, clockSource, loggers, onFatal, stopping);
+                cluster, node, settings, disk, space, log, security, clockSource, loggers, onFatal, stopping);
         }
         catch
         {
@@ -210,6 +219,7 @@ internal sealed class NodeServices : IAsyncDisposable
         Loop.Start();
         Peers.Start();
         Clocks.Start();
+        Context.Disk.Start();
         _founder.Start();
         _compactor.Start();
         _groupSessionWatch.Start();
@@ -229,6 +239,7 @@ internal sealed class NodeServices : IAsyncDisposable
         await _groupSessionWatch.DisposeAsync();
         await _compactor.DisposeAsync();
         await _founder.DisposeAsync();
+        await Context.Disk.DisposeAsync();
         await Loop.DisposeAsync();
         await Clocks.DisposeAsync();
         PeerClient.Dispose();
@@ -282,6 +293,11 @@ internal sealed class NodeServices : IAsyncDisposable
             wait.IsHeld = false;
         }
     }
+
+    /// <summary>The folders of the other nodes on this machine, including those that have not started yet.</summary>
+    private static IEnumerable<string> FindNeighbors(NodeConfig self, IEnumerable<NodeConfig> nodes) => nodes
+        .Where(other => other.Id != self.Id && (other.Host == self.Host || Directory.Exists(other.DataDirectory)))
+        .Select(other => other.DataDirectory);
 
     private static RaftCore CreateCore(ClusterConfig cluster, NodeId self, PersistentState state, HybridClock clock)
     {

@@ -97,6 +97,7 @@ internal sealed class LiveSettings
     [
         ("log.retention_bytes", config.Log.RetentionBytes),
         ("log.retention_ms", config.Log.RetentionMs),
+        ("log.reserve_bytes", config.Log.ReserveBytes),
         ("topics.auto_create", config.Topics.AutoCreate),
         ("topics.partitions", config.Topics.Partitions),
         ("security.allowed_hosts", string.Join(", ", config.Security.AllowedHosts)),

@@ -30,6 +30,9 @@ internal static class PeerProtocol
     /// <summary>POST to the leader: ids for producers of Kafka, see <see cref="ProducerIdBlock"/>.</summary>
     public const string ProducerIdsPath = "/raft/v1/producer-ids";
 
+    /// <summary>GET: the node's free space, see <see cref="PeerDisk"/>. Releases without a reserve return 404.</summary>
+    public const string DiskPath = "/raft/v1/disk";
+
     public const string ContentType = "application/vnd.wiber.raft";
     public const string ClusterHeader = "Wiber-Cluster";
     public const string GroupHeader = "Wiber-Group";
@@ -112,6 +115,7 @@ internal sealed record PeerTime
 [JsonSerializable(typeof(PeerIdentity))]
 [JsonSerializable(typeof(JoinRequest))]
 [JsonSerializable(typeof(PeerTime))]
+[JsonSerializable(typeof(PeerDisk))]
 [JsonSerializable(typeof(ProducerIdBlock))]
 internal sealed partial class PeerJsonContext : JsonSerializerContext;
 

@@ -11,6 +11,9 @@ public sealed partial class RaftCore
     private long _uncommittedBytes;
     private LogIndex _releasedIndex;
 
+    /// <summary>On a leader, the bytes of the entries that it has appended and that cannot be applied yet.</summary>
+    public long UncommittedBytes => _uncommittedBytes;
+
     /// <summary>What the leader knows of its followers; empty elsewhere. For status only.</summary>
     public IEnumerable<FollowerStatus> Followers => _followers.Select(each => new FollowerStatus(
         each.Id, each.Match, each.IsRecentlyActive, each.Transfer?.Offset, each.Transfer?.TotalBytes));

@@ -55,6 +55,9 @@ internal sealed record ReplicaStatus(
     /// <inheritdoc cref="RaftCore.LeaderCommitIndex"/>
     public LogIndex LeaderCommitIndex { get; init; }
 
+    /// <summary>On a leader, the bytes of the entries that are appended and not applied yet.</summary>
+    public long UnappliedBytes { get; init; }
+
     /// <summary>Whether the membership in force can no longer be taken back.</summary>
     public bool IsMembershipCommitted => MembershipIndex <= CommitIndex;
 }

@@ -71,6 +71,7 @@ internal sealed class Replica
     {
         VotedFor = _core.VotedFor,
         LeaderCommitIndex = _core.LeaderCommitIndex,
+        UnappliedBytes = _core.UncommittedBytes + InflightBytes(),
     };
 
     public Role Role => _core.Role;

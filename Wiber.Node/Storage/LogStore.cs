@@ -153,7 +153,7 @@ internal sealed class LogStore : IDisposable
             PersistPlan plan = PersistPlan.Fold(batches);
             try
             {
-                LogChange change = Prepare(plan);
+                LogChange change = PrepareWithBallast(plan);
                 try
                 {
                     Execute(plan, change);
@@ -366,6 +366,24 @@ internal sealed class LogStore : IDisposable
         return after.Segment != before.Segment || after.Last < before.Last;
     }
 
+    private LogChange PrepareWithBallast(PersistPlan plan)
+    {
+        while (true)
+        {
+            try
+            {
+                return Prepare(plan);
+            }
+            catch (DiskFullException)
+            {
+                if (_options.Space?.TryReleaseBallast() != true)
+                {
+                    throw;
+                }
+            }
+        }
+    }
+
     private LogChange Prepare(PersistPlan plan)
     {
         ulong floor = Volatile.Read(ref _floor);
@@ -446,9 +464,15 @@ internal sealed record LogStoreOptions
     /// <summary>The length of a segment file; one record larger than this gets a segment of its own size.</summary>
     public int SegmentBytes { get; init; } = 64 * 1024 * 1024;
 
+    /// <summary>Shrinks segments and releases the ballast as the disk fills; null to do neither.</summary>
+    public DiskSpace? Space { get; init; }
+
     /// <summary>How far apart, in bytes, the entries lie whose positions are kept in memory.</summary>
     public int PositionIntervalBytes { get; init; } = 32 * 1024;
 
     /// <summary>What is known from elsewhere to be committed: a log that ends before it has lost something.</summary>
     public LogIndex KnownCommitted { get; init; } = LogIndex.Zero;
+
+    /// <summary>The length of a segment that is created now.</summary>
+    public long NextSegmentBytes() => Space?.NextSegmentBytes(SegmentBytes) ?? SegmentBytes;
 }

@@ -210,7 +210,7 @@ internal sealed class LogWriter(IDisk disk, LogStoreOptions options, LogRecovery
         ?? memberships.At(last.Index).Index;
 
     private long NewCapacity(List<LogEntry> entries, int first) => Math.Max(
-        options.SegmentBytes, first < entries.Count ? SegmentHeader.Bytes + entries[first].Record.Length : 0L);
+        options.NextSegmentBytes(), first < entries.Count ? SegmentHeader.Bytes + entries[first].Record.Length : 0L);
 
     /// <summary>
     /// Makes the given segment the last one, readers first. What it holds behind its new end stays there until the next segment

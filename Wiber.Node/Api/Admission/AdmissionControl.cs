@@ -25,8 +25,10 @@ namespace Wiber.Node.Api.Admission;
 /// <param name="settings">The current settings for topics.</param>
 /// <param name="broker">The state that the limits apply to.</param>
 /// <param name="limits">The configured numbers of topics, partitions and groups.</param>
+/// <param name="disk">The space that is left on the voters' disks.</param>
 /// <param name="logger">Records who performs an operation that needs the admin role.</param>
-internal sealed class AdmissionControl(bool needsTokens, LiveSettings settings, MessageBroker broker, ClusterLimits limits, ILogger logger)
+internal sealed class AdmissionControl(
+    bool needsTokens, LiveSettings settings, MessageBroker broker, ClusterLimits limits, DiskBudget disk, ILogger logger)
 {
     private readonly CommandRules _commands = new(settings, broker);
 
@@ -63,6 +65,10 @@ internal sealed class AdmissionControl(bool needsTokens, LiveSettings settings, 
         Operation operation = _commands.OperationOf(caller, command);
         ThrowIfRejected(Authorize(operation) ?? ValidateName(operation) ?? CommandRules.Validate(command));
         limits.Require(command);
+        if (disk.IsDepleted && operation.Action is not (ClientAction.ManageTopic or ClientAction.ManageGroup) && disk.FullDisk is { } full)
+        {
+            throw new ProblemException(DiskFull(full));
+        }
     }
 
     /// <summary>Admits a change of the cluster's members to the log.</summary>
@@ -93,6 +99,17 @@ internal sealed class AdmissionControl(bool needsTokens, LiveSettings settings, 
                 ? PublishProblems.TooManyDelayed(DelayedDelivery.WaitingMax)
             : null;
     }
+
+    /// <summary>Counts a batch against the space that is left on the voters' disks.</summary>
+    /// <returns>The reason to reject it, or null.</returns>
+    public Problem? TakeDiskSpace(in Caller caller, in EncodedBatch batch) =>
+        disk.Take(batch.Proposal.Record.Length, caller.MayUseReserve) is { } full ? DiskFull(full) : null;
+
+    private static Problem DiskFull(VoterDisk voter) => new(
+        StatusCodes.Status507InsufficientStorage,
+        ProblemCode.DiskFull,
+        $"{DiskWatch.Describe(voter)}; nothing was stored. Delete a topic, lower its retention or free disk space; "
+        + "writes then resume automatically");
 
     private static void ThrowIfRejected(Problem? problem)
     {

@@ -22,7 +22,7 @@ internal readonly struct AdmittedBatch
     public static AdmittedBatch Admit(AdmissionControl admission, in Caller caller, TopicDescription topic, in EncodedBatch batch)
     {
         var destination = new BatchDestination(topic.Name, topic.Partitions.Count, topic.Config.MessageBytesMax);
-        return admission.CheckBatch(caller, destination, batch) is { } problem
+        return (admission.CheckBatch(caller, destination, batch) ?? admission.TakeDiskSpace(caller, batch)) is { } problem
             ? throw new ProblemException(problem)
             : new AdmittedBatch(batch.Proposal);
     }

@@ -96,6 +96,9 @@ internal readonly record struct Caller
 
     public bool IsCluster { get; private init; }
 
+    /// <summary>Whether its messages may use half of the disk reserve, as dead letters do.</summary>
+    public bool MayUseReserve { get; init; }
+
     /// <summary>The sender of an HTTP request that has passed the access gate.</summary>
     public static Caller Of(HttpRequest request) => new() { Grant = request.HttpContext.Features.Get<Grant>(), Request = request };
 }

@@ -36,6 +36,7 @@ internal sealed class StatusEndpoint(NodeContext node)
             json.WriteBoolean("diskFull"u8, true);
         }
 
+        WriteDisk(json);
         json.WriteStartObject("logHash"u8);
         json.WriteNumber("index"u8, applied.Index.Value);
         json.WriteString("hash"u8, applied.Hash.ToString("x16", System.Globalization.CultureInfo.InvariantCulture));
@@ -51,6 +52,22 @@ internal sealed class StatusEndpoint(NodeContext node)
         json.WriteNumber("messageVersion"u8, node.Peers.CommonVersion);
         json.WriteNumber("clusterVersion"u8, node.Broker.ClusterVersion);
         json.WriteNumber("uptimeMs"u8, (long)Stopwatch.GetElapsedTime(_started).TotalMilliseconds);
+        json.WriteEndObject();
+    }
+
+    private void WriteDisk(Utf8JsonWriter json)
+    {
+        if (node.Disk.Space.Measure() is not { } usage)
+        {
+            return;
+        }
+
+        json.WriteStartObject("disk"u8);
+        json.WriteNumber("freeBytes"u8, usage.FreeBytes);
+        json.WriteNumber("totalBytes"u8, usage.TotalBytes);
+        json.WriteNumber("reserveBytes"u8, usage.ReserveBytes);
+        json.WriteBoolean("low"u8, usage.IsLow);
+        json.WriteString("fullNode"u8, node.Disk.Budget.FullDisk?.Id.Value);
         json.WriteEndObject();
     }
 

@@ -77,7 +77,8 @@ internal sealed class DeadLetterWriter(MessageBroker broker, Leadership leadersh
             return null;
         }
 
-        var caller = Caller.Of(request);
+        // A group that cannot store a dead letter cannot move past the message.
+        Caller caller = Caller.Of(request) with { MayUseReserve = true };
 
         // One partition shows all of them in the order in which they failed.
         TopicDescription topic = await publisher.FindTopicAsync(deadTopic, caller, partitions: 1);

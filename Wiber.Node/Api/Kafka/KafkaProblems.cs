@@ -70,6 +70,7 @@ internal static class KafkaProblems
         ProblemCode.NotReady => KafkaError.LeaderNotAvailable,
         ProblemCode.OutcomeUnknown => KafkaError.RequestTimedOut,
         ProblemCode.Overloaded => KafkaError.NotEnoughReplicas,
+        ProblemCode.DiskFull => KafkaError.KafkaStorageError,
         ProblemCode.UnknownTopic or ProblemCode.UnknownPartition => KafkaError.UnknownTopicOrPartition,
         ProblemCode.TopicExists => KafkaError.TopicAlreadyExists,
         ProblemCode.InvalidTopic => KafkaError.InvalidTopicException,

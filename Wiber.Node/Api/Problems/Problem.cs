@@ -216,6 +216,9 @@ internal static class ProblemCode
 
     /// <summary>503: the node is not ready, see the detail.</summary>
     public const string NotReady = "not_ready";
+
+    /// <summary>507: a voter's disk has reached its reserve. Nothing was stored.</summary>
+    public const string DiskFull = "disk_full";
 }
 
 /// <summary>Ends a request with a problem.</summary>

@@ -34,6 +34,9 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
         _session = new SqliteSession(files.Main, identity);
     }
 
+    /// <summary>Limits the write-ahead log and releases the ballast as the disk fills; null to do neither.</summary>
+    public DiskSpace? Space { private get; set; }
+
     private SqliteSession Session =>
         _session ?? throw new BrokerStoreException($"{_files.Main}: the state store was closed after an earlier failure; restart the node");
 
@@ -107,7 +110,11 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
     {
         lock (_writeGate)
         {
-            Guard(() => Session.Write(delta));
+            WriteWithBallast(() =>
+            {
+                Session.Write(delta);
+                return true;
+            });
         }
     }
 
@@ -115,7 +122,7 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
     {
         lock (_writeGate)
         {
-            return Guard(() => Session.Flush());
+            return WriteWithBallast(() => Session.Flush());
         }
     }
 
@@ -226,6 +233,25 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
 
     [LoggerMessage(EventId = 1, Level = LogLevel.Warning, Message = "rebuilding the state store {Path}: {Problem}")]
     private static partial void LogRebuild(ILogger logger, string path, string problem);
+
+    private T WriteWithBallast<T>(Func<T> write)
+    {
+        Guard(() => Session.LimitWal(Space?.IsTight == true));
+        while (true)
+        {
+            try
+            {
+                return Guard(write);
+            }
+            catch (BrokerStoreFullException)
+            {
+                if (Space?.TryReleaseBallast() != true)
+                {
+                    throw;
+                }
+            }
+        }
+    }
 
     private void Guard(Action action) => Guard(() =>
     {

@@ -16,12 +16,16 @@ internal sealed class SqliteSession : IDisposable
     // load.
     private const int WalPagesMax = 4096;
 
+    // The same on a disk that is almost full: 128 KiB, so that the file is reused and does not grow into the reserve.
+    private const int TightWalPagesMax = 32;
+
     private const int CacheKiB = 16 * 1024;
 
     private readonly SqliteConnection _connection;
     private readonly SqliteDeltaWriter _writer;
     private readonly SqliteApplierLookup _lookup;
     private readonly SqliteBlockLookup _blocks;
+    private bool _isDiskTight;
 
     // The ADO.NET layer looks for SQLite by the names of types, which native code does not have.
     static SqliteSession() => Batteries_V2.Init();
@@ -94,6 +98,16 @@ internal sealed class SqliteSession : IDisposable
 
     public void ExcludeBlocks(int topic, int partition, long firstBlock, BlockProbe probe, Span<bool> excluded) =>
         _blocks.Exclude(topic, partition, firstBlock, probe, excluded);
+
+    /// <summary>Sets the size at which the write-ahead log is checkpointed.</summary>
+    public void LimitWal(bool isDiskTight)
+    {
+        if (isDiskTight != _isDiskTight)
+        {
+            _connection.Execute($"PRAGMA wal_autocheckpoint = {(isDiskTight ? TightWalPagesMax : WalPagesMax)}");
+            _isDiskTight = isDiskTight;
+        }
+    }
 
     public void Write(BrokerDelta delta)
     {

@@ -29,6 +29,7 @@ internal sealed class DelayedDelivery : IAsyncDisposable
     private readonly MessageBroker _broker;
     private readonly ReplicaLoop _loop;
     private readonly SynchronizedClock _clock;
+    private readonly DiskBudget _disk;
     private readonly ILogger _logger;
     private readonly Action<Exception> _onFatal;
     private readonly CancellationTokenSource _stop = new();
@@ -42,11 +43,12 @@ internal sealed class DelayedDelivery : IAsyncDisposable
     private Task _run = Task.CompletedTask;
 
     public DelayedDelivery(
-        MessageBroker broker, ReplicaLoop loop, SynchronizedClock clock, ILogger logger, Action<Exception> onFatal)
+        MessageBroker broker, ReplicaLoop loop, SynchronizedClock clock, DiskBudget disk, ILogger logger, Action<Exception> onFatal)
     {
         _broker = broker;
         _loop = loop;
         _clock = clock;
+        _disk = disk;
         _logger = logger;
         _onFatal = onFatal;
         _schedule = new DelaySchedule(broker);
@@ -107,7 +109,7 @@ internal sealed class DelayedDelivery : IAsyncDisposable
     private async Task<TimeSpan> WorkAsync()
     {
         _schedule.TakeIn();
-        if (_loop.Status.Role != Role.Leader || _schedule.NextDueUs is null)
+        if (_loop.Status.Role != Role.Leader || _schedule.NextDueUs is null || !_disk.HasReserve)
         {
             return IdlePause;
         }
@@ -161,7 +163,9 @@ internal sealed class DelayedDelivery : IAsyncDisposable
         }
 
         DeliveryPart[] parts = [.. round.Parts.Where(part => part.Places.Count > 0)];
-        IReadOnlyList<ProposalResult> results = await _waiting.ProposeAsync([.. parts.Select(part => part.ToProposal())]);
+        Proposal[] proposals = [.. parts.Select(part => part.ToProposal())];
+        _disk.Charge(proposals.Sum(proposal => (long)proposal.Record.Length));
+        IReadOnlyList<ProposalResult> results = await _waiting.ProposeAsync(proposals);
         List<DuePlace> done = round.Homeless;
         if (done.Count > 0)
         {

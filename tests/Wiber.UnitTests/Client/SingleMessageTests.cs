@@ -36,7 +36,7 @@ public sealed class SingleMessageTests
         var node = new NodeConfig { Id = "n1", Host = "127.0.0.1", Port = 9101, PeerPort = 10101 };
         var cluster = new ClusterConfig("single", Path.GetFullPath(ClusterConfig.DefaultFileName), "data", new(), [node]);
         var settings = new LiveSettings(cluster, node, () => cluster);
-        var admission = new AdmissionControl(needsTokens: false, settings, _broker, null!, NullLogger.Instance);
+        var admission = new AdmissionControl(needsTokens: false, settings, _broker, null!, new DiskBudget(), NullLogger.Instance);
         _publisher = new Publisher(_broker, settings, admission, null!, null!, null!);
     }
 

@@ -1,0 +1,30 @@
+using Wiber.Node.Jobs;
+using Wiber.Node.Metrics;
+using Wiber.Node.Storage;
+
+namespace Wiber.Node.Host.Figures;
+
+/// <summary>The metrics of the free space and the reserve.</summary>
+internal static class DiskMetrics
+{
+    public static IEnumerable<Metric> Of(DiskSpace space, DiskBudget budget) =>
+    [
+        Metric.Gauge(
+            "wiber.storage.disk.free", MetricUnit.Bytes, "Free space, including the reserve.", () => space.Measure()?.FreeBytes ?? 0),
+        Metric.Gauge(
+            "wiber.storage.disk.reserve",
+            MetricUnit.Bytes,
+            "The free space at which producers are rejected.",
+            () => space.Measure()?.ReserveBytes ?? 0),
+        Metric.Gauge(
+            "wiber.storage.disk.low",
+            MetricUnit.Count,
+            "1 while the free space is close to the reserve.",
+            () => space.Measure() is { IsLow: true } ? 1 : 0),
+        Metric.Gauge(
+            "wiber.storage.disk.rejecting",
+            MetricUnit.Count,
+            "1 while producers are rejected because a voter's disk is full.",
+            () => budget.FullDisk is null ? 0 : 1),
+    ];
+}

@@ -1,0 +1,113 @@
+using Wiber.Node.Peers;
+using Wiber.Node.Raft;
+
+namespace Wiber.Node.Jobs;
+
+/// <summary>
+/// The bytes that may still be appended to the log before a voter's disk reaches its reserve. <see cref="DiskWatch"/> sets it from
+/// measurements, and every batch subtracts its size, so no producer can run through the reserve between two measurements.
+/// </summary>
+/// <remarks>
+/// Every voter that can still write limits the budget, because a voter that runs out of space cannot store the entry that deletes
+/// a topic. A voter that is down, or whose reserve is gone, counts as failed and is ignored while the others are a majority.
+/// </remarks>
+internal sealed class DiskBudget
+{
+    /// <summary>Far from an overflow in both directions.</summary>
+    private const long Unlimited = long.MaxValue / 4;
+
+    private long _bytes = Unlimited;
+    private volatile Limit? _limit;
+    private volatile bool _isRejecting;
+
+    /// <summary>The voter whose disk makes this node reject producers; null while it accepts them.</summary>
+    public VoterDisk? FullDisk => _isRejecting ? _limit?.Voter : null;
+
+    /// <summary>Whether the half of the reserve that dead letters and delayed messages may use has space left.</summary>
+    public bool HasReserve => Volatile.Read(ref _bytes) + (_limit?.ReserveBytes ?? 0) > 0;
+
+    /// <summary>Whether the last space is needed for the commands that free space, so that all others must be rejected.</summary>
+    public bool IsDepleted => _limit is { IsDepleted: true };
+
+    /// <summary>Takes the space for a batch.</summary>
+    /// <param name="bytes">Its size in the log.</param>
+    /// <param name="mayUseReserve">Whether it moves messages that were already acknowledged.</param>
+    /// <returns>Null if it fits; otherwise the voter that lacks the space.</returns>
+    public VoterDisk? Take(long bytes, bool mayUseReserve = false)
+    {
+        if (!mayUseReserve && FullDisk is { } full)
+        {
+            return full;
+        }
+
+        long left = Interlocked.Add(ref _bytes, -bytes);
+        if (left >= 0 || _limit is not { } limit || (mayUseReserve && left + limit.ReserveBytes >= 0))
+        {
+            return null;
+        }
+
+        // Smaller batches are rejected from now on too, or they would overtake this one.
+        Interlocked.Add(ref _bytes, bytes);
+        _isRejecting = true;
+        return limit.Voter;
+    }
+
+    /// <summary>Subtracts entries that are appended whether they fit or not.</summary>
+    public void Charge(long bytes) => Interlocked.Add(ref _bytes, -bytes);
+
+    /// <summary>Sets the budget from the latest reports. One thread at a time.</summary>
+    /// <param name="voters">The voters that are reachable.</param>
+    /// <param name="majority">The number of voters that must store an entry.</param>
+    /// <param name="logBytes">The bytes of all entries that were ever appended, as in <see cref="PeerDisk.LogBytes"/>.</param>
+    /// <param name="isBallastLow">Whether this node has used up much of its ballast.</param>
+    public void Update(IReadOnlyList<VoterDisk> voters, int majority, long logBytes, bool isBallastLow)
+    {
+        bool hasMajority = voters.Count(voter => voter.Disk is not { IsExhausted: true }) >= majority;
+        VoterDisk[] limiting = [.. voters.Where(voter => voter.Disk is { } disk && (disk.IsExhausted ? !hasMajority : disk.ReserveBytes > 0))];
+        if (limiting.MinBy(voter => BytesLeft(voter.Disk!, logBytes)) is not { Disk: { } tightest } voter)
+        {
+            Volatile.Write(ref _bytes, Unlimited);
+            _isRejecting = false;
+            _limit = null;
+            return;
+        }
+
+        long bytes = BytesLeft(tightest, logBytes);
+        long withReserve = limiting.Min(each => BytesLeft(each.Disk!, logBytes) + (each.Disk!.ReserveBytesPerNode / 2));
+        _limit = new Limit(voter, withReserve - bytes, tightest.IsExhausted && isBallastLow);
+        Volatile.Write(ref _bytes, bytes);
+
+        // The gap between the two thresholds keeps writes from stopping and resuming with every measurement.
+        if (bytes <= 0)
+        {
+            _isRejecting = true;
+        }
+        else if (bytes >= tightest.ReserveBytesPerNode / 4)
+        {
+            _isRejecting = false;
+        }
+    }
+
+    private static long BytesLeft(PeerDisk disk, long logBytes)
+    {
+        if (disk.IsExhausted)
+        {
+            return -disk.ReserveBytesPerNode;
+        }
+
+        // The entries that the voter has not applied yet will need space too. One that is far behind may never store most of
+        // them, because retention has removed them, so its lag counts only up to a bound.
+        long lag = Math.Clamp(logBytes - disk.LogBytes, 0, 4 * disk.ReserveBytesPerNode);
+        return disk.HeadroomBytes - lag;
+    }
+
+    /// <param name="Voter">The voter with the least space.</param>
+    /// <param name="ReserveBytes">How far below zero the batches that may use the reserve can take the budget.</param>
+    /// <param name="IsDepleted">See <see cref="DiskBudget.IsDepleted"/>.</param>
+    private sealed record Limit(VoterDisk Voter, long ReserveBytes, bool IsDepleted);
+}
+
+/// <summary>A voter and its latest report.</summary>
+/// <param name="Id">The voter.</param>
+/// <param name="Disk">Null if it has sent none, like the releases without a reserve.</param>
+internal sealed record VoterDisk(NodeId Id, PeerDisk? Disk);
