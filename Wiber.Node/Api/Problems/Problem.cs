@@ -27,7 +27,7 @@ internal sealed record Problem(int Status, string Code, string Detail)
         new(
             StatusCodes.Status404NotFound,
             ProblemCode.UnknownTopic,
-            $"topic \"{topic}\" does not exist; create it, or publish a message to it");
+            $"topic \"{topic}\" does not exist; check the name, or create the topic");
 
     public static Problem UnknownPartition(string topic, int partition) =>
         new(StatusCodes.Status404NotFound, ProblemCode.UnknownPartition, $"topic \"{topic}\" has no partition {partition}");

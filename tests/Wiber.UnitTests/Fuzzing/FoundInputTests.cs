@@ -120,7 +120,7 @@ public sealed class FoundInputTests
 
         disk.WriteAll(path, damage(disk.ReadAll(path)));
         StorageException error = Assert.Throws<StorageException>(() => LogStore.Open(disk, StoreFixture.Options));
-        Assert.Contains($"disk/{path}: damaged", error.Message, StringComparison.Ordinal);
+        Assert.Contains($"disk/{path}: corrupt", error.Message, StringComparison.Ordinal);
     }
 
     /// <summary>Says of both slots that their content has so many bytes, under a right checksum.</summary>

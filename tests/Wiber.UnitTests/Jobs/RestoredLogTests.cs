@@ -71,7 +71,7 @@ public sealed class RestoredLogTests : IDisposable
             RestoredLog log = each.Begin(LogLink.Start);
             log.Append(FrameOf(Entries[0]));
             BackupException refused = Assert.Throws<BackupException>(() => log.Append(frame));
-            Assert.StartsWith("b: damaged at byte 1000: ", refused.Message, StringComparison.Ordinal);
+            Assert.StartsWith("b: corrupt at byte 1000: ", refused.Message, StringComparison.Ordinal);
         }
     }
 

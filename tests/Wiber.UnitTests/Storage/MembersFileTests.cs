@@ -144,6 +144,6 @@ public sealed class MembersFileTests
         entry.Record.Span.CopyTo(content.AsSpan(SegmentHeader.Bytes));
         _disk.WriteAll(path, content);
         StorageException e = Assert.Throws<StorageException>(() => LogStore.Open(_disk, OneSegment));
-        Assert.Contains($"disk/{path}: damaged at byte 64", e.Message, StringComparison.Ordinal);
+        Assert.Contains($"disk/{path}: corrupt at byte 64", e.Message, StringComparison.Ordinal);
     }
 }

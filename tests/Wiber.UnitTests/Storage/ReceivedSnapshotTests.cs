@@ -157,7 +157,7 @@ public sealed class ReceivedSnapshotTests
             if (position is >= ReceivedSnapshotFile.DataOffset and < ReceivedSnapshotFile.DataOffset + 100)
             {
                 StorageException e = Assert.Throws<StorageException>(() => LogStore.Open(damaged, Options));
-                Assert.Contains($"disk/{File}: damaged", e.Message, StringComparison.Ordinal);
+                Assert.Contains($"disk/{File}: corrupt", e.Message, StringComparison.Ordinal);
                 Assert.Contains("remove the file", e.Message, StringComparison.Ordinal);
                 continue;
             }
@@ -176,7 +176,7 @@ public sealed class ReceivedSnapshotTests
         disk.Flip(File, 30, 1);
         disk.Flip(File, ReceivedSnapshotFile.SlotDistanceBytes + 30, 1);
         StorageException e = Assert.Throws<StorageException>(() => LogStore.Open(disk, Options));
-        Assert.Contains($"disk/{File}: damaged", e.Message, StringComparison.Ordinal);
+        Assert.Contains($"disk/{File}: corrupt", e.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -189,7 +189,7 @@ public sealed class ReceivedSnapshotTests
         byte[] buffer = new byte[600];
         Assert.Equal(600, stream.Read(buffer));
         StorageException e = Assert.Throws<StorageException>(() => stream.Read(buffer));
-        Assert.Contains($"disk/{File}: damaged", e.Message, StringComparison.Ordinal);
+        Assert.Contains($"disk/{File}: corrupt", e.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -49,7 +49,7 @@ public sealed class UnreadSegmentTests
             disk.Flip(damaged, position, 0x10);
             using LogStore store = LogStore.Open(disk, Options);
             StorageException found = Assert.Throws<StorageException>(() => CheckAll(store));
-            Assert.Contains($"{damaged}: damaged at byte", found.Message, StringComparison.Ordinal);
+            Assert.Contains($"{damaged}: corrupt at byte", found.Message, StringComparison.Ordinal);
             Assert.Throws<StorageException>(() => ReadAll(store));
         }
     }

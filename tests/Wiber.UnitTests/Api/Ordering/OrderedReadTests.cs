@@ -119,7 +119,7 @@ public sealed class OrderedReadTests(SingleNode node) : IClassFixture<SingleNode
     [InlineData("order=timestamp&bufferMax=0", "bufferMax must be")]
     [InlineData("order=timestamp&last=1", "last and order=timestamp")]
     [InlineData("windowMs=5", "windowMs requires order=timestamp")]
-    [InlineData("order=timestamp&cursor=ts1_5000_0_-_-_0-5_00000000", "is damaged")]
+    [InlineData("order=timestamp&cursor=ts1_5000_0_-_-_0-5_00000000", "is malformed")]
     [InlineData("cursor=ts1_5000_0_-_-_0-5_00000000", "add order=timestamp")]
     public async Task What_cannot_be_is_refused(string query, string expected)
     {

@@ -157,7 +157,7 @@ public sealed class SqliteSnapshotTests : IDisposable
         for (int attempt = 0; attempt < 3; attempt++)
         {
             var failure = Assert.Throws<BrokerStoreFullException>(() => store.Write(delta));
-            Assert.Contains("no room", failure.Message, StringComparison.Ordinal);
+            Assert.Contains("no space left", failure.Message, StringComparison.Ordinal);
             Assert.Equal(2ul, store.Load().Applied.Index.Value);
             Assert.True(store.TryFindMessageId(0, "id-a"u8, out _));
             Assert.Equal([true], broker.Apply(_log.AppendMessages("t", new TestMessage("again", "id-a"))).Duplicates());
