@@ -8,25 +8,25 @@
     copies it into the current user's module folder.
 .EXAMPLE
     ./build.ps1
-    Builds.
+    Builds the module.
 .EXAMPLE
     ./build.ps1 -Task Build, Test
-    Builds and runs the scenarios; dotnet test does that too.
+    Builds the module and runs the Pester scenarios, which dotnet test also runs.
 .EXAMPLE
     ./build.ps1 -Task Install; Import-Module Wiber
-    Builds and installs.
+    Builds, installs and imports the module.
 #>
 [CmdletBinding()]
 param(
-    # What to do, in this order.
+    # The tasks to run. They always run in the order Build, Test, Pack, Install.
     [ArgumentCompletions('Build', 'Test', 'Pack', 'Install')]
     [string[]] $Task = 'Build',
 
-    # Which build of the sources.
+    # The build configuration.
     [ValidateSet('Release', 'Debug')]
     [string] $Configuration = 'Release',
 
-    # Scenarios whose names match, with wildcards. Default: all.
+    # The names of the scenarios that Test runs. Wildcards are permitted. Default: all.
     [string[]] $Scenario = '*'
 )
 
@@ -39,7 +39,7 @@ $modules = Join-Path $out 'Wiber'
 function Invoke-DotNet {
     & dotnet @args
     if ($LASTEXITCODE -ne 0) {
-        throw "dotnet $($args[0]) ended with exit code $LASTEXITCODE"
+        throw "dotnet $($args[0]) exited with code $LASTEXITCODE"
     }
 }
 
@@ -82,7 +82,7 @@ function Install-Module {
 $tasks = $Task -split ',' -ne ''
 $known = 'Build', 'Test', 'Pack', 'Install'
 if ($unknown = $tasks | Where-Object { $_ -notin $known }) {
-    throw "there is no task $($unknown -join ', '); there are $($known -join ', ')"
+    throw "unknown task $($unknown -join ', '); the valid tasks are $($known -join ', ')"
 }
 
 if ('Install' -in $tasks) {

@@ -6,7 +6,7 @@
     Author               = 'The Wiber maintainers'
     CompanyName          = 'Wiber'
     Copyright            = '(c) Wiber contributors. MIT licence.'
-    Description          = 'Start, break, watch and use a replicated message cluster from PowerShell: nodes, topics, messages and consumer groups as objects.'
+    Description          = 'Run, manage and monitor a replicated Wiber message cluster from PowerShell. Publish and consume messages, manage topics and consumer groups, and inject faults.'
     CompatiblePSEditions = @('Core')
     PowerShellVersion    = '7.4'
     FormatsToProcess     = @('Wiber.Format.ps1xml')

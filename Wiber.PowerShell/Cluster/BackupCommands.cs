@@ -7,32 +7,32 @@ using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell.Cluster;
 
-/// <summary>Saves all that a running cluster holds into one file.</summary>
+/// <summary>Backs up a running cluster to a single file.</summary>
 /// <remarks>
-/// Topics, messages with offsets, ids and times, consumer groups with their offsets, and what is remembered to tell a retry from
-/// a new message, as of one entry of the log: everything acknowledged before is in it. It is taken from a follower if there is
-/// one, read again from the disk, and checked; only then it gets its name. Nothing is replaced. Restore-WiberCluster founds a new
-/// cluster from it.
+/// The backup is a consistent snapshot as of one log entry, and includes everything acknowledged before it: topics, messages with their
+/// offsets, IDs and timestamps, consumer groups with their offsets, and deduplication state. It is taken from a follower if one is
+/// available. The file is read back from disk and verified before it gets its final name. An existing file is never overwritten. Use
+/// Restore-WiberCluster to create a new cluster from the backup.
 /// </remarks>
 /// <example>
 /// <code>Backup-WiberCluster ./before-upgrade.wiberbackup</code>
-/// Saves the cluster of the session into a file of this name.
+/// Backs up the current cluster to the specified file.
 /// </example>
 /// <example>
 /// <code>Backup-WiberCluster . -Node n2</code>
-/// Takes it from n2, into a file in this folder whose name says of which cluster it is and when it was made.
+/// Backs up from node n2 to the current directory. The generated file name contains the cluster name and the time.
 /// </example>
 [Cmdlet(VerbsData.Backup, "WiberCluster", SupportsShouldProcess = true, ConfirmImpact = ConfirmImpact.Low)]
 [OutputType(typeof(WiberBackup))]
 public sealed class BackupWiberClusterCommand : ClusterCommand
 {
-    /// <summary>The file to make, or a folder for it.</summary>
+    /// <summary>Specifies the backup file to create, or a directory for it.</summary>
     [Parameter(Mandatory = true, Position = 0)]
     [ValidateNotNullOrEmpty]
     [NoScriptBlock]
     public string Path { get; set; } = "";
 
-    /// <summary>The node to take it from. Default: a follower.</summary>
+    /// <summary>Specifies the node to back up from. Default: a follower.</summary>
     [Parameter]
     [ArgumentCompleter(typeof(NodeCompleter))]
     [NoScriptBlock]
@@ -51,25 +51,26 @@ public sealed class BackupWiberClusterCommand : ClusterCommand
     }
 }
 
-/// <summary>Founds a new cluster from a backup.</summary>
+/// <summary>Creates a new cluster from a backup.</summary>
 /// <remarks>
-/// Checks the whole backup, then makes the folder of the first node of cluster.toml from it, on this machine. When all nodes are
-/// started then, the others with empty folders, they found a new cluster that goes on behind the last entry of the backup. It has
-/// the name and the nodes of cluster.toml, whatever those of the saved one were. Refused if a node of cluster.toml has data here.
+/// Verifies the whole backup, then creates the data directory of the first node in cluster.toml from it, on this machine. When you then
+/// start all nodes, the others with empty data directories, they bootstrap a new cluster that continues after the last entry of the backup.
+/// The cluster name and nodes come from cluster.toml, not from the backup. The cmdlet fails if a node in cluster.toml already has data on
+/// this machine.
 /// </remarks>
 /// <example>
 /// <code>Restore-WiberCluster ./saved.wiberbackup -Config ./copy/cluster.toml</code>
-/// Makes what Start-WiberCluster -Config ./copy/cluster.toml starts as a copy of the saved cluster.
+/// Restores a copy of the cluster. To start the copy, run Start-WiberCluster -Config ./copy/cluster.toml.
 /// </example>
 /// <example>
 /// <code>Restore-WiberCluster ./saved.wiberbackup -Config ./copy/cluster.toml -WhatIf</code>
-/// Says what would be made from the backup.
+/// Shows what would be restored, without restoring it.
 /// </example>
 [Cmdlet(VerbsData.Restore, "WiberCluster", SupportsShouldProcess = true, ConfirmImpact = ConfirmImpact.Medium)]
 [OutputType(typeof(WiberBackup))]
 public sealed class RestoreWiberClusterCommand : ClusterCommand
 {
-    /// <summary>The backup.</summary>
+    /// <summary>Specifies the backup file.</summary>
     [Parameter(Mandatory = true, Position = 0)]
     [ValidateNotNullOrEmpty]
     [NoScriptBlock]

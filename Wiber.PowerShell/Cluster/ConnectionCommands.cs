@@ -11,22 +11,21 @@ using Wiber.PowerShell.Pipeline;
 
 namespace Wiber.PowerShell.Cluster;
 
-/// <summary>Connects the session to a cluster, by addresses or by its file, or to an Apache Kafka cluster.</summary>
+/// <summary>Connects the session to a Wiber cluster, by node addresses or configuration file, or to an Apache Kafka cluster.</summary>
 /// <remarks>
-/// Cmdlets that follow mean this cluster where they are not told another one with -Config. Of a cluster known by addresses
-/// everything works but what needs its machine: processes, logs and files of nodes. Some of the addresses are enough; the
-/// others are found.
+/// Subsequent cmdlets use this cluster unless you specify -Config. If you connect by address, you need only some of the nodes, and the
+/// others are discovered. Cmdlets that access the processes, logs or files of nodes do not work over such a connection.
 ///
-/// With -Kafka, messages, topics and consumer groups are those of a Kafka cluster, and the cmdlets are the same. It takes the tool
-/// Wiber.Kafka: dotnet tool install --global Wiber.Kafka. What only Wiber's nodes can do says so.
+/// With -Kafka, the cmdlets for messages, topics and consumer groups operate on a Kafka cluster. This requires the Wiber.Kafka tool: dotnet
+/// tool install --global Wiber.Kafka. Features that only Wiber supports report an error.
 /// </remarks>
 /// <example>
 /// <code>Connect-WiberCluster -Config ./cluster.toml</code>
-/// Means this cluster from now on, wherever the session goes.
+/// Uses this cluster from now on, even if the current directory changes.
 /// </example>
 /// <example>
 /// <code>Connect-WiberCluster -Uri (Get-WiberNode).Uri -PassThru</code>
-/// Connects by the addresses of the nodes, and shows the cluster.
+/// Connects by node addresses and returns the cluster.
 /// </example>
 /// <example>
 /// <code>
@@ -36,8 +35,8 @@ namespace Wiber.PowerShell.Cluster;
 /// Disconnect-WiberCluster
 /// Stop-WiberCluster -Config $other.Config -Force
 /// </code>
-/// Works with a Kafka cluster, for which a node of Wiber stands here. Of another one name the brokers, and how to log in: -Kafka
-/// broker1:9092, broker2:9092 -Credential (Get-Credential) -Tls.
+/// Connects to a Kafka cluster, here a Wiber node that serves Kafka clients. For a real Kafka cluster, specify the brokers and credentials:
+/// -Kafka broker1:9092, broker2:9092 -Credential (Get-Credential) -Tls.
 /// </example>
 [Cmdlet(VerbsCommunications.Connect, "WiberCluster", DefaultParameterSetName = ByUri)]
 [OutputType(typeof(WiberCluster))]
@@ -46,7 +45,7 @@ public sealed class ConnectWiberClusterCommand : ClusterCommand
     private const string ByUri = "Uri";
     private const string OfKafka = "Kafka";
 
-    /// <summary>Addresses of nodes: http://10.0.0.1:9101, or 10.0.0.1:9101, or a host alone for port 9101.</summary>
+    /// <summary>Specifies node addresses, such as http://10.0.0.1:9101 or 10.0.0.1:9101. A host without a port uses port 9101.</summary>
     [Parameter(Position = 0, ParameterSetName = ByUri)]
     [NodeUriTransformation]
     [ValidateNotNullOrEmpty]
@@ -55,7 +54,8 @@ public sealed class ConnectWiberClusterCommand : ClusterCommand
     public Uri[]? Uri { get; set; }
 
     /// <summary>
-    /// Brokers of an Apache Kafka cluster, as in broker1:9092, broker2:9092; or a file with settings of librdkafka, a name=value a line.
+    /// Specifies the brokers of an Apache Kafka cluster, such as broker1:9092, broker2:9092, or a librdkafka properties file with one
+    /// name=value pair per line.
     /// </summary>
     [Parameter(Mandatory = true, ParameterSetName = OfKafka)]
     [ValidateNotNullOrEmpty]
@@ -63,22 +63,24 @@ public sealed class ConnectWiberClusterCommand : ClusterCommand
     [ArgumentCompleter(typeof(NoCompleter))]
     public string[] Kafka { get; set; } = [];
 
-    /// <summary>User and password for the Kafka cluster (SASL PLAIN, unless -Setting says otherwise).</summary>
+    /// <summary>Specifies the user name and password for the Kafka cluster. SASL PLAIN is used unless -Setting overrides it.</summary>
     [Parameter(ParameterSetName = OfKafka)]
     [Credential]
     [ArgumentCompleter(typeof(NoCompleter))]
     public PSCredential? Credential { get; set; }
 
-    /// <summary>Speaks to the brokers over TLS.</summary>
+    /// <summary>Connects to the brokers over TLS.</summary>
     [Parameter(ParameterSetName = OfKafka)]
     public SwitchParameter Tls { get; set; }
 
-    /// <summary>Further settings of librdkafka, such as @{ 'ssl.ca.location' = 'ca.pem'; 'sasl.mechanism' = 'SCRAM-SHA-512' }.</summary>
+    /// <summary>
+    /// Specifies additional librdkafka settings, such as @{ 'ssl.ca.location' = 'ca.pem'; 'sasl.mechanism' = 'SCRAM-SHA-512' }.
+    /// </summary>
     [Parameter(ParameterSetName = OfKafka)]
     [ArgumentCompleter(typeof(NoCompleter))]
     public Hashtable? Setting { get; set; }
 
-    /// <summary>Gives the cluster.</summary>
+    /// <summary>Returns the cluster.</summary>
     [Parameter]
     public SwitchParameter PassThru { get; set; }
 
@@ -93,7 +95,7 @@ public sealed class ConnectWiberClusterCommand : ClusterCommand
         if (Uri is not null && !string.IsNullOrEmpty(Config))
         {
             throw CommandException.InvalidArgument(
-                "-Uri and -Config each name a cluster", "Give one of them.", Config);
+                "-Uri and -Config cannot be used together", "Specify only one of them.", Config);
         }
 
         ClusterTarget target = Uri is null ? Target : ClusterTarget.OfNodes(Uri);
@@ -135,20 +137,20 @@ public sealed class ConnectWiberClusterCommand : ClusterCommand
     private static Uri[] FindAddresses(ClusterStatus status, ClusterTarget given) =>
         status.Nodes.Any(node => node.Role is not null)
         ? [.. status.Nodes.DistinctBy(node => node.Id ?? node.Url).Select(node => new Uri(node.Url))]
-        : throw new WiberApiException(WiberErrorCodes.Unreachable, null, $"no node answers at {given}");
+        : throw new WiberApiException(WiberErrorCodes.Unreachable, null, $"no node responded at {given}");
 }
 
-/// <summary>Forgets the cluster that the session is connected to.</summary>
+/// <summary>Disconnects the session from its cluster.</summary>
 /// <remarks>
-/// Nodes go on. Cmdlets that follow mean the cluster of WIBER_CONFIG or of the cluster.toml in the current folder again.
+/// The nodes keep running. Subsequent cmdlets use the cluster specified by WIBER_CONFIG, or by cluster.toml in the current directory.
 /// </remarks>
 /// <example>
 /// <code>Disconnect-WiberCluster</code>
-/// Forgets the connection.
+/// Disconnects the session.
 /// </example>
 /// <example>
 /// <code>Disconnect-WiberCluster -Verbose</code>
-/// Forgets the connection and tells which it was.
+/// Disconnects the session and reports which cluster it was connected to.
 /// </example>
 [Cmdlet(VerbsCommunications.Disconnect, "WiberCluster")]
 public sealed class DisconnectWiberClusterCommand : WiberCommand
@@ -165,15 +167,15 @@ public sealed class DisconnectWiberClusterCommand : WiberCommand
     }
 }
 
-/// <summary>Shows a cluster: whether it takes messages, who leads, how many nodes are up.</summary>
-/// <remarks>All nodes are asked at once. A cluster of which no node answers is shown as down; that is no error.</remarks>
+/// <summary>Gets the status of a cluster: its availability, its leader, and the number of nodes that are up.</summary>
+/// <remarks>All nodes are queried in parallel. If no node responds, the cluster is reported as down, without an error.</remarks>
 /// <example>
 /// <code>Get-WiberCluster</code>
-/// Shows the cluster of the session, or of the cluster.toml here.
+/// Gets the cluster that the session is connected to, or the one defined by cluster.toml in the current directory.
 /// </example>
 /// <example>
 /// <code>(Get-WiberCluster).Leader</code>
-/// Gives the leader's id.
+/// Gets the ID of the leader.
 /// </example>
 [Cmdlet(VerbsCommon.Get, "WiberCluster")]
 [Alias("gwc")]
@@ -190,11 +192,11 @@ public sealed class GetWiberClusterCommand : ClusterCommand
     }
 }
 
-/// <summary>Waits until a cluster takes messages.</summary>
+/// <summary>Waits until a cluster accepts messages.</summary>
 /// <remarks>
-/// Returns when a leader has brought an entry to a majority and applied what is committed; with -AllNodes when also every node
-/// is up and has applied what was committed when the leader was first seen. If that does not come about in time, it is an error
-/// that says what is missing.
+/// Returns when a leader has replicated an entry to a majority and applied all committed entries. With -AllNodes, it also waits until every
+/// node is up and has applied the entries that were committed when the leader was first seen. If the timeout expires, the error reports
+/// which condition was not met.
 /// </remarks>
 /// <example>
 /// <code>Wait-WiberCluster -Timeout 30</code>
@@ -202,25 +204,25 @@ public sealed class GetWiberClusterCommand : ClusterCommand
 /// </example>
 /// <example>
 /// <code>Wait-WiberCluster -AllNodes -PassThru | Format-List</code>
-/// Waits until nobody is behind, and shows the cluster.
+/// Waits until all nodes have caught up, and shows the cluster.
 /// </example>
 [Cmdlet(VerbsLifecycle.Wait, "WiberCluster")]
 [Alias("wwc")]
 [OutputType(typeof(WiberCluster))]
 public sealed class WaitWiberClusterCommand : ClusterCommand
 {
-    /// <summary>How long to wait: seconds, or a text such as 500ms or 2m.</summary>
+    /// <summary>Specifies how long to wait, in seconds or as a duration such as 500ms or 2m.</summary>
     [Parameter]
     [DurationTransformation]
     [ValidateDuration(0, 86_400_000)]
     [ArgumentCompleter(typeof(WaitCompleter))]
     public TimeSpan Timeout { get; set; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>Waits for all nodes and not only for a leader.</summary>
+    /// <summary>Waits for all nodes, not only for a leader.</summary>
     [Parameter]
     public SwitchParameter AllNodes { get; set; }
 
-    /// <summary>Gives the cluster.</summary>
+    /// <summary>Returns the cluster.</summary>
     [Parameter]
     public SwitchParameter PassThru { get; set; }
 

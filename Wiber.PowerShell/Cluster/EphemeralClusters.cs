@@ -97,7 +97,7 @@ internal static class EphemeralClusters
             catch (Exception error)
             {
                 // Whatever it is, the others have their turn, and it is told behind them.
-                problems.Add(new IOException($"the ephemeral cluster of {path} is still there: {error.Message}", error));
+                problems.Add(new IOException($"cannot remove the ephemeral cluster of {path}: {error.Message}", error));
             }
         }
 

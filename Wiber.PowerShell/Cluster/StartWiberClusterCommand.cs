@@ -11,30 +11,30 @@ using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell.Cluster;
 
-/// <summary>Starts the nodes of a cluster that do not run, waits for a leader, and connects the session to it.</summary>
+/// <summary>Starts the nodes of a cluster, waits for a leader, and connects the session to the cluster.</summary>
 /// <remarks>
-/// Nodes that run already are left as they are, so it does no harm to run it twice. Nodes go on after the session has ended;
-/// Stop-WiberCluster stops them. With -Ephemeral the cluster lies in a temporary folder on free ports, and its nodes and files
-/// end with the session, also if its process is killed. Cmdlets that follow mean this cluster where they are not told another one.
+/// Running nodes are not affected, so the cmdlet is safe to run twice. The nodes keep running after the session ends; stop them with
+/// Stop-WiberCluster. With -Ephemeral, the cluster uses a temporary directory and free ports, and its nodes and files are removed when the
+/// session ends, even if PowerShell is killed. Subsequent cmdlets use this cluster unless you specify -Config.
 ///
-/// With -Nodes, and without -Config and -Ephemeral, it is the cluster of WIBER_CONFIG or of the cluster.toml in the current
-/// folder, whatever the session is connected to, and the file is named.
+/// If you specify -Nodes without -Config or -Ephemeral, the cmdlet ignores the current connection. It uses the file specified by
+/// WIBER_CONFIG, or cluster.toml in the current directory, and prints its path.
 /// </remarks>
 /// <example>
 /// <code>Start-WiberCluster -Nodes 3 -PassThru</code>
-/// Starts the cluster of the cluster.toml here; writes one for three nodes if there is none.
+/// Starts the cluster defined by cluster.toml in the current directory. If the file does not exist, creates one for three nodes.
 /// </example>
 /// <example>
 /// <code>Start-WiberCluster -Ephemeral -Verbose</code>
-/// Starts three nodes to play with, which end with the session.
+/// Starts a temporary three-node cluster that is removed when the session ends.
 /// </example>
 /// <example>
 /// <code>$cluster = Start-WiberCluster -Ephemeral -Nodes 5 -PassThru</code>
-/// Starts five, and keeps an object of the cluster.
+/// Starts a temporary five-node cluster and stores it in a variable.
 /// </example>
 /// <example>
 /// <code>(Start-WiberCluster -Ephemeral -Kafka -PassThru).Kafka</code>
-/// Starts three nodes that also serve Kafka clients, and gives the addresses that those begin with.
+/// Starts three nodes that also serve Kafka clients, and returns the bootstrap servers.
 /// </example>
 [Cmdlet(VerbsLifecycle.Start, "WiberCluster", SupportsShouldProcess = true, ConfirmImpact = ConfirmImpact.Medium)]
 [Alias("sawc")]
@@ -44,26 +44,26 @@ public sealed class StartWiberClusterCommand : ClusterCommand
     private const int NodesDefault = 3;
 
     /// <summary>
-    /// How many nodes the cluster has. Where there is no file yet, one is written for so many on the ports from 9101, or the next
-    /// free ones. Default: what the file says; with -Ephemeral 3.
+    /// Specifies the number of nodes. If the configuration file does not exist, it is created with this many nodes, on ports starting at
+    /// 9101 or the next free ports. Default: the number in the file, or 3 with -Ephemeral.
     /// </summary>
     [Parameter]
     [ValidateRange(1, ClusterConfig.NodesMax)]
     public int? Nodes { get; set; }
 
-    /// <summary>The cluster lies in a temporary folder, on free ports, and ends with the session.</summary>
+    /// <summary>Creates a temporary cluster on free ports, which is removed when the session ends.</summary>
     [Parameter]
     public SwitchParameter Ephemeral { get; set; }
 
     /// <summary>
-    /// The nodes also serve Kafka clients: on the ports from 9092 or the next free ones, with -Ephemeral on any free ones. It is
-    /// for a cluster that is made here; a file that is there already needs a kafka_port for each node.
+    /// Enables Kafka clients on a new cluster, on ports starting at 9092 or the next free ports. With -Ephemeral, any free ports are used.
+    /// An existing configuration file must already have a kafka_port for each node.
     /// </summary>
     [Parameter]
     public SwitchParameter Kafka { get; set; }
 
     /// <summary>
-    /// How long each node may take to start, and then the cluster to have a leader: seconds, or a text such as 500ms or 2m.
+    /// Specifies how long to wait for each node to start, and then for a leader, in seconds or as a duration such as 500ms or 2m.
     /// </summary>
     [Parameter]
     [DurationTransformation]
@@ -71,7 +71,7 @@ public sealed class StartWiberClusterCommand : ClusterCommand
     [ArgumentCompleter(typeof(WaitCompleter))]
     public TimeSpan Timeout { get; set; } = TimeSpan.FromSeconds(15);
 
-    /// <summary>Gives the cluster.</summary>
+    /// <summary>Returns the cluster.</summary>
     [Parameter]
     public SwitchParameter PassThru { get; set; }
 
@@ -80,12 +80,14 @@ public sealed class StartWiberClusterCommand : ClusterCommand
         if (Ephemeral && !string.IsNullOrEmpty(Config))
         {
             throw CommandException.InvalidArgument(
-                "-Ephemeral makes a file of its own; it does not go with -Config", "Leave one of them out.", Config);
+                "-Ephemeral cannot be used with -Config, because it creates its own configuration file",
+                "Specify only one of them.",
+                Config);
         }
 
         bool isChosenHere = Nodes is not null && !Ephemeral && string.IsNullOrEmpty(Config);
         ClusterTarget target = isChosenHere ? FindTarget(connected: null, CurrentFolder) : Target;
-        string description = Ephemeral ? $"{Nodes ?? NodesDefault} nodes that end with this session" : $"cluster of {target}";
+        string description = Ephemeral ? $"ephemeral cluster of {Nodes ?? NodesDefault} nodes" : $"cluster of {target}";
         if (!ShouldProcess(description, "Start"))
         {
             return;
@@ -107,8 +109,8 @@ public sealed class StartWiberClusterCommand : ClusterCommand
         if (Nodes is { } count && count != config.Nodes.Count)
         {
             throw CommandException.InvalidArgument(
-                $"{config.FilePath} names {config.Nodes.Count} nodes, not {count}",
-                "Leave -Nodes out; Add-WiberNode and Remove-WiberNode change a cluster that runs.",
+                $"{config.FilePath} defines {config.Nodes.Count} nodes, but -Nodes is {count}",
+                "Omit -Nodes. To resize a running cluster, use Add-WiberNode or Remove-WiberNode.",
                 count);
         }
 
@@ -116,7 +118,7 @@ public sealed class StartWiberClusterCommand : ClusterCommand
         {
             throw CommandException.InvalidArgument(
                 $"{config.FilePath} has no kafka_port for any node",
-                "Write a kafka_port, such as 9092, into each of its [[node]] tables and restart the nodes, or leave -Kafka out.",
+                "Add a kafka_port, such as 9092, to each [[node]] table and restart the nodes, or omit -Kafka.",
                 config.FilePath);
         }
 
@@ -136,7 +138,7 @@ public sealed class StartWiberClusterCommand : ClusterCommand
         }
 
         Session.Current = Target;
-        Detail($"{status.Leader} leads in term {status.Term}; the session is connected to {Target}");
+        Detail($"{status.Leader} is the leader in term {status.Term}; the session is connected to {Target}");
         if (PassThru)
         {
             WriteObject(WiberCluster.Of(status, connection.ConfigOrAddresses));
@@ -186,10 +188,10 @@ public sealed class StartWiberClusterCommand : ClusterCommand
                     Guard(node.Node.Id, () => throw error);
                     break;
                 case { Before: NodeRunState.Suspended }:
-                    WriteWarning($"{node.Node.Id} is suspended; Resume-WiberNode {node.Node.Id} lets it go on");
+                    WriteWarning($"{node.Node.Id} is suspended; run Resume-WiberNode {node.Node.Id} to resume it");
                     break;
                 default:
-                    Detail($"{node.Node.Id} {(node.Before == NodeRunState.Down ? "started" : "runs already")}");
+                    Detail($"{node.Node.Id} {(node.Before == NodeRunState.Down ? "started" : "is already running")}");
                     break;
             }
         }

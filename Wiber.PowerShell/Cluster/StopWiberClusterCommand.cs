@@ -9,28 +9,28 @@ namespace Wiber.PowerShell.Cluster;
 
 /// <summary>Stops all nodes of a cluster on this machine: the followers first, the leader last.</summary>
 /// <remarks>
-/// Messages stay on disk; Start-WiberCluster serves them again. A node that does not end in 10 seconds is killed, and with
-/// -Force all are killed at once; neither costs an acknowledged message. The files of a cluster that was started with
-/// -Ephemeral are deleted with all messages; without -Force it asks first.
+/// Messages remain on disk, and are available again after Start-WiberCluster. A node that does not stop within 10 seconds is killed, and
+/// -Force kills all nodes immediately. No acknowledged message is lost in either case. However, a cluster started with -Ephemeral is
+/// deleted with all its messages, after a confirmation prompt unless you specify -Force.
 /// </remarks>
 /// <example>
 /// <code>Stop-WiberCluster -Confirm:$false</code>
-/// Stops the cluster of the session, without asking.
+/// Stops the current cluster without prompting for confirmation.
 /// </example>
 /// <example>
 /// <code>Get-WiberCluster | Stop-WiberCluster -Force -PassThru</code>
-/// Kills all nodes as a power cut would, and shows the cluster.
+/// Kills all nodes to simulate a power failure, and returns the cluster.
 /// </example>
 [Cmdlet(VerbsLifecycle.Stop, "WiberCluster", SupportsShouldProcess = true, ConfirmImpact = ConfirmImpact.Medium)]
 [Alias("spwc")]
 [OutputType(typeof(WiberCluster))]
 public sealed class StopWiberClusterCommand : ClusterCommand
 {
-    /// <summary>Kills the nodes at once, as a power cut would, and does not ask whether messages may go.</summary>
+    /// <summary>Kills the nodes immediately, like a power failure, and deletes an ephemeral cluster without prompting.</summary>
     [Parameter]
     public SwitchParameter Force { get; set; }
 
-    /// <summary>Gives the cluster as it is afterwards.</summary>
+    /// <summary>Returns the stopped cluster.</summary>
     [Parameter]
     public SwitchParameter PassThru { get; set; }
 
@@ -71,7 +71,7 @@ public sealed class StopWiberClusterCommand : ClusterCommand
         string action = Force ? "Kill" : "Stop";
         return ShouldProcess(name, isEphemeral ? $"{action} and delete" : action)
             && (Force || !isEphemeral || MayLoseData(
-                $"The files of the cluster of {target} are deleted with all its messages.", "Stop the ephemeral cluster?"));
+                $"The cluster of {target} will be deleted with all its messages.", "Stop the ephemeral cluster?"));
     }
 
     private void Stop(ClusterConnection connection, ClusterConfig config)

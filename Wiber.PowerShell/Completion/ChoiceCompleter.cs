@@ -27,8 +27,8 @@ public sealed class NoCompleter() : ChoiceCompleter;
 
 /// <summary>Completes where to begin.</summary>
 public sealed class StartCompleter() : ChoiceCompleter(
-    ("Earliest", "at the first message that is still there"),
-    ("Latest", "with what is published from now on"));
+    ("Earliest", "Start with the earliest retained message"),
+    ("Latest", "Start with new messages"));
 
 /// <summary>Completes how long to wait.</summary>
 public sealed class WaitCompleter() : ChoiceCompleter(
@@ -36,14 +36,14 @@ public sealed class WaitCompleter() : ChoiceCompleter(
 
 /// <summary>Completes a time that is said as how long ago it was, or how long messages are kept.</summary>
 public sealed class AgeCompleter() : ChoiceCompleter(
-    ("10m", "10 minutes"), ("1h", "an hour"), ("12h", "12 hours"), ("1d", "a day"), ("7d", "a week"), ("30d", "30 days"));
+    ("10m", "10 minutes"), ("1h", "1 hour"), ("12h", "12 hours"), ("1d", "1 day"), ("7d", "7 days"), ("30d", "30 days"));
 
 /// <summary>Completes media types of payloads.</summary>
 public sealed class MediaTypeCompleter() : ChoiceCompleter(
-    ("application/json", "one JSON value"),
-    ("application/octet-stream", "any bytes"),
-    ("text/csv", "a table as text"),
-    ("text/html", "a page"),
-    ("text/markdown", "text with Markdown"),
-    ("text/plain", "text"),
-    ("text/xml", "XML as text"));
+    ("application/json", "A single JSON value"),
+    ("application/octet-stream", "Binary data"),
+    ("text/csv", "CSV"),
+    ("text/html", "HTML"),
+    ("text/markdown", "Markdown"),
+    ("text/plain", "Plain text"),
+    ("text/xml", "XML"));

@@ -26,16 +26,16 @@ public abstract class ClusterCommand : WiberCommand
     private string? _targetConfig;
 
     /// <summary>
-    /// The cluster's file, or addresses of its nodes, as in 'http://10.0.0.1:9101, http://10.0.0.2:9101'. Default: the cluster
-    /// that the session is connected to, else the file that WIBER_CONFIG names, else cluster.toml in the current folder. Objects
-    /// of a cluster carry it along, so that what is piped is meant for their cluster.
+    /// Specifies the cluster's configuration file, or node addresses such as 'http://10.0.0.1:9101, http://10.0.0.2:9101'. Objects from
+    /// this module have a Config property, so a piped object selects its own cluster. Default: the connected cluster, then WIBER_CONFIG,
+    /// then cluster.toml in the current directory.
     /// </summary>
     [Parameter(ValueFromPipelineByPropertyName = true)]
     [ArgumentCompleter(typeof(ConfigCompleter))]
     public string? Config { get; set; }
 
     /// <summary>
-    /// How long a request to the cluster may take with all its retries: seconds, or a text such as 500ms or 2m.
+    /// Specifies the timeout for a request to the cluster, including all retries, in seconds or as a duration such as 500ms or 2m.
     /// </summary>
     [Parameter]
     [DurationTransformation]
@@ -44,8 +44,7 @@ public abstract class ClusterCommand : WiberCommand
     public TimeSpan RequestTimeout { get; set; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// The API token to show, where the cluster wants one. Default: that of $env:WIBER_TOKEN, else what stands in the file that
-    /// $env:WIBER_TOKEN_FILE names.
+    /// Specifies the API token, if the cluster requires one. Default: $env:WIBER_TOKEN, then the file named by $env:WIBER_TOKEN_FILE.
     /// </summary>
     [Parameter]
     [ArgumentCompleter(typeof(NoCompleter))]

@@ -45,9 +45,9 @@ internal sealed class ClusterConnection : IDisposable
         new Failure(
             "NoConfig",
             ErrorCategory.InvalidOperation,
-            "Give -Config, or run it on a machine that has the cluster.toml.",
+            "Specify the path of cluster.toml with -Config, or run the command on a machine that has that file.",
             EndsPipeline: true),
-        $"the cluster at {_target} is known by address only; processes and files of its nodes are not in reach");
+        $"this command needs a cluster.toml to access node processes and files, but the cluster at {_target} is known only by address");
 
     /// <summary>The nodes whose ids match one of the patterns, in the order of the file.</summary>
     /// <exception cref="CommandException">There is none of a plain id.</exception>
@@ -130,7 +130,7 @@ internal sealed record ClusterTarget
     public static KafkaPlace ReadKafka(string text) => KafkaPlace.TryParse(text, out KafkaPlace? place, out string problem)
         ? place
         : throw CommandException.InvalidArgument(
-            problem, "Name brokers, as in broker1:9092, broker2:9092, or a file of settings of librdkafka.", text);
+            problem, "Specify a broker list, such as broker1:9092, broker2:9092, or a librdkafka properties file.", text);
 
     /// <summary>The file, or the addresses.</summary>
     public override string ToString() => _text;
@@ -144,7 +144,7 @@ internal sealed record ClusterTarget
     private static Uri ReadAddress(string text) => NodeUriTransformationAttribute.TryRead(text, out Uri? address)
         ? address!
         : throw CommandException.InvalidArgument(
-            $"\"{text}\" is not the address of a node",
-            "Addresses look as in http://10.0.0.1:9101, http://10.0.0.2:9101; a path begins with none.",
+            $"\"{text}\" is not a valid node address",
+            "Specify addresses such as http://10.0.0.1:9101, http://10.0.0.2:9101, or a file path without http:// or https://.",
             text);
 }

@@ -16,35 +16,36 @@ using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell.Diagnostics;
 
-/// <summary>Writes what is needed to find out what is wrong with a cluster into a zip file.</summary>
+/// <summary>Exports diagnostic information about a cluster to a zip file.</summary>
 /// <remarks>
-/// In it are the status of the cluster and of each node, the topics, the settings of the cluster's file without its comments,
-/// and the end of each log. No message is in it. Logs are of nodes on this machine; what cannot be had is named in about.txt.
+/// The file contains the status of the cluster and of each node, the topics, the cluster configuration without comments, and the end of
+/// each node's log. It contains no messages. Only the logs of nodes on this machine are included. Anything that could not be collected is
+/// listed in about.txt.
 /// </remarks>
 /// <example>
 /// <code>Export-WiberDiagnostic</code>
-/// Writes wiber-diagnostic-DATE.zip into the current folder.
+/// Writes wiber-diagnostic-DATE.zip to the current directory.
 /// </example>
 /// <example>
 /// <code>Export-WiberDiagnostic ./case-17.zip -LogLines 100 -Force</code>
-/// Writes a file of this name, with a hundred lines of each log.
+/// Writes the specified file, with the last 100 lines of each log.
 /// </example>
 [Cmdlet(VerbsData.Export, "WiberDiagnostic", SupportsShouldProcess = true, ConfirmImpact = ConfirmImpact.Low)]
 [OutputType(typeof(FileInfo))]
 public sealed class ExportWiberDiagnosticCommand : ClusterCommand
 {
-    /// <summary>The file. Default: wiber-diagnostic-DATE.zip in the current folder.</summary>
+    /// <summary>Specifies the file to create. Default: wiber-diagnostic-DATE.zip in the current directory.</summary>
     [Parameter(Position = 0)]
     [ValidateNotNullOrEmpty]
     [NoScriptBlock]
     public string? Path { get; set; }
 
-    /// <summary>So many of the last lines of each log.</summary>
+    /// <summary>Specifies the number of lines to include from the end of each log.</summary>
     [Parameter]
     [ValidateRange(0, 1_000_000)]
     public int LogLines { get; set; } = 10_000;
 
-    /// <summary>Replaces a file that exists.</summary>
+    /// <summary>Overwrites an existing file.</summary>
     [Parameter]
     public SwitchParameter Force { get; set; }
 
@@ -55,8 +56,8 @@ public sealed class ExportWiberDiagnosticCommand : ClusterCommand
         if (File.Exists(path) && !Force)
         {
             throw new CommandException(
-                new Failure("FileExists", ErrorCategory.ResourceExists, "Give another name, or -Force to replace it."),
-                $"{path} exists",
+                new Failure("FileExists", ErrorCategory.ResourceExists, "Specify a different path, or add -Force to overwrite the file."),
+                $"{path} already exists",
                 path);
         }
 

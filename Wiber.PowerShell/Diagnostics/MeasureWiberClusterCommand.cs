@@ -7,40 +7,39 @@ using Wiber.PowerShell.Connection;
 
 namespace Wiber.PowerShell.Diagnostics;
 
-/// <summary>Measures how fast a cluster acknowledges messages.</summary>
+/// <summary>Measures the publish throughput and latency of a cluster.</summary>
 /// <remarks>
-/// Sends messages one a request, so many at a time, to a topic that is made for it and deleted afterwards, and tells the
-/// latency of the acknowledgements: what a client sees that waits for each message. Who sends many in a request gets more
-/// through.
+/// Publishes one message per request to a temporary topic, with the specified concurrency, and reports the acknowledgement latency. This is
+/// the performance seen by a client that waits for each message. Clients that send batches achieve higher throughput.
 /// </remarks>
 /// <example>
 /// <code>Measure-WiberCluster -Count 200</code>
-/// Measures with the defaults: 100 bytes, 8 at a time.
+/// Publishes 200 messages with the default settings: 100 bytes each, 8 in flight.
 /// </example>
 /// <example>
 /// <code>1, 16 | ForEach-Object { Measure-WiberCluster -Count 200 -Concurrency $_ }</code>
-/// Compares one message at a time with 16.
+/// Compares a concurrency of 1 with a concurrency of 16.
 /// </example>
 [Cmdlet(VerbsDiagnostic.Measure, "WiberCluster", SupportsShouldProcess = true, ConfirmImpact = ConfirmImpact.Low)]
 [OutputType(typeof(WiberMeasurement))]
 public sealed class MeasureWiberClusterCommand : ClusterCommand
 {
-    /// <summary>How many messages.</summary>
+    /// <summary>Specifies the number of messages to publish.</summary>
     [Parameter]
     [ValidateRange(1, 1_000_000)]
     public int Count { get; set; } = 1_000;
 
-    /// <summary>Bytes of each payload.</summary>
+    /// <summary>Specifies the payload size in bytes.</summary>
     [Parameter]
     [ValidateRange(0, 1024 * 1024)]
     public int PayloadBytes { get; set; } = 100;
 
-    /// <summary>How many messages are on their way at a time.</summary>
+    /// <summary>Specifies the number of messages in flight at a time.</summary>
     [Parameter]
     [ValidateRange(1, 256)]
     public int Concurrency { get; set; } = 8;
 
-    /// <summary>When a message counts as acknowledged: Quorum, Leader or None.</summary>
+    /// <summary>Specifies the acknowledgement level: Quorum, Leader or None.</summary>
     [Parameter]
     public Acks Acks { get; set; } = Acks.Quorum;
 
@@ -48,7 +47,7 @@ public sealed class MeasureWiberClusterCommand : ClusterCommand
     {
         ClusterConnection connection = ConnectToLeader();
         string topic = $"wiber-measure-{Convert.ToHexString(RandomNumberGenerator.GetBytes(6)).ToLowerInvariant()}";
-        if (!ShouldProcess($"topic {topic}, deleted afterwards", $"Send {Count} messages"))
+        if (!ShouldProcess($"temporary topic {topic}", $"Send {Count} messages"))
         {
             return;
         }

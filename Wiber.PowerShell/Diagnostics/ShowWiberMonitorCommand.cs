@@ -8,18 +8,18 @@ using Wiber.PowerShell.Errors;
 
 namespace Wiber.PowerShell.Diagnostics;
 
-/// <summary>Shows the full-screen monitor of a cluster.</summary>
+/// <summary>Opens the full-screen monitor for a cluster.</summary>
 /// <remarks>
-/// Runs `wiber monitor` in this terminal and returns when it is left. Needs the cluster's file and a terminal.
-/// A cluster that ends with the session is killed and stopped without asking first.
+/// Runs `wiber monitor` in the current terminal, and returns when you quit it. Requires a terminal and the cluster's configuration file.
+/// For an ephemeral cluster, the monitor kills and stops nodes without asking for confirmation.
 /// </remarks>
 /// <example>
 /// <code>Show-WiberMonitor</code>
-/// Shows the cluster of the session.
+/// Monitors the current cluster.
 /// </example>
 /// <example>
 /// <code>Show-WiberMonitor -Config ./cluster.toml</code>
-/// Shows another one.
+/// Monitors the cluster defined by the specified file.
 /// </example>
 [Cmdlet(VerbsCommon.Show, "WiberMonitor")]
 public sealed class ShowWiberMonitorCommand : ClusterCommand
@@ -67,8 +67,8 @@ public sealed class ShowWiberMonitorCommand : ClusterCommand
         {
             throw new CommandException(
                 new Failure(
-                    "MonitorFailed", ErrorCategory.InvalidResult, "What wiber monitor said above tells why."),
-                $"wiber monitor ended with exit code {monitor.ExitCode}");
+                    "MonitorFailed", ErrorCategory.InvalidResult, "See the output of wiber monitor above for the cause."),
+                $"wiber monitor exited with code {monitor.ExitCode}");
         }
     }
 
@@ -81,7 +81,7 @@ public sealed class ShowWiberMonitorCommand : ClusterCommand
         catch (FileNotFoundException error)
         {
             throw new CommandException(
-                new Failure("ConsoleNotFound", ErrorCategory.NotInstalled, "Build it, or put it on the PATH."), error.Message);
+                new Failure("ConsoleNotFound", ErrorCategory.NotInstalled, "Build the wiber CLI, or add it to the PATH."), error.Message);
         }
     }
 }

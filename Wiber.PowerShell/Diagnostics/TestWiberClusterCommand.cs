@@ -5,25 +5,25 @@ using Wiber.PowerShell.Connection;
 
 namespace Wiber.PowerShell.Diagnostics;
 
-/// <summary>Looks whether a cluster is healthy, and tells what it found and what to do.</summary>
+/// <summary>Checks the health of a cluster, and suggests fixes for any problems.</summary>
 /// <remarks>
-/// Looks at leader, nodes, how many may still fail, members, lag, clocks, versions, and whether nodes agree on their content. Gives a finding a
-/// check, and one a node where something is wrong. With -Quiet only whether all is well.
+/// Checks the leader, nodes, fault tolerance, membership, lag, clocks, versions and replica consistency. Returns one finding per check, and
+/// one for each node that has a problem. With -Quiet, returns only a Boolean value.
 /// </remarks>
 /// <example>
 /// <code>Test-WiberCluster</code>
-/// Shows what was found.
+/// Shows all findings.
 /// </example>
 /// <example>
 /// <code>if (-not (Test-WiberCluster -Quiet)) { Test-WiberCluster | Where-Object Severity -ne Ok }</code>
-/// Shows only what is wrong.
+/// Shows only warnings and errors.
 /// </example>
 [Cmdlet(VerbsDiagnostic.Test, "WiberCluster")]
 [Alias("twc")]
 [OutputType(typeof(WiberFinding), typeof(bool))]
 public sealed class TestWiberClusterCommand : ClusterCommand
 {
-    /// <summary>Gives true if nothing is wrong, else false.</summary>
+    /// <summary>Returns $true if there are no warnings or errors, and $false otherwise.</summary>
     [Parameter]
     public SwitchParameter Quiet { get; set; }
 
@@ -52,7 +52,7 @@ internal sealed class ModuleAdvice : IClusterAdvice
 
     public string AddNode => "Add-WiberNode";
 
-    public string KeepEvidence => "Export-WiberDiagnostic keeps what is needed to find out why.";
+    public string KeepEvidence => "Run Export-WiberDiagnostic to save the information needed to investigate.";
 
     public string ShowTime => "Get-WiberTime";
 

@@ -14,119 +14,123 @@ namespace Wiber.PowerShell.Errors;
 /// </summary>
 internal static class FailureCatalog
 {
-    private const string Look = "Test-WiberCluster says what is wrong; Start-WiberCluster starts nodes that are down.";
+    private const string Look = "Run Test-WiberCluster to diagnose the problem, or Start-WiberCluster to start nodes that are down.";
 
     private static readonly Dictionary<string, Failure> ByCode = new(StringComparer.Ordinal)
     {
         [WiberErrorCodes.Unreachable] = new(
-            "Unreachable", ErrorCategory.ConnectionError, $"No node answered. {Look}", EndsPipeline: true),
+            "Unreachable", ErrorCategory.ConnectionError, $"No node responded. {Look}", EndsPipeline: true),
         [WiberErrorCodes.NeedsWiber] = new(
             "NeedsWiber",
             ErrorCategory.NotImplemented,
-            "Connect-WiberCluster -Uri, or -Config, means a cluster of Wiber's nodes."),
+            "This feature requires a Wiber cluster. Select one with Connect-WiberCluster -Uri, or with -Config."),
         [WiberErrorCodes.KafkaUnreachable] = new(
             "Unreachable",
             ErrorCategory.ConnectionError,
-            "Check the brokers of Connect-WiberCluster -Kafka, and whether they want -Tls or -Credential.",
+            "Check the broker list in Connect-WiberCluster -Kafka, and whether the brokers require -Tls or -Credential.",
             EndsPipeline: true),
         [WiberErrorCodes.KafkaLogin] = new(
             "Unauthorized",
             ErrorCategory.AuthenticationError,
-            "Give another Connect-WiberCluster -Credential, or another 'sasl.mechanism' with -Setting.",
+            "Check the -Credential passed to Connect-WiberCluster, or set a different 'sasl.mechanism' with -Setting.",
             EndsPipeline: true),
         [WiberErrorCodes.KafkaTls] = new(
             "Untrusted",
             ErrorCategory.SecurityError,
-            "Connect-WiberCluster -Setting @{ 'ssl.ca.location' = 'ca.pem' } names who signed the brokers' certificates.",
+            "Specify the CA that signed the broker certificates: Connect-WiberCluster -Setting @{ 'ssl.ca.location' = 'ca.pem' }.",
             EndsPipeline: true),
         [WiberErrorCodes.NoLeader] = new(
             "NoLeader",
             ErrorCategory.ResourceUnavailable,
-            $"A majority of the nodes must be up to elect one. {Look}",
+            $"A majority of the nodes must be up to elect a leader. {Look}",
             EndsPipeline: true),
         [WiberErrorCodes.NotLeader] = new(
             "NoLeader",
             ErrorCategory.ResourceUnavailable,
-            $"The nodes only named others as the leader. {Look}",
+            $"Every node redirected the request to another node as the leader. {Look}",
             EndsPipeline: true),
         [WiberErrorCodes.OutcomeUnknown] = new(
             "OutcomeUnknown",
             ErrorCategory.OperationTimeout,
-            "It may or may not be done. Look before you do it again; messages with an -Id may be sent again and are stored once.",
+            "The operation may or may not have been applied. Check before you repeat it. Messages with an -Id are deduplicated, so they "
+            + "are safe to resend.",
             EndsPipeline: true),
         [WiberErrorCodes.SequenceTooOld] = new(
             "SequenceTooOld",
             ErrorCategory.InvalidOperation,
-            "It may have been stored by an earlier try. Get-WiberMessage shows whether it was."),
+            "An earlier attempt may have stored the message. Check with Get-WiberMessage."),
         [WiberErrorCodes.Overloaded] = new(
-            "Overloaded", ErrorCategory.ResourceBusy, "The node has no room now. Try again in a moment.", EndsPipeline: true),
+            "Overloaded", ErrorCategory.ResourceBusy, "The node is overloaded. Retry shortly.", EndsPipeline: true),
         [WiberErrorCodes.InvalidAnswer] = new(
             "InvalidAnswer",
             ErrorCategory.ProtocolError,
-            "Something else than a Wiber node answers at this address, or one of another version. Check -Config or -Uri.",
+            "The server at this address is not a Wiber node, or runs a different version. Check -Config or -Uri.",
             EndsPipeline: true),
         [WiberErrorCodes.Unauthorized] = new(
             "Unauthorized",
             ErrorCategory.AuthenticationError,
-            "Set $env:WIBER_TOKEN, or give -Token; `wiber token create` makes one.",
+            "Set $env:WIBER_TOKEN or specify -Token. To create a token, run `wiber token create`.",
             EndsPipeline: true),
         [WiberErrorCodes.Forbidden] = new(
-            "Forbidden", ErrorCategory.PermissionDenied, "Use a token of a stronger role: read, write, admin."),
+            "Forbidden", ErrorCategory.PermissionDenied,
+                "Use a token with a higher role. From lowest to highest, the roles are read, write and admin."),
         [WiberErrorCodes.Untrusted] = new(
             "Untrusted",
             ErrorCategory.SecurityError,
-            "[tls] in cluster.toml must name the authority that signed the node's certificate; by address WIBER_CA does.",
+            "Set [tls] in cluster.toml to the CA that signed the node's certificate. If you connect by address, set WIBER_CA instead.",
             EndsPipeline: true),
         [WiberErrorCodes.OtherCluster] = new(
             "OtherCluster",
             ErrorCategory.ResourceExists,
-            "Give this cluster other ports in its cluster.toml, or stop the other one; -Config names another cluster.",
+            "Choose different ports in cluster.toml, stop the other cluster, or select a different cluster with -Config.",
             EndsPipeline: true),
         [WiberErrorCodes.InvalidTopic] = new("InvalidTopic", ErrorCategory.InvalidArgument, $"{Capital(TopicName.Rule)}."),
         [WiberErrorCodes.UnknownTopic] = new(
             "UnknownTopic",
             ErrorCategory.ObjectNotFound,
-            "Get-WiberTopic lists the topics; New-WiberTopic makes one, and so does the first message "
-            + "unless cluster.toml says otherwise."),
+            "Run Get-WiberTopic to list the topics, or New-WiberTopic to create one. Publishing also creates a topic, unless [topics] "
+            + "auto_create is disabled in cluster.toml."),
         ["unknown_partition"] = new(
-            "UnknownPartition", ErrorCategory.ObjectNotFound, "(Get-WiberTopic NAME).Partitions shows the partitions there are."),
+            "UnknownPartition", ErrorCategory.ObjectNotFound, "Run (Get-WiberTopic NAME).Partitions to list the partitions."),
         ["unknown_message"] = new(
-            "UnknownMessage", ErrorCategory.ObjectNotFound, "Get-WiberMessage shows the messages there are, with their offsets."),
+            "UnknownMessage", ErrorCategory.ObjectNotFound, "Run Get-WiberMessage to list the messages and their offsets."),
         [WiberErrorCodes.UnknownPosition] = new(
             "UnknownPosition",
             ErrorCategory.ObjectNotFound,
-            "The cluster was founded anew since. Begin again with -From Earliest, or with -From Latest for what comes."),
+            "The cluster was recreated after this position was issued. Start again with -From Earliest, or with -From Latest for new "
+            + "messages only."),
         [WiberErrorCodes.NoAnswer] = new(
             "NoAnswer",
             ErrorCategory.OperationTimeout,
-            "Somebody must receive from the topic and answer with Send-WiberReply; -TimeoutSeconds waits longer."),
-        [WiberErrorCodes.UnknownNode] = new("UnknownNode", ErrorCategory.ObjectNotFound, "Get-WiberNode lists the nodes."),
+            "Make sure that a consumer of the topic replies with Send-WiberReply, or increase -TimeoutSeconds."),
+        [WiberErrorCodes.UnknownNode] = new("UnknownNode", ErrorCategory.ObjectNotFound, "Run Get-WiberNode to list the nodes."),
         [WiberErrorCodes.LocalOnly] = new(
-            "LocalOnly", ErrorCategory.PermissionDenied, "Run it on the machine that the node runs on."),
+            "LocalOnly", ErrorCategory.PermissionDenied, "Run the command on the node's own machine."),
         [WiberErrorCodes.UnknownGroup] = new(
             "UnknownGroup",
             ErrorCategory.ObjectNotFound,
-            "Get-WiberConsumerGroup lists the groups; the first member that joins makes one."),
+            "Run Get-WiberConsumerGroup to list the groups. A group is created when its first member joins."),
         [WiberErrorCodes.UnknownMember] = new(
             "UnknownMember",
             ErrorCategory.ObjectNotFound,
-            "The group gave the member up, for it was silent too long. Receive again."),
+            "The member's session expired because it sent no heartbeat in time. Run the command again to rejoin the group."),
         [WiberErrorCodes.MemberReplaced] = new(
             "MemberReplaced",
             ErrorCategory.ResourceExists,
-            "Another consumer joined under this -Member name. Give each its own, or leave it out.",
+            "Another consumer joined with the same -Member name. Give each consumer a unique name, or omit -Member.",
             EndsPipeline: true),
         ["group_active"] = new(
             "GroupActive",
             ErrorCategory.ResourceBusy,
-            "End the group's consumers first; (Get-WiberConsumerGroup NAME).Members names them."),
+            "Stop the group's consumers first. (Get-WiberConsumerGroup NAME).Members lists them."),
         ["topic_exists"] = new(
-            "TopicExists", ErrorCategory.ResourceExists, "It has other settings. Set-WiberTopic changes them."),
+            "TopicExists", ErrorCategory.ResourceExists, "The topic exists with different settings. Use Set-WiberTopic to change them."),
         ["too_large"] = new(
-            "TooLarge", ErrorCategory.LimitsExceeded, "Send less, or raise the topic's -MessageBytesMax (up to 1 MiB)."),
-        ["already_member"] = new("AlreadyMember", ErrorCategory.ResourceExists, "Get-WiberNode lists the nodes."),
+            "TooLarge", ErrorCategory.LimitsExceeded,
+                "Send a smaller message, or raise the limit with Set-WiberTopic -MessageBytesMax (up to 1 MiB)."),
+        ["already_member"] = new("AlreadyMember", ErrorCategory.ResourceExists, "Run Get-WiberNode to list the nodes."),
         [WiberErrorCodes.ChangeInProgress] = new(
-            "ChangeInProgress", ErrorCategory.ResourceBusy, "One node is added or removed at a time. Try again in a moment."),
+            "ChangeInProgress", ErrorCategory.ResourceBusy, "Only one node can be added or removed at a time. Retry shortly."),
         ["would_lose_quorum"] = new(
             "WouldLoseQuorum",
             ErrorCategory.InvalidOperation,
@@ -142,31 +146,31 @@ internal static class FailureCatalog
         SecurityFileException => new Failure(
             "SecurityFile",
             ErrorCategory.SecurityError,
-            "docs/guides/security.md says which files the certificates and tokens are in, and who may read them.",
+            "See docs/guides/security.md for the locations and permissions of certificate and token files.",
             EndsPipeline: true),
         ClusterConfigException => new Failure(
             "InvalidConfig",
             ErrorCategory.InvalidData,
-            "Start-WiberCluster -Nodes 3 writes a cluster.toml to begin with; -Config or WIBER_CONFIG names one elsewhere; "
-            + "Connect-WiberCluster -Uri goes without.",
+            "Create a cluster.toml with Start-WiberCluster -Nodes 3, or specify an existing one with -Config or WIBER_CONFIG. To connect "
+            + "without a file, use Connect-WiberCluster -Uri.",
             EndsPipeline: true),
         NodeStartException => new Failure(
             "NodeStartFailed",
             ErrorCategory.OpenError,
-            "The message is what the node said; Get-WiberLog shows what it wrote before."),
-        MemberChangeException => new Failure("InvalidNode", ErrorCategory.InvalidArgument, "Get-WiberNode lists the nodes."),
+            "The error message is the node's own output. Run Get-WiberLog to see what it logged before."),
+        MemberChangeException => new Failure("InvalidNode", ErrorCategory.InvalidArgument, "Run Get-WiberNode to list the nodes."),
         TimeoutException => new Failure("Timeout", ErrorCategory.OperationTimeout, Look),
         FileNotFoundException { FileName: "wiber-node" or "wiber-node.exe" } => new Failure(
-            "NodeExecutableNotFound", ErrorCategory.NotInstalled, "WIBER_NODE may name the executable.", EndsPipeline: true),
+            "NodeExecutableNotFound", ErrorCategory.NotInstalled, "Set WIBER_NODE to the path of wiber-node.", EndsPipeline: true),
         FileNotFoundException or DirectoryNotFoundException => new Failure(
             "FileNotFound", ErrorCategory.ObjectNotFound, "Check the path."),
         UnauthorizedAccessException => new Failure(
-            "AccessDenied", ErrorCategory.PermissionDenied, "Check whose file it is, and who you are."),
+            "AccessDenied", ErrorCategory.PermissionDenied, "Check that the current user has permission to access the file."),
         DamagedBatchException => new Failure(
-            "DamagedAnswer", ErrorCategory.ReadError, "An answer was damaged on its way. Read it again.", EndsPipeline: true),
+            "DamagedAnswer", ErrorCategory.ReadError, "A response was corrupted in transit. Retry the read.", EndsPipeline: true),
         BackupException => new Failure(
-            "BackupFailed", ErrorCategory.InvalidData, "The message names the file and the place; nothing was changed."),
-        IOException => new Failure("IOError", ErrorCategory.WriteError, "Check the path and the space on its disk."),
+            "BackupFailed", ErrorCategory.InvalidData, "Check the file and position in the error message. Nothing was changed."),
+        IOException => new Failure("IOError", ErrorCategory.WriteError, "Check the path and the free disk space."),
         _ => null,
     };
 
@@ -182,7 +186,7 @@ internal static class FailureCatalog
             413 => ErrorCategory.LimitsExceeded,
             _ => ErrorCategory.InvalidResult,
         },
-        "The message is the node's own.");
+        "The node rejected the request. See the error message for the reason.");
 
     private static string PascalCase(string code) =>
         string.Concat(code.Split('_', StringSplitOptions.RemoveEmptyEntries).Select(Capital));
@@ -216,8 +220,8 @@ public sealed class CommandException : Exception
     /// <param name="id">The id that was given.</param>
     /// <param name="known">The ids there are.</param>
     internal static CommandException UnknownNode(string id, IEnumerable<string> known) => new(
-        new Failure("UnknownNode", ErrorCategory.ObjectNotFound, "Get-WiberNode lists the nodes."),
-        $"there is no node \"{id}\"; the nodes are {string.Join(", ", known)}",
+        new Failure("UnknownNode", ErrorCategory.ObjectNotFound, "Run Get-WiberNode to list the nodes."),
+        $"node \"{id}\" does not exist; the nodes are {string.Join(", ", known)}",
         id);
 
     /// <summary>An argument cannot be used, or not together with another one.</summary>

@@ -8,25 +8,25 @@ using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell.Groups;
 
-/// <summary>Shows consumer groups: their members, how far they are, and how much they have before them.</summary>
-/// <remarks>A name that does not exist is an error; a pattern that matches nothing is not.</remarks>
+/// <summary>Gets consumer groups with their members, committed offsets and lag.</summary>
+/// <remarks>A name that does not exist causes an error. A wildcard pattern that matches nothing does not.</remarks>
 /// <example>
 /// <code>Get-WiberConsumerGroup</code>
 /// Lists the groups.
 /// </example>
 /// <example>
 /// <code>(Get-WiberConsumerGroup billing).Partitions</code>
-/// Shows how far a group is in each partition, and who consumes it.
+/// Shows the offset of a group in each partition, and the member that the partition is assigned to.
 /// </example>
 /// <example>
 /// <code>Get-WiberConsumerGroup | Where-Object Lag -gt 1000</code>
-/// Finds groups that are behind.
+/// Finds groups with a lag of more than 1,000 messages.
 /// </example>
 [Cmdlet(VerbsCommon.Get, "WiberConsumerGroup")]
 [OutputType(typeof(WiberConsumerGroup))]
 public sealed class GetWiberConsumerGroupCommand : ClusterCommand
 {
-    /// <summary>Names of the groups; with wildcards, all that match. Default: all.</summary>
+    /// <summary>Specifies the group names. Wildcards are permitted. Default: all groups.</summary>
     [Parameter(Position = 0, ValueFromPipeline = true, ValueFromPipelineByPropertyName = true)]
     [Alias("Name")]
     [ArgumentCompleter(typeof(GroupCompleter))]
@@ -62,20 +62,20 @@ public sealed class GetWiberConsumerGroupCommand : ClusterCommand
     }
 }
 
-/// <summary>Forgets consumer groups and where they are.</summary>
-/// <remarks>Only while the group has no members. A group of the same name begins anew.</remarks>
+/// <summary>Deletes consumer groups and their committed offsets.</summary>
+/// <remarks>The group must have no members. A new group with the same name starts without committed offsets.</remarks>
 /// <example>
 /// <code>Remove-WiberConsumerGroup audit -Confirm:$false</code>
-/// Forgets a group without asking.
+/// Deletes a group without prompting for confirmation.
 /// </example>
 /// <example>
 /// <code>Get-WiberConsumerGroup | Where-Object State -eq Empty | Remove-WiberConsumerGroup -WhatIf</code>
-/// Shows which groups would be forgotten.
+/// Shows which groups would be deleted.
 /// </example>
 [Cmdlet(VerbsCommon.Remove, "WiberConsumerGroup", SupportsShouldProcess = true, ConfirmImpact = ConfirmImpact.High)]
 public sealed class RemoveWiberConsumerGroupCommand : ClusterCommand
 {
-    /// <summary>Names of the groups.</summary>
+    /// <summary>Specifies the group names.</summary>
     [Parameter(Mandatory = true, Position = 0, ValueFromPipeline = true, ValueFromPipelineByPropertyName = true)]
     [Alias("Name")]
     [ArgumentCompleter(typeof(GroupCompleter))]
@@ -89,7 +89,7 @@ public sealed class RemoveWiberConsumerGroupCommand : ClusterCommand
         {
             Guard(name, () =>
             {
-                if (ShouldProcess($"group {name} with its offsets, cluster of {connection.ConfigOrAddresses}", "Forget"))
+                if (ShouldProcess($"group {name} with its offsets, cluster of {connection.ConfigOrAddresses}", "Delete"))
                 {
                     Await(token => connection.Client.DeleteGroupAsync(name, token));
                 }
@@ -98,18 +98,18 @@ public sealed class RemoveWiberConsumerGroupCommand : ClusterCommand
     }
 }
 
-/// <summary>Sets where a consumer group goes on in a topic.</summary>
+/// <summary>Resets the offsets of a consumer group in a topic.</summary>
 /// <remarks>
-/// Only while the group has no members. Further back it gets messages again; further on it never gets those in between. Returns
-/// when it is committed.
+/// The group must have no members. Moving the offsets back redelivers messages, and moving them forward skips messages. The cmdlet returns
+/// when the change is committed.
 /// </remarks>
 /// <example>
 /// <code>Reset-WiberConsumerGroup billing -Topic orders -To Earliest -Confirm:$false</code>
-/// Lets a group begin anew.
+/// Makes a group consume the topic again from the start.
 /// </example>
 /// <example>
 /// <code>Reset-WiberConsumerGroup billing -Topic orders -Since 2h -Confirm:$false -PassThru</code>
-/// Lets it go on with what is two hours old, and shows it.
+/// Makes a group resume with the messages of the last two hours, and returns the group.
 /// </example>
 [Cmdlet(
     VerbsCommon.Reset,
@@ -123,37 +123,37 @@ public sealed class ResetWiberConsumerGroupCommand : ClusterCommand
     private const string ToPlace = "Place";
     private const string ToTime = "Time";
 
-    /// <summary>The group.</summary>
+    /// <summary>Specifies the group.</summary>
     [Parameter(Mandatory = true, Position = 0, ValueFromPipeline = true, ValueFromPipelineByPropertyName = true)]
     [Alias("Name")]
     [ArgumentCompleter(typeof(GroupCompleter))]
     [ValidateNotNullOrEmpty]
     public string Group { get; set; } = "";
 
-    /// <summary>The topic.</summary>
+    /// <summary>Specifies the topic.</summary>
     [Parameter(Mandatory = true, Position = 1, ValueFromPipelineByPropertyName = true)]
     [ArgumentCompleter(typeof(TopicCompleter))]
     [ValidateNotNullOrEmpty]
     public string Topic { get; set; } = "";
 
-    /// <summary>One partition. Default: all of the topic.</summary>
+    /// <summary>Specifies a single partition to reset. Default: all partitions of the topic.</summary>
     [Parameter]
     [ValidateRange(0, int.MaxValue)]
     public int? Partition { get; set; }
 
-    /// <summary>Where it goes on: Earliest, Latest, or an offset.</summary>
+    /// <summary>Specifies the new position: Earliest, Latest or an offset.</summary>
     [Parameter(Mandatory = true, ParameterSetName = ToPlace, ValueFromPipelineByPropertyName = true)]
     [ArgumentCompleter(typeof(StartCompleter))]
     [ValidatePattern(@"^(?i:earliest|latest|\d{1,18})$")]
     public string? To { get; set; }
 
-    /// <summary>Where it goes on: the first message of this time or later. A time, or how long ago, such as 90s or 2h.</summary>
+    /// <summary>Resets the group to the first message at or after this time. Specify a timestamp, or an age such as 90s or 2h.</summary>
     [Parameter(Mandatory = true, ParameterSetName = ToTime)]
     [InstantTransformation]
     [ArgumentCompleter(typeof(AgeCompleter))]
     public DateTimeOffset? Since { get; set; }
 
-    /// <summary>Gives the group as it is afterwards.</summary>
+    /// <summary>Returns the updated group.</summary>
     [Parameter]
     public SwitchParameter PassThru { get; set; }
 

@@ -13,45 +13,47 @@ using Wiber.PowerShell.Pipeline;
 
 namespace Wiber.PowerShell.Logs;
 
-/// <summary>Shows the logs of nodes on this machine, or follows them.</summary>
+/// <summary>Gets or follows the logs of nodes on this machine.</summary>
 /// <remarks>
-/// Works whether the node runs or not. Following goes on when the node starts a new file; lines of several nodes come as they are
-/// written.
+/// The nodes do not have to be running. With -Wait, the cmdlet continues across log rotation, and returns the lines of several nodes in the
+/// order they are written.
 /// </remarks>
 /// <example>
 /// <code>Get-WiberLog n1 -Tail 20</code>
-/// Shows the last 20 lines of a node.
+/// Gets the last 20 lines of a node's log.
 /// </example>
 /// <example>
 /// <code>Get-WiberLog | Where-Object Text -like '*LEADER*' | Sort-Object Timestamp</code>
-/// Shows who led when.
+/// Shows the history of leader changes.
 /// </example>
 /// <example>
 /// <code>Get-WiberLog -Tail 0 -Wait -Timeout 1 | Where-Object Level -in WRN, ERR, CRT</code>
-/// Follows all logs until nothing was written for a second.
+/// Follows all logs for warnings and errors, until nothing has been written for one second.
 /// </example>
 [Cmdlet(VerbsCommon.Get, "WiberLog")]
 [OutputType(typeof(WiberLogLine))]
 public sealed class GetWiberLogCommand : ClusterCommand
 {
-    /// <summary>Ids of the nodes; with wildcards, all that match. Default: all.</summary>
+    /// <summary>Specifies the node IDs. Wildcards are permitted. Default: all nodes.</summary>
     [Parameter(Position = 0, ValueFromPipeline = true, ValueFromPipelineByPropertyName = true)]
     [Alias("Name", "Node")]
     [ArgumentCompleter(typeof(NodeCompleter))]
     public string[]? Id { get; set; }
 
-    /// <summary>Begins with so many of the last lines of each node. Default: 50.</summary>
+    /// <summary>Specifies the number of lines to get from the end of each log. Default: 50.</summary>
     [Parameter]
     [Alias("Last")]
     [ValidateRange(0, long.MaxValue)]
     public long Tail { get; set; } = 50;
 
-    /// <summary>Goes on with new lines as they come.</summary>
+    /// <summary>Waits for new lines and returns them as they are written.</summary>
     [Parameter]
     [Alias("Follow")]
     public SwitchParameter Wait { get; set; }
 
-    /// <summary>With -Wait: ends when nothing came for so long: seconds, or a text such as 500ms or 2m.</summary>
+    /// <summary>
+    /// With -Wait, stops when no line has been written for this long. Specify seconds, or a duration such as 500ms or 2m.
+    /// </summary>
     [Parameter]
     [DurationTransformation]
     [ValidateDuration(0, 86_400_000)]
@@ -91,8 +93,8 @@ public sealed class GetWiberLogCommand : ClusterCommand
         catch (Exception error) when (error is FileNotFoundException or DirectoryNotFoundException)
         {
             throw new CommandException(
-                new Failure("NoLog", ErrorCategory.ObjectNotFound, $"Start-WiberNode {node.Id} starts the node."),
-                $"{node.Id} has no log yet: there is no {NodeFiles.ConsoleLog(node.DataDirectory)}",
+                new Failure("NoLog", ErrorCategory.ObjectNotFound, $"Run Start-WiberNode {node.Id} to start the node."),
+                $"{node.Id} has no log yet: {NodeFiles.ConsoleLog(node.DataDirectory)} does not exist",
                 node.Id,
                 error);
         }

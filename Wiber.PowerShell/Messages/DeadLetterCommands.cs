@@ -7,18 +7,18 @@ using Wiber.PowerShell.Errors;
 
 namespace Wiber.PowerShell.Messages;
 
-/// <summary>Finds messages that groups gave up after their last attempt.</summary>
+/// <summary>Gets messages that were dead-lettered after their last failed attempt.</summary>
 /// <remarks>
-/// They are in a topic of their own, by default the name of the topic that they came from and .dead, as they were, with the reason and
-/// where they came from. Restore-WiberDeadLetter sends them back.
+/// Dead letters are stored in a separate topic, by default the name of the original topic followed by .dead. Each contains the original
+/// message, the failure reason and the original position. Use Restore-WiberDeadLetter to republish them.
 /// </remarks>
 /// <example>
 /// <code>Get-WiberDeadLetter orders.dead</code>
-/// Shows what was given up of the topic orders, and why.
+/// Shows the dead letters of the topic orders, with their failure reasons.
 /// </example>
 /// <example>
 /// <code>Get-WiberDeadLetter orders.dead | Group-Object Reason</code>
-/// Counts by reason.
+/// Counts the dead letters by failure reason.
 /// </example>
 [Cmdlet(VerbsCommon.Get, "WiberDeadLetter")]
 [OutputType(typeof(WiberDeadLetter))]
@@ -38,30 +38,30 @@ public sealed class GetWiberDeadLetterCommand : MessageReadCommand
     });
 }
 
-/// <summary>Sends messages that a group gave up back to where they came from.</summary>
+/// <summary>Republishes dead letters to their original topic.</summary>
 /// <remarks>
-/// The group that gave a message up gets it again, behind what is in the topic by then; other groups pass over it. It is taken out of the
-/// dead letters. If it fails half way, do it again: each message is stored once.
+/// Each message is appended to its original topic and removed from the dead-letter topic. Only the group that dead-lettered it receives it
+/// again; other groups skip it. If the cmdlet fails partway, run it again: messages are deduplicated.
 /// </remarks>
 /// <example>
 /// <code>Get-WiberDeadLetter orders.dead | Restore-WiberDeadLetter</code>
-/// Sends all of them back.
+/// Republishes all dead letters.
 /// </example>
 /// <example>
 /// <code>Get-WiberDeadLetter orders.dead | Where-Object Reason -Match 'no price' | Restore-WiberDeadLetter -WhatIf</code>
-/// Shows which ones would be sent back.
+/// Shows which dead letters would be republished.
 /// </example>
 [Cmdlet(VerbsData.Restore, "WiberDeadLetter", SupportsShouldProcess = true)]
 [OutputType(typeof(WiberSendResult))]
 public sealed class RestoreWiberDeadLetterCommand : ClusterCommand
 {
-    /// <summary>What Get-WiberDeadLetter found, also as it comes from a job or a file.</summary>
+    /// <summary>Specifies dead letters from Get-WiberDeadLetter. Objects deserialized from a job or a file are also accepted.</summary>
     [Parameter(Mandatory = true, Position = 0, ValueFromPipeline = true)]
     [ValidateNotNull]
     [ArgumentCompleter(typeof(NoCompleter))]
     public WiberMessage[] InputObject { get; set; } = [];
 
-    /// <summary>Gives where each message is now.</summary>
+    /// <summary>Returns the new position of each message.</summary>
     [Parameter]
     public SwitchParameter PassThru { get; set; }
 
@@ -77,9 +77,10 @@ public sealed class RestoreWiberDeadLetterCommand : ClusterCommand
     {
         ClusterConnection connection = Connect();
         DeadLetter letter = DeadLetter.Find(each.Stored) ?? throw CommandException.InvalidArgument(
-            $"{each.Topic}[{each.Partition}]@{each.Offset} is no dead letter", "Get-WiberDeadLetter finds those.", each);
+            $"{each.Topic}[{each.Partition}]@{each.Offset} is not a dead letter", "Pass the output of Get-WiberDeadLetter.", each);
         if (!ShouldProcess(
-            $"message {each.Topic}[{each.Partition}]@{each.Offset} to {letter.Topic}, cluster of {connection.ConfigOrAddresses}", "Send back"))
+            $"message {each.Topic}[{each.Partition}]@{each.Offset} to {letter.Topic}, cluster of {connection.ConfigOrAddresses}",
+            "Republish"))
         {
             return;
         }
@@ -88,8 +89,8 @@ public sealed class RestoreWiberDeadLetterCommand : ClusterCommand
         if (!sent.IsRemoved)
         {
             WriteWarning(
-                $"{each.Topic}[{each.Partition}]@{each.Offset} was sent back and is still there as well: "
-                + "it takes the token of an admin to delete it, or too many messages are deleted");
+                $"{each.Topic}[{each.Partition}]@{each.Offset} was republished but not removed from the dead-letter topic; "
+                + "removal requires an admin token, and fails if too many individual messages have already been deleted");
         }
 
         if (PassThru)

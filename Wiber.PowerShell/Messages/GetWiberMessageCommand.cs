@@ -9,35 +9,37 @@ using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell.Messages;
 
-/// <summary>Finds messages in the history of a topic.</summary>
+/// <summary>Searches the messages stored in a topic.</summary>
 /// <remarks>
-/// Reads from the first message to the last one there is when reading begins, or the last so many; what does not match is left
-/// out by the nodes. Everything that is given must hold. Messages come as they are found; Select-Object -First ends the search.
+/// Reads from the first message to the end of the topic as of the start of the search, or only the last messages with -Last. The nodes
+/// apply the filters, and a message must match all of them. Messages are returned as they are found, so Select-Object -First stops the
+/// search early.
 /// </remarks>
 /// <example>
 /// <code>Get-WiberMessage chat -Last 10</code>
-/// Shows the last ten messages.
+/// Gets the last ten messages.
 /// </example>
 /// <example>
 /// <code>Get-WiberMessage orders -Since 2h -Sender ana -Text refund</code>
-/// Finds messages by time, sender and a text in them.
+/// Finds messages by time, sender and payload text.
 /// </example>
 /// <example>
 /// <code>Get-WiberMessage orders -Headers @{ source = 'web' } -AsJson | ForEach-Object { $_.Payload.Total }</code>
-/// Gives a number out of the messages with a header.
+/// Gets a property from the JSON payload of each message that has the specified header.
 /// </example>
 [Cmdlet(VerbsCommon.Get, "WiberMessage")]
 [Alias("gwm")]
 [OutputType(typeof(WiberMessage))]
 public sealed class GetWiberMessageCommand : MessageReadCommand
 {
-    /// <summary>Only so many of the last messages that match.</summary>
+    /// <summary>Gets only this many of the most recent matching messages.</summary>
     [Parameter]
     [ValidateRange(1, int.MaxValue)]
     public int? Last { get; set; }
 
     /// <summary>
-    /// Only the message at this offset of -Partition, by default partition 0. Not with anything else to search by.
+    /// Gets only the message at this offset of -Partition, or of partition 0 if you omit -Partition. Cannot be combined with other search
+    /// parameters.
     /// </summary>
     [Parameter]
     [ValidateRange(0, long.MaxValue)]
@@ -55,13 +57,13 @@ public sealed class GetWiberMessageCommand : MessageReadCommand
         if (Last is not null && (From is not null || Since is not null))
         {
             throw CommandException.InvalidArgument(
-                "-Last counts from the end; it does not go with -From or -Since", "Give one of them.", Last);
+                "-Last cannot be used with -From or -Since, because it counts from the end", "Specify only one of them.", Last);
         }
 
         if (Offset is not null && Search.FirstOrDefault(IsGiven) is { } other)
         {
             throw CommandException.InvalidArgument(
-                $"-Offset names one message; it does not go with -{other}", "Give one of them.", Offset);
+                $"-Offset cannot be used with -{other}, because it selects a single message", "Specify only one of them.", Offset);
         }
     }
 
@@ -93,90 +95,93 @@ public sealed class GetWiberMessageCommand : MessageReadCommand
             cancellationToken: cancellationToken).ConfigureAwait(false);
         return answer.Messages is [var found] && found.Offset == offset
             ? found
-            : throw new WiberApiException("unknown_message", 404, $"there is no message {Topic}[{Partition ?? 0}]@{offset}");
+            : throw new WiberApiException("unknown_message", 404, $"message {Topic}[{Partition ?? 0}]@{offset} does not exist");
     }
 }
 
 /// <summary>A cmdlet that reads a topic.</summary>
 public abstract class MessageReadCommand : ClusterCommand
 {
-    /// <summary>The topic.</summary>
+    /// <summary>Specifies the topic to read.</summary>
     [Parameter(Mandatory = true, Position = 0, ValueFromPipeline = true, ValueFromPipelineByPropertyName = true)]
     [ArgumentCompleter(typeof(TopicCompleter))]
     [ValidateNotNullOrEmpty]
     public string Topic { get; set; } = "";
 
     /// <summary>
-    /// Where to begin: Earliest, Latest, or an offset (of -Partition, where there are several). A group begins there only where
-    /// it has committed nothing yet; Reset-WiberConsumerGroup sets it elsewhere. Default: Earliest, or Latest with -Wait alone.
+    /// Specifies where to start: Earliest, Latest or an offset. An offset requires -Partition if the topic has several partitions. A group
+    /// starts here only if it has no committed offset; use Reset-WiberConsumerGroup to move it. Default: Earliest, or Latest with -Wait and
+    /// no group.
     /// </summary>
     [Parameter]
     [FetchStartTransformation]
     [ArgumentCompleter(typeof(StartCompleter))]
     public FetchStart? From { get; set; }
 
-    /// <summary>Begins with the first message of this time or later: a time, or how long ago, such as 90s or 2h.</summary>
+    /// <summary>Starts with the first message at or after this time. Specify a timestamp, or an age such as 90s or 2h.</summary>
     [Parameter]
     [InstantTransformation]
     [ArgumentCompleter(typeof(AgeCompleter))]
     public DateTimeOffset? Since { get; set; }
 
-    /// <summary>Only messages before this time: a time, or how long ago, such as 90s or 2h.</summary>
+    /// <summary>Gets only messages before this time. Specify a timestamp, or an age such as 90s or 2h.</summary>
     [Parameter]
     [InstantTransformation]
     [ArgumentCompleter(typeof(AgeCompleter))]
     public DateTimeOffset? Until { get; set; }
 
-    /// <summary>Only this partition. Default: all, in the order in which messages were stored.</summary>
+    /// <summary>Reads only this partition. Default: all partitions, in the order in which messages were stored.</summary>
     [Parameter]
     [ValidateRange(0, int.MaxValue)]
     public int? Partition { get; set; }
 
-    /// <summary>Only messages of this sender.</summary>
+    /// <summary>Gets only messages from this sender.</summary>
     [Parameter]
     [NoScriptBlock]
     [ArgumentCompleter(typeof(SenderCompleter))]
     public string? Sender { get; set; }
 
-    /// <summary>Only messages for this recipient.</summary>
+    /// <summary>Gets only messages for this recipient.</summary>
     [Parameter]
     [NoScriptBlock]
     [ArgumentCompleter(typeof(RecipientCompleter))]
     public string? Recipient { get; set; }
 
-    /// <summary>Only messages with this key: a text, or bytes.</summary>
+    /// <summary>Gets only messages with this key, which can be a string or a byte array.</summary>
     [Parameter]
     [NoScriptBlock]
     [ArgumentCompleter(typeof(KeyCompleter))]
     public object? Key { get; set; }
 
-    /// <summary>Only the message with this id.</summary>
+    /// <summary>Gets only the message with this ID.</summary>
     [Parameter]
     [NoScriptBlock]
     [ArgumentCompleter(typeof(NoCompleter))]
     public string? Id { get; set; }
 
-    /// <summary>Only messages with these headers.</summary>
+    /// <summary>Gets only messages that have these headers.</summary>
     [Parameter]
     [Alias("Header")]
     [ArgumentCompleter(typeof(NoCompleter))]
     public IDictionary? Headers { get; set; }
 
-    /// <summary>Only messages with this text in them; the case of A to Z does not matter.</summary>
+    /// <summary>Gets only messages that contain this text. The comparison is case-insensitive for the letters A to Z.</summary>
     [Parameter]
     [NoScriptBlock]
     [ArgumentCompleter(typeof(NoCompleter))]
     public string? Text { get; set; }
 
     /// <summary>
-    /// How much of what was acknowledged must be seen: Local (what the node has that answers, the leader if there is one),
-    /// Leader, or Linearizable (everything, whoever answers). Only for reading what is there: not with -Wait, -Timeout or -Group.
+    /// Specifies the read consistency. Local reads the state of the responding node, which is the leader if there is one. Leader reads the
+    /// state of the leader. Linearizable includes everything acknowledged before the read, on any node. Applies only to a one-time read,
+    /// and cannot be used with -Wait, -Timeout or -Group.
     /// </summary>
     [Parameter]
     public ReadConsistency Consistency { get; set; } = ReadConsistency.Local;
 
     /// <summary>
-    /// Gives payloads of JSON as objects, and not as text: custom objects, or a table where a name cannot be that of a property.
+    /// Returns JSON payloads as objects instead of strings. A JSON object becomes a custom object, or a hashtable if one of its names is
+    /// not a valid property name.
     /// </summary>
     [Parameter]
     public SwitchParameter AsJson { get; set; }
@@ -188,8 +193,8 @@ public abstract class MessageReadCommand : ClusterCommand
         if (IsGiven(nameof(Consistency)) && streaming.FirstOrDefault(IsGiven) is { } other)
         {
             throw CommandException.InvalidArgument(
-                $"-Consistency is about reading what is there: it does not go with -{other}",
-                $"Leave -Consistency out; with -{other} every message that is acknowledged comes, sooner or later.",
+                $"-Consistency applies only to a one-time read; it cannot be used with -{other}",
+                $"Omit -Consistency. With -{other}, every acknowledged message is eventually delivered.",
                 Consistency);
         }
     }

@@ -24,7 +24,8 @@ internal sealed class MessageArguments
         Scripts = [.. given.Where(each => each.Value is ScriptBlock).Select(each => each.Key)];
         if (given.FirstOrDefault(each => IsTooMany(each.Key, each.Value)) is { Key: { } name } many)
         {
-            throw CommandException.InvalidArgument($"-{name} is one value, not a list", "Give each message its own.", many.Value);
+            throw CommandException.InvalidArgument(
+                $"-{name} must be a single value, not a list", "Use a script block to set a different value for each message.", many.Value);
         }
     }
 
@@ -59,7 +60,8 @@ internal sealed class MessageArguments
         catch (RuntimeException error) when (error is not PipelineStoppedException)
         {
             throw CommandException.InvalidArgument(
-                $"-{parameter} {{{script}}} failed: {error.Message}", "$_ in it is the object of the pipeline.", input);
+                $"-{parameter} {{{script}}} failed: {error.Message}",
+                    "Check the script block. In it, $_ is the current pipeline object.", input);
         }
 
         return given switch

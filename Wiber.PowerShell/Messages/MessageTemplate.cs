@@ -27,7 +27,7 @@ internal sealed class MessageTemplate(PayloadWriter payloads, Action<string, str
         MessageRow? row = MessageRow.Of(input);
         if (row?.IsEmptyLine is true)
         {
-            warnOnce(nameof(row.IsEmptyLine), "Empty lines of a table are not sent.");
+            warnOnce(nameof(row.IsEmptyLine), "Empty table rows are not sent.");
             return null;
         }
 
@@ -64,8 +64,8 @@ internal sealed class MessageTemplate(PayloadWriter payloads, Action<string, str
         {
             warnOnce(
                 nameof(row.Rest),
-                $"Not sent: {string.Join(", ", rest)}. Of an object with a property Payload that is the message; "
-                + "-Payload { $_ } sends the whole object.");
+                $"These properties are not sent: {string.Join(", ", rest)}. If an object has a Payload property, its value is the payload. "
+                + "Use -Payload { $_ } to send the whole object.");
         }
 
         return WithPayload(parts, row.Payload);
@@ -78,7 +78,7 @@ internal sealed class MessageTemplate(PayloadWriter payloads, Action<string, str
         if (Argument.Base(value) is not IDictionary table)
         {
             return value is null ? null : throw CommandException.InvalidArgument(
-                $"\"{value}\" is no table of headers", "Headers are a table such as @{ source = 'web' }.", value);
+                $"\"{value}\" is not a hashtable of headers", "Specify headers as a hashtable, such as @{ source = 'web' }.", value);
         }
 
         if (table.Count == 0)
@@ -93,7 +93,7 @@ internal sealed class MessageTemplate(PayloadWriter payloads, Action<string, str
             if (!headers.TryAdd(name, LanguagePrimitives.ConvertTo<string>(each.Value)))
             {
                 throw CommandException.InvalidArgument(
-                    $"the headers have \"{name}\" twice", "Give each name once: 1 and '1' are the same text.", table);
+                    $"header \"{name}\" is specified more than once", "Use unique names. The keys 1 and '1' are the same name.", table);
             }
         }
 
@@ -103,8 +103,8 @@ internal sealed class MessageTemplate(PayloadWriter payloads, Action<string, str
     /// <summary>Lines of a file that were not taken apart would be sent as they are, and look like data.</summary>
     private void RequireColumns(string? onlyColumn, object? input)
     {
-        const string Help = "Import-Csv -Delimiter names the sign between columns; lines above the header must go: Get-Content FILE | "
-            + "Select-Object -Skip 1 | ConvertFrom-Csv.";
+        const string Help = "Specify the column separator with Import-Csv -Delimiter, or skip the lines above the header: Get-Content FILE "
+            + "| Select-Object -Skip 1 | ConvertFrom-Csv.";
         if (onlyColumn?.AsSpan().IndexOfAny(";\t|,=`") >= 0)
         {
             // So do all lines behind it.
@@ -112,15 +112,16 @@ internal sealed class MessageTemplate(PayloadWriter payloads, Action<string, str
                 new Failure(
                     "InvalidArgument",
                     ErrorCategory.InvalidArgument,
-                    $"{Help} -Payload {{ $_ }} sends the object as it is.",
+                    $"{Help} To send the object unchanged, use -Payload {{ $_ }}.",
                     EndsPipeline: true),
-                $"the object has a single column, \"{onlyColumn}\": a table was not taken apart",
+                $"the object has a single column, \"{onlyColumn}\"; the table was probably not split into columns",
                 input);
         }
 
         if (onlyColumn?.Contains(' ', StringComparison.Ordinal) is true)
         {
-            warnOnce(nameof(RequireColumns), $"An object has a single column, \"{onlyColumn}\". If that is a title of a table: {Help}");
+            warnOnce(
+                nameof(RequireColumns), $"An object has a single column, \"{onlyColumn}\", which may be the title line of a table. {Help}");
         }
     }
 
@@ -164,7 +165,8 @@ internal sealed class MessageTemplate(PayloadWriter payloads, Action<string, str
         {
             warnOnce(
                 nameof(ReadTable),
-                $"Headers are not sent: \"{text}\" is no table such as @{{ source = 'web' }}, nor JSON such as {{\"source\":\"web\"}}.");
+                $"Headers are not sent: \"{text}\" is neither a hashtable such as @{{ source = 'web' }} nor JSON such as "
+                + $"{{\"source\":\"web\"}}.");
             return null;
         }
     }
@@ -176,7 +178,7 @@ internal sealed class MessageTemplate(PayloadWriter payloads, Action<string, str
         null or "" => null,
         { } plain when InstantTransformationAttribute.TryRead(plain, DateTimeOffset.UtcNow, out DateTimeOffset time) => time,
         _ => throw CommandException.InvalidArgument(
-            $"\"{value}\" is not a time", "A ClientTimestamp is a time such as 2026-01-31T12:00:00Z.", value),
+            $"\"{value}\" is not a valid timestamp", "Specify ClientTimestamp as a timestamp such as 2026-01-31T12:00:00Z.", value),
     };
 
     private OutgoingMessage WithPayload(OutgoingMessage parts, object? payload)
@@ -192,8 +194,9 @@ internal sealed class MessageTemplate(PayloadWriter payloads, Action<string, str
         {
             warnOnce(
                 nameof(IsMisread),
-                "A text has signs in it that come from reading a file in the wrong encoding. Windows PowerShell writes files in the "
-                + "code page of Windows: Get-Content and Import-Csv read those with -Encoding ansi, or with a number such as 1252.");
+                "The text contains characters that indicate a file was read with the wrong encoding. Windows PowerShell writes files in "
+                + "the Windows code page. Read them with Get-Content or Import-Csv and -Encoding ansi, or a code page number such as "
+                + "1252.");
         }
 
         return message;

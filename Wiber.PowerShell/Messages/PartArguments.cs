@@ -54,7 +54,7 @@ internal static class HeaderArgument
             if (!names.Add(name))
             {
                 throw CommandException.InvalidArgument(
-                    $"the headers have \"{name}\" twice", "Give each name once: 1 and '1' are the same text.", table);
+                    $"header \"{name}\" is specified more than once", "Use unique names. The keys 1 and '1' are the same name.", table);
             }
 
             // Where a table has nothing for a name, that was an empty text before there were others.
@@ -78,8 +78,8 @@ internal static class HeaderArgument
         : new MessageHeader(name, LanguagePrimitives.ConvertTo<string>(value));
 
     private static CommandException Wrong(object? value) => CommandException.InvalidArgument(
-        $"\"{value}\" is no table of headers",
-        "Headers are a table such as @{ source = 'web' }, or a list as the HeaderList of a message.",
+        $"\"{value}\" is not a hashtable or list of headers",
+        "Specify headers as a hashtable, such as @{ source = 'web' }, or as a list like the HeaderList property of a message.",
         value);
 }
 
@@ -99,7 +99,7 @@ internal static class DeliveryArgument
             && delay <= PlannedDelivery.DelayMax
                 ? delay
                 : throw CommandException.InvalidArgument(
-                    $"\"{value}\" is not a delay", "A delay is a time such as 90s, 10m, 12h or 7d, up to 366 days.", value);
+                    $"\"{value}\" is not a valid delay", "Specify a duration such as 90s, 10m, 12h or 7d, up to 366 days.", value);
     }
 
     /// <exception cref="CommandException">It is no time, or there is a delay too.</exception>
@@ -112,7 +112,7 @@ internal static class DeliveryArgument
 
         if (given.TryGet(nameof(SendWiberMessageCommand.Delay), out object? delay) && delay is not null)
         {
-            throw CommandException.InvalidArgument("a message is delivered once", "Give -Delay or -At.", value);
+            throw CommandException.InvalidArgument("-Delay and -At cannot be used together", "Specify only one of them.", value);
         }
 
         // How long ago something was, as other times may be given, is no time to come.
@@ -122,6 +122,8 @@ internal static class DeliveryArgument
             && InstantTransformationAttribute.TryRead(plain, DateTimeOffset.UtcNow, out DateTimeOffset time)
                 ? time
                 : throw CommandException.InvalidArgument(
-                    $"\"{value}\" is not a time", "-At takes a time such as 2026-01-31T12:00:00Z, -Delay how long to wait.", value);
+                $"\"{value}\" is not a valid timestamp for -At",
+                "Specify a timestamp such as 2026-01-31T12:00:00Z, or use -Delay for a relative time.",
+                value);
     }
 }

@@ -28,7 +28,7 @@ internal sealed class PayloadWriter(bool asJson, int? depth, Action<string, stri
     private const int ObjectDepthAsJson = 4;
 
     /// <summary>What to do about text that is not valid Unicode.</summary>
-    public const string CutAdvice = "Cut text between its characters.";
+    public const string CutAdvice = "Do not split a string in the middle of a surrogate pair.";
 
     /// <summary>A warning shows no more of a text.</summary>
     private const int ShownMax = 60;
@@ -48,7 +48,7 @@ internal sealed class PayloadWriter(bool asJson, int? depth, Action<string, stri
     {
         object plain = (value is PSObject wrapped && wrapped.BaseObject is not PSCustomObject ? wrapped.BaseObject : value)
             ?? throw CommandException.InvalidArgument(
-                "$null is no message", "An empty message is an empty text: ''; [DBNull]::Value is one whose payload is null.");
+                "$null cannot be sent as a message", "Use '' for an empty message, or [DBNull]::Value for a null payload.");
         (byte[] Payload, string? ContentType) written;
         try
         {
@@ -66,8 +66,8 @@ internal sealed class PayloadWriter(bool asJson, int? depth, Action<string, stri
         }
 
         return written.Payload.Length <= MessageBatchLimits.PayloadBytesMax ? written : throw new CommandException(
-            new Failure("TooLarge", ErrorCategory.LimitsExceeded, "Send it in pieces, or a reference to it."),
-            $"the message is larger than {MessageBatchLimits.PayloadBytesMax:N0} bytes, the most that a message has");
+            new Failure("TooLarge", ErrorCategory.LimitsExceeded, "Split it into smaller messages, or send a reference to the data."),
+            $"the payload exceeds the maximum message size of {MessageBatchLimits.PayloadBytesMax:N0} bytes");
     }
 
     private static byte[] WriteText(string text) => Encoding.UTF8.GetBytes(WholeText.Require(text, "text"));
@@ -95,8 +95,8 @@ internal sealed class PayloadWriter(bool asJson, int? depth, Action<string, stri
         {
             warnOnce(
                 nameof(writer.FirstCut),
-                $"Objects are sent down to a depth: {place} and what lies as deep is sent as a text. -Depth goes deeper; "
-                + "Select-Object chooses what is sent.");
+                $"The object exceeds the serialization depth: {place} and other values at that depth are sent as strings. Increase -Depth, "
+                + "or use Select-Object to choose the properties to send.");
         }
 
         return json;
@@ -129,7 +129,7 @@ internal sealed class PayloadWriter(bool asJson, int? depth, Action<string, stri
             string shown = TerminalText.Escape(own.Length > ShownMax ? $"{own[..ShownMax]}…" : own);
             warnOnce(
                 nameof(own),
-                $"An object of type {type.Name} is sent as its text, \"{shown}\". -AsJson sends its properties.");
+                $"An object of type {type.Name} is sent as the string \"{shown}\". Use -AsJson to send its properties.");
         }
 
         return own;

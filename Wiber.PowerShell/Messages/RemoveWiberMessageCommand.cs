@@ -4,10 +4,10 @@ using Wiber.PowerShell.Connection;
 
 namespace Wiber.PowerShell.Messages;
 
-/// <summary>Deletes single messages.</summary>
+/// <summary>Deletes individual messages.</summary>
 /// <remarks>
-/// Returns when the deletion is committed: no read shows the message any more, on any node. Offsets of others stay, and its id
-/// stays taken.
+/// Returns when the deletion is committed. After that, no node returns the message. The offsets of other messages do not change, and the ID
+/// of the deleted message is still used for deduplication.
 /// </remarks>
 /// <example>
 /// <code>Remove-WiberMessage chat -Partition 0 -Offset 0 -Confirm:$false</code>
@@ -20,18 +20,18 @@ namespace Wiber.PowerShell.Messages;
 [Cmdlet(VerbsCommon.Remove, "WiberMessage", SupportsShouldProcess = true, ConfirmImpact = ConfirmImpact.High)]
 public sealed class RemoveWiberMessageCommand : ClusterCommand
 {
-    /// <summary>The topic.</summary>
+    /// <summary>Specifies the topic.</summary>
     [Parameter(Mandatory = true, Position = 0, ValueFromPipelineByPropertyName = true)]
     [ArgumentCompleter(typeof(TopicCompleter))]
     [ValidateNotNullOrEmpty]
     public string Topic { get; set; } = "";
 
-    /// <summary>The message's place within the partition.</summary>
+    /// <summary>Specifies the offset of the message in its partition.</summary>
     [Parameter(Mandatory = true, Position = 1, ValueFromPipelineByPropertyName = true)]
     [ValidateRange(0, long.MaxValue)]
     public long Offset { get; set; }
 
-    /// <summary>The partition within the topic.</summary>
+    /// <summary>Specifies the partition.</summary>
     [Parameter(ValueFromPipelineByPropertyName = true)]
     [ValidateRange(0, int.MaxValue)]
     public int Partition { get; set; }

@@ -9,10 +9,10 @@ using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell.Messages;
 
-/// <summary>Sends a request and gives the answer.</summary>
+/// <summary>Sends a request and returns the reply.</summary>
 /// <remarks>
-/// The request is a message like any other: it waits in its topic for whoever receives from that and answers with Send-WiberReply. The
-/// first answer counts. If none comes in time, that is an error, and an answer that comes later is nobody's.
+/// The request is an ordinary message. It stays in its topic until a consumer receives it and replies with Send-WiberReply. The first reply
+/// is returned. If no reply arrives in time, the cmdlet reports an error, and later replies are ignored.
 /// </remarks>
 /// <example>
 /// <code>
@@ -20,24 +20,24 @@ namespace Wiber.PowerShell.Messages;
 /// (Invoke-WiberRequest prices tea).Payload
 /// Unregister-WiberHandler prices
 /// </code>
-/// A handler answers what is asked in the topic prices.
+/// Registers a handler that replies to requests in the topic prices, and sends it a request.
 /// </example>
 /// <example>
 /// <code>Invoke-WiberRequest reports @{ Year = 2026 } -AsJson -TimeoutSeconds 1 -ErrorAction SilentlyContinue</code>
-/// Asks with JSON, wants the answer as an object, and waits for a second at most.
+/// Sends a JSON request, waits up to one second, and returns the reply as an object.
 /// </example>
 [Cmdlet(VerbsLifecycle.Invoke, "WiberRequest", SupportsShouldProcess = true, ConfirmImpact = ConfirmImpact.Low)]
 [OutputType(typeof(WiberMessage))]
 public sealed class InvokeWiberRequestCommand : AnswerCommand
 {
-    /// <summary>The topic of those who answer, made if it does not exist.</summary>
+    /// <summary>Specifies the topic that the responders consume. It is created if it does not exist.</summary>
     [Parameter(Mandatory = true, Position = 0)]
     [ArgumentCompleter(typeof(TopicCompleter))]
     [ValidateNotNullOrEmpty]
     [NoScriptBlock]
     public string Topic { get; set; } = "";
 
-    /// <summary>What is asked: a text, bytes, an object; or a message that was received.</summary>
+    /// <summary>Specifies the request: a string, a byte array, an object, or a received message.</summary>
     [Parameter(Mandatory = true, Position = 1, ValueFromPipeline = true)]
     [Alias("Payload")]
     [AllowNull]
@@ -45,16 +45,16 @@ public sealed class InvokeWiberRequestCommand : AnswerCommand
     [AllowEmptyCollection]
     public object? InputObject { get; set; }
 
-    /// <summary>Gives the JSON of the answer as objects, and as a table what has names that a property cannot have.</summary>
+    /// <summary>Returns a JSON reply as an object, or as a hashtable if one of its names is not a valid property name.</summary>
     [Parameter]
     public SwitchParameter AsJson { get; set; }
 
-    /// <summary>How long to wait for the answer, in seconds.</summary>
+    /// <summary>Specifies how long to wait for the reply, in seconds.</summary>
     [Parameter]
     [ValidateRange(1, 3_600)]
     public int TimeoutSeconds { get; set; } = 10;
 
-    /// <summary>A key: requests with the same one keep their order. A text, or bytes.</summary>
+    /// <summary>Specifies the key, as a string or a byte array. Requests with the same key keep their order.</summary>
     [Parameter]
     [ArgumentCompleter(typeof(KeyCompleter))]
     public object? Key { get; set; }
@@ -78,24 +78,25 @@ public sealed class InvokeWiberRequestCommand : AnswerCommand
     });
 }
 
-/// <summary>Answers a request.</summary>
+/// <summary>Replies to a request.</summary>
 /// <remarks>
-/// Without -To, the answer is to the message that Receive-WiberMessage gave last in this session, which is the one that the pipeline works
-/// on; in a handler, to the one that it works on. Of several answers to a request the first counts.
+/// Without -To, the cmdlet replies to the last message that Receive-WiberMessage returned in this session, which is the one that the
+/// pipeline is processing. In a handler, it replies to the handler's current message. If a request gets several replies, the requester uses
+/// the first.
 /// </remarks>
 /// <example>
 /// <code>Receive-WiberMessage prices -Group clerks | ForEach-Object { "$($_.Payload) costs 3" } | Send-WiberReply</code>
-/// Answers what was asked.
+/// Replies to each request in a topic.
 /// </example>
 /// <example>
 /// <code>Receive-WiberMessage prices -Group clerks | Where-Object ReplyBefore -gt (Get-Date) | ForEach-Object { Send-WiberReply 3 -To $_ }</code>
-/// Passes over requests for which nobody waits any more.
+/// Skips requests that have already timed out.
 /// </example>
 [Cmdlet(VerbsCommunications.Send, "WiberReply", SupportsShouldProcess = true, ConfirmImpact = ConfirmImpact.Low)]
 [OutputType(typeof(WiberSendResult))]
 public sealed class SendWiberReplyCommand : AnswerCommand
 {
-    /// <summary>The answer: a text, bytes, an object.</summary>
+    /// <summary>Specifies the reply: a string, a byte array or an object.</summary>
     [Parameter(Mandatory = true, Position = 0, ValueFromPipeline = true)]
     [Alias("Payload")]
     [AllowNull]
@@ -103,29 +104,31 @@ public sealed class SendWiberReplyCommand : AnswerCommand
     [AllowEmptyCollection]
     public object? InputObject { get; set; }
 
-    /// <summary>The request. Default: the message that the pipeline, or the handler, works on.</summary>
+    /// <summary>Specifies the request to reply to. Default: the current message of the pipeline or handler.</summary>
     [Parameter]
     [ArgumentCompleter(typeof(NoCompleter))]
     [ValidateNotNull]
     public WiberMessage? To { get; set; }
 
-    /// <summary>Sends everything as JSON: a text as a JSON string, a number as a number, an object with its properties.</summary>
+    /// <summary>Serializes every value as JSON, including strings and numbers. Objects are sent with their properties.</summary>
     [Parameter]
     public SwitchParameter AsJson { get; set; }
 
-    /// <summary>Gives where the answer is stored.</summary>
+    /// <summary>Returns the position of the stored reply.</summary>
     [Parameter]
     public SwitchParameter PassThru { get; set; }
 
     internal override void ProcessInput() => Guard(InputObject, () =>
     {
         WiberMessage request = To ?? LastReceived.Find() ?? throw CommandException.InvalidArgument(
-            "there is no request: this session has received no message", "Give the message that is answered: -To $message.", InputObject);
+            "there is no request to reply to, because this session has not received a message",
+            "Specify the request with -To $message.",
+            InputObject);
         if (ReplyAddress.Find(request.Stored) is null)
         {
             throw CommandException.InvalidArgument(
-                $"{request.Topic}[{request.Partition}]@{request.Offset} asks for no answer",
-                "Invoke-WiberRequest sends requests; -To names one.",
+                $"{request.Topic}[{request.Partition}]@{request.Offset} is not a request; it has no reply address",
+                "Send requests with Invoke-WiberRequest, or specify a different message with -To.",
                 InputObject);
         }
 
@@ -137,7 +140,7 @@ public sealed class SendWiberReplyCommand : AnswerCommand
         base.Config = Config ?? request.Config;
         ClusterConnection connection = Connect();
         string place = $"{request.Topic}[{request.Partition}]@{request.Offset}";
-        if (!ShouldProcess($"request {place}, cluster of {connection.ConfigOrAddresses}", "Answer"))
+        if (!ShouldProcess($"request {place}, cluster of {connection.ConfigOrAddresses}", "Reply"))
         {
             return;
         }
@@ -155,14 +158,17 @@ public abstract class AnswerCommand : ClusterCommand
 {
     private readonly HashSet<string> _warned = [];
 
-    /// <summary>Headers: a table such as @{ source = 'web' }, or a list as the HeaderList of a message.</summary>
+    /// <summary>
+    /// Specifies headers as a hashtable, such as @{ source = 'web' }, or as a list like the HeaderList property of a message.
+    /// </summary>
     [Parameter]
     [Alias("Header")]
     [ArgumentCompleter(typeof(NoCompleter))]
     public object? Headers { get; set; }
 
     /// <summary>
-    /// Media type of the payload. Default: none for text, application/json for objects, application/octet-stream for bytes.
+    /// Specifies the media type of the payload. Default: none for strings, application/json for objects, application/octet-stream for
+    /// bytes.
     /// </summary>
     [Parameter]
     [ArgumentCompleter(typeof(MediaTypeCompleter))]
@@ -170,9 +176,8 @@ public abstract class AnswerCommand : ClusterCommand
     public string? ContentType { get; set; }
 
     /// <summary>
-    /// The cluster's file, or addresses of its nodes, as in 'http://10.0.0.1:9101, http://10.0.0.2:9101'. Default: that of the request
-    /// that is answered, else the cluster that the session is connected to, else the file that WIBER_CONFIG names, else cluster.toml in
-    /// the current folder.
+    /// Specifies the cluster's configuration file, or node addresses such as 'http://10.0.0.1:9101, http://10.0.0.2:9101'. Default: the
+    /// cluster of the request being replied to, then the connected cluster, then WIBER_CONFIG, then cluster.toml in the current directory.
     /// </summary>
     [Parameter]
     [ArgumentCompleter(typeof(ConfigCompleter))]

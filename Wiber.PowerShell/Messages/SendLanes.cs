@@ -29,8 +29,8 @@ internal sealed class SendLanes(Guid session, Acks? acks, CancellationToken canc
 
     /// <summary>A pipeline has too many places to send to.</summary>
     public static CommandException TooMany() => new(
-        new Failure("TooManyTargets", ErrorCategory.LimitsExceeded, "Send with one pipeline a topic.", EndsPipeline: true),
-        $"one pipeline sends to at most {TopicsMax} topics and {LanesMax} partitions; those of each cluster count apart");
+        new Failure("TooManyTargets", ErrorCategory.LimitsExceeded, "Use a separate pipeline for each topic.", EndsPipeline: true),
+        $"a pipeline can send to at most {TopicsMax} topics and {LanesMax} partitions, counted across all clusters");
 
     /// <summary>The lane to a place, opened if it is the first message there.</summary>
     /// <exception cref="CommandException">There are too many.</exception>

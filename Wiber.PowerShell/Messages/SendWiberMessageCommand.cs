@@ -10,47 +10,48 @@ using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell.Messages;
 
-/// <summary>Publishes messages: texts, bytes, objects, what a pipeline brings.</summary>
+/// <summary>Publishes strings, bytes or objects as messages.</summary>
 /// <remarks>
-/// Returns when a majority of the nodes has everything on disk. Messages of a pipeline are sent in their order and many in a
-/// request, while the pipeline goes on; one that comes alone is sent at once.
+/// Returns when all messages are on disk on a majority of nodes. Pipeline input is sent in order and in batches while the pipeline runs. A
+/// message that arrives alone is sent immediately.
 ///
-/// Text is sent as text, bytes as bytes, tables and custom objects as JSON, and with -AsJson everything as JSON. Other objects are
-/// sent as their text if they have one, such as a file its path, else as JSON. Of an object with a property Payload that is the
-/// payload, and its properties Key, Id, Sender, Recipient, ContentType, Headers, ClientTimestamp and Topic go with it, so that rows
-/// of a CSV file can be sent. [DBNull]::Value is a payload that is null; programs of Kafka read it as a sign that what the key
-/// names is deleted. A message of another topic is copied with its id, so that copying it again stores nothing twice. What of an
-/// object is not sent is told by a warning. Which cluster is meant is taken from objects of this module only: another object's
-/// property Config is none of its business.
+/// Strings are sent as text, byte arrays as binary data, and hashtables and custom objects as JSON. Other objects are sent as their string
+/// representation if they have one, such as the path of a file, and otherwise as JSON. -AsJson sends everything as JSON. [DBNull]::Value
+/// sends a null payload (a tombstone), which Kafka applications treat as a deletion of the key.
 ///
-/// Where each message is to have its own key, id, payload or the like, a script block gives it: $_ is the object of the pipeline.
+/// If an object has a Payload property, its value is the payload, and the properties Key, Id, Sender, Recipient, ContentType, Headers,
+/// ClientTimestamp and Topic are applied to the message. This lets you send the rows of a CSV file. A warning lists the properties that are
+/// not sent. A message received from another topic is copied with its ID, so copying it again creates no duplicate. The Config property
+/// selects the cluster only for objects from this module.
 ///
-/// With -Delay or -At a message comes later. It is acknowledged when it is kept for that, and waits in the topic wiber.delayed:
-/// Get-WiberMessage shows what is there, and Remove-WiberMessage cancels it.
+/// To set a different key, ID, payload or other field for each message, pass a script block, in which $_ is the pipeline object.
 ///
-/// What one message is refused for is an error of this message, and the others are sent; if the cluster does not acknowledge in
-/// time, that ends the pipeline and says how many messages are stored. If another command of the pipeline fails, what came
-/// through before is sent to its end; Ctrl+C does not wait for what is not acknowledged yet, which may be stored or not.
+/// -Delay and -At schedule a message for later delivery. The message is acknowledged when it is stored in the topic wiber.delayed, where it
+/// waits. Use Get-WiberMessage to list the waiting messages, and Remove-WiberMessage to cancel one.
+///
+/// A rejected message causes a non-terminating error, and the other messages are still sent. If the cluster does not acknowledge in time, a
+/// terminating error reports how many messages were stored. If another command in the pipeline fails, the messages already passed to this
+/// cmdlet are still sent. Ctrl+C does not wait for messages in flight, which may or may not be stored.
 /// </remarks>
 /// <example>
 /// <code>Send-WiberMessage chat "hello" -Sender ana -PassThru</code>
-/// Sends a text and shows where it is stored.
+/// Sends a string and returns its position.
 /// </example>
 /// <example>
 /// <code>1..1000 | Send-WiberMessage numbers</code>
-/// Sends a message a number.
+/// Sends one message for each number.
 /// </example>
 /// <example>
 /// <code>@{ Total = 12; Lines = 3 } | Send-WiberMessage orders -Key cust-7 -Id order-4711</code>
-/// Sends JSON with a key and an id; run again, nothing is stored twice.
+/// Sends JSON with a key and an ID. Running the command again does not create a duplicate.
 /// </example>
 /// <example>
 /// <code>Get-Process | Select-Object Name, Id, CPU | Send-WiberMessage processes -Key { $_.Name }</code>
-/// Sends JSON of each process, those of a name in their order.
+/// Sends each process as JSON. Messages for processes with the same name keep their order.
 /// </example>
 /// <example>
 /// <code>Send-WiberMessage reminders "call ana" -Delay 2h</code>
-/// Sends a text that is delivered in two hours, also if the session ends before, or all nodes restart.
+/// Sends a message that is delivered in two hours, even if the session ends or all nodes restart before then.
 /// </example>
 /// <example>
 /// <code>
@@ -58,7 +59,7 @@ namespace Wiber.PowerShell.Messages;
 /// Get-WiberMessage wiber.delayed
 /// $sent | Remove-WiberMessage -Confirm:$false
 /// </code>
-/// Plans a message for tomorrow, shows what waits, and cancels it.
+/// Schedules a message for tomorrow, lists the waiting messages, and cancels it.
 /// </example>
 /// <example>
 /// <code>Receive-WiberMessage orders -MaxMessages 10 | Where-Object Sender -ne test | Send-WiberMessage orders-copy</code>
@@ -99,15 +100,15 @@ public sealed class SendWiberMessageCommand : ClusterCommand
     private long _lastInput;
     private long _count;
 
-    /// <summary>The topic, made if it does not exist. A script block names one for each object.</summary>
+    /// <summary>Specifies the topic, which is created if it does not exist. A script block selects a topic for each object.</summary>
     [Parameter(Mandatory = true, Position = 0, ValueFromPipelineByPropertyName = true)]
     [ArgumentCompleter(typeof(TopicCompleter))]
     [ValidateNotNullOrEmpty]
     public string Topic { get; set; } = "";
 
     /// <summary>
-    /// What to send: a text, bytes, an object; or a message that was received. A script block makes the payload of each object of the
-    /// pipeline, whose other parts stay.
+    /// Specifies what to send: a string, a byte array, an object, or a received message. A script block computes the payload for each
+    /// pipeline object, and leaves the other fields of the message unchanged.
     /// </summary>
     [Parameter(Mandatory = true, Position = 1, ValueFromPipeline = true)]
     [Alias("Payload", "Message")]
@@ -116,39 +117,38 @@ public sealed class SendWiberMessageCommand : ClusterCommand
     [AllowEmptyCollection]
     public object? InputObject { get; set; }
 
-    /// <summary>The object of the pipeline, also where -InputObject was given. Not to be given itself.</summary>
+    /// <summary>Receives the pipeline object, even if -InputObject is specified. Do not specify this parameter directly.</summary>
     [Parameter(ValueFromPipeline = true, DontShow = true)]
     public object? PipelineObject { get; set; }
 
     /// <summary>
-    /// A key: messages with the same one keep their order. A text, or bytes, or a script block that gives each message its own,
-    /// such as { $_.Customer }.
+    /// Specifies the key as a string, a byte array, or a script block such as { $_.Customer }. Messages with the same key keep their order.
     /// </summary>
     [Parameter]
     [ArgumentCompleter(typeof(KeyCompleter))]
     public object? Key { get; set; }
 
     /// <summary>
-    /// An id by which the message is stored once however often it is sent. A text is only for one message; a script block gives
-    /// each its own.
+    /// Specifies the message ID, used for deduplication: a message sent again with the same ID is stored once. A string applies to a single
+    /// message. Use a script block to give each message its own ID.
     /// </summary>
     [Parameter]
     [ArgumentCompleter(typeof(NoCompleter))]
     public object? Id { get; set; }
 
-    /// <summary>Who sends it: a text, or a script block.</summary>
+    /// <summary>Specifies the sender name, as a string or a script block.</summary>
     [Parameter]
     [ArgumentCompleter(typeof(SenderCompleter))]
     public object? Sender { get; set; }
 
-    /// <summary>Whom it is for: a text, or a script block.</summary>
+    /// <summary>Specifies the recipient name, as a string or a script block.</summary>
     [Parameter]
     [ArgumentCompleter(typeof(RecipientCompleter))]
     public object? Recipient { get; set; }
 
     /// <summary>
-    /// Headers: a table such as @{ source = 'web' }, a list as the HeaderList of a message, or a script block that gives one of
-    /// them. Values are texts or bytes.
+    /// Specifies headers as a hashtable such as @{ source = 'web' }, a list like the HeaderList property of a message, or a script block
+    /// that returns either. Values are strings or byte arrays.
     /// </summary>
     [Parameter]
     [Alias("Header")]
@@ -156,65 +156,66 @@ public sealed class SendWiberMessageCommand : ClusterCommand
     public object? Headers { get; set; }
 
     /// <summary>
-    /// The sender's own time: a time, or how long ago, such as 90s; or a script block. Receive-WiberMessage -Order Timestamp goes by
-    /// it.
+    /// Specifies the sender's timestamp, as a timestamp, an age such as 90s, or a script block. Receive-WiberMessage -Order Timestamp sorts
+    /// by this value.
     /// </summary>
     [Parameter]
     [ArgumentCompleter(typeof(AgeCompleter))]
     public object? ClientTimestamp { get; set; }
 
     /// <summary>
-    /// Media type of the payload: a text, or a script block. Default: none for text, application/json for objects,
+    /// Specifies the media type of the payload, as a string or a script block. Default: none for strings, application/json for objects,
     /// application/octet-stream for bytes.
     /// </summary>
     [Parameter]
     [ArgumentCompleter(typeof(MediaTypeCompleter))]
     public object? ContentType { get; set; }
 
-    /// <summary>Delivers the message so much later, such as 90s, 10m or 7d, up to 366 days: a time, or a script block.</summary>
+    /// <summary>Delays delivery by up to 366 days. Specify a duration such as 90s, 10m or 7d, or a script block.</summary>
     [Parameter]
     [ArgumentCompleter(typeof(AgeCompleter))]
     public object? Delay { get; set; }
 
     /// <summary>
-    /// Delivers the message at this time: a time, or a script block such as { $_.Due }. One that is past delivers it at once.
+    /// Specifies the delivery time, as a timestamp or a script block such as { $_.Due }. If the time is in the past, the message is
+    /// delivered immediately.
     /// </summary>
     [Parameter]
     [ArgumentCompleter(typeof(NoCompleter))]
     public object? At { get; set; }
 
-    /// <summary>Sends everything as JSON: a text as a JSON string, a number as a number, an object with its properties.</summary>
+    /// <summary>Serializes every value as JSON, including strings and numbers. Objects are sent with their properties.</summary>
     [Parameter]
     public SwitchParameter AsJson { get; set; }
 
     /// <summary>
-    /// How many levels of an object are written as JSON; what lies deeper becomes text, and a warning tells it. Default: tables,
-    /// lists and custom objects whole, of other objects 2 levels, or 4 with -AsJson.
+    /// Specifies how many levels of an object are serialized as JSON. Deeper values are converted to strings, with a warning. Default: all
+    /// levels of hashtables, lists and custom objects, and 2 levels of other objects (4 with -AsJson).
     /// </summary>
     [Parameter]
     [ValidateRange(1, 64)]
     public int Depth { get; set; } = 4;
 
-    /// <summary>The partition: a number, or a script block. Default: by the key, or by turns.</summary>
+    /// <summary>Specifies the partition, as a number or a script block. Default: chosen by key, or round-robin without a key.</summary>
     [Parameter]
     [ArgumentCompleter(typeof(NoCompleter))]
     public object? Partition { get; set; }
 
     /// <summary>
-    /// When a message counts as acknowledged: Quorum (on the disks of a majority), Leader (on the leader's disk) or None
-    /// (accepted). Default: what the topic says, which is Quorum unless changed.
+    /// Specifies when a message is acknowledged: once it is on disk on a majority of nodes (Quorum), on disk on the leader (Leader), or
+    /// received by the leader (None). Default: the topic's setting, initially Quorum.
     /// </summary>
     [Parameter]
     public Acks? Acks { get; set; }
 
-    /// <summary>Gives where each message is stored.</summary>
+    /// <summary>Returns the position of each stored message.</summary>
     [Parameter]
     public SwitchParameter PassThru { get; set; }
 
     /// <summary>
-    /// The cluster's file, or addresses of its nodes, as in 'http://10.0.0.1:9101, http://10.0.0.2:9101'; or a script block that
-    /// names one for each object. Default: that of an object of this module, else the cluster that the session is connected to,
-    /// else the file that WIBER_CONFIG names, else cluster.toml in the current folder.
+    /// Specifies the cluster's configuration file, node addresses such as 'http://10.0.0.1:9101, http://10.0.0.2:9101', or a script block
+    /// that selects a cluster for each object. Default: the cluster of a piped Wiber object, then the connected cluster, then WIBER_CONFIG,
+    /// then cluster.toml in the current directory.
     /// </summary>
     [Parameter(ValueFromPipelineByPropertyName = true)]
     [ArgumentCompleter(typeof(ConfigCompleter))]
@@ -231,8 +232,8 @@ public sealed class SendWiberMessageCommand : ClusterCommand
         if (_given.Scripts is [var first, ..] && !MyInvocation.ExpectingInput)
         {
             throw CommandException.InvalidArgument(
-                $"-{first} {{{bound[first]}}} is worked out for each object of a pipeline, and none comes here",
-                $"Pipe the objects in, or give the value itself: -{first} (...).",
+                $"-{first} {{{bound[first]}}} is a script block, which requires pipeline input, but there is none",
+                $"Pipe objects to the command, or pass the value directly: -{first} (...).",
                 bound[first]);
         }
 
@@ -323,8 +324,8 @@ public sealed class SendWiberMessageCommand : ClusterCommand
         if (_count > 0 && _given.TryGet(nameof(Id), out object? id) && id is not ScriptBlock)
         {
             throw CommandException.InvalidArgument(
-                $"-Id {id} is for one message, and this is another one: it would count as the same and not be stored",
-                "Give a script block, such as -Id { $_.OrderId }, or leave -Id out.",
+                $"-Id {id} applies to a single message; this message would be discarded as a duplicate of the first",
+                "Use a script block, such as -Id { $_.OrderId }, or omit -Id.",
                 Subject);
         }
 
@@ -332,8 +333,8 @@ public sealed class SendWiberMessageCommand : ClusterCommand
         if (_isPayloadGiven && MyInvocation.ExpectingInput && !hasOwnPlace && _given.Scripts.Count == 0)
         {
             throw CommandException.InvalidArgument(
-                "nothing of the object of the pipeline is sent, for -InputObject (-Payload) was given",
-                "Leave it out to send the object, or give a script block, such as -Payload { $_.Name }.",
+                "the pipeline object would be ignored, because -InputObject (-Payload) is also specified",
+                "Omit the parameter to send the object, or use a script block, such as -Payload { $_.Name }.",
                 PipelineObject);
         }
     }
@@ -342,7 +343,9 @@ public sealed class SendWiberMessageCommand : ClusterCommand
         !given.TryGet(nameof(Partition), out object? value) || value is null ? null
         : LanguagePrimitives.TryConvertTo(value, out int partition) && partition >= 0 ? partition
         : throw CommandException.InvalidArgument(
-            $"\"{value}\" is not a partition", "Partitions are numbers from 0 on; (Get-WiberTopic NAME).Partitions shows them.", value);
+            $"\"{value}\" is not a valid partition number",
+            "Partitions are numbered from 0. Run (Get-WiberTopic NAME).Partitions to list them.",
+            value);
 
     /// <summary>Asks once for each topic: who confirms a hundred thousand messages one by one confirms nothing.</summary>
     private bool IsWanted()
@@ -380,7 +383,7 @@ public sealed class SendWiberMessageCommand : ClusterCommand
             throw new WiberApiException(
                 error.Code,
                 error.Status,
-                $"{error.Detail}; {stored} {(stored == 1 ? "message" : "messages")} acknowledged before, nothing behind it sent",
+                $"{error.Detail}; {stored} {(stored == 1 ? "message" : "messages")} acknowledged before this error, later input not sent",
                 error);
         }
     }
@@ -414,7 +417,7 @@ public sealed class SendWiberMessageCommand : ClusterCommand
     private static Exception Refused(Exception error) => error switch
     {
         EncoderFallbackException => CommandException.InvalidArgument(error.Message, PayloadWriter.CutAdvice),
-        ArgumentException => CommandException.InvalidArgument(error.Message, "Give the -ContentType that the payload has."),
+        ArgumentException => CommandException.InvalidArgument(error.Message, "Specify a -ContentType that matches the payload."),
         _ => error,
     };
 }

@@ -133,7 +133,8 @@ public sealed class WiberGroupMessage : WiberMessage
     {
         if (_commits is null)
         {
-            throw new InvalidOperationException("Receive-WiberMessage commits by itself, unless it has -ManualCommit");
+            throw new InvalidOperationException(
+                "Commit() requires Receive-WiberMessage -ManualCommit; otherwise messages are committed automatically");
         }
 
         _commits.Commit(Stored);

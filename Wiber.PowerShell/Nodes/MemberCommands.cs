@@ -5,55 +5,57 @@ using Wiber.PowerShell.Connection;
 
 namespace Wiber.PowerShell.Nodes;
 
-/// <summary>Takes a node into the running cluster.</summary>
+/// <summary>Adds a node to a running cluster.</summary>
 /// <remarks>
-/// Writes the node into the cluster's file behind the others, starts it, asks the leader to take it in, and waits until it has
-/// the log and votes. A node that the file names already is taken as it stands there. If the cluster refuses, the file is put
-/// back as it was and the node stopped. One node at a time is added or removed.
+/// Appends the node to the configuration file, starts it, asks the leader to add it, and waits until it has caught up and become a voter.
+/// If the file already defines the node, that definition is used. If the cluster rejects the change, the file is restored and the node is
+/// stopped. Only one node can be added or removed at a time.
 /// </remarks>
 /// <example>
 /// <code>Add-WiberNode n4 -PassThru</code>
-/// Makes a fourth node on this machine, on the next free ports.
+/// Adds a fourth node on this machine, on the next free ports.
 /// </example>
 /// <example>
 /// <code>Add-WiberNode n5 -Learner -Verbose</code>
-/// Makes a node that gets all messages and serves reads but never votes.
+/// Adds a learner, which replicates all messages and serves reads but never votes.
 /// </example>
 [Cmdlet(VerbsCommon.Add, "WiberNode", SupportsShouldProcess = true, ConfirmImpact = ConfirmImpact.Medium)]
 [OutputType(typeof(WiberNode))]
 public sealed class AddWiberNodeCommand : ClusterCommand
 {
-    /// <summary>The new node's id: 1 to 64 letters, digits, underscores and hyphens, beginning with a letter or digit.</summary>
+    /// <summary>
+    /// Specifies the ID of the new node: 1 to 64 letters, digits, underscores and hyphens, starting with a letter or digit.
+    /// </summary>
     [Parameter(Mandatory = true, Position = 0, ValueFromPipelineByPropertyName = true)]
     [Alias("Name", "Node")]
     [ValidateNotNullOrEmpty]
     [ArgumentCompleter(typeof(NoCompleter))]
     public string Id { get; set; } = "";
 
-    /// <summary>Name or address at which it is reached. Default: that of the last node.</summary>
+    /// <summary>Specifies the host name or IP address of the node. Default: the host of the last node.</summary>
     [Parameter(ValueFromPipelineByPropertyName = true)]
     [ArgumentCompleter(typeof(NoCompleter))]
     public string? HostName { get; set; }
 
-    /// <summary>Its port for clients. Default: the next free one behind those of the others.</summary>
+    /// <summary>Specifies the client port. Default: the next free port after those of the other nodes.</summary>
     [Parameter(ValueFromPipelineByPropertyName = true)]
     [ValidateRange(1, 65535)]
     public int? Port { get; set; }
 
-    /// <summary>Its port for the other nodes. Default: 1000 over the other.</summary>
+    /// <summary>Specifies the port for traffic between nodes. Default: the client port plus 1000.</summary>
     [Parameter(ValueFromPipelineByPropertyName = true)]
     [ValidateRange(1, 65535)]
     public int? PeerPort { get; set; }
 
-    /// <summary>It gets all messages and serves reads, and never votes.</summary>
+    /// <summary>Adds the node as a learner, which replicates all messages and serves reads but never votes.</summary>
     [Parameter]
     public SwitchParameter Learner { get; set; }
 
-    /// <summary>Do not start it: it runs already, here or elsewhere.</summary>
+    /// <summary>Does not start the node. Use this if it is already running, on this or another machine.</summary>
     [Parameter]
     public SwitchParameter NoStart { get; set; }
 
-    /// <summary>Gives the node.</summary>
+    /// <summary>Returns the new node.</summary>
     [Parameter]
     public SwitchParameter PassThru { get; set; }
 
@@ -85,15 +87,15 @@ public sealed class AddWiberNodeCommand : ClusterCommand
     }
 }
 
-/// <summary>Takes nodes out of the running cluster.</summary>
+/// <summary>Removes nodes from a running cluster.</summary>
 /// <remarks>
-/// Asks the leader to let the node go, stops its process if it runs on this machine, and takes it out of the cluster's file. A
-/// leader hands over first. Its files are left where they are. Refused if the nodes that are left could not go on: if no
-/// majority of them is up. Run again after an interruption it does what is left to do.
+/// Asks the leader to remove the node, stops its process if it runs on this machine, and removes it from the configuration file. If the
+/// node is the leader, it transfers leadership first. Its files are not deleted. The cmdlet fails unless a majority of the remaining nodes
+/// is up. If it is interrupted, run it again to complete the remaining steps.
 /// </remarks>
 /// <example>
 /// <code>Remove-WiberNode n4 -Confirm:$false</code>
-/// Removes n4 without asking.
+/// Removes n4 without prompting for confirmation.
 /// </example>
 /// <example>
 /// <code>Get-WiberNode | Where-Object Role -eq Learner | Remove-WiberNode -WhatIf</code>
@@ -102,7 +104,7 @@ public sealed class AddWiberNodeCommand : ClusterCommand
 [Cmdlet(VerbsCommon.Remove, "WiberNode", SupportsShouldProcess = true, ConfirmImpact = ConfirmImpact.High)]
 public sealed class RemoveWiberNodeCommand : ClusterCommand
 {
-    /// <summary>Ids of the nodes.</summary>
+    /// <summary>Specifies the node IDs.</summary>
     [Parameter(Mandatory = true, Position = 0, ValueFromPipeline = true, ValueFromPipelineByPropertyName = true)]
     [Alias("Name", "Node")]
     [ArgumentCompleter(typeof(NodeCompleter))]
@@ -129,30 +131,30 @@ public sealed class RemoveWiberNodeCommand : ClusterCommand
     }
 }
 
-/// <summary>Hands leadership over to another node.</summary>
+/// <summary>Transfers leadership to another node.</summary>
 /// <remarks>
-/// The leader brings the other node up to date and lets it begin an election that it wins; writes wait for a moment and none is
-/// lost. Returns when another node leads.
+/// The leader brings the target node up to date and tells it to start an election, which it wins. Writes pause briefly, and none are lost.
+/// The cmdlet returns when another node is the leader.
 /// </remarks>
 /// <example>
 /// <code>Move-WiberLeader -PassThru</code>
-/// Lets the follower lead that is furthest, and shows it.
+/// Transfers leadership to the most up-to-date follower, and returns that node.
 /// </example>
 /// <example>
 /// <code>Move-WiberLeader n2 -Verbose</code>
-/// Lets n2 lead.
+/// Transfers leadership to n2.
 /// </example>
 [Cmdlet(VerbsCommon.Move, "WiberLeader", SupportsShouldProcess = true, ConfirmImpact = ConfirmImpact.Medium)]
 [OutputType(typeof(WiberNode))]
 public sealed class MoveWiberLeaderCommand : ClusterCommand
 {
-    /// <summary>The node that is to lead. Default: the follower that is furthest.</summary>
+    /// <summary>Specifies the node that becomes the leader. Default: the most up-to-date follower.</summary>
     [Parameter(Position = 0, ValueFromPipeline = true, ValueFromPipelineByPropertyName = true)]
     [Alias("Name", "Node", "To")]
     [ArgumentCompleter(typeof(NodeCompleter))]
     public string? Id { get; set; }
 
-    /// <summary>Gives the new leader.</summary>
+    /// <summary>Returns the new leader.</summary>
     [Parameter]
     public SwitchParameter PassThru { get; set; }
 
@@ -166,7 +168,7 @@ public sealed class MoveWiberLeaderCommand : ClusterCommand
         }
 
         string leader = Await(token => connection.Client.MoveLeaderAsync(target, token));
-        Detail($"{leader} leads");
+        Detail($"{leader} is the leader");
         if (PassThru)
         {
             IReadOnlyList<WiberNode> nodes = Await(

@@ -13,14 +13,14 @@ namespace Wiber.PowerShell.Nodes;
 /// <summary>A cmdlet that does something to nodes on this machine.</summary>
 public abstract class NodeCommand : ClusterCommand
 {
-    /// <summary>Ids of the nodes; with wildcards, all that match.</summary>
+    /// <summary>Specifies the node IDs. Wildcards are permitted.</summary>
     [Parameter(Mandatory = true, Position = 0, ValueFromPipeline = true, ValueFromPipelineByPropertyName = true)]
     [Alias("Name", "Node")]
     [ArgumentCompleter(typeof(NodeCompleter))]
     [ValidateNotNullOrEmpty]
     public string[] Id { get; set; } = [];
 
-    /// <summary>Gives the nodes as they are afterwards.</summary>
+    /// <summary>Returns the updated nodes.</summary>
     [Parameter]
     public SwitchParameter PassThru { get; set; }
 
@@ -75,16 +75,16 @@ public abstract class NodeCommand : ClusterCommand
 
 /// <summary>Starts nodes on this machine.</summary>
 /// <remarks>
-/// Returns when each of them serves: its ports are bound, though it may still have to catch up. A node that runs already is
-/// left as it is. Nodes go on after the session has ended.
+/// Returns when each node is listening on its ports, although it may still be catching up. A node that is already running is not affected.
+/// The nodes keep running after the session ends.
 /// </remarks>
 /// <example>
 /// <code>Start-WiberNode n1 -PassThru</code>
-/// Starts n1 and shows it.
+/// Starts n1 and returns it.
 /// </example>
 /// <example>
 /// <code>Get-WiberNode | Where-Object State -eq Down | Start-WiberNode</code>
-/// Starts what is down.
+/// Starts all nodes that are down.
 /// </example>
 [Cmdlet(VerbsLifecycle.Start, "WiberNode", SupportsShouldProcess = true, ConfirmImpact = ConfirmImpact.Medium)]
 [Alias("sawn")]
@@ -98,25 +98,25 @@ public sealed class StartWiberNodeCommand : NodeCommand
         process.StartAsync(cancellationToken);
 }
 
-/// <summary>Stops nodes on this machine, in good order or as a crash would.</summary>
+/// <summary>Stops nodes on this machine gracefully, or kills them to simulate a crash.</summary>
 /// <remarks>
-/// A node that is asked to end hands over leadership first if it has it; one that does not end in 10 seconds is killed. With
-/// -Force it is killed at once (SIGKILL). Neither costs an acknowledged message.
+/// A leader transfers leadership before it stops. A node that does not stop within 10 seconds is killed. With -Force, the node is killed
+/// immediately (SIGKILL). No acknowledged message is lost in either case.
 /// </remarks>
 /// <example>
 /// <code>Stop-WiberNode n2</code>
-/// Stops n2 in good order.
+/// Stops n2 gracefully.
 /// </example>
 /// <example>
 /// <code>Get-WiberNode | Where-Object Role -eq Leader | Stop-WiberNode -Force</code>
-/// Kills the leader; the others elect another one in a fraction of a second.
+/// Kills the leader. The other nodes elect a new leader in less than a second.
 /// </example>
 [Cmdlet(VerbsLifecycle.Stop, "WiberNode", SupportsShouldProcess = true, ConfirmImpact = ConfirmImpact.Medium)]
 [Alias("spwn")]
 [OutputType(typeof(WiberNode))]
 public sealed class StopWiberNodeCommand : NodeCommand
 {
-    /// <summary>Ends the process at once, as a crash would.</summary>
+    /// <summary>Kills the process immediately to simulate a crash.</summary>
     [Parameter]
     public SwitchParameter Force { get; set; }
 
@@ -127,18 +127,18 @@ public sealed class StopWiberNodeCommand : NodeCommand
         Force ? process.KillAsync(cancellationToken) : process.StopAsync(cancellationToken);
 }
 
-/// <summary>Halts nodes on this machine where they are, as a long pause of their machine would.</summary>
+/// <summary>Suspends nodes on this machine to simulate a long pause.</summary>
 /// <remarks>
-/// The process stays and answers nothing; the others find that out by silence, within an election timeout. For testing what
-/// hangs and does not die. Resume-WiberNode lets it go on.
+/// The process stays alive but stops responding. The other nodes detect this within an election timeout. Use this cmdlet to test a node
+/// that hangs instead of crashing, and Resume-WiberNode to resume it.
 /// </remarks>
 /// <example>
 /// <code>Suspend-WiberNode n3; Wait-WiberCluster -PassThru</code>
-/// Halts n3 and waits until the others have a leader.
+/// Suspends n3 and waits until the other nodes have a leader.
 /// </example>
 /// <example>
 /// <code>Get-WiberNode | Where-Object Role -eq Leader | Suspend-WiberNode</code>
-/// Halts the leader.
+/// Suspends the leader.
 /// </example>
 [Cmdlet(VerbsLifecycle.Suspend, "WiberNode", SupportsShouldProcess = true, ConfirmImpact = ConfirmImpact.Medium)]
 [OutputType(typeof(WiberNode))]
@@ -151,17 +151,15 @@ public sealed class SuspendWiberNodeCommand : NodeCommand
         process.SuspendAsync(cancellationToken);
 }
 
-/// <summary>Lets suspended nodes on this machine go on.</summary>
-/// <remarks>
-/// A node that was halted for long finds that the others went on without it, follows their leader and catches up.
-/// </remarks>
+/// <summary>Resumes suspended nodes on this machine.</summary>
+/// <remarks>If the cluster made progress while the node was suspended, the node follows the current leader and catches up.</remarks>
 /// <example>
 /// <code>Resume-WiberNode n3</code>
-/// Lets n3 go on.
+/// Resumes n3.
 /// </example>
 /// <example>
 /// <code>Get-WiberNode | Where-Object State -eq Suspended | Resume-WiberNode -PassThru</code>
-/// Lets all go on that are halted, and shows them.
+/// Resumes all suspended nodes and returns them.
 /// </example>
 [Cmdlet(VerbsLifecycle.Resume, "WiberNode", SupportsShouldProcess = true, ConfirmImpact = ConfirmImpact.Medium)]
 [OutputType(typeof(WiberNode))]
@@ -174,26 +172,26 @@ public sealed class ResumeWiberNodeCommand : NodeCommand
         process.ResumeAsync(cancellationToken);
 }
 
-/// <summary>Stops nodes on this machine if they run, and starts them, one after the other.</summary>
+/// <summary>Restarts nodes on this machine, one at a time.</summary>
 /// <remarks>
-/// The next node is stopped when the one before it serves again and has applied what was committed by then, so a cluster of
-/// three or more always has a majority; while the leader is restarted, writes wait for another one. If a node does not come back
-/// so far, that ends the pipeline, and the others are left as they are. Where no majority is up nobody can catch up, and a node
-/// only has to serve.
+/// Each node is stopped if it is running, and then started. The next node is stopped only after the previous one is back and has applied
+/// the entries committed so far, so a cluster of three or more nodes keeps its quorum. While the leader restarts, writes wait for a new
+/// leader. If a node does not catch up in time, the cmdlet reports a terminating error and does not restart the remaining nodes. If the
+/// cluster has no quorum, nodes cannot catch up, so the cmdlet only waits for each node to start.
 /// </remarks>
 /// <example>
 /// <code>Restart-WiberNode n1 -PassThru</code>
-/// Restarts n1 and shows it with its new process.
+/// Restarts n1 and returns it with its new process ID.
 /// </example>
 /// <example>
 /// <code>Get-WiberNode | Restart-WiberNode -Timeout 2m -Verbose</code>
-/// Restarts all nodes, one after the other.
+/// Performs a rolling restart of all nodes.
 /// </example>
 [Cmdlet(VerbsLifecycle.Restart, "WiberNode", SupportsShouldProcess = true, ConfirmImpact = ConfirmImpact.Medium)]
 [OutputType(typeof(WiberNode))]
 public sealed class RestartWiberNodeCommand : NodeCommand
 {
-    /// <summary>How long each node may take to catch up: seconds, or a text such as 500ms or 2m.</summary>
+    /// <summary>Specifies how long to wait for each node to catch up, in seconds or as a duration such as 500ms or 2m.</summary>
     [Parameter]
     [DurationTransformation]
     [ValidateDuration(0, 86_400_000)]
@@ -224,7 +222,7 @@ public sealed class RestartWiberNodeCommand : NodeCommand
         catch (Exception error) when (FailureCatalog.Find(error) is { } failure)
         {
             throw new CommandException(
-                failure with { EndsPipeline = true }, $"{id} did not come back: {error.Message}", id, error);
+                failure with { EndsPipeline = true }, $"{id} did not recover after the restart: {error.Message}", id, error);
         }
     }
 
@@ -237,17 +235,15 @@ public sealed class RestartWiberNodeCommand : NodeCommand
     }
 }
 
-/// <summary>Lets nodes on this machine reach the other nodes again that Disconnect-WiberNode cut off.</summary>
-/// <remarks>
-/// The node catches up with what it missed by itself. For a node that is cut off from nobody there is nothing to do.
-/// </remarks>
+/// <summary>Reconnects nodes on this machine that were isolated with Disconnect-WiberNode.</summary>
+/// <remarks>The node catches up automatically. The cmdlet has no effect on a node that is not isolated.</remarks>
 /// <example>
 /// <code>Connect-WiberNode n1; Wait-WiberCluster -AllNodes</code>
-/// Heals n1 and waits until it has caught up.
+/// Reconnects n1 and waits until it has caught up.
 /// </example>
 /// <example>
 /// <code>Get-WiberNode | Where-Object IsolatedFrom | Connect-WiberNode -PassThru</code>
-/// Heals all nodes that are cut off.
+/// Reconnects all isolated nodes.
 /// </example>
 [Cmdlet(VerbsCommunications.Connect, "WiberNode", SupportsShouldProcess = true, ConfirmImpact = ConfirmImpact.Medium)]
 [OutputType(typeof(WiberNode))]
@@ -260,32 +256,32 @@ public sealed class ConnectWiberNodeCommand : NodeCommand
         connection.Client.HealAsync(process.Node.ClientUri, cancellationToken);
 }
 
-/// <summary>Cuts nodes on this machine off from the other nodes, as a broken network would.</summary>
+/// <summary>Isolates nodes on this machine from the other nodes to simulate a network partition.</summary>
 /// <remarks>
-/// Nothing that nodes say to each other passes any more, in both directions; clients reach the node as before. A leader that is
-/// cut off from a majority stops leading, and the others elect another one. It replaces what the node was cut off from before,
-/// and lasts until Connect-WiberNode or a restart of the node.
+/// Blocks all traffic between the node and its peers, in both directions. Clients can still reach the node. A leader that is isolated from
+/// the majority steps down, and the other nodes elect a new leader. The cmdlet replaces any previous isolation of the node, which lasts
+/// until you run Connect-WiberNode or the node restarts.
 /// </remarks>
 /// <example>
 /// <code>Get-WiberNode | Where-Object Role -eq Leader | Disconnect-WiberNode -PassThru</code>
-/// Cuts the leader off; within an election timeout it stops leading, and the others have another leader.
+/// Isolates the leader. Within an election timeout, it steps down and the other nodes elect a new leader.
 /// </example>
 /// <example>
 /// <code>Disconnect-WiberNode n1 -From n2 -PassThru</code>
-/// Breaks the network between n1 and n2 only.
+/// Blocks only the traffic between n1 and n2.
 /// </example>
 [Cmdlet(VerbsCommunications.Disconnect, "WiberNode", SupportsShouldProcess = true, ConfirmImpact = ConfirmImpact.Medium)]
 [OutputType(typeof(WiberNode))]
 public sealed class DisconnectWiberNodeCommand : NodeCommand
 {
-    /// <summary>Ids of the nodes to cut it off from. Default: all others.</summary>
+    /// <summary>Specifies the IDs of the nodes to isolate it from. Default: all other nodes.</summary>
     [Parameter(Position = 1)]
     [ArgumentCompleter(typeof(NodeCompleter))]
     [ValidateNotNullOrEmpty]
     [NoScriptBlock]
     public string[]? From { get; set; }
 
-    internal override string ActionName => From is null ? "Cut off" : $"Cut off from {string.Join(", ", From)}";
+    internal override string ActionName => From is null ? "Isolate" : $"Isolate from {string.Join(", ", From)}";
 
     internal override Task ActAsync(
         ClusterConnection connection, NodeProcess process, CancellationToken cancellationToken) =>

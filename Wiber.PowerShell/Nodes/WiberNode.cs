@@ -127,29 +127,29 @@ public enum NodeState
     Suspended,
 }
 
-/// <summary>Shows the nodes of a cluster: who leads, how far everyone is, who is down.</summary>
+/// <summary>Gets the nodes of a cluster with their state, role and replication progress.</summary>
 /// <remarks>
-/// All nodes are asked at once; one that does not answer within a second is shown with what is known of it. Members that the
-/// cluster's file does not name are shown too.
+/// All nodes are queried in parallel. A node that does not respond within a second is returned with the information that is available
+/// locally. Members that are not in the configuration file are also included.
 /// </remarks>
 /// <example>
 /// <code>Get-WiberNode</code>
-/// Shows all nodes.
+/// Gets all nodes.
 /// </example>
 /// <example>
 /// <code>Get-WiberNode | Where-Object Role -eq Leader | Select-Object -ExpandProperty Uri</code>
-/// Gives the leader's address.
+/// Gets the address of the leader.
 /// </example>
 /// <example>
 /// <code>Get-WiberNode n* | Sort-Object Lag | Format-Table Id, Lag, LastLogIndex</code>
-/// Shows who is behind.
+/// Lists nodes by replication lag.
 /// </example>
 [Cmdlet(VerbsCommon.Get, "WiberNode")]
 [Alias("gwn")]
 [OutputType(typeof(WiberNode))]
 public sealed class GetWiberNodeCommand : ClusterCommand
 {
-    /// <summary>Ids of the nodes; with wildcards, all that match. Default: all.</summary>
+    /// <summary>Specifies the node IDs. Wildcards are permitted. Default: all nodes.</summary>
     [Parameter(Position = 0, ValueFromPipeline = true, ValueFromPipelineByPropertyName = true)]
     [Alias("Name", "Node")]
     [ArgumentCompleter(typeof(NodeCompleter))]

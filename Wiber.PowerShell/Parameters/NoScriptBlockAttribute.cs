@@ -12,6 +12,7 @@ public sealed class NoScriptBlockAttribute : ArgumentTransformationAttribute
     public override object Transform(EngineIntrinsics engineIntrinsics, object inputData) =>
         Argument.Unwrap(inputData) is ScriptBlock script
             ? throw new ArgumentTransformationMetadataException(
-                $"{{{script}}} is not worked out here. ForEach-Object {{ ... }} runs the command for each object, with a value of its own")
+                $"This parameter does not accept a script block ({{{script}}}). To use a different value for each object, run the command "
+                + $"inside ForEach-Object {{ ... }}")
             : inputData;
 }

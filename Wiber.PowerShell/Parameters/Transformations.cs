@@ -19,7 +19,7 @@ public sealed class DurationTransformationAttribute : ArgumentTransformationAttr
     internal static TimeSpan Read(object? value) => TryRead(value, out TimeSpan duration)
         ? duration
         : throw new ArgumentTransformationMetadataException(
-            $"\"{value}\" is not a time such as 5 (seconds), 500ms, 90s, 30m, 12h or 7d");
+            $"\"{value}\" is not a duration such as 5 (seconds), 500ms, 90s, 30m, 12h or 7d");
 
     /// <summary>Reads a duration; a number is seconds.</summary>
     internal static bool TryRead(object? value, out TimeSpan duration)
@@ -62,7 +62,7 @@ public sealed class FetchStartTransformationAttribute : ArgumentTransformationAt
         return TryRead(value, out FetchStart start)
             ? start
             : throw new ArgumentTransformationMetadataException(
-                $"\"{value}\" is not Earliest, Latest or an offset from 0 on; -Since takes a time");
+                $"\"{value}\" is not Earliest, Latest or a non-negative offset; to start at a time, use -Since");
     }
 
     /// <summary>Reads where to begin.</summary>
@@ -98,7 +98,7 @@ public sealed class InstantTransformationAttribute : ArgumentTransformationAttri
         return TryRead(value, DateTimeOffset.UtcNow, out DateTimeOffset time)
             ? time
             : throw new ArgumentTransformationMetadataException(
-                $"\"{value}\" is not a time such as 2026-01-31T12:00:00Z, or how long ago such as 90s or 2h");
+                $"\"{value}\" is not a timestamp such as 2026-01-31T12:00:00Z, or an age such as 90s or 2h");
     }
 
     /// <summary>Reads a time; how long ago counts from now.</summary>
@@ -147,7 +147,7 @@ public sealed class NodeUriTransformationAttribute : ArgumentTransformationAttri
     internal static Uri Read(object? value) => TryRead(value, out Uri? uri)
         ? uri!
         : throw new ArgumentTransformationMetadataException(
-            $"\"{value}\" is not the address of a node such as http://10.0.0.1:9101 or 10.0.0.1:9101");
+            $"\"{value}\" is not a node address such as http://10.0.0.1:9101 or 10.0.0.1:9101");
 
     /// <summary>Reads an address.</summary>
     internal static bool TryRead(object? value, out Uri? uri)
@@ -187,7 +187,7 @@ public sealed class ValidateDurationAttribute(long msMin, long msMax) : Validate
         if (arguments is TimeSpan given && (given.TotalMilliseconds < MsMin || given.TotalMilliseconds > MsMax))
         {
             throw new ValidationMetadataException(
-                $"a time from {Quantity.Time(MsMin)} to {Quantity.Time(MsMax)} is wanted, not {given}");
+                $"the duration must be from {Quantity.Time(MsMin)} to {Quantity.Time(MsMax)}, not {given}");
         }
     }
 }

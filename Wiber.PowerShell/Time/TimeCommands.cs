@@ -10,7 +10,7 @@ namespace Wiber.PowerShell.Time;
 /// <summary>A cmdlet that asks nodes for their clocks.</summary>
 public abstract class TimeCommand : ClusterCommand
 {
-    /// <summary>Ids of the nodes; with wildcards, all that match. Default: all.</summary>
+    /// <summary>Specifies the node IDs. Wildcards are permitted. Default: all nodes.</summary>
     [Parameter(Position = 0, ValueFromPipeline = true, ValueFromPipelineByPropertyName = true)]
     [Alias("Name", "Node")]
     [ArgumentCompleter(typeof(NodeCompleter))]
@@ -66,26 +66,28 @@ public abstract class TimeCommand : ClusterCommand
         new Failure(
             "Unreachable",
             ErrorCategory.ConnectionError,
-            node.State == "suspended" ? $"Resume-WiberNode {node.Id} lets it go on." : $"Start-WiberNode {node.Id} starts it if it is down.",
+            node.State == "suspended"
+                ? $"Run Resume-WiberNode {node.Id} to resume it."
+                : $"If it is down, run Start-WiberNode {node.Id}.",
             endsPipeline),
-        $"{node.Id ?? node.Url} does not answer, so nothing is known of its clock",
+        $"cannot read the clock of {node.Id ?? node.Url}, because the node does not respond",
         node.Id ?? node.Url,
         error);
 }
 
-/// <summary>Shows the clocks of the nodes: how far they are from cluster time, and how sure that is.</summary>
+/// <summary>Gets the clock offset and error bound of each node, relative to cluster time.</summary>
 /// <remarks>
-/// Cluster time is what the leader's clock says. Every node keeps a clock of its own to it, and knows how far that can be
-/// wrong: the bound. Offsets, bounds and delays are time spans. A node that does not answer is an error of its own; the others are
-/// shown.
+/// The leader's clock defines cluster time. Every node synchronizes its own clock with it, and tracks the maximum error, called the bound.
+/// Offsets, bounds and delays are TimeSpan values. A node that does not respond causes a non-terminating error, and the other nodes are
+/// still returned.
 /// </remarks>
 /// <example>
 /// <code>Get-WiberTime</code>
-/// Shows the clocks of all nodes.
+/// Gets the clocks of all nodes.
 /// </example>
 /// <example>
 /// <code>(Get-WiberTime n1).Peers</code>
-/// Shows what n1 knows of the clocks of the others.
+/// Shows the clocks of the other nodes as measured by n1.
 /// </example>
 [Cmdlet(VerbsCommon.Get, "WiberTime")]
 [OutputType(typeof(WiberTime))]
@@ -95,18 +97,18 @@ public sealed class GetWiberTimeCommand : TimeCommand
         client.GetTimeAsync(node, cancellationToken);
 }
 
-/// <summary>Lets nodes measure each other's clocks now, and shows what came of it.</summary>
+/// <summary>Runs a clock synchronization round on nodes immediately, and returns the result.</summary>
 /// <remarks>
-/// Nodes do that by themselves, every half minute unless the cluster's file says otherwise; this is for who does not want to
-/// wait, such as after a clock was set.
+/// Nodes synchronize automatically, every 30 seconds unless the configuration file specifies another interval. Use this cmdlet if you do
+/// not want to wait, for example after setting a clock.
 /// </remarks>
 /// <example>
 /// <code>Sync-WiberTime</code>
-/// Lets all nodes measure the others.
+/// Synchronizes the clocks of all nodes.
 /// </example>
 /// <example>
 /// <code>Sync-WiberTime n2 | Select-Object Id, State, Offset, Bound</code>
-/// Lets one node measure the others.
+/// Synchronizes the clock of one node.
 /// </example>
 [Cmdlet(VerbsData.Sync, "WiberTime", SupportsShouldProcess = true, ConfirmImpact = ConfirmImpact.Low)]
 [OutputType(typeof(WiberTime))]

@@ -12,8 +12,8 @@ namespace Wiber.PowerShell.Topics;
 public abstract class TopicSettingsCommand : ClusterCommand
 {
     /// <summary>
-    /// Into how many partitions messages are spread by their key. It can grow later, and never shrink.
-    /// Default: as it is; of a new topic what cluster.toml says, which is 1 unless changed.
+    /// Specifies the number of partitions. Messages are distributed by key. The number can be increased later, but not decreased. Default:
+    /// unchanged, or for a new topic the value in cluster.toml (initially 1).
     /// </summary>
     [Parameter]
     [Alias("PartitionCount")]
@@ -21,7 +21,8 @@ public abstract class TopicSettingsCommand : ClusterCommand
     public int? Partitions { get; set; }
 
     /// <summary>
-    /// Messages older than this go: seconds, or a text such as 12h or 7d; 0 keeps them. Default: as it is; of a new topic 0.
+    /// Deletes messages older than this. Specify seconds, or a duration such as 12h or 7d. 0 means no limit. Default: unchanged, or 0 for a
+    /// new topic.
     /// </summary>
     [Parameter]
     [DurationTransformation]
@@ -29,30 +30,33 @@ public abstract class TopicSettingsCommand : ClusterCommand
     public TimeSpan? Retention { get; set; }
 
     /// <summary>
-    /// The oldest messages of a partition go when those behind them have this many bytes, such as 10GB; 0 keeps them.
-    /// Default: as it is; of a new topic 0.
+    /// Deletes the oldest messages of a partition once the newer ones reach this size, such as 10GB. 0 means no limit. Default: unchanged,
+    /// or 0 for a new topic.
     /// </summary>
     [Parameter]
     [ValidateRange(0, long.MaxValue)]
     public long? RetentionBytes { get; set; }
 
-    /// <summary>So many of the last messages of a partition are kept; 0 keeps all. Default: as it is; of a new topic 0.</summary>
+    /// <summary>
+    /// Keeps this many of the most recent messages in each partition. 0 means no limit. Default: unchanged, or 0 for a new topic.
+    /// </summary>
     [Parameter]
     [ValidateRange(0, long.MaxValue)]
     public long? RetentionMessages { get; set; }
 
-    /// <summary>Bytes of the largest payload that is taken, at most 1MB. Default: as it is; of a new topic 1MB.</summary>
+    /// <summary>Specifies the maximum payload size in bytes, up to 1MB. Default: unchanged, or 1MB for a new topic.</summary>
     [Parameter]
     [ValidateRange(1, MessageBatchLimits.PayloadBytesMax)]
     public int? MessageBytesMax { get; set; }
 
     /// <summary>
-    /// When a publish that does not say otherwise is acknowledged: Quorum, Leader or None. Default: as it is; of a new topic Quorum.
+    /// Specifies the acknowledgement level for publishes that do not specify one: Quorum, Leader or None. Default: unchanged, or Quorum for
+    /// a new topic.
     /// </summary>
     [Parameter]
     public Acks? Acks { get; set; }
 
-    /// <summary>The object of the pipeline, whose columns say what is not given. Not to be given itself.</summary>
+    /// <summary>Receives the pipeline object, whose properties supply omitted settings. Do not specify this parameter directly.</summary>
     [Parameter(ValueFromPipeline = true, DontShow = true)]
     public object? PipelineObject { get; set; }
 
@@ -78,28 +82,29 @@ public abstract class TopicSettingsCommand : ClusterCommand
         return value is null or "" ? null
             : typeof(T) == typeof(TimeSpan) && DurationTransformationAttribute.TryRead(value, out TimeSpan time) ? (T)(object)time
             : LanguagePrimitives.TryConvertTo(value, out T read) ? read
-            : throw CommandException.InvalidArgument($"\"{value}\" is not a value of {name}", $"Get-Help New-WiberTopic -Parameter {name} says what is.", value);
+            : throw CommandException.InvalidArgument(
+                $"\"{value}\" is not a valid value for {name}", $"See Get-Help New-WiberTopic -Parameter {name}.", value);
     }
 }
 
-/// <summary>Makes topics.</summary>
+/// <summary>Creates topics.</summary>
 /// <remarks>
-/// Returns when it is committed. One that is there already with the same settings is fine. The first message to a topic makes
-/// it too, unless the cluster's file says otherwise; this is for who wants other settings than the default.
+/// Returns when the change is committed. The cmdlet succeeds if the topic already exists with the same settings. Publishing to a topic also
+/// creates it, unless [topics] auto_create is disabled in cluster.toml, so you need this cmdlet only for non-default settings.
 /// </remarks>
 /// <example>
 /// <code>New-WiberTopic invoices -Partitions 6 -Retention 7d</code>
-/// Makes a topic that keeps messages for a week.
+/// Creates a topic with six partitions that retains messages for a week.
 /// </example>
 /// <example>
 /// <code>'eu', 'us' | ForEach-Object { New-WiberTopic "sales-$_" -RetentionMessages 100000 }</code>
-/// Makes two topics that keep the last 100,000 messages of each partition.
+/// Creates two topics that retain the last 100,000 messages of each partition.
 /// </example>
 [Cmdlet(VerbsCommon.New, "WiberTopic", SupportsShouldProcess = true, ConfirmImpact = ConfirmImpact.Low)]
 [OutputType(typeof(WiberTopic))]
 public sealed class NewWiberTopicCommand : TopicSettingsCommand
 {
-    /// <summary>Names of the topics: 1 to 249 letters, digits, dots, underscores, colons and hyphens.</summary>
+    /// <summary>Specifies the topic names: 1 to 249 letters, digits, dots, underscores, colons and hyphens.</summary>
     [Parameter(Mandatory = true, Position = 0, ValueFromPipeline = true, ValueFromPipelineByPropertyName = true)]
     [Alias("Name")]
     [ValidateNotNullOrEmpty]
@@ -114,7 +119,7 @@ public sealed class NewWiberTopicCommand : TopicSettingsCommand
         {
             Guard(name, () =>
             {
-                if (ShouldProcess($"topic {name}", "Make"))
+                if (ShouldProcess($"topic {name}", "Create"))
                 {
                     var topic = new NewTopic
                     {
@@ -134,35 +139,35 @@ public sealed class NewWiberTopicCommand : TopicSettingsCommand
     }
 }
 
-/// <summary>Changes how topics are kept.</summary>
+/// <summary>Changes the settings of topics.</summary>
 /// <remarks>
-/// Returns when it is committed. What is not given stays as it is. Messages that the new settings do not keep go, so it asks
-/// first when one of the settings of retention is given.
+/// Returns when the change is committed. Settings that you do not specify are unchanged. Messages outside the new retention limits are
+/// deleted, so the cmdlet prompts for confirmation if you specify a retention limit.
 /// </remarks>
 /// <example>
 /// <code>Set-WiberTopic orders -Partitions 12</code>
-/// Spreads new messages over more partitions.
+/// Distributes new messages across 12 partitions.
 /// </example>
 /// <example>
 /// <code>Get-WiberTopic log* | Set-WiberTopic -RetentionBytes 10GB -Confirm:$false</code>
-/// Bounds some topics, without asking.
+/// Sets a size limit on the matching topics without prompting for confirmation.
 /// </example>
 [Cmdlet(VerbsCommon.Set, "WiberTopic", SupportsShouldProcess = true, ConfirmImpact = ConfirmImpact.Medium)]
 [OutputType(typeof(WiberTopic))]
 public sealed class SetWiberTopicCommand : TopicSettingsCommand
 {
-    /// <summary>Names of the topics.</summary>
+    /// <summary>Specifies the topic names.</summary>
     [Parameter(Mandatory = true, Position = 0, ValueFromPipeline = true, ValueFromPipelineByPropertyName = true)]
     [Alias("Name")]
     [ArgumentCompleter(typeof(TopicCompleter))]
     [ValidateNotNullOrEmpty]
     public string[] Topic { get; set; } = [];
 
-    /// <summary>Does not ask whether messages may go.</summary>
+    /// <summary>Applies retention limits without prompting for confirmation.</summary>
     [Parameter]
     public SwitchParameter Force { get; set; }
 
-    /// <summary>Gives the topics as they are afterwards.</summary>
+    /// <summary>Returns the updated topics.</summary>
     [Parameter]
     public SwitchParameter PassThru { get; set; }
 
@@ -171,7 +176,7 @@ public sealed class SetWiberTopicCommand : TopicSettingsCommand
         TopicSettings changes = ReadSettings();
         if (changes == new TopicSettings())
         {
-            throw CommandException.InvalidArgument("there is nothing to change", "Give a setting, such as -Retention 7d.");
+            throw CommandException.InvalidArgument("no setting to change was specified", "Specify a setting, such as -Retention 7d.");
         }
 
         ClusterConnection connection = Connect();
@@ -198,16 +203,16 @@ public sealed class SetWiberTopicCommand : TopicSettingsCommand
     {
         bool dropsMessages = Retention > TimeSpan.Zero || RetentionBytes > 0 || RetentionMessages > 0;
         return !dropsMessages || Force || MayLoseData(
-            $"Messages of {name}, cluster of {connection.ConfigOrAddresses}, that the new settings do not keep are lost.",
+            $"Messages in {name} (cluster of {connection.ConfigOrAddresses}) that exceed the new retention limits will be deleted.",
             "Change the retention?");
     }
 }
 
-/// <summary>Deletes topics with all their messages.</summary>
-/// <remarks>Returns when it is committed. Consumer groups lose their offsets in it.</remarks>
+/// <summary>Deletes topics and all their messages.</summary>
+/// <remarks>Returns when the deletion is committed. Consumer groups lose their offsets for the topic.</remarks>
 /// <example>
 /// <code>Remove-WiberTopic scratch -Confirm:$false</code>
-/// Deletes a topic without asking.
+/// Deletes a topic without prompting for confirmation.
 /// </example>
 /// <example>
 /// <code>Get-WiberTopic test-* | Remove-WiberTopic -WhatIf</code>
@@ -216,7 +221,7 @@ public sealed class SetWiberTopicCommand : TopicSettingsCommand
 [Cmdlet(VerbsCommon.Remove, "WiberTopic", SupportsShouldProcess = true, ConfirmImpact = ConfirmImpact.High)]
 public sealed class RemoveWiberTopicCommand : ClusterCommand
 {
-    /// <summary>Names of the topics.</summary>
+    /// <summary>Specifies the topic names.</summary>
     [Parameter(Mandatory = true, Position = 0, ValueFromPipeline = true, ValueFromPipelineByPropertyName = true)]
     [Alias("Name")]
     [ArgumentCompleter(typeof(TopicCompleter))]

@@ -55,8 +55,8 @@ public sealed class WiberTopic
     public override string ToString() => Topic;
 }
 
-/// <summary>Shows topics: their partitions, how many messages they have, how they are kept.</summary>
-/// <remarks>A name that does not exist is an error; a pattern that matches nothing is not.</remarks>
+/// <summary>Gets topics with their partitions, message counts and settings.</summary>
+/// <remarks>A name that does not exist causes an error. A wildcard pattern that matches nothing does not.</remarks>
 /// <example>
 /// <code>Get-WiberTopic</code>
 /// Lists the topics.
@@ -67,14 +67,14 @@ public sealed class WiberTopic
 /// </example>
 /// <example>
 /// <code>Get-WiberTopic o* | Where-Object MessageCount -gt 0 | Receive-WiberMessage | Measure-Object</code>
-/// Counts the messages of some topics.
+/// Counts the messages in the matching topics.
 /// </example>
 [Cmdlet(VerbsCommon.Get, "WiberTopic")]
 [Alias("gwt")]
 [OutputType(typeof(WiberTopic))]
 public sealed class GetWiberTopicCommand : ClusterCommand
 {
-    /// <summary>Names of the topics; with wildcards, all that match. Default: all.</summary>
+    /// <summary>Specifies the topic names. Wildcards are permitted. Default: all topics.</summary>
     [Parameter(Position = 0, ValueFromPipeline = true, ValueFromPipelineByPropertyName = true)]
     [Alias("Name")]
     [ArgumentCompleter(typeof(TopicCompleter))]

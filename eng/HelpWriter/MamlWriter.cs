@@ -14,8 +14,8 @@ internal static class MamlWriter
     /// <summary>What PowerShell adds to a cmdlet that changes something.</summary>
     private static readonly (string Name, string Alias, string Text)[] ShouldProcessParameters =
     [
-        ("Confirm", "cf", "Asks before it changes anything."),
-        ("WhatIf", "wi", "Shows what would be changed, and changes nothing."),
+        ("Confirm", "cf", "Prompts you for confirmation before running the cmdlet."),
+        ("WhatIf", "wi", "Shows what would happen if the cmdlet runs. The cmdlet is not run."),
     ];
 
     /// <summary>The document.</summary>

@@ -94,10 +94,10 @@ Describe 'An error' {
     }
 
     It 'of a wrong argument names the argument and what it may be' {
-        { Receive-WiberMessage there -From yesterday } | Should -Throw '*Earliest, Latest or an offset*'
+        { Receive-WiberMessage there -From yesterday } | Should -Throw '*Earliest, Latest or a non-negative offset*'
         { Receive-WiberMessage there -Timeout soon } | Should -Throw '*5 (seconds), 500ms*'
-        { Receive-WiberMessage there -Since later } | Should -Throw '*how long ago such as 90s*'
-        { Connect-WiberCluster -Uri 'ftp://x' } | Should -Throw '*address of a node*'
+        { Receive-WiberMessage there -Since later } | Should -Throw '*an age such as 90s*'
+        { Connect-WiberCluster -Uri 'ftp://x' } | Should -Throw '*not a node address*'
     }
 }
 

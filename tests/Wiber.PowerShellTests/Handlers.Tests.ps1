@@ -82,6 +82,6 @@ Describe 'A handler' {
     }
 
     It 'that does not exist is named' {
-        { Unregister-WiberHandler nothing -ErrorAction Stop } | Should -Throw '*no handler nothing*'
+        { Unregister-WiberHandler nothing -ErrorAction Stop } | Should -Throw '*no handler with the ID or topic "nothing"*'
     }
 }

@@ -112,7 +112,7 @@ Describe 'A script block' {
         { Receive-WiberMessage none -Sender { 'ana' } }
         { Receive-WiberMessage none -Group { 'g' } }
     ) {
-        $_ | Should -Throw '*worked out*'
+        $_ | Should -Throw '*script block*'
         Get-WiberTopic none* | Should -BeNullOrEmpty
     }
 
@@ -132,7 +132,7 @@ Describe 'A payload that was given' {
     }
 
     It 'is refused where nothing of the pipeline would be sent' {
-        { 1..3 | Send-WiberMessage ticks 'tick' -ErrorAction Stop } | Should -Throw '*object of the pipeline*'
+        { 1..3 | Send-WiberMessage ticks 'tick' -ErrorAction Stop } | Should -Throw '*pipeline object would be ignored*'
         Get-WiberTopic ticks* | Should -BeNullOrEmpty
     }
 
@@ -263,7 +263,7 @@ Describe 'A table of a file' {
 
     It 'is understood with names as people write them, and without its empty lines' {
         Set-Content $file $rows
-        Get-Warning { Import-Csv $file | Send-WiberMessage spelled } | Should -Match 'Empty lines'
+        Get-Warning { Import-Csv $file | Send-WiberMessage spelled } | Should -Match 'Empty table rows'
         $read = Receive-WiberMessage spelled
         $read.Payload | Should -Be 'Grüße', 'again'
         $read[0].ContentType | Should -Be 'text/csv'
@@ -285,7 +285,7 @@ Describe 'A table of a file' {
 
     It 'with another sign between its columns is not sent as if it had one' {
         Set-Content $file ($rows -replace ',', ';')
-        { Import-Csv $file | Send-WiberMessage columns } | Should -Throw '*not taken apart*'
+        { Import-Csv $file | Send-WiberMessage columns } | Should -Throw '*not split into columns*'
         Get-WiberTopic columns* | Should -BeNullOrEmpty
         Import-Csv $file -Delimiter ';' | Send-WiberMessage columns -WarningAction Ignore
         (Receive-WiberMessage columns)[0].Payload | Should -Be 'Grüße'

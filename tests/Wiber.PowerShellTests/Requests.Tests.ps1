@@ -39,7 +39,7 @@ Describe 'A request' {
         Send-WiberMessage plain 'x'
         Receive-WiberMessage plain | Send-WiberReply -ErrorAction SilentlyContinue -ErrorVariable refused
         $refused[0].FullyQualifiedErrorId | Should -BeLike 'InvalidArgument,*'
-        "$($refused[0])" | Should -Match 'asks for no answer'
+        "$($refused[0])" | Should -Match 'is not a request'
     }
 }
 

@@ -100,7 +100,7 @@ public sealed class CmdletTests
 
     [Theory]
     [InlineData("Send-WiberMessage", "RequestTimeout", "10s")]
-    [InlineData("Send-WiberMessage", "Partition", "by the key, or by turns")]
+    [InlineData("Send-WiberMessage", "Partition", "chosen by key, or round-robin without a key")]
     [InlineData("Get-WiberLog", "Tail", "50")]
     [InlineData("Get-WiberLog", "Wait", "False")]
     [InlineData("Get-WiberMessage", "Text", "None")]
@@ -178,7 +178,8 @@ public sealed class CmdletTests
     {
         string[] codes = [.. typeof(WiberErrorCodes).GetFields().Select(field => (string)field.GetRawConstantValue()!)];
         Assert.All(codes, code => Assert.NotEqual(
-            "The message is the node's own.", FailureCatalog.Find(new WiberApiException(code, 400, "x"))!.Action));
+            "The node rejected the request. See the error message for the reason.",
+            FailureCatalog.Find(new WiberApiException(code, 400, "x"))!.Action));
     }
 
     [Fact]
