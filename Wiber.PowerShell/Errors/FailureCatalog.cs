@@ -72,8 +72,9 @@ internal static class FailureCatalog
             "Set $env:WIBER_TOKEN or specify -Token. To create a token, run `wiber token create`.",
             EndsPipeline: true),
         [WiberErrorCodes.Forbidden] = new(
-            "Forbidden", ErrorCategory.PermissionDenied,
-                "Use a token with a higher role. From lowest to highest, the roles are read, write and admin."),
+            "Forbidden",
+            ErrorCategory.PermissionDenied,
+            "Use a token with a higher role. From lowest to highest, the roles are read, write and admin."),
         [WiberErrorCodes.Untrusted] = new(
             "Untrusted",
             ErrorCategory.SecurityError,
@@ -126,8 +127,9 @@ internal static class FailureCatalog
         ["topic_exists"] = new(
             "TopicExists", ErrorCategory.ResourceExists, "The topic exists with different settings. Use Set-WiberTopic to change them."),
         ["too_large"] = new(
-            "TooLarge", ErrorCategory.LimitsExceeded,
-                "Send a smaller message, or raise the limit with Set-WiberTopic -MessageBytesMax (up to 1 MiB)."),
+            "TooLarge",
+            ErrorCategory.LimitsExceeded,
+            "Send a smaller message, or raise the limit with Set-WiberTopic -MessageBytesMax (up to 1 MiB)."),
         ["already_member"] = new("AlreadyMember", ErrorCategory.ResourceExists, "Run Get-WiberNode to list the nodes."),
         [WiberErrorCodes.ChangeInProgress] = new(
             "ChangeInProgress", ErrorCategory.ResourceBusy, "Only one node can be added or removed at a time. Retry shortly."),

@@ -165,8 +165,8 @@ internal sealed class MessageTemplate(PayloadWriter payloads, Action<string, str
         {
             warnOnce(
                 nameof(ReadTable),
-                $"Headers are not sent: \"{text}\" is neither a hashtable such as @{{ source = 'web' }} nor JSON such as "
-                + $"{{\"source\":\"web\"}}.");
+                $"Headers are not sent: \"{text}\" is neither a hashtable such as @{{ source = 'web' }} "
+                + "nor JSON such as {\"source\":\"web\"}.");
             return null;
         }
     }

@@ -13,6 +13,6 @@ public sealed class NoScriptBlockAttribute : ArgumentTransformationAttribute
         Argument.Unwrap(inputData) is ScriptBlock script
             ? throw new ArgumentTransformationMetadataException(
                 $"This parameter does not accept a script block ({{{script}}}). To use a different value for each object, run the command "
-                + $"inside ForEach-Object {{ ... }}")
+                + "inside ForEach-Object { ... }")
             : inputData;
 }

@@ -18,7 +18,7 @@ internal static class DeadVerb
 
     public static Verb Create(CommandRunner runner)
     {
-        var verb = new Verb("dead", "List, inspect and redeliver dead-lettered messages.", """
+        var verb = new Verb("dead", "List, inspect and republish dead-lettered messages.", """
             A consumer group with an attempt limit (wiber run --attempts) moves a message that keeps failing to a dead-letter topic,
             by default TOPIC.dead, together with the failure reason and its original position. To discard all dead letters, delete
             that topic: wiber topics delete orders.dead.
