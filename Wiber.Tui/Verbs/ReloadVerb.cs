@@ -14,9 +14,9 @@ internal static class ReloadVerb
     {
         var verb = new Verb("reload", "Reload cluster.toml on running nodes.", """
             Each node rereads the file that it was started with, on its own machine. These settings apply immediately: [log]
-            retention_bytes and retention_ms, [topics] auto_create and partitions, [security] allowed_hosts, the addresses of the
-            other nodes, and kafka_advertised. Other changed settings are listed, and require `wiber restart --rolling`. If the file
-            is invalid, nothing changes. Sending SIGHUP reloads a single node.
+            retention_bytes, retention_ms and reserve_bytes, [topics] auto_create and partitions, [security] allowed_hosts, the
+            addresses of the other nodes, and kafka_advertised. Other changed settings are listed, and require
+            `wiber restart --rolling`. If the file is invalid, nothing changes. Sending SIGHUP reloads a single node.
             With --json, prints one line per node: {"node", "applied": [...], "needsRestart": [...]}.
 
             Examples:
