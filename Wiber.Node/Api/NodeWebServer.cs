@@ -64,12 +64,7 @@ internal static class NodeWebServer
             listeners.AddRaw(node.Node.ChatPort, "chat", node.Limits.ChatConnections, chat.HandleAsync);
             if (kafka is not null)
             {
-                var eviction = new KafkaEviction(node);
-                listeners.AddRaw(
-                    node.Node.KafkaPort,
-                    "kafka",
-                    node.Limits.KafkaConnections,
-                    connection => eviction.HandleAsync(connection, kafka.Connections.HandleAsync));
+                listeners.AddRaw(node.Node.KafkaPort, "kafka", node.Limits.KafkaConnections, kafka.Connections.HandleAsync);
             }
         });
 

@@ -60,6 +60,9 @@ internal sealed class ReplicaLoop : IAsyncDisposable
     private volatile ReplicaStatus _status;
     private volatile TaskCompletionSource _leaderKnown = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
+    // Never disposed: callers may still hold the token, and a source without a timer owns no resources.
+    private volatile CancellationTokenSource _leaderChanged = new();
+
     /// <param name="replica">What it feeds.</param>
     /// <param name="tickInterval">How long the core's tick is.</param>
     /// <param name="onRoundEnded">Called behind every round: what the replica sent may go on its way.</param>
@@ -84,6 +87,9 @@ internal sealed class ReplicaLoop : IAsyncDisposable
 
     /// <summary>Completes when this node leads or knows who does.</summary>
     public Task LeaderKnown => _leaderKnown.Task;
+
+    /// <summary>Canceled when the role or the leader changes next. Read it before <see cref="Status"/>, so no change is missed.</summary>
+    public CancellationToken LeaderChanged => _leaderChanged.Token;
 
     /// <summary>Events that wait.</summary>
     public int QueuedEvents => _events.Reader.Count + _proposals.Count;
@@ -374,6 +380,9 @@ internal sealed class ReplicaLoop : IAsyncDisposable
         }
 
         _status = status;
+
+        // The callbacks run in the thread pool, not in the round.
+        _ = Interlocked.Exchange(ref _leaderChanged, new CancellationTokenSource()).CancelAsync();
         if (status.Leader is not null)
         {
             _leaderKnown.TrySetResult();

@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Http.Json;
@@ -74,7 +75,7 @@ public sealed class StalledNodeTests : IAsyncLifetime, IDisposable
         Assert.Equal("OK subscribed t", await lines.AskAsync("SUB t"));
         using LineClient chat = await LineClient.OpenAsync(_leader.ChatPort!.Value, TimeSpan.FromMinutes(2));
         Assert.Contains("Welcome", await chat.AskAsync("""{"type":"login","sender":"ana"}"""), StringComparison.Ordinal);
-        using var kafka = new TcpClient("127.0.0.1", _leader.KafkaPort!.Value);
+        using TcpClient kafka = await ConnectKafkaAsync();
         string[] polls = ["messages?offset=1", "messages?offset=1&order=timestamp", "batches?offset=1"];
         Task<HttpResponseMessage>[] waiting = [.. polls.Select(poll => GetAsync(node, $"{Topic}/{poll}&waitMs=60000"))];
 
@@ -114,7 +115,7 @@ public sealed class StalledNodeTests : IAsyncLifetime, IDisposable
             Collect(new TopicReader(new ClusterSource(client, "t"), reports.Enqueue).FollowAsync(FetchStart.Earliest, _deadline.Token)),
         ];
         await WaitForAsync(readers, "before");
-        using var kafka = new TcpClient("127.0.0.1", _leader.KafkaPort!.Value);
+        using TcpClient kafka = await ConnectKafkaAsync();
 
         await Task.WhenAll(_others.Select(node => _cluster.Node(node.Id).KillAsync()));
         await TestCluster.WaitUntilAsync(
@@ -161,6 +162,18 @@ public sealed class StalledNodeTests : IAsyncLifetime, IDisposable
             new Uri(_others[0].ClientUri, $"{Topic}/messages"), new { payload = "forwarded" });
 
         Assert.Equal(HttpStatusCode.OK, response.StatusCode);
+    }
+
+    /// <summary>Connects like librdkafka and the Java client, which begin with ApiVersions v3.</summary>
+    private async Task<TcpClient> ConnectKafkaAsync()
+    {
+        var connection = new TcpClient("127.0.0.1", _leader.KafkaPort!.Value);
+        NetworkStream stream = connection.GetStream();
+        await stream.WriteAsync(Convert.FromHexString("00000010" + "0012" + "0003" + "00000001" + "000000" + "0274" + "0231" + "00"));
+        byte[] length = new byte[sizeof(int)];
+        await stream.ReadExactlyAsync(length, _deadline.Token);
+        await stream.ReadExactlyAsync(new byte[BinaryPrimitives.ReadInt32BigEndian(length)], _deadline.Token);
+        return connection;
     }
 
     private static bool IsClosed(TcpClient connection) => connection.Client.Poll(0, SelectMode.SelectRead);

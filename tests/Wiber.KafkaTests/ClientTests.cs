@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Wiber.Client.Api;
 
 namespace Wiber.KafkaTests;
 
@@ -19,6 +20,31 @@ public sealed class ClientTests(KafkaNodes nodes) : IClassFixture<KafkaNodes>
     [ClientFact("node", "node_modules/kafkajs")]
     public async Task Kafkajs_sends_and_reads() =>
         Assert.Equal("ok", await RunAsync("node", Script("kafkajs.mjs"), nodes.Bootstrap, await nodes.CreateTopicAsync()));
+
+    [ClientFact("node", "node_modules/kafkajs")]
+    public async Task Kafkajs_leaves_an_isolated_leader_without_crashing()
+    {
+        string topic = await nodes.CreateTopicAsync();
+        await nodes.Cluster.Client.PublishAsync(topic, OutgoingMessage.Text("before"));
+        Uri leader = nodes.Cluster.Address(await nodes.Cluster.WaitForLeaderAsync()).ClientUri;
+        using Process consumer = Start("node", Script("kafkajs-consumer.mjs"), nodes.Bootstrap, topic);
+        try
+        {
+            Assert.Equal(["MSG before"], await ReadUntilAsync(consumer, "COMMITTED"));
+
+            await nodes.Cluster.Client.IsolateAsync(leader);
+            await nodes.Cluster.Client.PublishAsync(topic, OutgoingMessage.Text("after"));
+
+            Assert.Equal(["MSG after"], await ReadUntilAsync(consumer, "COMMITTED"));
+        }
+        finally
+        {
+            consumer.Kill();
+            await consumer.WaitForExitAsync();
+            await nodes.Cluster.Client.HealAsync(leader);
+            await nodes.Cluster.WaitForCatchUpAsync();
+        }
+    }
 
     [ClientFact("node", "node_modules/@platformatic/kafka")]
     public async Task Platformatic_sends_and_reads() =>

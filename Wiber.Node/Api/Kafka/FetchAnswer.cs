@@ -39,11 +39,12 @@ internal sealed class FetchAnswer(NodeContext node, KafkaCluster cluster)
         waiting.CancelAfter(mayWait ? Math.Clamp(request.MaxWaitMs, 0, ApiLimits.WaitMsMax) : 0);
         while (true)
         {
+            CancellationToken leaderChanged = node.Loop.LeaderChanged;
             var pass = new FetchPass(request, call, cluster.Leader);
             call.ResponseBuffers = pass;
             await ReadAsync(pass);
             if (pass.Bytes >= request.MinBytes || pass.HasErrors || waiting.IsCancellationRequested
-                || !await IsMoreComingAsync(pass, waiting.Token))
+                || !await IsMoreComingAsync(pass, leaderChanged, waiting.Token))
             {
                 call.Ended.ThrowIfCancellationRequested();
                 return pass.Response;
@@ -156,8 +157,8 @@ internal sealed class FetchAnswer(NodeContext node, KafkaCluster cluster)
             : (KafkaError.None, found);
     }
 
-    /// <summary>Waits until a partition got messages; false if the time is over.</summary>
-    private async ValueTask<bool> IsMoreComingAsync(FetchPass pass, CancellationToken waiting)
+    /// <summary>Waits until a partition has new messages or the leader changes. Returns false if the wait timed out.</summary>
+    private async ValueTask<bool> IsMoreComingAsync(FetchPass pass, CancellationToken leaderChanged, CancellationToken waiting)
     {
         if (pass.IsThrottled)
         {
@@ -171,7 +172,7 @@ internal sealed class FetchAnswer(NodeContext node, KafkaCluster cluster)
             return !waiting.IsCancellationRequested;
         }
 
-        using var anyCame = CancellationTokenSource.CreateLinkedTokenSource(waiting);
+        using var anyCame = CancellationTokenSource.CreateLinkedTokenSource(waiting, leaderChanged);
         Task[] waits =
         [
             .. (pass.Waits.Count > 1 ? pass.Waits.Distinct() : pass.Waits)

@@ -10,7 +10,7 @@ using Wiber.Node.Replica;
 namespace Wiber.Node.Api.Kafka;
 
 /// <summary>The cluster as Kafka's clients see it: nodes and topics with numbers, and one leader of everything.</summary>
-internal sealed class KafkaCluster(NodeContext node, ReadGate gate)
+internal sealed class KafkaCluster(NodeContext node, ReadGate gate, KafkaEviction eviction)
 {
     /// <summary>Stands for no node.</summary>
     public const int NoNode = -1;
@@ -22,6 +22,8 @@ internal sealed class KafkaCluster(NodeContext node, ReadGate gate)
 
     /// <summary>Marks an id as made from a topic's number.</summary>
     private const int TopicIdMark = 0x57494245;
+
+    private uint _referrals;
 
     /// <summary>The members that Kafka clients can reach.</summary>
     public IReadOnlyList<KafkaAddress> Nodes =>
@@ -35,6 +37,20 @@ internal sealed class KafkaCluster(NodeContext node, ReadGate gate)
                 member => member.Id.Value == each.Id && (member.Id == node.Self || node.Peers.IsConnected(member.Id))))
             .Select(each => each.KafkaAddress?.NodeId).OfType<int>(),
     ];
+
+    /// <summary>
+    /// The brokers that clients should use. As in Kafka, unreachable ones are left out: some clients send requests to a random broker
+    /// and fail with it. A node without a leader cannot tell which side has failed, and lists all.
+    /// </summary>
+    public IReadOnlyList<KafkaAddress> Brokers
+    {
+        get
+        {
+            KafkaAddress? leader = FindLeader();
+            IReadOnlyList<int> inSync = InSync;
+            return [.. Nodes.Where(each => leader is null || each == leader || inSync.Contains(each.NodeId))];
+        }
+    }
 
     /// <summary>Who leads, and in which term. A term has one leader, and no two nodes name another.</summary>
     public KafkaLeader Leader
@@ -54,16 +70,33 @@ internal sealed class KafkaCluster(NodeContext node, ReadGate gate)
     public KafkaAddress? FindLeader() => FindLeader(node.Loop.Status);
 
     /// <summary>
-    /// Waits for a leader as long as an election should take. A client that hears of none does not ask again soon, some not for a minute.
+    /// Waits for a leader as long as an election should take: a client that is given none may not request metadata again for a minute.
     /// </summary>
-    public async ValueTask WaitForLeaderAsync(CancellationToken ended)
+    /// <param name="canRefer">Whether the response can carry a referral (<see cref="KafkaEviction"/>).</param>
+    /// <param name="ended">Cancels the wait.</param>
+    /// <returns>A referral, if the client should use other nodes.</returns>
+    public async ValueTask<KafkaReferral?> WaitForLeaderAsync(bool canRefer, CancellationToken ended)
     {
-        for (int turn = 0; FindLeader() is null && turn < Turns; turn++)
+        for (int turn = 0; ; turn++)
         {
+            if (canRefer && await eviction.FindReferralAsync() is { Length: > 0 } others)
+            {
+                return new KafkaReferral(others, FindLeader() ?? others[Interlocked.Increment(ref _referrals) % others.Length]);
+            }
+
+            if (FindLeader() is not null || turn == Turns)
+            {
+                return null;
+            }
+
             await node.Leadership.WaitAsync(TurnMs, ended);
             await Task.Delay(TurnMs / 2, ended);
         }
     }
+
+    /// <summary>Returns the node that a client should use as its group coordinator, or null if there is none.</summary>
+    public async ValueTask<KafkaAddress?> FindCoordinatorAsync(CancellationToken ended) =>
+        (await WaitForLeaderAsync(canRefer: true, ended))?.Leader ?? FindLeader();
 
     /// <summary>
     /// Waits until this node has applied everything that was acknowledged before. One that began to lead a moment ago may not have, and must
@@ -118,6 +151,14 @@ internal sealed class KafkaCluster(NodeContext node, ReadGate gate)
 
     private bool IsMember(string id) => node.Loop.Status.Membership.Members.Any(member => member.Id.Value == id);
 }
+
+/// <summary>Metadata that sends a client to other nodes.</summary>
+/// <param name="Brokers">The other nodes.</param>
+/// <param name="Leader">
+/// A guess, if this node has no leader. A node that is not the leader rejects the client's next request, and the client then gets
+/// current metadata. Clients discard a response without a leader, including its brokers.
+/// </param>
+internal sealed record KafkaReferral(IReadOnlyList<KafkaAddress> Brokers, KafkaAddress Leader);
 
 /// <summary>Who leads.</summary>
 /// <param name="NodeId">Its number; -1 if nobody is known to lead.</param>

@@ -1,18 +1,21 @@
 using System.Net;
 using System.Net.Sockets;
-using Microsoft.AspNetCore.Connections;
+using Wiber.Client.Configuration;
+using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 
 namespace Wiber.Node.Api.Kafka;
 
 /// <summary>
-/// Closes the Kafka connections of a stalled node (<see cref="StallWatch"/>). No error code makes a Kafka client change its broker: it
-/// requests metadata from the one it is connected to for as long as that one responds.
+/// Sends the Kafka clients of a stalled node (<see cref="StallWatch"/>) to the other nodes. No error code makes a Kafka client change
+/// its broker, so there are two mechanisms. Newer clients request metadata from any broker that they are connected to, and have their
+/// connections closed. Older ones, such as kafkajs, keep reconnecting to the leader and coordinator that they know; they stay connected
+/// and get a referral, which is metadata without this node.
 /// </summary>
 /// <remarks>
-/// Connections stay open if the other nodes that accept connections are too few to form a majority. Clients have nowhere to go
-/// then, and some, such as kcat, exit when all brokers are down.
+/// Neither happens if the other nodes that accept connections are too few to form a majority. Clients have nowhere to go then, and
+/// some, such as kcat, exit when all brokers are down.
 /// </remarks>
 internal sealed class KafkaEviction(NodeContext node)
 {
@@ -23,85 +26,89 @@ internal sealed class KafkaEviction(NodeContext node)
     /// <summary>Nodes that were down get this long to elect a leader after they have started.</summary>
     private const int RestartMs = 5_000;
 
+    /// <summary>The first Metadata version with leader epochs. It cannot carry a referral, because an epoch has only one leader.</summary>
+    private const int MetadataWithEpochs = 7;
+
+    /// <summary>The first ApiVersions version with the client's name. Such a client sends it first on every connection.</summary>
+    private const int ApiVersionsWithName = 3;
+
     private readonly Lock _gate = new();
-    private Task<bool>? _check;
+    private Task<KafkaAddress[]>? _check;
     private long _checkedAt;
     private long _keepUntil;
 
-    /// <summary>Serves a connection with <paramref name="next"/> until its client has to use another node.</summary>
-    public async Task HandleAsync(ConnectionContext connection, ConnectionDelegate next)
-    {
-        if (await MustLeaveAsync())
-        {
-            connection.Abort();
-            return;
-        }
+    /// <summary>Whether a request identifies a client whose connection is closed.</summary>
+    public static bool IsClosedAfter(KafkaRequestHeader request) =>
+        (request.ApiKey == ApiVersionsRequest.ApiKey && request.ApiVersion >= ApiVersionsWithName)
+        || (request.ApiKey == MetadataRequest.ApiKey && !CanRefer(request.ApiVersion));
 
-        using var closed = new CancellationTokenSource();
-        Task watching = WatchAsync(connection, closed.Token);
-        try
-        {
-            await next(connection);
-        }
-        finally
-        {
-            await closed.CancelAsync();
-            await watching.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-    }
+    public static bool CanRefer(short metadataVersion) => metadataVersion < MetadataWithEpochs;
 
-    private async Task WatchAsync(ConnectionContext connection, CancellationToken closed)
+    public async ValueTask<bool> MustCloseAsync() => node.Stall.IsStalled && (await CheckAsync()).Length > 0 && node.Stall.IsStalled;
+
+    /// <summary>Calls <paramref name="close"/> when the client has to use another node. Returns then, or when the connection ends.</summary>
+    public async Task WatchAsync(Action close, CancellationToken ended)
     {
         while (true)
         {
-            using (var waiting = CancellationTokenSource.CreateLinkedTokenSource(closed, node.Stall.Token))
+            using (var waiting = CancellationTokenSource.CreateLinkedTokenSource(ended, node.Stall.Token))
             {
                 await Task.Delay(Timeout.Infinite, waiting.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
 
-            if (closed.IsCancellationRequested)
+            if (ended.IsCancellationRequested)
             {
                 return;
             }
 
-            if (await MustLeaveAsync())
+            if (await MustCloseAsync())
             {
-                connection.Abort();
+                close();
                 return;
             }
 
-            await Task.Delay(CheckIntervalMs, closed);
+            await Task.Delay(CheckIntervalMs, ended).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
-    private async ValueTask<bool> MustLeaveAsync() => node.Stall.IsStalled && await CheckAsync() && node.Stall.IsStalled;
+    /// <summary>Returns the nodes that clients should use instead of this one; none if they should stay.</summary>
+    public async ValueTask<KafkaAddress[]> FindReferralAsync() => node.Stall.IsStalled || IsIsolated() ? await CheckAsync() : [];
+
+    /// <summary>A referral disconnects no client, so a node that cannot learn of a leader need not wait until it stalls.</summary>
+    private bool IsIsolated() => node.Loop.Status is { Leader: null, Membership.Voters: { Count: > 0 } voters }
+        && voters.Count(id => id == node.Self || node.Peers.IsConnected(id)) < Quorum.Size(voters.Count);
 
     /// <summary>All connections share one check per interval.</summary>
-    private Task<bool> CheckAsync()
+    private Task<KafkaAddress[]> CheckAsync()
     {
         lock (_gate)
         {
             if (_check is null || (_check.IsCompleted && Environment.TickCount64 - _checkedAt >= CheckIntervalMs))
             {
                 _checkedAt = Environment.TickCount64;
-                _check = MayOthersHaveMajorityAsync();
+                _check = FindOtherMajorityAsync();
             }
 
             return _check;
         }
     }
 
-    private async Task<bool> MayOthersHaveMajorityAsync()
+    /// <summary>Returns the other voters that may be running, if they can form a majority.</summary>
+    private async Task<KafkaAddress[]> FindOtherMajorityAsync()
     {
         IReadOnlyList<NodeId> voters = node.Loop.Status.Membership.Voters;
+        NodeId[] others = [.. voters.Where(id => id != node.Self)];
         bool[] areDown = await Task.WhenAll(
-            voters.Where(id => id != node.Self).Select(id => node.Leadership.ClientUri(id)).OfType<Uri>().Select(RefusesAsync));
-        if (voters.Count == 0 || areDown.Count(isDown => !isDown) < Quorum.Size(voters.Count))
+            others.Select(id => node.Leadership.ClientUri(id) is { } address ? RefusesAsync(address) : Task.FromResult(true)));
+        string[] running = [.. others.Where((_, index) => !areDown[index]).Select(id => id.Value)];
+        if (voters.Count == 0 || running.Length < Quorum.Size(voters.Count))
         {
             _keepUntil = Environment.TickCount64 + RestartMs;
         }
 
-        return Environment.TickCount64 >= _keepUntil;
+        return Environment.TickCount64 < _keepUntil
+            ? []
+            : [.. node.Settings.Nodes.Where(each => running.Contains(each.Id)).Select(each => each.KafkaAddress).OfType<KafkaAddress>()];
     }
 
     private static async Task<bool> RefusesAsync(Uri address)

@@ -19,7 +19,8 @@ internal sealed class KafkaPort : IAsyncDisposable
     {
         _coordinator = new GroupCoordinator(node.Broker, node.Loop, proposer, gate, node.OnFatal);
         var router = new KafkaRouter();
-        var cluster = new KafkaCluster(node, gate);
+        var eviction = new KafkaEviction(node);
+        var cluster = new KafkaCluster(node, gate, eviction);
         _metadata = new MetadataAnswer(node, cluster, publisher);
         router.Add(VersionsAnswer.Of(router));
         LoginAnswer.AddTo(router);
@@ -42,9 +43,9 @@ internal sealed class KafkaPort : IAsyncDisposable
         AddGroups(
             router,
             new GroupOffsetsAnswer(node.Broker, _coordinator, proposer),
-            new GroupsAnswer(node.Broker.Groups, _coordinator, proposer, cluster.FindLeader));
+            new GroupsAnswer(node.Broker.Groups, _coordinator, proposer, cluster.FindCoordinatorAsync));
         Meters = [.. router.Apis.Select(api => api.Meter)];
-        Connections = new ConnectionServer(node, client => new KafkaSession(client, node, gate, router, logger));
+        Connections = new ConnectionServer(node, client => new KafkaSession(client, node, gate, router, eviction, logger));
     }
 
     /// <summary>Serves the connections of the port.</summary>

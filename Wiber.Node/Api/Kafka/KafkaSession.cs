@@ -37,6 +37,7 @@ internal sealed class KafkaSession : ClientSession
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(30);
 
     private readonly KafkaRouter _router;
+    private readonly KafkaEviction _eviction;
     private readonly KafkaRequestReader _input;
     private readonly ProducerRuns _runs = new();
     private readonly string _host;
@@ -44,12 +45,15 @@ internal sealed class KafkaSession : ClientSession
     private readonly ILogger _logger;
     private KafkaWriter _writer = NewWriter();
     private Task _answered = Task.CompletedTask;
+    private Task? _evictionWatch;
     private int _open;
 
-    public KafkaSession(ClientConnection connection, NodeContext node, ReadGate gate, KafkaRouter router, ILogger logger)
+    public KafkaSession(
+        ClientConnection connection, NodeContext node, ReadGate gate, KafkaRouter router, KafkaEviction eviction, ILogger logger)
         : base(connection, node, gate, HowToLogIn)
     {
         _router = router;
+        _eviction = eviction;
         _logger = logger;
         _client = connection.Client;
         _host = (connection.RemoteEndPoint as IPEndPoint)?.Address.ToString() ?? "";
@@ -81,6 +85,8 @@ internal sealed class KafkaSession : ClientSession
         await _answered;
     }
 
+    protected override Task LeaveAsync() => _evictionWatch ?? Task.CompletedTask;
+
     /// <summary>Takes a request; false if the connection cannot go on behind it.</summary>
     private async Task<bool> TryTakeAsync(KafkaRequest request)
     {
@@ -92,6 +98,17 @@ internal sealed class KafkaSession : ClientSession
             if (api is null)
             {
                 return false;
+            }
+
+            if (_evictionWatch is null && KafkaEviction.IsClosedAfter(header))
+            {
+                if (await _eviction.MustCloseAsync())
+                {
+                    Connection.Abort();
+                    return false;
+                }
+
+                _evictionWatch = _eviction.WatchAsync(Connection.Abort, Ended);
             }
 
             _client?.Name = header.ClientId;

@@ -28,12 +28,12 @@ internal sealed class MetadataAnswer(NodeContext node, KafkaCluster cluster, Pub
 
     public async ValueTask<MetadataResponse> AnswerAsync(MetadataRequest request, KafkaCall call)
     {
-        await cluster.WaitForLeaderAsync(call.Ended);
+        KafkaReferral? referral = await cluster.WaitForLeaderAsync(KafkaEviction.CanRefer(call.Version), call.Ended);
 
         // The lowest version has no null, and asks for all by an empty list.
         bool wantsAll = request.Topics is null || (call.Version == 0 && request.Topics.Count == 0);
         var topics = new List<MetadataResponse.MetadataResponseTopic>();
-        KafkaLeader leader = cluster.Leader;
+        KafkaLeader leader = referral is null ? cluster.Leader : cluster.Leader with { NodeId = referral.Leader.NodeId };
         if (wantsAll)
         {
             topics.AddRange(node.Broker.ListTopics().Select(topic => Describe(topic, leader)));
@@ -44,11 +44,11 @@ internal sealed class MetadataAnswer(NodeContext node, KafkaCluster cluster, Pub
             foreach (MetadataRequest.MetadataRequestTopic asked
                 in request.Topics!.DistinctBy(topic => (topic.Name, topic.Name is null ? topic.TopicId : Guid.Empty)))
             {
-                topics.Add(await FindAsync(asked, request.AllowAutoTopicCreation, call));
+                topics.Add(await FindAsync(asked, request.AllowAutoTopicCreation, leader, call));
             }
         }
 
-        IReadOnlyList<KafkaAddress> nodes = cluster.Nodes;
+        IReadOnlyList<KafkaAddress> nodes = referral?.Brokers ?? cluster.Brokers;
         return new MetadataResponse
         {
             Brokers =
@@ -76,7 +76,7 @@ internal sealed class MetadataAnswer(NodeContext node, KafkaCluster cluster, Pub
             ControllerId = cluster.Leader.NodeId,
             Brokers =
             [
-                .. cluster.Nodes.Select(each => new DescribeClusterResponse.DescribeClusterBroker
+                .. cluster.Brokers.Select(each => new DescribeClusterResponse.DescribeClusterBroker
                 {
                     BrokerId = each.NodeId, Host = each.Host, Port = each.Port,
                 }),
@@ -93,7 +93,7 @@ internal sealed class MetadataAnswer(NodeContext node, KafkaCluster cluster, Pub
     }
 
     private async ValueTask<MetadataResponse.MetadataResponseTopic> FindAsync(
-        MetadataRequest.MetadataRequestTopic asked, bool mayMake, KafkaCall call)
+        MetadataRequest.MetadataRequestTopic asked, bool mayMake, KafkaLeader leader, KafkaCall call)
     {
         string? name = asked.Name ?? cluster.FindTopic(asked.TopicId);
         if (name is null)
@@ -112,7 +112,7 @@ internal sealed class MetadataAnswer(NodeContext node, KafkaCluster cluster, Pub
 
             if (topic is not null)
             {
-                return Write(call, topic, cluster.Leader, withOperations: true);
+                return Write(call, topic, leader, withOperations: true);
             }
 
             error = mayMake && node.Settings.Topics.AutoCreate ? KafkaError.LeaderNotAvailable : KafkaError.UnknownTopicOrPartition;

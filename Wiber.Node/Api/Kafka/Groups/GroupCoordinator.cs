@@ -39,6 +39,8 @@ internal sealed class GroupCoordinator(
     private Term? _term;
     private Task _run = Task.CompletedTask;
 
+    public bool IsLeaderKnown => loop.Status.Leader is not null;
+
     private static long NowMs => Environment.TickCount64;
 
     /// <summary>Begins to look at the time.</summary>
@@ -60,7 +62,8 @@ internal sealed class GroupCoordinator(
         ReplicaStatus status = loop.Status;
         if (status.Role != Role.Leader || broker.ClusterVersion < ClusterVersion.Kafka)
         {
-            return status.Leader is null || status.Role == Role.Leader ? KafkaError.CoordinatorNotAvailable : KafkaError.NotCoordinator;
+            // Even without a leader: only NOT_COORDINATOR makes every client look up the coordinator again.
+            return status.Role == Role.Leader ? KafkaError.CoordinatorNotAvailable : KafkaError.NotCoordinator;
         }
 
         if (IsIn(status.Term))

@@ -14,9 +14,12 @@ namespace Wiber.Node.Api.Kafka.Groups;
 /// <param name="groups">The groups, as this node has applied them.</param>
 /// <param name="coordinator">Knows what Kafka clients are at.</param>
 /// <param name="proposer">Brings changes into the log.</param>
-/// <param name="findLeader">Where Kafka clients reach the node that leads, if one does.</param>
+/// <param name="findCoordinator">Returns the coordinator of all groups, or null if there is none.</param>
 internal sealed class GroupsAnswer(
-    ConsumerGroups groups, GroupCoordinator coordinator, LogProposer proposer, Func<KafkaAddress?> findLeader)
+    ConsumerGroups groups,
+    GroupCoordinator coordinator,
+    LogProposer proposer,
+    Func<CancellationToken, ValueTask<KafkaAddress?>> findCoordinator)
 {
     /// <summary>The only type of groups there is; Kafka has another one since version 4.</summary>
     private const string GroupType = "classic";
@@ -29,15 +32,15 @@ internal sealed class GroupsAnswer(
     /// <summary>From this version on FindCoordinator asks for several keys.</summary>
     private const short ManyKeysVersion = 4;
 
-    public ValueTask<FindCoordinatorResponse> FindCoordinatorAsync(FindCoordinatorRequest request, KafkaCall call)
+    public async ValueTask<FindCoordinatorResponse> FindCoordinatorAsync(FindCoordinatorRequest request, KafkaCall call)
     {
-        KafkaAddress? leader = findLeader();
+        KafkaAddress? leader = await findCoordinator(call.Ended);
         (KafkaError error, string? text) = request.KeyType != GroupKey
                 ? (KafkaError.TransactionalIdAuthorizationFailed, "Wiber has no transactions")
             : leader is null ? (KafkaError.CoordinatorNotAvailable, "no node leads at the moment")
             : (KafkaError.None, (string?)null);
         (int id, string host, int port) = error == KafkaError.None ? leader! : new KafkaAddress(-1, "", -1);
-        return ValueTask.FromResult(call.Version < ManyKeysVersion
+        return call.Version < ManyKeysVersion
             ? new FindCoordinatorResponse { ErrorCode = (short)error, ErrorMessage = text, NodeId = id, Host = host, Port = port }
             : new FindCoordinatorResponse
             {
@@ -53,7 +56,7 @@ internal sealed class GroupsAnswer(
                         Port = port,
                     }),
                 ],
-            });
+            };
     }
 
     /// <summary>Tools ask every node, and put together what they get: the leader has all groups, the others none.</summary>
@@ -62,7 +65,9 @@ internal sealed class GroupsAnswer(
         KafkaError error = await coordinator.EnterAsync(call.Ended);
         if (error != KafkaError.None)
         {
-            return new ListGroupsResponse { ErrorCode = (short)(error == KafkaError.NotCoordinator ? KafkaError.None : error) };
+            // Without a leader, empty lists from all nodes would mean that there are no groups.
+            KafkaError ofFollower = coordinator.IsLeaderKnown ? KafkaError.None : KafkaError.CoordinatorNotAvailable;
+            return new ListGroupsResponse { ErrorCode = (short)(error == KafkaError.NotCoordinator ? ofFollower : error) };
         }
 
         return new ListGroupsResponse

@@ -37,7 +37,7 @@ public sealed class GroupHandlerTests : IClassFixture<SingleNode>, IAsyncLifetim
         _coordinator = new GroupCoordinator(node.Context.Broker, node.Context.Loop, proposer, gate, node.Context.OnFatal);
         _membership = new MembershipAnswer(_coordinator);
         _offsets = new GroupOffsetsAnswer(node.Context.Broker, _coordinator, proposer);
-        _groups = new GroupsAnswer(node.Context.Broker.Groups, _coordinator, proposer, () => Leader);
+        _groups = new GroupsAnswer(node.Context.Broker.Groups, _coordinator, proposer, _ => new(Leader));
     }
 
     public async Task InitializeAsync()
