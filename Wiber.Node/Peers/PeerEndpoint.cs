@@ -172,9 +172,8 @@ internal sealed class PeerEndpoint(
             return false;
         }
 
-        // The reply to a ping looks like a rejected pre-vote, which only a pre-candidate waits for.
         network.FindLink(sender.From)?.Confirm();
-        return PeerPing.IsReply(message) && loop.Status.Role != Role.PreCandidate;
+        return PeerPing.IsReply(message, loop.Status.Term);
     }
 
     private void End(PeerStream stream)

@@ -57,6 +57,10 @@ internal static class PeerPing
         return ping is not null;
     }
 
-    /// <summary>Whether a message has the form of the reply that a release without pings sends to a ping.</summary>
-    public static bool IsReply(RaftMessage message) => message is RequestVoteReply { IsPreVote: true, IsGranted: false };
+    /// <summary>
+    /// Whether a message is treated as the reply that a release without pings sends to a ping. That reply looks like a rejected
+    /// pre-vote, and two of them would end a pre-vote that is about to succeed. Raft needs a rejection only to learn of a higher term.
+    /// </summary>
+    public static bool IsReply(RaftMessage message, Term currentTerm) =>
+        message is RequestVoteReply { IsPreVote: true, IsGranted: false } && message.Term <= currentTerm;
 }

@@ -100,6 +100,13 @@ public sealed class PeerLivenessTests(SingleNode node) : IClassFixture<SingleNod
         FakePeer.Repeat(() => stream.Write(request), until: () => !Network.IsConnected(_peer.Id));
     }
 
+    [Theory]
+    [InlineData(4, true)]
+    [InlineData(5, true)]
+    [InlineData(6, false)]
+    public void A_rejected_pre_vote_of_a_released_node_reaches_Raft_only_with_a_higher_term(uint term, bool isPingReply) => Assert.Equal(
+        isPingReply, PeerPing.IsReply(new RequestVoteReply(new Term(term), IsGranted: false, IsPreVote: true), new Term(5)));
+
     [Fact]
     public async Task A_link_to_a_released_node_is_replaced_without_replies()
     {
