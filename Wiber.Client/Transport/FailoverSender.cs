@@ -1,7 +1,4 @@
-using System.Buffers.Binary;
 using System.Diagnostics;
-using System.Net.Http.Headers;
-using System.Security.Cryptography;
 using Wiber.Client.Api;
 
 namespace Wiber.Client.Transport;
@@ -16,13 +13,12 @@ namespace Wiber.Client.Transport;
 internal sealed class FailoverSender(
     NodeDirectory directory, NodeExchange exchange, AttemptReport? report = null, LivenessProbe? probe = null)
 {
-    /// <summary>Followers stop naming a dead leader sooner, so one that is still named after this time is unreachable only from here.</summary>
-    private static readonly TimeSpan ForwardAfter = TimeSpan.FromSeconds(1);
-
     private static readonly TimeSpan LeaderWaitMax = TimeSpan.FromMilliseconds(500);
 
     /// <summary>With less than this left a write that is known not to be stored is not sent again; of a short call a quarter.</summary>
     private static readonly TimeSpan AnswerTimeMax = TimeSpan.FromSeconds(1);
+
+    private readonly NodeSelector _nodes = new(directory, exchange, probe);
 
     /// <summary>Sends a request and answers the body of the answer.</summary>
     /// <exception cref="WiberApiException">It was refused, or not answered in time.</exception>
@@ -42,7 +38,7 @@ internal sealed class FailoverSender(
 
         // Where the search over the list stands, and the node to send to, which is another one after a redirect: a node that
         // keeps naming a dead leader must not keep the search from the rest of the list.
-        Uri position = request.First?.Node ?? SkipSilent(directory.Preferred, justFailed: null);
+        Uri position = request.First?.Node ?? _nodes.First();
         Uri node = position;
         Uri? leader = null;
         WiberApiException? last = null;
@@ -65,7 +61,7 @@ internal sealed class FailoverSender(
                 {
                     // The response of a stalled node is valid, but the next call is to see what the majority has.
                     bool isStalled = attempt.Headers?.NonValidated.Contains(WiberHeaders.Stalled) == true;
-                    directory.Prefer(isStalled ? After(node, justFailed: node) : node);
+                    directory.Prefer(isStalled ? _nodes.After(node, justFailed: node) : node);
                     return attempt;
                 }
 
@@ -79,7 +75,7 @@ internal sealed class FailoverSender(
                         throw Refused(attempt.Error!, request.IsWrite && mayBeDone);
                     case AttemptOutcome.Redirected:
                         leader = attempt.Leader!;
-                        isToForward = !asked.IsToForward && IsUnreachable(leader);
+                        isToForward = !asked.IsToForward && _nodes.IsUnreachable(leader);
                         node = isToForward ? node : leader;
                         break;
                     case AttemptOutcome.Unknown when request is { IsWrite: true, IsRepeatable: false }:
@@ -97,7 +93,7 @@ internal sealed class FailoverSender(
                         (last, other) = attempt.Error!.Code == WiberErrorCodes.OtherCluster
                             ? (last, attempt.Error)
                             : (Explain(request, attempt.Error, last, node == leader), other);
-                        position = After(position, justFailed: node);
+                        position = _nodes.After(position, justFailed: node);
                         node = position;
                         break;
                 }
@@ -179,39 +175,6 @@ internal sealed class FailoverSender(
         return await exchange.TryAsync(request, node, watch?.Token ?? cancellationToken).ConfigureAwait(false);
     }
 
-    private Uri After(Uri position, Uri justFailed) => SkipSilent(directory.After(position, justFailed), justFailed);
-
-    /// <summary>Returns the first node from this one on that is not known to be silent, or this one if all are.</summary>
-    /// <remarks>Skipped nodes are checked in the background, so they are used again as soon as they respond.</remarks>
-    private Uri SkipSilent(Uri first, Uri? justFailed)
-    {
-        Uri node = first;
-        for (int i = 0; probe is not null && i <= directory.Nodes.Count; i++)
-        {
-            if (!exchange.Health[node].IsSilent)
-            {
-                return node;
-            }
-
-            _ = probe.CheckAsync(node);
-            node = directory.After(node, justFailed ?? node);
-        }
-
-        return first;
-    }
-
-    /// <summary>Whether requests for the leader have to go through a follower. A background check ends that state.</summary>
-    private bool IsUnreachable(Uri leader)
-    {
-        if (probe is null || exchange.Health[leader].FailingFor < ForwardAfter)
-        {
-            return false;
-        }
-
-        _ = probe.CheckAsync(leader);
-        return true;
-    }
-
     /// <summary>Returns the error to report if the call fails after this attempt.</summary>
     private static WiberApiException Explain(ApiRequest request, WiberApiException error, WiberApiException? last, bool isOfLeader)
     {
@@ -291,208 +254,5 @@ internal sealed class FailoverSender(
             ? new WiberApiException(WiberErrorCodes.OutcomeUnknown, last?.Status,
                 $"an attempt was not confirmed, so the write may or may not be stored; {detail}", last)
             : new WiberApiException(last?.Code ?? WiberErrorCodes.NoLeader, last?.Status, detail, last);
-    }
-}
-
-/// <summary>One request to one node and what came of it.</summary>
-/// <param name="Outcome">What came of it.</param>
-internal sealed record Attempt(AttemptOutcome Outcome)
-{
-    /// <summary>The body of an answer.</summary>
-    public byte[] Answer { get; init; } = [];
-
-    /// <summary>Where a message is that was published over a connection for that.</summary>
-    public PublishAnswer? Published { get; init; }
-
-    /// <summary>The headers of an answer.</summary>
-    public HttpResponseHeaders? Headers { get; init; }
-
-    /// <summary>An answer whose body is unread, if the request asked for that; whoever takes it disposes of it.</summary>
-    public HttpResponseMessage? Response { get; init; }
-
-    /// <summary>The leader, of a redirect.</summary>
-    public Uri? Leader { get; init; }
-
-    /// <summary>How long the node asks to be left alone.</summary>
-    public TimeSpan RetryAfter { get; init; }
-
-    /// <summary>The failure, of anything but an answer or a redirect.</summary>
-    public WiberApiException? Error { get; init; }
-}
-
-/// <summary>What came of sending a request to one node.</summary>
-internal enum AttemptOutcome
-{
-    /// <summary>The node answered.</summary>
-    Answered,
-
-    /// <summary>The node refuses the request, and so would any other.</summary>
-    Refused,
-
-    /// <summary>The node named the leader.</summary>
-    Redirected,
-
-    /// <summary>The node did not act on the request; another one, or the same one later, may.</summary>
-    NotDone,
-
-    /// <summary>There was no answer, or one that does not say whether the node acted.</summary>
-    Unknown,
-}
-
-/// <summary>
-/// How long one call waits between attempts. A round over all nodes goes without waiting; between rounds the wait doubles up to a
-/// limit, and is random within its upper half, so that callers that failed together do not come back together. A node that says
-/// after what time to come back is left alone for that time, up to a limit, in front of the wait.
-/// </summary>
-internal sealed class RetryPace(int nodeCount)
-{
-    private static readonly TimeSpan First = TimeSpan.FromMilliseconds(20);
-    private static readonly TimeSpan Longest = TimeSpan.FromMilliseconds(320);
-
-    /// <summary>A node that asks to be left alone for longer is asked again after this time.</summary>
-    private static readonly TimeSpan RetryAfterMax = TimeSpan.FromSeconds(60);
-
-    private TimeSpan _next = First;
-    private int _attemptsInRound;
-
-    /// <summary>How long to wait before the next attempt.</summary>
-    public TimeSpan After(Attempt attempt)
-    {
-        _attemptsInRound++;
-
-        // A node that answers that it cannot act is asked again only after a pause; one more attempt follows a redirect.
-        bool isTurnedAway = attempt is { Outcome: AttemptOutcome.NotDone, Error.Status: not null };
-        bool isRoundOver = isTurnedAway || _attemptsInRound > nodeCount;
-        if (!isRoundOver)
-        {
-            return TimeSpan.Zero;
-        }
-
-        _attemptsInRound = 0;
-        TimeSpan wait = _next * (0.5 + (Random.Shared.NextDouble() / 2));
-        _next = TimeSpan.FromTicks(Math.Min(_next.Ticks * 2, Longest.Ticks));
-        TimeSpan asked = attempt.RetryAfter < RetryAfterMax ? attempt.RetryAfter : RetryAfterMax;
-        return asked + wait;
-    }
-}
-
-/// <summary>The nodes' addresses, and the one that calls go to first: the leader as last heard of.</summary>
-internal sealed class NodeDirectory
-{
-    private readonly Uri[] _nodes;
-    private volatile Uri _preferred;
-
-    public NodeDirectory(IEnumerable<Uri> nodes)
-    {
-        _nodes = nodes.ToArray();
-        _preferred = _nodes.Length > 0
-            ? _nodes[0]
-            : throw new ArgumentException("at least one node address is required", nameof(nodes));
-    }
-
-    public IReadOnlyList<Uri> Nodes => _nodes;
-
-    public Uri Preferred => _preferred;
-
-    public void Prefer(Uri node) => _preferred = node;
-
-    /// <summary>The node of the list to try after this one, but not the one that just failed if there is another.</summary>
-    public Uri After(Uri node, Uri justFailed)
-    {
-        // A leader that others named may not be in the list; the search then begins with the first.
-        int index = (Array.IndexOf(_nodes, node) + 1) % _nodes.Length;
-        return _nodes[index] == justFailed ? _nodes[(index + 1) % _nodes.Length] : _nodes[index];
-    }
-}
-
-/// <summary>
-/// A producer: numbers publishes from 1 and keeps the open ones close together: from the oldest that is open to the newest there
-/// are never more than <see cref="Size"/> numbers. A node remembers a producer's last 1024 numbers; a retry outside of them could
-/// not be told from a new publish, so counting the open ones alone would not do.
-/// </summary>
-internal sealed class PublishWindow : IDisposable
-{
-    /// <summary>Numbers in the window; half of what a node remembers.</summary>
-    public const int Size = 512;
-
-    private readonly SemaphoreSlim _free = new(Size, Size);
-    private readonly bool[] _closed = new bool[Size];
-    private readonly object _sync = new();
-    private ulong _oldest = 1;
-    private ulong _next = 1;
-    private bool _isRetired;
-
-    /// <summary>Random, never 0.</summary>
-    public ulong ProducerId { get; } = NewProducerId();
-
-    /// <summary>
-    /// Takes the next number, after a wait if the window is full; nothing if this producer was retired meanwhile.
-    /// </summary>
-    public async Task<PublishIdentity?> TryOpenAsync(CancellationToken cancellationToken)
-    {
-        await _free.WaitAsync(cancellationToken).ConfigureAwait(false);
-        return TakeNumber();
-    }
-
-    /// <summary>Takes the next number if none has to be waited for.</summary>
-    public PublishIdentity? TryOpen() => _free.Wait(0) ? TakeNumber() : null;
-
-    private PublishIdentity? TakeNumber()
-    {
-        lock (_sync)
-        {
-            if (!_isRetired)
-            {
-                return new PublishIdentity(ProducerId, _next++);
-            }
-        }
-
-        _free.Release();
-        return null;
-    }
-
-    /// <summary>Gives out no more numbers, so that nodes go on remembering those that were.</summary>
-    public void Retire()
-    {
-        lock (_sync)
-        {
-            _isRetired = true;
-        }
-    }
-
-    /// <summary>Closes a number: its publish is over and will not be retried.</summary>
-    public void Close(ulong sequence)
-    {
-        int freed = 0;
-        lock (_sync)
-        {
-            _closed[sequence % Size] = true;
-            while (_oldest < _next && _closed[_oldest % Size])
-            {
-                _closed[_oldest % Size] = false;
-                _oldest++;
-                freed++;
-            }
-        }
-
-        if (freed > 0)
-        {
-            _free.Release(freed);
-        }
-    }
-
-    public void Dispose() => _free.Dispose();
-
-    private static ulong NewProducerId()
-    {
-        Span<byte> bytes = stackalloc byte[sizeof(ulong)];
-        ulong id;
-        do
-        {
-            RandomNumberGenerator.Fill(bytes);
-            id = BinaryPrimitives.ReadUInt64LittleEndian(bytes);
-        }
-        while (id == 0);
-        return id;
     }
 }

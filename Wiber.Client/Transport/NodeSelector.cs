@@ -1,0 +1,75 @@
+namespace Wiber.Client.Transport;
+
+/// <summary>Chooses the node for the next attempt, and avoids nodes that are silent or unreachable.</summary>
+/// <param name="directory">The nodes.</param>
+/// <param name="exchange">Tracks their health.</param>
+/// <param name="probe">Checks avoided nodes; null to avoid none.</param>
+internal sealed class NodeSelector(NodeDirectory directory, NodeExchange exchange, LivenessProbe? probe)
+{
+    /// <summary>Followers stop naming a dead leader sooner, so one that is still named after this time is unreachable only from here.</summary>
+    private static readonly TimeSpan ForwardAfter = TimeSpan.FromSeconds(1);
+
+    public Uri First() => SkipSilent(directory.Preferred, justFailed: null);
+
+    public Uri After(Uri position, Uri justFailed) => SkipSilent(directory.After(position, justFailed), justFailed);
+
+    /// <summary>Whether requests for the leader have to go through a follower. A background check ends that state.</summary>
+    public bool IsUnreachable(Uri leader)
+    {
+        if (probe is null || exchange.Health[leader].FailingFor < ForwardAfter)
+        {
+            return false;
+        }
+
+        _ = probe.CheckAsync(leader);
+        return true;
+    }
+
+    /// <summary>Returns the first node from this one on that is not known to be silent, or this one if all are.</summary>
+    /// <remarks>Skipped nodes are checked in the background, so they are used again as soon as they respond.</remarks>
+    private Uri SkipSilent(Uri first, Uri? justFailed)
+    {
+        Uri node = first;
+        for (int i = 0; probe is not null && i <= directory.Nodes.Count; i++)
+        {
+            if (!exchange.Health[node].IsSilent)
+            {
+                return node;
+            }
+
+            _ = probe.CheckAsync(node);
+            node = directory.After(node, justFailed ?? node);
+        }
+
+        return first;
+    }
+}
+
+/// <summary>The nodes' addresses, and the one that calls go to first: the leader as last heard of.</summary>
+internal sealed class NodeDirectory
+{
+    private readonly Uri[] _nodes;
+    private volatile Uri _preferred;
+
+    public NodeDirectory(IEnumerable<Uri> nodes)
+    {
+        _nodes = nodes.ToArray();
+        _preferred = _nodes.Length > 0
+            ? _nodes[0]
+            : throw new ArgumentException("at least one node address is required", nameof(nodes));
+    }
+
+    public IReadOnlyList<Uri> Nodes => _nodes;
+
+    public Uri Preferred => _preferred;
+
+    public void Prefer(Uri node) => _preferred = node;
+
+    /// <summary>The node of the list to try after this one, but not the one that just failed if there is another.</summary>
+    public Uri After(Uri node, Uri justFailed)
+    {
+        // A leader that others named may not be in the list; the search then begins with the first.
+        int index = (Array.IndexOf(_nodes, node) + 1) % _nodes.Length;
+        return _nodes[index] == justFailed ? _nodes[(index + 1) % _nodes.Length] : _nodes[index];
+    }
+}

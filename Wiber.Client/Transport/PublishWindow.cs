@@ -1,0 +1,97 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+using Wiber.Client.Api;
+
+namespace Wiber.Client.Transport;
+
+/// <summary>
+/// A producer: numbers publishes from 1 and keeps the open ones close together: from the oldest that is open to the newest there
+/// are never more than <see cref="Size"/> numbers. A node remembers a producer's last 1024 numbers; a retry outside of them could
+/// not be told from a new publish, so counting the open ones alone would not do.
+/// </summary>
+internal sealed class PublishWindow : IDisposable
+{
+    /// <summary>Numbers in the window; half of what a node remembers.</summary>
+    public const int Size = 512;
+
+    private readonly SemaphoreSlim _free = new(Size, Size);
+    private readonly bool[] _closed = new bool[Size];
+    private readonly object _sync = new();
+    private ulong _oldest = 1;
+    private ulong _next = 1;
+    private bool _isRetired;
+
+    /// <summary>Random, never 0.</summary>
+    public ulong ProducerId { get; } = NewProducerId();
+
+    /// <summary>
+    /// Takes the next number, after a wait if the window is full; nothing if this producer was retired meanwhile.
+    /// </summary>
+    public async Task<PublishIdentity?> TryOpenAsync(CancellationToken cancellationToken)
+    {
+        await _free.WaitAsync(cancellationToken).ConfigureAwait(false);
+        return TakeNumber();
+    }
+
+    /// <summary>Takes the next number if none has to be waited for.</summary>
+    public PublishIdentity? TryOpen() => _free.Wait(0) ? TakeNumber() : null;
+
+    private PublishIdentity? TakeNumber()
+    {
+        lock (_sync)
+        {
+            if (!_isRetired)
+            {
+                return new PublishIdentity(ProducerId, _next++);
+            }
+        }
+
+        _free.Release();
+        return null;
+    }
+
+    /// <summary>Gives out no more numbers, so that nodes go on remembering those that were.</summary>
+    public void Retire()
+    {
+        lock (_sync)
+        {
+            _isRetired = true;
+        }
+    }
+
+    /// <summary>Closes a number: its publish is over and will not be retried.</summary>
+    public void Close(ulong sequence)
+    {
+        int freed = 0;
+        lock (_sync)
+        {
+            _closed[sequence % Size] = true;
+            while (_oldest < _next && _closed[_oldest % Size])
+            {
+                _closed[_oldest % Size] = false;
+                _oldest++;
+                freed++;
+            }
+        }
+
+        if (freed > 0)
+        {
+            _free.Release(freed);
+        }
+    }
+
+    public void Dispose() => _free.Dispose();
+
+    private static ulong NewProducerId()
+    {
+        Span<byte> bytes = stackalloc byte[sizeof(ulong)];
+        ulong id;
+        do
+        {
+            RandomNumberGenerator.Fill(bytes);
+            id = BinaryPrimitives.ReadUInt64LittleEndian(bytes);
+        }
+        while (id == 0);
+        return id;
+    }
+}
