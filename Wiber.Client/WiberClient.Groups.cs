@@ -131,12 +131,14 @@ public sealed partial class WiberClient
     private static string GroupPath(string group)
     {
         ArgumentNullException.ThrowIfNull(group);
+        ArgumentException.ThrowIfNullOrEmpty(group);
         return $"/v1/groups/{PathSegment(group, "group")}";
     }
 
     private static string MemberPath(string group, string member)
     {
         ArgumentNullException.ThrowIfNull(member);
+        ArgumentException.ThrowIfNullOrEmpty(member);
         return $"{GroupPath(group)}/members/{PathSegment(member, "member")}";
     }
 

@@ -23,6 +23,13 @@ public sealed class PathSegmentTests(SingleNode node) : IClassFixture<SingleNode
         ];
         foreach ((string kind, Func<Task> call) in calls)
         {
+            // Released clients throw this type for these two.
+            if (name.Length == 0 && kind is "group" or "member")
+            {
+                Assert.Equal(kind, (await Assert.ThrowsAsync<ArgumentException>(call)).ParamName);
+                continue;
+            }
+
             WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(call);
             Assert.Equal($"\"{name}\" is not a valid {kind} name", error.Detail);
         }
