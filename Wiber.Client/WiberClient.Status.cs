@@ -209,6 +209,7 @@ public sealed partial class WiberClient
         Id = id,
         Url = address.GetLeftPart(UriPartial.Authority),
         State = state.ToString().ToLowerInvariant(),
+        Version = answer?.Version,
         Role = answer?.Role,
         Term = answer?.Term,
         CommitIndex = answer?.CommitIndex,

@@ -49,6 +49,9 @@ public sealed record ClusterNodeStatus
     /// <summary><c>up</c>, <c>down</c> or <c>suspended</c>.</summary>
     public required string State { get; init; }
 
+    /// <summary>The version of the node's program; null if the node did not respond or does not report one.</summary>
+    public string? Version { get; init; }
+
     /// <summary>As in <see cref="NodeStatus.Role"/>.</summary>
     public string? Role { get; init; }
 

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Net;
 using Wiber.Client.Configuration;
 
@@ -11,6 +12,29 @@ namespace Wiber.Client.Security;
 public static class RequestHost
 {
     private const string Local = "localhost";
+
+    /// <summary>
+    /// Returns why a Host header is invalid, or null. Kestrel does not validate Punycode, and ASP.NET Core throws when it decodes an
+    /// invalid name.
+    /// </summary>
+    /// <param name="header">The header as it was received.</param>
+    public static string? FindProblem(string? header)
+    {
+        if (header is null || !header.Contains("xn--", StringComparison.Ordinal))
+        {
+            return null;
+        }
+
+        try
+        {
+            _ = new IdnMapping().GetUnicode(header.Split(':')[0]);
+            return null;
+        }
+        catch (ArgumentException)
+        {
+            return $"the Host header \"{header}\" is not valid Punycode";
+        }
+    }
 
     /// <summary>
     /// Whether a request may name a server so: <c>localhost</c>, an address or a name without a dot, for nobody on the internet has

@@ -110,7 +110,9 @@ internal sealed class HostGate(RequestDelegate next, LiveSettings settings, IRea
 
     public Task InvokeAsync(HttpContext context)
     {
-        string host = ReadHost(context.Request);
+        string host = RequestHost.FindProblem(context.Request.Headers.Host) is { } problem
+            ? throw new ProblemException(Problem.InvalidArgument(problem))
+            : context.Request.Host.Host;
         bool isAllowed = settings.AnswersTo(host)
             || context.Request.Path.Value is "/healthz" or "/readyz"
             || !_guarded.Contains(context.Connection.LocalIpAddress);
@@ -118,18 +120,5 @@ internal sealed class HostGate(RequestDelegate next, LiveSettings settings, IRea
             ? next(context)
             : throw new ProblemException(new Problem(
                 StatusCodes.Status421MisdirectedRequest, ProblemCode.ForbiddenHost, RequestHost.Refusal(host)));
-    }
-
-    /// <summary>Reading <see cref="HttpRequest.Host"/> decodes Punycode, which Kestrel has not validated.</summary>
-    private static string ReadHost(HttpRequest request)
-    {
-        try
-        {
-            return request.Host.Host;
-        }
-        catch (ArgumentException)
-        {
-            throw new ProblemException(Problem.InvalidArgument($"the Host header \"{request.Headers.Host}\" is not valid Punycode"));
-        }
     }
 }

@@ -21,23 +21,11 @@ internal sealed class RequestGate(RequestDelegate next, GatewayContext gateway)
         return next(context);
     }
 
-    /// <summary>Reading <see cref="HttpRequest.Host"/> decodes Punycode, which Kestrel has not validated.</summary>
-    private static string ReadHost(HttpRequest request)
-    {
-        try
-        {
-            return request.Host.Host;
-        }
-        catch (ArgumentException)
-        {
-            throw new ProblemException(new GatewayProblem(
-                StatusCodes.Status400BadRequest, "invalid_argument", $"the Host header \"{request.Headers.Host}\" is not valid Punycode"));
-        }
-    }
-
     private void Require(HttpRequest request)
     {
-        string host = ReadHost(request);
+        string host = RequestHost.FindProblem(request.Headers.Host) is { } problem
+            ? throw new ProblemException(new GatewayProblem(StatusCodes.Status400BadRequest, "invalid_argument", problem))
+            : request.Host.Host;
         if (gateway.Security.Certificate is null
             && !RequestHost.IsAllowed(host, gateway.Cluster)
             && !HealthPaths.Contains(request.Path.Value))
