@@ -4,7 +4,7 @@ using System.Runtime.InteropServices;
 
 namespace Wiber.Client;
 
-/// <summary>CRC-32C (Castagnoli, RFC 3720 appendix B.4), the checksum of every Wiber record, batch and file.</summary>
+/// <summary>Computes CRC-32C (Castagnoli, RFC 3720 appendix B.4), the checksum of every Wiber record, batch and file.</summary>
 public static class Crc32C
 {
     /// <summary>
@@ -20,12 +20,11 @@ public static class Crc32C
     /// <summary>What a lane of zeros makes of a state, for each value of each of the state's bytes: the four of them add up.</summary>
     private static readonly uint[] AfterLane = ComputeAfterLane();
 
-    /// <summary>The checksum of <paramref name="data"/>; the processor's own instruction does eight bytes a step.</summary>
+    /// <summary>Computes the checksum of <paramref name="data"/>, eight bytes at a time with the CPU's CRC instruction.</summary>
     public static uint Compute(ReadOnlySpan<byte> data) => ~Update(uint.MaxValue, data);
 
     /// <summary>
-    /// Continues a checksum over data that lies in several pieces. Start from <see cref="uint.MaxValue"/>, invert the last
-    /// result.
+    /// Updates a running checksum with another chunk. Start with <see cref="uint.MaxValue"/> and invert the final result.
     /// </summary>
     public static uint Update(uint state, ReadOnlySpan<byte> data)
     {

@@ -14,20 +14,19 @@ public sealed partial class WiberClient
     private static readonly TimeSpan BackupIdlePatience = TimeSpan.FromSeconds(30);
 
     /// <summary>
-    /// Saves all that the cluster holds, as of one entry of its log: topics, messages, consumer groups, and what is remembered to
-    /// tell a retry from a new message. The nodes go on meanwhile. A follower is asked if there is one.
+    /// Backs up the cluster as of one log entry: topics, messages, consumer groups and deduplication state. The nodes keep
+    /// running. The backup is taken from a follower if possible.
     /// </summary>
-    /// <param name="target">The file to make.</param>
-    /// <param name="node">The id of the node to take it from; null for the client's choice.</param>
+    /// <param name="target">The file to create.</param>
+    /// <param name="node">The ID of the node to back up from, or null to let the client choose.</param>
     /// <param name="consistency">
-    /// <see cref="ReadConsistency.Linearizable"/> for everything acknowledged before the call; <see
-    /// cref="ReadConsistency.Local"/>
-    /// for what the node happens to have, also where there is no leader.
+    /// <see cref="ReadConsistency.Linearizable"/> to include everything acknowledged before the call, or
+    /// <see cref="ReadConsistency.Local"/> to take the node's current state, which also works without a leader.
     /// </param>
-    /// <param name="cancellationToken">Gives up; nothing is left of the file.</param>
-    /// <returns>What the backup is of; it was read again from the disk and checked.</returns>
-    /// <exception cref="WiberApiException">No node gave one.</exception>
-    /// <exception cref="BackupException">It broke off, or arrived damaged.</exception>
+    /// <param name="cancellationToken">The token to cancel the operation. No partial file is left.</param>
+    /// <returns>A summary of the backup, which has been read back from disk and verified.</returns>
+    /// <exception cref="WiberApiException">No node provided a backup.</exception>
+    /// <exception cref="BackupException">The transfer was interrupted, or the backup is corrupt.</exception>
     /// <exception cref="IOException">The file cannot be written.</exception>
     public async Task<BackupSummary> BackupAsync(
         BackupFile target,
@@ -102,7 +101,8 @@ public sealed partial class WiberClient
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            throw new BackupException($"{source.Authority} sent nothing for {BackupIdlePatience.TotalSeconds:0} s");
+            throw new BackupException(
+                $"the backup timed out: {source.Authority} sent no data for {BackupIdlePatience.TotalSeconds:0} s");
         }
     }
 
@@ -114,7 +114,8 @@ public sealed partial class WiberClient
         }
         catch (Exception error) when (TransportError.IsFailedTry(error, cancellationToken))
         {
-            throw new BackupException($"{source.Authority} broke the backup off, its log says why: {error.Message}", error);
+            throw new BackupException(
+                $"the backup from {source.Authority} was interrupted (see that node's log): {error.Message}", error);
         }
     }
 }

@@ -5,10 +5,10 @@ namespace Wiber.Client;
 public sealed partial class WiberClient
 {
     /// <summary>
-    /// Sends a dead letter back to the topic that it came from, where the group that gave it up gets it again, and takes it out of the
-    /// dead letters. If it fails half way, do it again: the message is stored once.
+    /// Republishes a dead letter to its original topic, where the group that dead-lettered it receives it again, and deletes it
+    /// from the dead-letter topic. If the call fails partway, it is safe to retry: the message is stored once.
     /// </summary>
-    /// <exception cref="WiberApiException">Refused, or not confirmed in time.</exception>
+    /// <exception cref="WiberApiException">The request was rejected or was not confirmed in time.</exception>
     public async Task<SentBackLetter> SendBackAsync(DeadLetter letter, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(letter);
@@ -28,9 +28,10 @@ public sealed partial class WiberClient
     }
 }
 
-/// <summary>What became of a dead letter that was sent back.</summary>
-/// <param name="Stored">Where the message is now.</param>
+/// <summary>Represents the result of republishing a dead letter.</summary>
+/// <param name="Stored">The new position of the message.</param>
 /// <param name="IsRemoved">
-/// Whether it is gone from the dead letters. If not, the token may only publish, or as many messages are deleted as may be.
+/// Whether the dead letter was deleted. False if the token may only publish, or if the limit on deleted messages has been
+/// reached.
 /// </param>
 public sealed record SentBackLetter(PublishAnswer Stored, bool IsRemoved);

@@ -12,8 +12,8 @@ public sealed partial class WiberClient
     /// </summary>
     private static readonly TimeSpan CommitTime = TimeSpan.FromSeconds(5);
 
-    /// <summary>Asks who belongs to the cluster. Any node answers, the leader preferred.</summary>
-    /// <exception cref="WiberApiException">No node answered in time.</exception>
+    /// <summary>Gets the cluster membership from any node, preferably the leader.</summary>
+    /// <exception cref="WiberApiException">No node responded in time.</exception>
     public async Task<MemberList> GetMembersAsync(CancellationToken cancellationToken = default)
     {
         byte[] answer = await _sender.SendAsync(Get("/v1/nodes", TimeSpan.Zero), cancellationToken).ConfigureAwait(false);
@@ -21,13 +21,13 @@ public sealed partial class WiberClient
     }
 
     /// <summary>
-    /// Takes a node into the cluster and returns when that is committed. The node then gets the log, and votes as soon as it has
-    /// it; <see cref="GetMembersAsync"/> shows how far it is. Once more for a node that is a member already changes nothing.
+    /// Adds a node to the cluster, and completes when the change is committed. The node then replicates the log and becomes a
+    /// voter once it has caught up; <see cref="GetMembersAsync"/> shows its progress. Adding an existing member has no effect.
     /// </summary>
-    /// <param name="node">The node; it must be running.</param>
-    /// <param name="cancellationToken">Gives up; the node may become a member.</param>
-    /// <returns>The members with the node among them.</returns>
-    /// <exception cref="WiberApiException">Refused, or not confirmed in time.</exception>
+    /// <param name="node">The node, which must be running.</param>
+    /// <param name="cancellationToken">The token to cancel the operation. The node might still be added.</param>
+    /// <returns>The membership, including the new node.</returns>
+    /// <exception cref="WiberApiException">The request was rejected or was not confirmed in time.</exception>
     public Task<MemberList> AddNodeAsync(NewNode node, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(node);
@@ -39,24 +39,26 @@ public sealed partial class WiberClient
     }
 
     /// <summary>
-    /// Takes a node out of the cluster and returns when that is committed. A leader hands over leadership first. The node's
-    /// process goes on, without a part in the cluster.
+    /// Removes a node from the cluster, and completes when the change is committed. A leader transfers leadership first. The
+    /// node's process keeps running, outside the cluster.
     /// </summary>
-    /// <param name="id">The node's id.</param>
-    /// <param name="cancellationToken">Gives up; the node may cease to be a member.</param>
-    /// <returns>The members that are left.</returns>
-    /// <exception cref="WiberApiException">Refused, or not confirmed in time.</exception>
+    /// <param name="id">The node ID.</param>
+    /// <param name="cancellationToken">The token to cancel the operation. The node might still be removed.</param>
+    /// <returns>The remaining members.</returns>
+    /// <exception cref="WiberApiException">The request was rejected or was not confirmed in time.</exception>
     public Task<MemberList> RemoveNodeAsync(string id, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(id);
         return ChangeMembersAsync(HttpMethod.Delete, $"/v1/nodes/{PathSegment(id, "node", "invalid_node")}", default, cancellationToken);
     }
 
-    /// <summary>Hands leadership over and returns when another node leads. For a node that leads already there is nothing to do.</summary>
-    /// <param name="node">The id of the node that is to lead, a voter; null for the follower that is furthest.</param>
-    /// <param name="cancellationToken">Gives up; leadership may move.</param>
-    /// <returns>The id of the new leader.</returns>
-    /// <exception cref="WiberApiException">Refused, or not done in time.</exception>
+    /// <summary>
+    /// Transfers leadership, and completes when the new leader is elected. Transferring to the current leader has no effect.
+    /// </summary>
+    /// <param name="node">The ID of the voter to make leader, or null for the most up-to-date follower.</param>
+    /// <param name="cancellationToken">The token to cancel the operation. Leadership might still be transferred.</param>
+    /// <returns>The ID of the new leader.</returns>
+    /// <exception cref="WiberApiException">The request was rejected or did not complete in time.</exception>
     public async Task<string> MoveLeaderAsync(string? node = null, CancellationToken cancellationToken = default)
     {
         LeaderAnswer answer = await ChangeAsync(

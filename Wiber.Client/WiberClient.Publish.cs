@@ -11,21 +11,22 @@ namespace Wiber.Client;
 public sealed partial class WiberClient
 {
     /// <summary>
-    /// Publishes messages in one request, in their order, and returns when all are acknowledged: all are stored or none. However
-    /// often the call has to send them, they are stored once; another call is as with a single message.
+    /// Publishes messages atomically and in order, in one request, and completes when all are acknowledged. Retries within the
+    /// call never create duplicates; across calls, the rules for a single message apply.
     /// </summary>
-    /// <param name="topic">The topic, made if it does not exist.</param>
-    /// <param name="messages">The messages; nodes limit their number and size.</param>
-    /// <param name="acks">When they count as acknowledged; null for what the topic says.</param>
-    /// <param name="partition">The partition; null lets the node choose.</param>
-    /// <param name="cancellationToken">Gives up. The messages may have been stored.</param>
-    /// <returns>An answer for each message, in their order.</returns>
+    /// <param name="topic">The topic, which is created if it does not exist.</param>
+    /// <param name="messages">The messages. Nodes limit their number and size.</param>
+    /// <param name="acks">The acknowledgement level, or null to use the topic's setting.</param>
+    /// <param name="partition">The partition, or null to let the node choose.</param>
+    /// <param name="cancellationToken">The token to cancel the operation. The messages might still be stored.</param>
+    /// <returns>One result per message, in the same order.</returns>
     /// <exception cref="WiberApiException">
-    /// Refused, or not acknowledged in time: see <see cref="WiberApiException.MayBeStored"/>. Send again what
-    /// <see cref="WiberApiException.Unacknowledged"/> has, all of it together.
+    /// The messages were rejected or were not acknowledged in time; see <see cref="WiberApiException.MayBeStored"/>. To retry,
+    /// publish all of <see cref="WiberApiException.Unacknowledged"/> in one call.
     /// </exception>
     /// <exception cref="ArgumentException">
-    /// A payload is not what its content type says, a field is not valid Unicode, or the messages had different first tries.
+    /// A payload does not match its content type, a field is not valid Unicode, or the messages were first sent in different
+    /// requests.
     /// </exception>
     public async Task<IReadOnlyList<PublishAnswer>> PublishAsync(
         string topic,
@@ -150,14 +151,16 @@ public sealed partial class WiberClient
         if (messages.Any(message => message.FirstTry != first))
         {
             throw new ArgumentException(
-                "messages that were sent before are sent again with those of the same first try, and no others", nameof(messages));
+                "the messages have different FirstTry values; resend the unacknowledged messages of one failed call together, "
+                    + "without other messages", nameof(messages));
         }
 
         return partition is null || first is null || first.Value.Partition == partition
             ? first
             : throw new ArgumentException(
-                $"the first try went to partition {first.Value.Partition?.ToString(CultureInfo.InvariantCulture) ?? "of the node's choice"}; "
-                + "in another one the messages could be stored twice",
+                $"cannot resend to partition {partition}: the first attempt used the partition "
+                    + $"{first.Value.Partition?.ToString(CultureInfo.InvariantCulture) ?? "chosen by the node"}, and changing it "
+                    + "could store the messages twice",
                 nameof(partition));
     }
 
@@ -183,7 +186,8 @@ public sealed partial class WiberClient
             var told = new WiberApiException(
                 WiberErrorCodes.Overloaded,
                 null,
-                $"an earlier publish of this client is still open after {PublishWindow.Size} later ones; this one was not sent",
+                $"the message was not sent: the limit of {PublishWindow.Size} publishes since the oldest unacknowledged one was "
+                    + "reached; retry later",
                 error);
             told.NotePublish(messages, default, isResend: false);
             throw told;
@@ -233,20 +237,21 @@ public sealed partial class WiberClient
     private readonly ConcurrentBag<MessageBatchWriter> _batchWriters = [];
 
     /// <summary>
-    /// Publishes messages of a partition as one encoded batch and returns when it is acknowledged: for throughput. They are stored
-    /// all or none, one behind the other, and once however often the call has to send the batch. A payload is taken as it is.
+    /// Publishes messages to one partition as an encoded batch, for high throughput, and completes when the batch is
+    /// acknowledged. The messages are stored atomically at consecutive offsets, and retries within the call never create
+    /// duplicates. Payloads are not validated against their content type.
     /// </summary>
-    /// <param name="topic">The topic, made if it does not exist.</param>
-    /// <param name="partition">The partition, from 0.</param>
-    /// <param name="messages">1 to 10,000 messages, 8 MiB together; not to be changed before this returns.</param>
-    /// <param name="acks">When they count as acknowledged; null for what the topic says.</param>
-    /// <param name="cancellationToken">Gives up. The messages may have been stored.</param>
+    /// <param name="topic">The topic, which is created if it does not exist.</param>
+    /// <param name="partition">The zero-based partition.</param>
+    /// <param name="messages">1 to 10,000 messages, at most 8 MiB in total. Do not modify them until the call completes.</param>
+    /// <param name="acks">The acknowledgement level, or null to use the topic's setting.</param>
+    /// <param name="cancellationToken">The token to cancel the operation. The messages might still be stored.</param>
     /// <exception cref="WiberApiException">
-    /// Refused, or not acknowledged in time: see <see cref="WiberApiException.MayBeStored"/> and
+    /// The batch was rejected or was not acknowledged in time; see <see cref="WiberApiException.MayBeStored"/> and
     /// <see cref="WiberApiException.Unacknowledged"/>.
     /// </exception>
     /// <exception cref="ArgumentException">
-    /// The topic's name or a message breaks a limit, or the messages had different first tries; none was sent.
+    /// The topic name or a message exceeds a limit, or the messages were first sent in different requests. Nothing was sent.
     /// </exception>
     public async Task<BatchPublishAnswer> PublishBatchAsync(
         string topic,
@@ -310,7 +315,8 @@ public sealed partial class WiberClient
         Read(answer, WiberJsonContext.Default.BatchPublishAnswerArray) switch
         {
             [{ Status: "stored" or "duplicate" or "accepted" } only] => only,
-            [var refused] => throw new WiberApiException(refused.Status, null, "the batch was refused when it was applied"),
+            [var refused] => throw new WiberApiException(refused.Status, null,
+                "the cluster rejected the batch when it applied the log entry"),
             _ => throw NotOfThisApi(null),
         };
 }
@@ -321,14 +327,14 @@ public sealed partial class WiberClient
     private const string BatchesPath = "/v1/batches";
 
     /// <summary>
-    /// Passes a request on to whichever node can answer it, the leader where only it can, and gives that node's answer as it is,
-    /// its body unread. A publish without a producer and sequence of its own gets this client's, so that it is stored once
-    /// however often it has to be sent.
+    /// Forwards a request to a node that can serve it, the leader if necessary, and returns the response unchanged with its
+    /// body unread. A publish without a producer ID and sequence number gets those of this client, so retries never create
+    /// duplicates.
     /// </summary>
     /// <param name="request">The request.</param>
-    /// <param name="cancellationToken">Gives up; a write may have been done.</param>
-    /// <returns>An answer of success; the caller disposes of it.</returns>
-    /// <exception cref="WiberApiException">Refused, or not answered in time.</exception>
+    /// <param name="cancellationToken">The token to cancel the operation. A write might still take effect.</param>
+    /// <returns>A successful response, which the caller must dispose.</returns>
+    /// <exception cref="WiberApiException">The request was rejected, or no node responded in time.</exception>
     public async Task<HttpResponseMessage> RelayAsync(RelayRequest request, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(request);

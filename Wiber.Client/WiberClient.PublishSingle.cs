@@ -12,21 +12,24 @@ public sealed partial class WiberClient
     private static MessageBatchWriter? s_single;
 
     /// <summary>
-    /// Publishes a message and returns when it is acknowledged. However often the call has to send it, it is stored once. Another
-    /// call publishes another message, unless the message has an <see cref="OutgoingMessage.Id"/> of its own, or is the one that
-    /// <see cref="WiberApiException.Unacknowledged"/> gave back.
+    /// Publishes a message, and completes when it is acknowledged. Retries within the call never create duplicates. A second
+    /// call publishes a second message, unless the message has its own <see cref="OutgoingMessage.Id"/> or comes from
+    /// <see cref="WiberApiException.Unacknowledged"/>.
     /// </summary>
-    /// <param name="topic">The topic, made if it does not exist.</param>
+    /// <param name="topic">The topic, which is created if it does not exist.</param>
     /// <param name="message">The message.</param>
-    /// <param name="acks">When it counts as acknowledged; null for what the topic says, which is a majority unless changed.</param>
-    /// <param name="partition">The partition; null lets the node choose.</param>
-    /// <param name="cancellationToken">Gives up. The message may have been stored, and only by its id is it safe to send again.</param>
+    /// <param name="acks">The acknowledgement level, or null to use the topic's setting, which is quorum by default.</param>
+    /// <param name="partition">The partition, or null to let the node choose.</param>
+    /// <param name="cancellationToken">
+    /// The token to cancel the operation. The message might still be stored, so resending it is safe only if it has an ID.
+    /// </param>
     /// <exception cref="WiberApiException">
-    /// Refused, or not acknowledged in time: see <see cref="WiberApiException.MayBeStored"/>. Send again what
-    /// <see cref="WiberApiException.Unacknowledged"/> has.
+    /// The message was rejected or was not acknowledged in time; see <see cref="WiberApiException.MayBeStored"/>. To retry,
+    /// publish <see cref="WiberApiException.Unacknowledged"/>.
     /// </exception>
     /// <exception cref="ArgumentException">
-    /// The payload is not what its content type says, a field is not valid Unicode, or the first try went to another partition.
+    /// The payload does not match its content type, a field is not valid Unicode, or the message was first sent to another
+    /// partition.
     /// </exception>
     public async Task<PublishAnswer> PublishAsync(
         string topic,

@@ -31,19 +31,21 @@ public sealed partial class WiberClient
     private static readonly TimeSpan ClusterPause = TimeSpan.FromMilliseconds(200);
 
     /// <summary>
-    /// Reads messages of a topic once. Any node answers, the leader preferred; a follower may be a little behind, unless
-    /// <paramref name="consistency"/> says otherwise.
+    /// Fetches one page of messages from a topic. Any node can respond, preferably the leader; a follower might lag slightly
+    /// unless <paramref name="consistency"/> rules that out.
     /// </summary>
     /// <param name="topic">The topic.</param>
-    /// <param name="start">Where to start.</param>
-    /// <param name="limit">The most messages to answer; <see cref="FetchStart.Last"/> says it itself.</param>
-    /// <param name="wait">How long to wait for a message if none is there; null not to wait.</param>
-    /// <param name="partition">The only partition to read; null for all of them, in the order in which messages were stored.</param>
-    /// <param name="filter">Which messages; null for all.</param>
-    /// <param name="consistency">What the read must see.</param>
-    /// <param name="order">The order of timestamps; null for that of the log.</param>
-    /// <param name="cancellationToken">Gives up.</param>
-    /// <exception cref="WiberApiException">Refused, or no node answered in time.</exception>
+    /// <param name="start">The start position.</param>
+    /// <param name="limit">
+    /// The maximum number of messages to return. It is ignored for <see cref="FetchStart.Last"/>, which has its own count.
+    /// </param>
+    /// <param name="wait">How long to wait if no message is available, or null to return immediately.</param>
+    /// <param name="partition">The partition to read, or null to read all partitions in log order.</param>
+    /// <param name="filter">The filter, or null for all messages.</param>
+    /// <param name="consistency">The read consistency level.</param>
+    /// <param name="order">The options for timestamp order, or null for log order.</param>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
+    /// <exception cref="WiberApiException">The request was rejected, or no node responded in time.</exception>
     public async Task<FetchAnswer> FetchAsync(
         string topic,
         FetchStart start,
@@ -68,18 +70,18 @@ public sealed partial class WiberClient
     }
 
     /// <summary>
-    /// Reads messages of a topic without end, those of a partition in order, each offset once, waiting for new ones, whichever
-    /// nodes come and go. A topic that does not exist is waited for, and is then read from its first message. While no node has a
-    /// majority, it keeps retrying.
+    /// Streams the messages of a topic indefinitely, in order within each partition and each offset once, through node
+    /// failures. If the topic does not exist, the method waits for it and reads it from its first message. It keeps retrying
+    /// while no node has a majority.
     /// </summary>
     /// <param name="topic">The topic.</param>
-    /// <param name="start">Where to start.</param>
-    /// <param name="partition">The only partition to read; null for all of them.</param>
-    /// <param name="filter">Which messages; null for all.</param>
-    /// <param name="cancellationToken">Ends the reading.</param>
+    /// <param name="start">The start position.</param>
+    /// <param name="partition">The partition to read, or null for all partitions.</param>
+    /// <param name="filter">The filter, or null for all messages.</param>
+    /// <param name="cancellationToken">The token to stop reading.</param>
     /// <exception cref="WiberApiException">
-    /// Refused; or no node answered within the call timeout, unless <see cref="WiberClientOptions.WaitsForCluster"/> says to wait:
-    /// reading may be taken up again behind the last message received.
+    /// The request was rejected, or no node responded within the call timeout and
+    /// <see cref="WiberClientOptions.WaitsForCluster"/> is false. The caller can resume after the last message received.
     /// </exception>
     public IAsyncEnumerable<Message> ReceiveAsync(
         string topic,
@@ -140,19 +142,20 @@ public sealed partial class WiberClient
     }
 
     /// <summary>
-    /// Reads messages of a topic without end in the order of their corrected timestamps, each once, whichever nodes come and go.
-    /// One that came too late for its place is given at once, with <see cref="Message.Late"/>. A topic that does not exist is waited
-    /// for.
+    /// Streams the messages of a topic indefinitely in corrected timestamp order, each once, through node failures. A message
+    /// that arrives too late to be ordered is delivered immediately, with <see cref="Message.Late"/> set. If the topic does not
+    /// exist, the method waits for it.
     /// </summary>
     /// <param name="topic">The topic.</param>
-    /// <param name="start">Where to start.</param>
-    /// <param name="order">How long and how many to hold back.</param>
-    /// <param name="partition">The only partition to read; null for all of them.</param>
-    /// <param name="filter">Which messages; null for all.</param>
-    /// <param name="cancellationToken">Ends the reading.</param>
+    /// <param name="start">The start position.</param>
+    /// <param name="order">The reordering window and buffer size.</param>
+    /// <param name="partition">The partition to read, or null for all partitions.</param>
+    /// <param name="filter">The filter, or null for all messages.</param>
+    /// <param name="cancellationToken">The token to stop reading.</param>
     /// <exception cref="WiberApiException">
-    /// Refused; or no node answered within the call timeout, unless <see cref="WiberClientOptions.WaitsForCluster"/> says to wait.
-    /// Who must go on behind such a failure reads with <see cref="FetchAsync"/>, page by page, and keeps the cursor.
+    /// The request was rejected, or no node responded within the call timeout and
+    /// <see cref="WiberClientOptions.WaitsForCluster"/> is false. To resume after such a failure, read pages with
+    /// <see cref="FetchAsync"/> and keep the cursor.
     /// </exception>
     public async IAsyncEnumerable<Message> ReceiveOrderedAsync(
         string topic,
@@ -293,18 +296,22 @@ public sealed partial class WiberClient
     private const int FetchBytesDefault = 1 << 20;
 
     /// <summary>
-    /// Reads messages of a partition once, in the batches in which they were published and as they lie in the log: for
-    /// throughput. Any node answers, the leader preferred; a follower may be a little behind.
+    /// Fetches one page of a partition as the encoded batches stored in the log, for high throughput. Any node can respond,
+    /// preferably the leader; a follower might lag slightly.
     /// </summary>
     /// <param name="topic">The topic.</param>
-    /// <param name="partition">The partition, from 0.</param>
-    /// <param name="offset">Where to start; at the first message that is still there if this one is not.</param>
-    /// <param name="bytesMax">Bytes of the answer, 1 to 8 MiB; one batch is answered even if it is larger.</param>
-    /// <param name="wait">How long to wait for a message if none is there; null not to wait.</param>
-    /// <param name="consistency">How much of what was acknowledged the answer must know.</param>
-    /// <param name="cancellationToken">Gives up.</param>
-    /// <exception cref="WiberApiException">Refused, or no node answered in time.</exception>
-    /// <exception cref="DamagedBatchException">The answer is not what the node sent.</exception>
+    /// <param name="partition">The zero-based partition.</param>
+    /// <param name="offset">
+    /// The start offset. If that message has been removed, reading starts at the first retained message.
+    /// </param>
+    /// <param name="bytesMax">
+    /// The maximum response size, from 1 byte to 8 MiB. The first batch is returned even if it is larger.
+    /// </param>
+    /// <param name="wait">How long to wait if no message is available, or null to return immediately.</param>
+    /// <param name="consistency">The read consistency level.</param>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
+    /// <exception cref="WiberApiException">The request was rejected, or no node responded in time.</exception>
+    /// <exception cref="DamagedBatchException">The response is corrupt.</exception>
     public async Task<BatchFetchAnswer> FetchBatchesAsync(
         string topic,
         int partition,
@@ -330,17 +337,18 @@ public sealed partial class WiberClient
     }
 
     /// <summary>
-    /// Reads the messages of a partition from an offset up to its end, in the batches in which they were published: the fastest way
-    /// to read many. The next batches are fetched while these are used. The leader answers, so nothing is missing that was
-    /// acknowledged before.
+    /// Reads a partition from an offset to its end as the batches that were published, prefetching the next page. This is the
+    /// fastest way to read many messages. The leader serves the read, so it includes all previously acknowledged messages.
     /// </summary>
     /// <param name="topic">The topic.</param>
-    /// <param name="partition">The partition, from 0.</param>
-    /// <param name="offset">Where to start; at the first message that is still there if this one is not.</param>
-    /// <param name="bytesMax">Bytes to fetch at a time, 1 to 8 MiB; twice as many are held.</param>
-    /// <param name="cancellationToken">Gives up.</param>
-    /// <exception cref="WiberApiException">Refused, or no node answered in time.</exception>
-    /// <exception cref="DamagedBatchException">An answer is not what the node sent.</exception>
+    /// <param name="partition">The zero-based partition.</param>
+    /// <param name="offset">
+    /// The start offset. If that message has been removed, reading starts at the first retained message.
+    /// </param>
+    /// <param name="bytesMax">The size of each fetch, from 1 byte to 8 MiB. Twice this amount is buffered.</param>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
+    /// <exception cref="WiberApiException">The request was rejected, or no node responded in time.</exception>
+    /// <exception cref="DamagedBatchException">A response is corrupt.</exception>
     public async IAsyncEnumerable<FetchedBatch> ReadBatchesAsync(
         string topic,
         int partition,
@@ -383,12 +391,12 @@ public sealed partial class WiberClient
 
 public sealed partial class WiberClient
 {
-    /// <summary>Opens a WebSocket to one node, with this client's trust and token; no other node is tried.</summary>
-    /// <param name="node">Base address of its client API.</param>
-    /// <param name="pathAndQuery">What to open, such as <c>/v1/topics/t/stream</c>.</param>
-    /// <param name="cancellationToken">Gives up.</param>
-    /// <returns>The open WebSocket; the caller disposes of it.</returns>
-    /// <exception cref="WiberApiException">The node refuses it, or cannot be reached.</exception>
+    /// <summary>Opens a WebSocket to one node, without failover, using this client's TLS settings and token.</summary>
+    /// <param name="node">The base address of the node's client API.</param>
+    /// <param name="pathAndQuery">The path and query, such as <c>/v1/topics/t/stream</c>.</param>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
+    /// <returns>The open WebSocket, which the caller must dispose.</returns>
+    /// <exception cref="WiberApiException">The node rejected the request or is unreachable.</exception>
     public Task<WebSocket> OpenWebSocketAsync(Uri node, string pathAndQuery, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(node);
@@ -403,8 +411,8 @@ public sealed partial class WiberClient
     /// Completes when a node has stopped responding to health checks while another node responds. Use it to end a stream whose
     /// connection shows no error, such as when the node's process is suspended or its host has vanished.
     /// </summary>
-    /// <param name="node">Base address of its client API.</param>
-    /// <param name="cancellationToken">Ends the watch.</param>
+    /// <param name="node">The base address of the node's client API.</param>
+    /// <param name="cancellationToken">The token to stop watching.</param>
     public Task WaitUntilSilentAsync(Uri node, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(node);

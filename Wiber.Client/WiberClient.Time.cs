@@ -10,24 +10,24 @@ public sealed partial class WiberClient
     /// <summary>A round waits a second for a node that does not answer, and a moment for what it finds.</summary>
     private static readonly TimeSpan RoundTime = TimeSpan.FromSeconds(3);
 
-    /// <summary>Asks one node what its clock says and what that rests on; no other node is tried.</summary>
-    /// <param name="node">Base address of its client API.</param>
-    /// <param name="cancellationToken">Gives up.</param>
-    /// <exception cref="WiberApiException">It did not answer in time.</exception>
+    /// <summary>Gets the time and clock synchronization state of one node, without failover.</summary>
+    /// <param name="node">The base address of the node's client API.</param>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
+    /// <exception cref="WiberApiException">The node did not respond in time.</exception>
     public Task<NodeTime> GetTimeAsync(Uri node, CancellationToken cancellationToken = default) =>
         AskForTimeAsync(node, HttpMethod.Get, "/v1/time", WiberJsonContext.Default.NodeTime, cancellationToken);
 
-    /// <summary>Lets one node measure all clocks now, and answers with what came of it.</summary>
-    /// <param name="node">Base address of its client API.</param>
-    /// <param name="cancellationToken">Gives up; the node goes on.</param>
-    /// <exception cref="WiberApiException">It did not answer in time.</exception>
+    /// <summary>Makes one node run a clock synchronization round now, and returns the result.</summary>
+    /// <param name="node">The base address of the node's client API.</param>
+    /// <param name="cancellationToken">The token to stop waiting. The round continues.</param>
+    /// <exception cref="WiberApiException">The node did not respond in time.</exception>
     public Task<NodeTime> SyncTimeAsync(Uri node, CancellationToken cancellationToken = default) =>
         AskForTimeAsync(node, HttpMethod.Post, "/v1/time/sync", WiberJsonContext.Default.NodeTime, cancellationToken);
 
-    /// <summary>Asks one node how its clock has done so far.</summary>
-    /// <param name="node">Base address of its client API.</param>
-    /// <param name="cancellationToken">Gives up.</param>
-    /// <exception cref="WiberApiException">It did not answer in time.</exception>
+    /// <summary>Gets the clock synchronization statistics of one node.</summary>
+    /// <param name="node">The base address of the node's client API.</param>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
+    /// <exception cref="WiberApiException">The node did not respond in time.</exception>
     public Task<NodeTimeStatistics> GetTimeStatisticsAsync(Uri node, CancellationToken cancellationToken = default) =>
         AskForTimeAsync(
             node, HttpMethod.Get, "/v1/time/stats", WiberJsonContext.Default.NodeTimeStatistics, cancellationToken);
@@ -57,10 +57,11 @@ public sealed partial class WiberClient
     private (ClockMeasurement Clock, long At)? _measured;
 
     /// <summary>
-    /// Measures how this machine's clock stands to the cluster's, by the four timestamps of a few exchanges with a node (RFC
-    /// 5905, section 8): the offset of the quickest one, off by at most half its way and the node's own bound.
+    /// Measures the offset between the local clock and cluster time with several four-timestamp exchanges (RFC 5905, section
+    /// 8). The result comes from the fastest exchange; its error is at most half the round trip plus the node's own error
+    /// bound.
     /// </summary>
-    /// <exception cref="WiberApiException">No node answered in time.</exception>
+    /// <exception cref="WiberApiException">No node responded in time.</exception>
     public async Task<ClockMeasurement> MeasureClockAsync(CancellationToken cancellationToken = default)
     {
         ClockMeasurement? best = null;

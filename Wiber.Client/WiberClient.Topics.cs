@@ -8,7 +8,7 @@ namespace Wiber.Client;
 public sealed partial class WiberClient
 {
     /// <summary>Lists the topics.</summary>
-    /// <exception cref="WiberApiException">Refused, or no node answered in time.</exception>
+    /// <exception cref="WiberApiException">The request was rejected, or no node responded in time.</exception>
     public async Task<IReadOnlyList<TopicDescription>> GetTopicsAsync(CancellationToken cancellationToken = default)
     {
         byte[] answer = await _sender.SendAsync(Get("/v1/topics", TimeSpan.Zero), cancellationToken).ConfigureAwait(false);
@@ -16,16 +16,20 @@ public sealed partial class WiberClient
     }
 
     /// <summary>Describes a topic.</summary>
-    /// <exception cref="WiberApiException">There is none of that name, or no node answered in time.</exception>
+    /// <exception cref="WiberApiException">The topic does not exist, or no node responded in time.</exception>
     public async Task<TopicDescription> GetTopicAsync(string topic, CancellationToken cancellationToken = default)
     {
         byte[] answer = await _sender.SendAsync(Get(TopicPath(topic), TimeSpan.Zero), cancellationToken).ConfigureAwait(false);
         return Read(answer, WiberJsonContext.Default.TopicDescription);
     }
 
-    /// <summary>Makes a topic and returns when that is committed. One that is there with the same settings is fine.</summary>
+    /// <summary>
+    /// Creates a topic, and completes when the change is committed. The call also succeeds if the topic exists with the same
+    /// settings.
+    /// </summary>
     /// <exception cref="WiberApiException">
-    /// Refused: <c>topic_exists</c> with other settings, or a setting that cannot be; or not confirmed in time.
+    /// The topic exists with different settings (<c>topic_exists</c>), a setting is invalid, or the request was not confirmed
+    /// in time.
     /// </exception>
     public Task<TopicDescription> CreateTopicAsync(NewTopic topic, CancellationToken cancellationToken = default)
     {
@@ -33,8 +37,10 @@ public sealed partial class WiberClient
         return ChangeTopicAsync(HttpMethod.Post, "/v1/topics", topic, WiberJsonContext.Default.NewTopic, cancellationToken);
     }
 
-    /// <summary>Changes settings of a topic and returns when that is committed. What is null stays as it is.</summary>
-    /// <exception cref="WiberApiException">Refused, or not confirmed in time.</exception>
+    /// <summary>
+    /// Changes the settings of a topic, and completes when the change is committed. Settings that are null are left unchanged.
+    /// </summary>
+    /// <exception cref="WiberApiException">The request was rejected or was not confirmed in time.</exception>
     public Task<TopicDescription> AlterTopicAsync(
         string topic, TopicSettings changes, CancellationToken cancellationToken = default)
     {
@@ -43,16 +49,16 @@ public sealed partial class WiberClient
             HttpMethod.Patch, TopicPath(topic), changes, WiberJsonContext.Default.TopicSettings, cancellationToken);
     }
 
-    /// <summary>Deletes a topic with all its messages and returns when that is committed.</summary>
-    /// <exception cref="WiberApiException">There is none of that name, or it was not confirmed in time.</exception>
+    /// <summary>Deletes a topic and all its messages, and completes when the change is committed.</summary>
+    /// <exception cref="WiberApiException">The topic does not exist, or the request was not confirmed in time.</exception>
     public Task DeleteTopicAsync(string topic, CancellationToken cancellationToken = default) =>
         DeleteAsync(TopicPath(topic), WiberErrorCodes.UnknownTopic, cancellationToken);
 
     /// <summary>
-    /// Deletes one message and returns when that is committed: no read shows it any more. Offsets of others stay, and its id
-    /// stays taken.
+    /// Deletes one message, and completes when the change is committed. Reads no longer return the message. Other offsets do
+    /// not change, and its ID remains in use for deduplication.
     /// </summary>
-    /// <exception cref="WiberApiException">There is no such message, or it was not confirmed in time.</exception>
+    /// <exception cref="WiberApiException">The message does not exist, or the request was not confirmed in time.</exception>
     public Task DeleteMessageAsync(
         string topic, int partition, long offset, CancellationToken cancellationToken = default)
     {

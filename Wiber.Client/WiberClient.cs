@@ -9,12 +9,12 @@ using Wiber.Client.Transport;
 namespace Wiber.Client;
 
 /// <summary>
-/// Publishes to and reads from a cluster whichever of its nodes are alive: knows every node, follows the leader, retries until a
-/// deadline. An instance is one producer, is safe for any number of concurrent calls, and is meant to live long.
+/// Provides a client that publishes to and reads from a cluster. It tracks all nodes, follows the leader, and retries with
+/// failover until a deadline. An instance is a single producer, is thread-safe, and is intended to be long-lived.
 /// </summary>
 public sealed partial class WiberClient : IDisposable
 {
-    /// <summary>Environment variable that names the authority's certificate for clusters known by addresses.</summary>
+    /// <summary>The environment variable that specifies the CA certificate for a client created from addresses.</summary>
     public const string AuthorityVariable = "WIBER_CA";
 
     /// <summary>
@@ -37,21 +37,21 @@ public sealed partial class WiberClient : IDisposable
     private readonly SemaphoreSlim _publishLimit;
     private readonly SemaphoreSlim _readLimit;
 
-    /// <summary>A client of a configured cluster.</summary>
-    /// <param name="config">The cluster.</param>
-    /// <param name="options">Timeouts; null for the defaults.</param>
-    /// <exception cref="SecurityFileException">The authority's certificate or the token cannot be read.</exception>
+    /// <summary>Initializes a new instance from a cluster configuration.</summary>
+    /// <param name="config">The cluster configuration.</param>
+    /// <param name="options">The client options, or null to use the defaults.</param>
+    /// <exception cref="SecurityFileException">The CA certificate or the token cannot be read.</exception>
     public WiberClient(ClusterConfig config, WiberClientOptions? options = null)
         : this(config.Nodes.Select(node => node.ClientUri), options, TrustedAuthority.ClientOptionsOf(config), config)
     {
     }
 
-    /// <summary>A client of a cluster known by addresses.</summary>
+    /// <summary>Initializes a new instance from node addresses.</summary>
     /// <param name="nodes">
-    /// Base addresses of the client API, of all nodes or of some: a redirect leads to a leader that is not among them.
+    /// The base addresses of the client API of some or all nodes. The client follows redirects to a leader that is not listed.
     /// </param>
-    /// <param name="options">Timeouts; null for the defaults.</param>
-    /// <exception cref="SecurityFileException">The authority's certificate or the token cannot be read.</exception>
+    /// <param name="options">The client options, or null to use the defaults.</param>
+    /// <exception cref="SecurityFileException">The CA certificate or the token cannot be read.</exception>
     public WiberClient(IEnumerable<Uri> nodes, WiberClientOptions? options = null)
         : this(nodes, options, TrustOf(options))
     {
@@ -90,15 +90,15 @@ public sealed partial class WiberClient : IDisposable
     }
 
     /// <summary>
-    /// A producer of its own over the same connections, for whoever has another token; it ends with the client that it was made
-    /// of.
+    /// Creates a separate producer that shares this client's connections but uses another token. It is usable until this client
+    /// is disposed.
     /// </summary>
-    /// <param name="token">The token; null for none.</param>
+    /// <param name="token">The API token, or null for none.</param>
     public WiberClient WithToken(string? token) => new(this, token);
 
     /// <summary>
-    /// Marks this instance's publishes, so that a retry is told from a new one. Random, never 0; another one after a publish whose
-    /// outcome is not known.
+    /// Gets the producer ID that nodes use to deduplicate retries. It is random and never 0, and changes after a publish with
+    /// an unknown outcome.
     /// </summary>
     public ulong ProducerId => _window.ProducerId;
 
@@ -141,7 +141,7 @@ public sealed partial class WiberClient : IDisposable
     private static WiberApiException NotOfThisApi(Exception? error) => new(
         WiberErrorCodes.InvalidAnswer,
         null,
-        $"a node's answer cannot be read: {error?.Message ?? "it does not fit the question"}",
+        $"cannot parse the node's response: {error?.Message ?? "it does not match the request"}",
         error);
 
     private ApiRequest Get(string pathAndQuery, TimeSpan waiting) => new()
@@ -155,64 +155,65 @@ public sealed partial class WiberClient : IDisposable
     };
 }
 
-/// <summary>Timeouts and habits of a <see cref="WiberClient"/>.</summary>
+/// <summary>Specifies the timeouts and behavior of a <see cref="WiberClient"/>.</summary>
 public sealed record WiberClientOptions
 {
     /// <summary>
-    /// How long a call may take with all its retries; a long poll's waiting comes on top. A write that no node can take ends up to
-    /// a second sooner, while it is certain that it is not stored. Default 10 s.
+    /// Gets the time limit for a call including all retries, in addition to the wait of a long poll. A write that no node
+    /// accepts fails up to one second earlier, while it is still certain that nothing was stored. The default is 10 seconds.
     /// </summary>
     public TimeSpan CallTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>How long one node may take to answer before the next is tried. Default 3 s.</summary>
+    /// <summary>Gets how long to wait for one node's response before trying the next node. The default is 3 seconds.</summary>
     public TimeSpan AttemptTimeout { get; init; } = TimeSpan.FromSeconds(3);
 
     /// <summary>
-    /// How much longer than another node a node may take to accept a connection or pass a health check before the call moves to the
-    /// next node. A connection that is slow for every node may take 10 s, or this time if it is longer. Default 1 s.
+    /// Gets how much longer than other nodes a node may take to accept a connection or pass a health check before the call
+    /// fails over. If all nodes are slow, connecting may take 10 seconds, or this value if it is greater. The default is 1
+    /// second.
     /// </summary>
     public TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// Measure this machine's clock against the cluster's, once a minute at most, and say so with every message that has a time
-    /// of its own: readers then see the time corrected. Default false.
+    /// Gets a value indicating whether to measure the local clock's offset from cluster time, at most once a minute, and attach
+    /// it to each message that has a client timestamp, so that readers see a corrected time. The default is false.
     /// </summary>
     public bool CorrectTimestamps { get; init; }
 
     /// <summary>
-    /// How long each node may take to respond to a status request. Name resolution does not count, and a new connection adds up to 2 s.
-    /// Default 1 s.
+    /// Gets how long each node may take to respond to a status request. Name resolution does not count, and a new connection
+    /// adds up to 2 seconds. The default is 1 second.
     /// </summary>
     public TimeSpan StatusTimeout { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// The shortest time from one question to the next while receiving: a reader of much that comes singly asks less often and gets
-    /// more at once. Default 0: each message as soon as it is stored.
+    /// Gets the minimum interval between fetches while receiving. A longer interval returns more messages with fewer requests.
+    /// The default, 0, delivers each message as soon as it is stored.
     /// </summary>
     public TimeSpan ReceiveInterval { get; init; }
 
     /// <summary>
-    /// Receiving, and joining a consumer group, wait for the cluster as long as it takes, and do not fail after
-    /// <see cref="CallTimeout"/>: for services that start before it or outlive it. Default false: who runs now and then, such as a
-    /// scheduled job, hears that there is no cluster.
+    /// Gets a value indicating whether receiving and joining a group wait for the cluster indefinitely instead of failing after
+    /// <see cref="CallTimeout"/>. Enable it for services that start before the cluster or outlive it. The default is false, so
+    /// that a short-lived program, such as a scheduled job, gets an error.
     /// </summary>
     public bool WaitsForCluster { get; init; }
 
     /// <summary>
-    /// Told, in a sentence for people, of redirects to another leader and of attempts that failed and are made again: the first
-    /// one, then some at growing intervals, and the end of it. By any thread. Null for nobody.
+    /// Gets a callback that receives a human-readable line about leader redirects and retried attempts, or null. It is called
+    /// for the first failure, then at increasing intervals, and on recovery. It can run on any thread.
     /// </summary>
     public Action<string>? Report { get; init; }
 
     /// <summary>
-    /// The API token to show, where the cluster wants one. Null for that of WIBER_TOKEN, or of the file that WIBER_TOKEN_FILE
-    /// names; empty for none.
+    /// Gets the API token. If null, the client uses WIBER_TOKEN or the file specified by WIBER_TOKEN_FILE. If empty, no token
+    /// is sent.
     /// </summary>
     public string? Token { get; init; }
 
     /// <summary>
-    /// PEM file of the authority that signed the nodes' certificates, for a cluster that is known by addresses and not by its
-    /// cluster.toml. Null for the file that WIBER_CA names, else whom the system trusts.
+    /// Gets the path of the PEM file of the CA that signed the node certificates, for a client created from addresses. If null,
+    /// the client uses the file specified by WIBER_CA, or else the system trust store.
     /// </summary>
     public string? CertificateAuthority { get; init; }
 
@@ -221,6 +222,6 @@ public sealed record WiberClientOptions
     /// </summary>
     internal string? Kafka { get; init; }
 
-    /// <summary>Without the values: one of them is a secret.</summary>
+    /// <summary>Returns the type name only, because the options include a secret.</summary>
     public override string ToString() => nameof(WiberClientOptions);
 }

@@ -2,111 +2,118 @@ using System.Text.Json.Serialization;
 
 namespace Wiber.Client.Api;
 
-/// <summary>A member of a cluster, as the cluster itself has it in its log.</summary>
+/// <summary>Represents a cluster member as recorded in the replicated log.</summary>
 public sealed record ClusterMember
 {
-    /// <summary>The node's id.</summary>
+    /// <summary>Gets the node ID.</summary>
     public required string Id { get; init; }
 
     /// <summary>
-    /// The number of its data folder, 16 hexadecimal digits: a node whose folder was lost comes back with another.
+    /// Gets the ID of the node's data directory, as 16 hexadecimal digits. A node that loses its directory returns with a new
+    /// ID.
     /// </summary>
     public string? Disk { get; init; }
 
     /// <summary>
-    /// <c>voter</c>; <c>joining</c> for one that becomes a voter as soon as it has caught up; <c>learner</c> for one that never
-    /// votes.
+    /// Gets the role: <c>voter</c>, <c>joining</c> (becomes a voter once it has caught up) or <c>learner</c> (never votes).
     /// </summary>
     public required string Role { get; init; }
 
-    /// <summary>Address or name at which clients and peers reach it.</summary>
+    /// <summary>Gets the host name or IP address at which clients and peers reach the node.</summary>
     public required string Host { get; init; }
 
-    /// <summary>The port clients use.</summary>
+    /// <summary>Gets the client port.</summary>
     public required int Port { get; init; }
 
-    /// <summary>The port peers use.</summary>
+    /// <summary>Gets the peer port.</summary>
     public required int PeerPort { get; init; }
 
-    /// <summary>Base address of its client API.</summary>
+    /// <summary>Gets the base address of the client API.</summary>
     public Uri? Url { get; init; }
 
-    /// <summary>The last log index that it is known to hold; null except in the leader's answer.</summary>
+    /// <summary>
+    /// Gets the last log index known to be replicated to the node, or null if the response is not from the leader.
+    /// </summary>
     public long? MatchIndex { get; init; }
 
-    /// <summary>Whether the leader has heard of it not long ago; null except in the leader's answer.</summary>
+    /// <summary>
+    /// Gets a value indicating whether the leader has heard from the node recently, or null if the response is not from the
+    /// leader.
+    /// </summary>
     public bool? Active { get; init; }
 }
 
-/// <summary>Who belongs to a cluster, as one node has it in its log.</summary>
+/// <summary>Represents the cluster membership as recorded in one node's log.</summary>
 public sealed record MemberList
 {
-    /// <summary>The cluster's name.</summary>
+    /// <summary>Gets the cluster name.</summary>
     public required string Cluster { get; init; }
 
-    /// <summary>The node that answers.</summary>
+    /// <summary>Gets the ID of the responding node.</summary>
     public required string Node { get; init; }
 
-    /// <summary>Id of the leader, as far as the node knows.</summary>
+    /// <summary>Gets the ID of the leader, if the node knows it.</summary>
     public string? Leader { get; init; }
 
-    /// <summary>The log index of the membership; 0 if the node does not know one yet.</summary>
+    /// <summary>Gets the log index of this membership, or 0 if the node does not know one yet.</summary>
     public long Index { get; init; }
 
-    /// <summary>True if it is committed; else a change is under way.</summary>
+    /// <summary>Gets a value indicating whether this membership is committed. If false, a change is in progress.</summary>
     public bool Committed { get; init; }
 
-    /// <summary>Last log index that the node knows to be committed.</summary>
+    /// <summary>Gets the node's commit index.</summary>
     public long CommitIndex { get; init; }
 
-    /// <summary>The members; none if the node does not know them yet.</summary>
+    /// <summary>Gets the members. The list is empty if the node does not know them yet.</summary>
     public required IReadOnlyList<ClusterMember> Nodes { get; init; }
 }
 
-/// <summary>A node that is to become a member. It must be running: the leader asks it who it is.</summary>
+/// <summary>Specifies a node to add to the cluster. It must be running, because the leader queries its identity.</summary>
 public sealed record NewNode
 {
-    /// <summary>Its id.</summary>
+    /// <summary>Gets the node ID.</summary>
     public required string Id { get; init; }
 
-    /// <summary>Address or name at which clients and peers reach it.</summary>
+    /// <summary>Gets the host name or IP address at which clients and peers reach the node.</summary>
     public required string Host { get; init; }
 
-    /// <summary>The port clients use.</summary>
+    /// <summary>Gets the client port.</summary>
     public required int Port { get; init; }
 
-    /// <summary>The port peers use; null for the default, 1000 over the other.</summary>
+    /// <summary>Gets the peer port, or null for the client port plus 1000.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public int? PeerPort { get; init; }
 
-    /// <summary>True if it shall get the log and serve reads but never vote.</summary>
+    /// <summary>
+    /// Gets a value indicating whether the node is a learner, which replicates the log and serves reads but never votes.
+    /// </summary>
     public bool Learner { get; init; }
 }
 
-/// <summary>Who is to lead.</summary>
+/// <summary>Specifies the target of a leadership transfer.</summary>
 public sealed record LeaderMove
 {
-    /// <summary>The node's id; null for the follower that is furthest.</summary>
+    /// <summary>Gets the ID of the target node, or null for the most up-to-date follower.</summary>
     public string? Node { get; init; }
 }
 
-/// <summary>Who leads after leadership was handed over.</summary>
+/// <summary>Represents the result of a leadership transfer.</summary>
 public sealed record LeaderAnswer
 {
-    /// <summary>The leader's id.</summary>
+    /// <summary>Gets the ID of the new leader.</summary>
     public required string Leader { get; init; }
 
-    /// <summary>Its term.</summary>
+    /// <summary>Gets the leader's term.</summary>
     public required long Term { get; init; }
 }
 
 /// <summary>
-/// From whom a node is to be cut off. Unknown fields are refused wherever it is read: a misspelt one would cut the node off from
-/// all.
+/// Specifies the peers to isolate a node from. Unknown JSON fields are rejected, because a misspelled field would isolate the
+/// node from all peers.
 /// </summary>
 [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
 public sealed record IsolationRequest
 {
-    /// <summary>Ids of the other nodes; null for all of them, those too that come later.</summary>
+    /// <summary>Gets the IDs of the peers, or null for all peers, including those added later.</summary>
     public IReadOnlyList<string>? Peers { get; init; }
 }

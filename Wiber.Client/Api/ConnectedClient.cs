@@ -1,36 +1,36 @@
 namespace Wiber.Client.Api;
 
-/// <summary>Who is connected to a node.</summary>
+/// <summary>Represents the clients that are connected to a node.</summary>
 public sealed record ClientList
 {
-    /// <summary>The node's id.</summary>
+    /// <summary>Gets the node ID.</summary>
     public required string Node { get; init; }
 
-    /// <summary>How many are connected.</summary>
+    /// <summary>Gets the total number of connected clients.</summary>
     public required int Count { get; init; }
 
-    /// <summary>Those that connected last, the newest at the end; at most 1,000.</summary>
+    /// <summary>Gets up to 1,000 of the most recently connected clients, newest last.</summary>
     public required IReadOnlyList<ConnectedClient> Clients { get; init; }
 }
 
-/// <summary>A connection of a client to a node.</summary>
+/// <summary>Represents a client connection to a node.</summary>
 public sealed record ConnectedClient
 {
-    /// <summary>What it speaks: <c>http</c>, <c>lines</c>, <c>chat</c> or <c>kafka</c>.</summary>
+    /// <summary>Gets the protocol: <c>http</c>, <c>lines</c>, <c>chat</c> or <c>kafka</c>.</summary>
     public required string Protocol { get; init; }
 
-    /// <summary>Where it is, <c>host:port</c>; null if the system does not say.</summary>
+    /// <summary>Gets the remote address as <c>host:port</c>, or null if it is unavailable.</summary>
     public string? Address { get; init; }
 
-    /// <summary>What it calls itself; null if it has said nothing.</summary>
+    /// <summary>Gets the name that the client reported, or null.</summary>
     public string? Name { get; init; }
 
-    /// <summary>The name of the token that it showed last; null if it showed none.</summary>
+    /// <summary>Gets the name of the token that the client last presented, or null.</summary>
     public string? Token { get; init; }
 
-    /// <summary>What that token allows: <c>read</c>, <c>write</c> or <c>admin</c>.</summary>
+    /// <summary>Gets the role of that token: <c>read</c>, <c>write</c> or <c>admin</c>.</summary>
     public string? Role { get; init; }
 
-    /// <summary>When it connected, by the node's wall clock.</summary>
+    /// <summary>Gets the time of the connection, by the node's wall clock.</summary>
     public required DateTimeOffset Since { get; init; }
 }

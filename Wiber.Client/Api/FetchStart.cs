@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Wiber.Client.Api;
 
-/// <summary>Where reading starts.</summary>
+/// <summary>Specifies the position at which a read starts.</summary>
 public readonly record struct FetchStart
 {
     private readonly string? _query;
@@ -16,20 +16,20 @@ public readonly record struct FetchStart
     /// <summary>Counts from the end, so that there is nothing to limit or to wait for.</summary>
     internal bool IsLast { get; }
 
-    /// <summary>At the first message that is still there.</summary>
+    /// <summary>Gets a position at the first retained message.</summary>
     public static FetchStart Earliest => default;
 
-    /// <summary>After the last message: only what is published from now on.</summary>
+    /// <summary>Gets a position after the last message, to read only new messages.</summary>
     public static FetchStart Latest => new("from=latest");
 
-    /// <summary>At an offset.</summary>
+    /// <summary>Returns a position at the specified offset.</summary>
     public static FetchStart At(long offset)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(offset);
         return new(string.Create(CultureInfo.InvariantCulture, $"offset={offset}"));
     }
 
-    /// <summary>At a position in each partition.</summary>
+    /// <summary>Returns a position with a separate offset for each partition.</summary>
     public static FetchStart At(TopicPosition position)
     {
         ArgumentNullException.ThrowIfNull(position);
@@ -37,19 +37,19 @@ public readonly record struct FetchStart
         return cursor.Length == 0 ? Earliest : new($"cursor={cursor}");
     }
 
-    /// <summary>Where an answer's <see cref="FetchAnswer.Cursor"/> says.</summary>
+    /// <summary>Returns the position of a <see cref="FetchAnswer.Cursor"/>.</summary>
     public static FetchStart AtCursor(string cursor)
     {
         ArgumentException.ThrowIfNullOrEmpty(cursor);
         return new($"cursor={Uri.EscapeDataString(cursor)}");
     }
 
-    /// <summary>At the first message of a time or later.</summary>
+    /// <summary>Returns a position at the first message stored at or after the specified time.</summary>
     public static FetchStart Since(DateTimeOffset time) => new($"since={Uri.EscapeDataString(TimestampConverter.ToText(time))}");
 
-    /// <summary>With so many of the last messages.</summary>
-    /// <param name="count">How many, up to 10,000.</param>
-    /// <param name="before">In front of a place that an answer named; null for the end.</param>
+    /// <summary>Returns a position that selects the most recent messages.</summary>
+    /// <param name="count">The number of messages, up to 10,000.</param>
+    /// <param name="before">A position from an earlier response to read backward from, or null for the end of the topic.</param>
     public static FetchStart Last(int count, string? before = null)
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(count);
@@ -62,6 +62,6 @@ public readonly record struct FetchStart
     /// </summary>
     internal FetchStart InNewTopic() => IsLast || this == Latest ? Earliest : this;
 
-    /// <summary>The start as it stands in a query.</summary>
+    /// <summary>Returns the position as a URL query string.</summary>
     public override string ToString() => _query ?? "from=earliest";
 }

@@ -5,14 +5,14 @@ using Wiber.Client.Messages;
 
 namespace Wiber.Client.Api;
 
-/// <summary>A stored message.</summary>
+/// <summary>Represents a stored message.</summary>
 public sealed record Message
 {
     // One of the two has what it says beside its place: what a node gave encoded, or what a program or JSON says.
     private readonly EncodedMessage? _encoded;
     private MessageFacts? _given;
 
-    /// <summary>A message that is made of what it says.</summary>
+    /// <summary>Initializes a new instance whose values are set through its properties.</summary>
     public Message()
     {
     }
@@ -31,23 +31,23 @@ public sealed record Message
         _given = original.Facts with { };
     }
 
-    /// <summary>The topic.</summary>
+    /// <summary>Gets the topic.</summary>
     public required string Topic { get; init; }
 
-    /// <summary>The partition within the topic.</summary>
+    /// <summary>Gets the partition.</summary>
     public required int Partition { get; init; }
 
-    /// <summary>The place within the partition.</summary>
+    /// <summary>Gets the offset within the partition.</summary>
     public required long Offset { get; init; }
 
-    /// <summary>The message's id: its sender's, or one the node gave it.</summary>
+    /// <summary>Gets the message ID, assigned by the sender or else by the node.</summary>
     public string? Id
     {
         get => _encoded is null ? _given?.Id : _encoded.Id;
         init => Given.Id = value;
     }
 
-    /// <summary>The key by which its sender sorted it, or null.</summary>
+    /// <summary>Gets the message key, or null.</summary>
     public string? Key
     {
         get => _encoded is null ? _given?.Key : _encoded.Key;
@@ -55,7 +55,8 @@ public sealed record Message
     }
 
     /// <summary>
-    /// The key, if it is bytes and no line of text: <see cref="Key"/> is null then. Programs of Kafka send such keys.
+    /// Gets the key if it is binary rather than a single line of text, in which case <see cref="Key"/> is null. Kafka clients
+    /// can send such keys.
     /// </summary>
     [JsonPropertyName("keyBase64")]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
@@ -65,14 +66,14 @@ public sealed record Message
         init => Given.KeyBytes = value;
     }
 
-    /// <summary>Who sent it, or null.</summary>
+    /// <summary>Gets the sender, or null.</summary>
     public string? Sender
     {
         get => _encoded is null ? _given?.Sender : _encoded.Sender;
         init => Given.Sender = value;
     }
 
-    /// <summary>Whom it is for, or null.</summary>
+    /// <summary>Gets the recipient, or null.</summary>
     public string? Recipient
     {
         get => _encoded is null ? _given?.Recipient : _encoded.Recipient;
@@ -80,7 +81,8 @@ public sealed record Message
     }
 
     /// <summary>
-    /// Its headers, or null. Of a name that it has several times, the last value that is text; <see cref="GetHeaders"/> has all.
+    /// Gets the headers, or null. For a repeated name, the value is the last text value; <see cref="GetHeaders"/> returns all
+    /// headers.
     /// </summary>
     public IReadOnlyDictionary<string, string>? Headers
     {
@@ -89,8 +91,8 @@ public sealed record Message
     }
 
     /// <summary>
-    /// All its headers in their order, if <see cref="Headers"/> does not say them all: where a name repeats, or a value is null
-    /// or bytes that are no text. Else null.
+    /// Gets all headers in order if <see cref="Headers"/> cannot represent them, because a name repeats or a value is null or
+    /// binary; otherwise, null.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<MessageHeader>? HeaderList
@@ -99,14 +101,16 @@ public sealed record Message
         init => Given.HeaderList = value;
     }
 
-    /// <summary>Media type of the payload; null means text.</summary>
+    /// <summary>Gets the media type of the payload. Null means text.</summary>
     public string? ContentType
     {
         get => _encoded is null ? _given?.ContentType : _encoded.ContentType;
         init => Given.ContentType = value;
     }
 
-    /// <summary>The payload as it stands in the JSON; <see cref="GetBytes"/> and <see cref="GetText"/> resolve it.</summary>
+    /// <summary>
+    /// Gets the payload in its JSON representation. Use <see cref="GetBytes"/> or <see cref="GetText"/> to decode it.
+    /// </summary>
     [JsonConverter(typeof(PayloadConverter))]
     public JsonElement Payload
     {
@@ -114,7 +118,7 @@ public sealed record Message
         init => Given.Payload = value;
     }
 
-    /// <summary><c>base64</c> if the payload is neither text nor JSON, else null.</summary>
+    /// <summary>Gets <c>base64</c> if the payload is neither text nor JSON; otherwise, null.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Encoding
     {
@@ -123,7 +127,8 @@ public sealed record Message
     }
 
     /// <summary>
-    /// True if the payload is null, and not just empty. Programs of Kafka mark by it that what the key names is deleted.
+    /// Gets a value indicating whether the payload is null rather than empty. Kafka clients use this as a tombstone for the
+    /// key.
     /// </summary>
     [JsonPropertyName("payloadIsNull")]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
@@ -133,21 +138,21 @@ public sealed record Message
         init => Given.IsPayloadNull = value;
     }
 
-    /// <summary>When the leader accepted it, in UTC.</summary>
+    /// <summary>Gets the time at which the leader accepted the message, in UTC.</summary>
     public DateTimeOffset? Timestamp
     {
         get => _encoded is null ? _given?.Timestamp : _encoded.Timestamp;
         init => Given.Timestamp = value;
     }
 
-    /// <summary>How far the leader's clock may have been off then, in milliseconds; null if it did not know.</summary>
+    /// <summary>Gets the error bound of the leader's clock at that time in milliseconds, or null if it was unknown.</summary>
     public double? TimestampBoundMs
     {
         get => _encoded is null ? _given?.TimestampBoundMs : _encoded.TimestampBoundMs;
         init => Given.TimestampBoundMs = value;
     }
 
-    /// <summary>The time its sender gave it, in UTC, or null.</summary>
+    /// <summary>Gets the timestamp that the sender specified, in UTC, or null.</summary>
     public DateTimeOffset? ClientTimestamp
     {
         get => _encoded is null ? _given?.ClientTimestamp : _encoded.ClientTimestamp;
@@ -155,7 +160,8 @@ public sealed record Message
     }
 
     /// <summary>
-    /// The sender's time, corrected by what it said of its clock; as it is if it said nothing; the leader's if it gave none.
+    /// Gets the sender's timestamp corrected by the clock offset that it reported, if any. Without a sender timestamp, this is
+    /// the leader's timestamp.
     /// </summary>
     public DateTimeOffset? CorrectedTimestamp
     {
@@ -163,7 +169,7 @@ public sealed record Message
         init => Given.CorrectedTimestamp = value;
     }
 
-    /// <summary>How far that may be off, in milliseconds; null if nobody knows.</summary>
+    /// <summary>Gets the error bound of the corrected timestamp in milliseconds, or null if it is unknown.</summary>
     public double? CorrectedBoundMs
     {
         get => _encoded is null ? _given?.CorrectedBoundMs : _encoded.CorrectedBoundMs;
@@ -171,7 +177,7 @@ public sealed record Message
     }
 
     /// <summary>
-    /// True, when reading in the order of timestamps, if one that belongs behind it had been given out before it came; else null.
+    /// Gets true if, in a timestamp-ordered read, a later message was delivered before this one arrived; otherwise, null.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public bool? Late
@@ -180,14 +186,14 @@ public sealed record Message
         init => Given.Late = value;
     }
 
-    /// <summary>Hybrid logical clock of the message as the node wrote it.</summary>
+    /// <summary>Gets the hybrid logical clock value of the message, as raw JSON.</summary>
     public JsonElement? Hlc
     {
         get => _encoded is null ? _given?.Hlc : _encoded.Facts.Hlc;
         init => Given.Hlc = value;
     }
 
-    /// <summary>Term of the leader that accepted it.</summary>
+    /// <summary>Gets the term of the leader that accepted the message.</summary>
     public long? Term
     {
         get => _encoded is null ? _given?.Term : _encoded.Term;
@@ -198,7 +204,7 @@ public sealed record Message
 
     private MessageFacts Given => _given ??= new MessageFacts();
 
-    /// <summary>Whether two messages say the same.</summary>
+    /// <summary>Determines whether two messages have the same position and values.</summary>
     public bool Equals(Message? other) => ReferenceEquals(this, other)
         || (other is not null
             && (Topic, Partition, Offset) == (other.Topic, other.Partition, other.Offset)
@@ -207,11 +213,11 @@ public sealed record Message
     /// <inheritdoc/>
     public override int GetHashCode() => HashCode.Combine(Topic, Partition, Offset);
 
-    /// <summary>All its headers in their order.</summary>
+    /// <summary>Returns all headers in order.</summary>
     public IReadOnlyList<MessageHeader> GetHeaders() =>
         HeaderList ?? [.. Headers?.Select(header => new MessageHeader(header.Key, header.Value)) ?? []];
 
-    /// <summary>What its sender said of its clock, or null: a copy says it again.</summary>
+    /// <summary>Returns the clock offset that the sender reported, or null. Copies of the message preserve it.</summary>
     public ClockOffset? GetClock() =>
         CorrectedTimestamp - ClientTimestamp is { } offset && (offset != TimeSpan.Zero || CorrectedBoundMs is not null)
             ? new ClockOffset
@@ -221,13 +227,13 @@ public sealed record Message
             }
             : null;
 
-    /// <summary>The payload's bytes: text in UTF-8, JSON as it was written, anything else decoded.</summary>
-    /// <exception cref="FormatException">The payload is said to be base64 and is not.</exception>
+    /// <summary>Returns the payload as bytes: text as UTF-8, JSON as written, and binary data decoded from base64.</summary>
+    /// <exception cref="FormatException">The payload is marked as base64 but is not valid base64.</exception>
     public byte[] GetBytes() => _encoded is not null ? _encoded.GetBytes()
         : Encoding == "base64" ? Convert.FromBase64String(Payload.GetString() ?? "")
         : System.Text.Encoding.UTF8.GetBytes(GetText());
 
-    /// <summary>The payload as text: text itself, JSON as it was written, anything else as its base64.</summary>
+    /// <summary>Returns the payload as a string: text as is, JSON as written, and binary data as base64.</summary>
     public string GetText() => _encoded is not null ? _encoded.GetText() : Payload.ValueKind switch
     {
         JsonValueKind.Undefined => "",
@@ -249,8 +255,8 @@ public sealed record Message
 }
 
 /// <summary>
-/// Keeps a payload as it was written. To take it apart and write it anew would fail at half a surrogate pair such as
-/// <c>"\ud800"</c>, which JSON allows and no text in UTF-8 can hold.
+/// Copies a JSON payload verbatim. Reencoding it would fail on an unpaired surrogate such as <c>"\ud800"</c>, which JSON allows
+/// but UTF-8 cannot represent.
 /// </summary>
 public sealed class PayloadConverter : JsonConverter<JsonElement>
 {
@@ -270,35 +276,37 @@ public sealed class PayloadConverter : JsonConverter<JsonElement>
     }
 }
 
-/// <summary>Messages of a topic.</summary>
+/// <summary>Represents a page of messages fetched from a topic.</summary>
 public sealed record FetchAnswer
 {
-    /// <summary>The messages: of one partition by offset, of several in the order in which they were stored.</summary>
+    /// <summary>Gets the messages, in offset order for one partition and in log order for several.</summary>
     public required IReadOnlyList<Message> Messages { get; init; }
 
-    /// <summary>Of one partition: where to read on.</summary>
+    /// <summary>Gets the offset to fetch next, for a single-partition read.</summary>
     public long NextOffset { get; init; }
 
-    /// <summary>Of one partition: the offset that the next stored message will have, as far as the node knows.</summary>
+    /// <summary>Gets the end offset of the partition as known to the node, for a single-partition read.</summary>
     public long EndOffset { get; init; }
 
-    /// <summary>Where to read on, in all partitions that were read.</summary>
+    /// <summary>Gets the cursor to fetch next, covering all partitions that were read.</summary>
     public string? Cursor { get; init; }
 
-    /// <summary>False if the node looked through as much as it does in one go, and there may be more at once.</summary>
+    /// <summary>Gets false if the node reached its scan limit, so more messages might be available immediately.</summary>
     public bool? Complete { get; init; }
 
-    /// <summary>Of the last messages that match: where to go on backwards, if there may be more.</summary>
+    /// <summary>
+    /// Gets the position from which to continue backward after reading the last matching messages, if there might be more.
+    /// </summary>
     public string? Before { get; init; }
 
-    /// <summary>When reading in the order of timestamps: how many messages wait for their window.</summary>
+    /// <summary>Gets the number of messages held in the reordering window of a timestamp-ordered read.</summary>
     public int Held { get; init; }
 
     /// <summary>
-    /// Where to read on; of a read in the order of timestamps, how far everything was given out. Such a read goes on with
-    /// <see cref="Cursor"/>.
+    /// Returns the position to fetch next. For a timestamp-ordered read, this is the position up to which everything was
+    /// delivered; continue such a read with <see cref="Cursor"/>.
     /// </summary>
-    /// <param name="partition">The only partition that was read, if it was one.</param>
+    /// <param name="partition">The partition, for a single-partition read.</param>
     public TopicPosition GetPosition(int? partition = null)
     {
         if (Cursor is not null)
@@ -310,15 +318,15 @@ public sealed record FetchAnswer
     }
 }
 
-/// <summary>Batches of a partition.</summary>
+/// <summary>Represents a page of batches fetched from a partition.</summary>
 public sealed record BatchFetchAnswer
 {
-    /// <summary>The batches in the order of their offsets.</summary>
+    /// <summary>Gets the batches in offset order.</summary>
     public required IReadOnlyList<FetchedBatch> Batches { get; init; }
 
-    /// <summary>Where to read on.</summary>
+    /// <summary>Gets the offset to fetch next.</summary>
     public required long NextOffset { get; init; }
 
-    /// <summary>The offset that the next stored message will have, as far as the node knows.</summary>
+    /// <summary>Gets the end offset of the partition as known to the node.</summary>
     public required long EndOffset { get; init; }
 }

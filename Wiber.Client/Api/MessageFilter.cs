@@ -3,37 +3,37 @@ using Wiber.Client.Messages;
 
 namespace Wiber.Client.Api;
 
-/// <summary>Which messages to read; everything that is given must hold.</summary>
+/// <summary>Specifies which messages to read. A message must match every property that is set.</summary>
 public sealed record MessageFilter
 {
     private readonly ReadOnlyMemory<byte>? _keyBytes;
 
-    /// <summary>The sender, exactly.</summary>
+    /// <summary>Gets the exact sender to match.</summary>
     public string? Sender { get; init; }
 
-    /// <summary>The recipient, exactly.</summary>
+    /// <summary>Gets the exact recipient to match.</summary>
     public string? Recipient { get; init; }
 
-    /// <summary>The key, exactly.</summary>
+    /// <summary>Gets the exact key to match.</summary>
     public string? Key { get; init; }
 
-    /// <summary>The key, exactly, in place of <see cref="Key"/>: for keys that are bytes and no text.</summary>
+    /// <summary>Gets the exact binary key to match, instead of <see cref="Key"/>.</summary>
     public ReadOnlyMemory<byte>? KeyBytes
     {
         get => _keyBytes;
         init => _keyBytes = GivenBytes.Of(value);
     }
 
-    /// <summary>The id, exactly; given by the sender or by the node.</summary>
+    /// <summary>Gets the exact ID to match, whether assigned by the sender or by the node.</summary>
     public string? Id { get; init; }
 
-    /// <summary>Headers with these values.</summary>
+    /// <summary>Gets the header values to match.</summary>
     public IReadOnlyDictionary<string, string>? Headers { get; init; }
 
-    /// <summary>A text in the payload; the case of A to Z does not matter.</summary>
+    /// <summary>Gets the text that the payload must contain. The comparison ignores the case of A to Z.</summary>
     public string? Text { get; init; }
 
-    /// <summary>Before this time.</summary>
+    /// <summary>Gets the exclusive upper bound of the message timestamp.</summary>
     public DateTimeOffset? Until { get; init; }
 
     /// <summary>As the end of a query, with <c>&amp;</c> in front of every part.</summary>
@@ -50,29 +50,38 @@ public sealed record MessageFilter
     private static string Part(string name, string? value) => value is null ? "" : $"&{name}={Uri.EscapeDataString(value)}";
 }
 
-/// <summary>What a read sees of what was published before it began.</summary>
+/// <summary>Specifies which earlier writes a read is guaranteed to see.</summary>
 public enum ReadConsistency
 {
-    /// <summary>What the node that answers has applied: a follower may be a little behind. The fastest.</summary>
+    /// <summary>
+    /// The read sees what the responding node has applied, so a follower might lag slightly. This is the fastest level.
+    /// </summary>
     Local,
 
-    /// <summary>What the leader has applied; a leader that was just replaced and does not know it yet may be behind too.</summary>
+    /// <summary>
+    /// The read sees what the leader has applied. A leader that has been replaced without knowing it yet can still return stale
+    /// data.
+    /// </summary>
     Leader,
 
-    /// <summary>Everything that was acknowledged before the read began, from any node; costs it a question to a majority.</summary>
+    /// <summary>
+    /// The read sees everything acknowledged before it began, on any node, at the cost of a round trip to a majority.
+    /// </summary>
     Linearizable,
 }
 
 /// <summary>
-/// Reading in the order of corrected timestamps: a message is held back until others that belong in front of it can hardly come
-/// any more. What comes too late all the same is given at once and says so, see <see cref="Message.Late"/>.
+/// Specifies a read in corrected timestamp order. Each message is held back until earlier ones are unlikely to arrive. A
+/// message that arrives too late anyway is delivered immediately, with <see cref="Message.Late"/> set.
 /// </summary>
 public sealed record TimestampOrder
 {
-    /// <summary>How long a message is held back, up to 60 s.</summary>
+    /// <summary>Gets how long a message is held back, up to 60 seconds.</summary>
     public TimeSpan Window { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>How many are held back at most, up to 10,000; where there are more, the first goes out early.</summary>
+    /// <summary>
+    /// Gets the maximum number of messages held back, up to 10,000. When it is exceeded, the first message is delivered early.
+    /// </summary>
     public int BufferMax { get; init; } = 1_000;
 
     /// <summary>As the end of a query, with <c>&amp;</c> in front of every part.</summary>

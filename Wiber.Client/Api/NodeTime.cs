@@ -1,219 +1,232 @@
 namespace Wiber.Client.Api;
 
 /// <summary>
-/// A node's clock and what it rests on. Its two times, with those at which the client sent and received, make a four-timestamp
-/// exchange. All numbers are microseconds, except <see cref="Reign"/> and where the name says otherwise.
+/// Represents a node's clock and synchronization state. Its receive and send times, together with the client's, form a
+/// four-timestamp exchange. Times are in microseconds unless the name indicates otherwise; <see cref="Reign"/> is a Raft term.
 /// </summary>
 public sealed record NodeTime
 {
-    /// <summary>The node's id.</summary>
+    /// <summary>Gets the node ID.</summary>
     public required string Node { get; init; }
 
-    /// <summary>Its synchronized clock when the question came, since 1970.</summary>
+    /// <summary>Gets the synchronized time at which the request arrived, since the Unix epoch.</summary>
     public required long ReceiveTimeUs { get; init; }
 
-    /// <summary>Its synchronized clock right before the answer left, since 1970.</summary>
+    /// <summary>Gets the synchronized time just before the response was sent, since the Unix epoch.</summary>
     public required long SendTimeUs { get; init; }
 
-    /// <summary>As in <see cref="ClockSummary.State"/>.</summary>
+    /// <summary>Gets the synchronization state. See <see cref="ClockSummary.State"/>.</summary>
     public required string State { get; init; }
 
-    /// <summary>What the synchronized clock says.</summary>
+    /// <summary>Gets the synchronized time.</summary>
     public DateTimeOffset Time { get; init; }
 
-    /// <summary>What the wall clock says.</summary>
+    /// <summary>Gets the wall clock time.</summary>
     public DateTimeOffset WallTime { get; init; }
 
-    /// <summary>As in <see cref="ClockSummary.OffsetUs"/>.</summary>
+    /// <summary>Gets the offset from the wall clock. See <see cref="ClockSummary.OffsetUs"/>.</summary>
     public long OffsetUs { get; init; }
 
-    /// <summary>As in <see cref="ClockSummary.BoundUs"/>.</summary>
+    /// <summary>Gets the error bound. See <see cref="ClockSummary.BoundUs"/>.</summary>
     public long? BoundUs { get; init; }
 
-    /// <summary>As in <see cref="ClockSummary.InBound"/>.</summary>
+    /// <summary>Gets a value indicating whether the skew is acceptable. See <see cref="ClockSummary.InBound"/>.</summary>
     public bool? InBound { get; init; }
 
-    /// <summary>As in <see cref="ClockSummary.TimestampsAheadUs"/>.</summary>
+    /// <summary>Gets how far new timestamps are ahead. See <see cref="ClockSummary.TimestampsAheadUs"/>.</summary>
     public long TimestampsAheadUs { get; init; }
 
-    /// <summary>Id of the node whose clock is followed; null if none is.</summary>
+    /// <summary>Gets the ID of the node whose clock this node follows, or null.</summary>
     public string? Source { get; init; }
 
-    /// <summary>
-    /// The term of the leader whose clock is the cluster time that the bound is about; 0 if there was none yet.
-    /// </summary>
+    /// <summary>Gets the term of the leader whose clock the error bound refers to, or 0 if there has been none.</summary>
     public long Reign { get; init; }
 
-    /// <summary>How far the clock has still to be moved to its estimate; the bound has that in it.</summary>
+    /// <summary>Gets the correction that remains to be slewed. It is included in the error bound.</summary>
     public long SlewRemainingUs { get; init; }
 
-    /// <summary>How far the node's own clock is outside what a majority agrees on.</summary>
+    /// <summary>Gets how far the node's clock is outside the range that a majority agrees on.</summary>
     public long OutsideUs { get; init; }
 
-    /// <summary>Round trip to the node that is followed.</summary>
+    /// <summary>Gets the round-trip time to the followed node.</summary>
     public long? DelayUs { get; init; }
 
-    /// <summary>Millionths by which cluster time runs faster than this node's clock; null until that is known.</summary>
+    /// <summary>
+    /// Gets how much faster cluster time runs than this node's clock, in parts per million, or null until it is known.
+    /// </summary>
     public double? DriftPpm { get; init; }
 
-    /// <summary>What <see cref="OffsetUs"/> will be one interval from now.</summary>
+    /// <summary>Gets the predicted value of <see cref="OffsetUs"/> one synchronization interval from now.</summary>
     public long PredictedOffsetUs { get; init; }
 
-    /// <summary>When a round last succeeded, in synchronized time.</summary>
+    /// <summary>Gets the synchronized time of the last successful round.</summary>
     public DateTimeOffset? LastSync { get; init; }
 
-    /// <summary>Rounds begun.</summary>
+    /// <summary>Gets the number of rounds started.</summary>
     public long SyncAttempts { get; init; }
 
-    /// <summary>Rounds in which the leader's clock, on the leader the clocks of a majority, were measured.</summary>
+    /// <summary>Gets the number of rounds that measured the leader's clock or, on the leader, the clocks of a majority.</summary>
     public long SuccessfulSyncs { get; init; }
 
-    /// <summary>The other members.</summary>
+    /// <summary>Gets the clocks of the other members.</summary>
     public required IReadOnlyList<PeerClock> Peers { get; init; }
 
-    /// <summary>The NTP servers of cluster.toml.</summary>
+    /// <summary>Gets the status of the NTP servers in cluster.toml.</summary>
     public IReadOnlyList<NtpServerStatus> NtpServers { get; init; } = [];
 }
 
-/// <summary>How a node's clock has done so far.</summary>
+/// <summary>Represents a node's clock synchronization statistics.</summary>
 public sealed record NodeTimeStatistics
 {
-    /// <summary>The node's id.</summary>
+    /// <summary>Gets the node ID.</summary>
     public required string Node { get; init; }
 
-    /// <summary>As in <see cref="ClockSummary.State"/>.</summary>
+    /// <summary>Gets the synchronization state. See <see cref="ClockSummary.State"/>.</summary>
     public required string State { get; init; }
 
-    /// <summary>As in <see cref="ClockSummary.OffsetUs"/>.</summary>
+    /// <summary>Gets the offset from the wall clock. See <see cref="ClockSummary.OffsetUs"/>.</summary>
     public long OffsetUs { get; init; }
 
-    /// <summary>As in <see cref="ClockSummary.BoundUs"/>.</summary>
+    /// <summary>Gets the error bound. See <see cref="ClockSummary.BoundUs"/>.</summary>
     public long? BoundUs { get; init; }
 
-    /// <summary>As in <see cref="ClockSummary.InBound"/>.</summary>
+    /// <summary>Gets a value indicating whether the skew is acceptable. See <see cref="ClockSummary.InBound"/>.</summary>
     public bool? InBound { get; init; }
 
-    /// <summary>As in <see cref="ClockSummary.TimestampsAheadUs"/>.</summary>
+    /// <summary>Gets how far new timestamps are ahead. See <see cref="ClockSummary.TimestampsAheadUs"/>.</summary>
     public long TimestampsAheadUs { get; init; }
 
-    /// <summary>Millionths by which cluster time runs faster than this node's clock; null until that is known.</summary>
+    /// <summary>
+    /// Gets how much faster cluster time runs than this node's clock, in parts per million, or null until it is known.
+    /// </summary>
     public double? DriftPpm { get; init; }
 
-    /// <summary>When a round last succeeded, in synchronized time.</summary>
+    /// <summary>Gets the synchronized time of the last successful round.</summary>
     public DateTimeOffset? LastSync { get; init; }
 
-    /// <summary>Rounds begun.</summary>
+    /// <summary>Gets the number of rounds started.</summary>
     public long SyncAttempts { get; init; }
 
-    /// <summary>Rounds that succeeded.</summary>
+    /// <summary>Gets the number of successful rounds.</summary>
     public long SuccessfulSyncs { get; init; }
 
-    /// <summary>Part of the rounds that succeeded, 0 to 1.</summary>
+    /// <summary>Gets the fraction of rounds that succeeded, from 0 to 1.</summary>
     public double SuccessRate { get; init; }
 
-    /// <summary>The latest offsets; null before the first successful round.</summary>
+    /// <summary>Gets statistics of the recent offsets, or null before the first successful round.</summary>
     public OffsetStatistics? Offsets { get; init; }
 }
 
-/// <summary>What a node heard from an NTP server last: part of <see cref="NodeTime"/>.</summary>
+/// <summary>Represents the last response from an NTP server in a <see cref="NodeTime"/>.</summary>
 public sealed record NtpServerStatus
 {
-    /// <summary>Its address as in cluster.toml.</summary>
+    /// <summary>Gets the server address as written in cluster.toml.</summary>
     public required string Server { get; init; }
 
-    /// <summary>How far it is from a clock of its own, 1 to 15; null if its answer is not used.</summary>
+    /// <summary>Gets the NTP stratum, from 1 to 15, or null if the response was not used.</summary>
     public int? Stratum { get; init; }
 
-    /// <summary>Round trip in microseconds; null if its answer is not used.</summary>
+    /// <summary>Gets the round-trip time in microseconds, or null if the response was not used.</summary>
     public long? DelayUs { get; init; }
 
-    /// <summary>Why its answer is not used, or that there was none; null if it is used.</summary>
+    /// <summary>Gets the reason why the response was missing or not used, or null if it was used.</summary>
     public string? Problem { get; init; }
 }
 
 /// <summary>
-/// A node's last 100 offsets, synchronized minus wall clock at the end of each successful round, in microseconds.
+/// Represents statistics of a node's last 100 offsets (synchronized clock minus wall clock after each successful round), in
+/// microseconds.
 /// </summary>
 public sealed record OffsetStatistics
 {
-    /// <summary>How many there are.</summary>
+    /// <summary>Gets the number of offsets.</summary>
     public int Count { get; init; }
 
-    /// <summary>The latest.</summary>
+    /// <summary>Gets the latest offset.</summary>
     public long CurrentUs { get; init; }
 
-    /// <summary>Their mean.</summary>
+    /// <summary>Gets the mean.</summary>
     public double MeanUs { get; init; }
 
-    /// <summary>Their median.</summary>
+    /// <summary>Gets the median.</summary>
     public double MedianUs { get; init; }
 
-    /// <summary>Their standard deviation.</summary>
+    /// <summary>Gets the standard deviation.</summary>
     public double DeviationUs { get; init; }
 
-    /// <summary>The least.</summary>
+    /// <summary>Gets the minimum.</summary>
     public long MinUs { get; init; }
 
-    /// <summary>The greatest.</summary>
+    /// <summary>Gets the maximum.</summary>
     public long MaxUs { get; init; }
 }
 
-/// <summary>What a node knows of another one's clock: part of <see cref="NodeTime"/>. All numbers are microseconds.</summary>
+/// <summary>Represents a node's measurement of a peer's clock in a <see cref="NodeTime"/>. Times are in microseconds.</summary>
 public sealed record PeerClock
 {
-    /// <summary>The other node's id.</summary>
+    /// <summary>Gets the ID of the peer.</summary>
     public required string Node { get; init; }
 
-    /// <summary>Whether it answered in the latest round.</summary>
+    /// <summary>Gets a value indicating whether the peer responded in the last round.</summary>
     public bool Reached { get; init; }
 
-    /// <summary>Its synchronized clock minus that of the node that answers; null if one of them is not synchronized.</summary>
+    /// <summary>
+    /// Gets the peer's synchronized clock minus that of the responding node, or null if either is unsynchronized.
+    /// </summary>
     public long? OffsetUs { get; init; }
 
-    /// <summary>How far <see cref="OffsetUs"/> can be wrong.</summary>
+    /// <summary>Gets the error bound of <see cref="OffsetUs"/>.</summary>
     public long? OffsetBoundUs { get; init; }
 
-    /// <summary>Its wall clock minus that of the node that answers.</summary>
+    /// <summary>Gets the peer's wall clock minus that of the responding node.</summary>
     public long? WallOffsetUs { get; init; }
 
-    /// <summary>Round trip of the best exchange of late.</summary>
+    /// <summary>Gets the round-trip time of the best recent exchange.</summary>
     public long? DelayUs { get; init; }
 
-    /// <summary>How far it says its synchronized clock can be from cluster time.</summary>
+    /// <summary>Gets the error bound that the peer reports for its synchronized clock.</summary>
     public long? BoundUs { get; init; }
 
-    /// <summary>Millionths by which its monotonic clock runs faster; null for the first minute.</summary>
+    /// <summary>
+    /// Gets how much faster the peer's monotonic clock runs, in parts per million, or null during the first minute.
+    /// </summary>
     public double? DriftPpm { get; init; }
 
-    /// <summary>Time since it was last measured.</summary>
+    /// <summary>Gets the time since the last measurement.</summary>
     public long? AgeUs { get; init; }
 
-    /// <summary>Whether its clock contradicts the others beyond every possible error; then it is left out.</summary>
+    /// <summary>
+    /// Gets a value indicating whether the peer is an outlier: its clock disagrees with the others beyond all error bounds, and
+    /// is ignored.
+    /// </summary>
     public bool Liar { get; init; }
 
-    /// <summary>By how much it does.</summary>
+    /// <summary>Gets the size of that disagreement.</summary>
     public long OutsideUs { get; init; }
 }
 
 /// <summary>
-/// How this machine's clock stands to the cluster's, as it was measured. The bound is null while the node does not know how far
-/// its own clock is.
+/// Represents a measured offset between the local clock and cluster time. The bound is null while the node does not know its
+/// own error bound.
 /// </summary>
 public sealed record ClockMeasurement : ClockOffset
 {
-    /// <summary>Time that the best exchange spent on its way, there and back.</summary>
+    /// <summary>Gets the round-trip time of the best exchange.</summary>
     public required TimeSpan Delay { get; init; }
 
-    /// <summary>The node that answered it.</summary>
+    /// <summary>Gets the ID of the node that responded.</summary>
     public required string Node { get; init; }
 }
 
-/// <summary>How a clock stands to the cluster's: measured, see <see cref="ClockMeasurement"/>, or known otherwise.</summary>
+/// <summary>
+/// Represents the offset between a clock and cluster time, either measured (see <see cref="ClockMeasurement"/>) or otherwise
+/// known.
+/// </summary>
 public record ClockOffset
 {
-    /// <summary>The cluster's time minus the clock.</summary>
+    /// <summary>Gets cluster time minus the clock's time.</summary>
     public required TimeSpan Offset { get; init; }
 
-    /// <summary>How far the offset may be off; null if that is not known.</summary>
+    /// <summary>Gets the error bound of the offset, or null if it is unknown.</summary>
     public TimeSpan? Bound { get; init; }
 }

@@ -1,79 +1,79 @@
 namespace Wiber.Client.Api;
 
-/// <summary>What the reads in the order of timestamps of a node hold and did, all of them together.</summary>
+/// <summary>Represents the combined buffer state and counters of a node's timestamp-ordered reads.</summary>
 public sealed record OrderingStatus
 {
-    /// <summary>The node.</summary>
+    /// <summary>Gets the node ID.</summary>
     public required string Node { get; init; }
 
-    /// <summary>Reads that are open.</summary>
+    /// <summary>Gets the number of open reads.</summary>
     public required int Readers { get; init; }
 
-    /// <summary>Messages that wait.</summary>
+    /// <summary>Gets the number of messages held back.</summary>
     public required int Held { get; init; }
 
-    /// <summary>The most that may wait.</summary>
+    /// <summary>Gets the maximum number of messages that can be held back.</summary>
     public required int HeldMax { get; init; }
 
-    /// <summary>Part of that, 0 to 1.</summary>
+    /// <summary>Gets the fraction of that capacity in use, from 0 to 1.</summary>
     public required double Utilization { get; init; }
 
-    /// <summary>Bytes of what waits.</summary>
+    /// <summary>Gets the size of the held messages in bytes.</summary>
     public required long HeldBytes { get; init; }
 
-    /// <summary>Messages that their readers have only to take.</summary>
+    /// <summary>Gets the number of messages that are ready for their readers.</summary>
     public required int Deliverable { get; init; }
 
-    /// <summary>Messages given out.</summary>
+    /// <summary>Gets the number of messages delivered.</summary>
     public required long Delivered { get; init; }
 
-    /// <summary>Messages given out behind one that had come after them.</summary>
+    /// <summary>Gets the number of messages delivered after a message that arrived later.</summary>
     public required long Reordered { get; init; }
 
-    /// <summary>Messages that came too late for their place.</summary>
+    /// <summary>Gets the number of messages that arrived too late to be ordered.</summary>
     public required long Late { get; init; }
 
-    /// <summary>How long ago on average the leader took what waits, in milliseconds.</summary>
+    /// <summary>Gets the average time since the leader accepted the held messages, in milliseconds.</summary>
     public required double AverageAgeMs { get; init; }
 
-    /// <summary>How long ago it took the oldest of it, in milliseconds.</summary>
+    /// <summary>Gets the time since the leader accepted the oldest held message, in milliseconds.</summary>
     public required double OldestAgeMs { get; init; }
 
-    /// <summary>Up to 100 of those that wait, in their order.</summary>
+    /// <summary>Gets up to 100 of the held messages, in delivery order.</summary>
     public required IReadOnlyList<HeldMessage> Next { get; init; }
 }
 
-/// <summary>A message that a read in the order of timestamps holds back.</summary>
+/// <summary>Represents a message that a timestamp-ordered read is holding back.</summary>
 public sealed record HeldMessage
 {
-    /// <summary>Its topic.</summary>
+    /// <summary>Gets the topic.</summary>
     public required string Topic { get; init; }
 
-    /// <summary>The partition within the topic.</summary>
+    /// <summary>Gets the partition.</summary>
     public required int Partition { get; init; }
 
-    /// <summary>The place within the partition.</summary>
+    /// <summary>Gets the offset within the partition.</summary>
     public required long Offset { get; init; }
 
-    /// <summary>Its id.</summary>
+    /// <summary>Gets the message ID.</summary>
     public required string Id { get; init; }
 
-    /// <summary>When the leader accepted it.</summary>
+    /// <summary>Gets the time at which the leader accepted the message.</summary>
     public required DateTimeOffset Timestamp { get; init; }
 
-    /// <summary>The time by which it is put into order.</summary>
+    /// <summary>Gets the timestamp by which the message is ordered.</summary>
     public required DateTimeOffset CorrectedTimestamp { get; init; }
 }
 
-/// <summary>What a node's reads in the order of timestamps held when they were made to give it out.</summary>
+/// <summary>Represents the messages that a node's timestamp-ordered reads were forced to release.</summary>
 public sealed record ForcedMessages
 {
-    /// <summary>The node.</summary>
+    /// <summary>Gets the node ID.</summary>
     public required string Node { get; init; }
 
-    /// <summary>How many messages.</summary>
+    /// <summary>Gets the number of messages released.</summary>
     public required int Forced { get; init; }
 
-    /// <summary>Up to 100 of them, in their order.</summary>
+    /// <summary>Gets up to 100 of the released messages, in delivery order.</summary>
     public required IReadOnlyList<HeldMessage> Messages { get; init; }
 }

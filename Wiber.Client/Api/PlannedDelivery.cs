@@ -5,40 +5,40 @@ using Wiber.Client.Text;
 namespace Wiber.Client.Api;
 
 /// <summary>
-/// Where a delayed message goes, and when. Until then it lies in the topic <see cref="WaitingTopic"/>, with key, payload and headers as
-/// they will be delivered; what is here stands in further headers behind those (<see cref="PlannedDeliveryHeaders"/>). To cancel the
-/// delivery, delete the message there.
+/// Represents the destination and delivery time of a delayed message. The message waits in <see cref="WaitingTopic"/> with its
+/// final key, payload and headers, followed by headers that store these properties (<see cref="PlannedDeliveryHeaders"/>). To
+/// cancel the delivery, delete the message from that topic.
 /// </summary>
 public sealed record PlannedDelivery
 {
-    /// <summary>The topic where messages wait for their time. The cluster makes it by itself.</summary>
+    /// <summary>The topic in which delayed messages wait. The cluster creates it automatically.</summary>
     public const string WaitingTopic = "wiber.delayed";
 
-    /// <summary>The longest delay: 366 days.</summary>
+    /// <summary>The maximum delay, 366 days.</summary>
     public static readonly TimeSpan DelayMax = TimeSpan.FromDays(366);
 
-    /// <summary>The topic that the message goes to.</summary>
+    /// <summary>Gets the destination topic.</summary>
     public required string Topic { get; init; }
 
-    /// <summary>When it is delivered, by the cluster's clock.</summary>
+    /// <summary>Gets the delivery time, in cluster time.</summary>
     public required DateTimeOffset Time { get; init; }
 
-    /// <summary>The partition that its sender chose; null lets the node choose.</summary>
+    /// <summary>Gets the partition that the sender chose, or null to let the node choose.</summary>
     public int? Partition { get; init; }
 
-    /// <summary>The id that it will have; null if that is the one it has while it waits.</summary>
+    /// <summary>Gets the ID of the delivered message, or null if it keeps the ID that it has while waiting.</summary>
     public string? Id { get; init; }
 
-    /// <summary>What a message says of its delivery; null if it does not wait for one.</summary>
+    /// <summary>Reads the delivery headers of a message. Returns null if it is not a waiting message.</summary>
     public static PlannedDelivery? Find(Message message)
     {
         ArgumentNullException.ThrowIfNull(message);
         return Find(message.GetHeaders(), out _);
     }
 
-    /// <summary>What headers say of a delivery; null if they say nothing, or nothing that can be read.</summary>
+    /// <summary>Reads the delivery from a list of headers. Returns null if the delivery headers are missing or invalid.</summary>
     /// <param name="headers">All headers of the message.</param>
-    /// <param name="senderHeaders">How many of them, from the first on, are the sender's.</param>
+    /// <param name="senderHeaders">When this method returns, the number of leading headers that belong to the sender.</param>
     public static PlannedDelivery? Find(IReadOnlyList<MessageHeader> headers, out int senderHeaders)
     {
         ArgumentNullException.ThrowIfNull(headers);
@@ -65,7 +65,7 @@ public sealed record PlannedDelivery
             : null;
     }
 
-    /// <summary>The headers that say this, to stand behind those of the sender.</summary>
+    /// <summary>Returns the delivery headers to append to the sender's headers.</summary>
     public IReadOnlyList<MessageHeader> ToHeaders()
     {
         var headers = new List<MessageHeader>
@@ -87,21 +87,21 @@ public sealed record PlannedDelivery
     }
 }
 
-/// <summary>The names of the headers that a message has while it waits for its time.</summary>
+/// <summary>Defines the names of the headers that a delayed message has while it waits.</summary>
 public static class PlannedDeliveryHeaders
 {
-    /// <summary>The topic that it goes to; the first of these headers.</summary>
+    /// <summary>The destination topic. This is the first delivery header.</summary>
     public const string Topic = "wiber-delayed-topic";
 
-    /// <summary>When it is delivered.</summary>
+    /// <summary>The delivery time.</summary>
     public const string Time = "wiber-delayed-until";
 
-    /// <summary>The partition, if its sender chose one.</summary>
+    /// <summary>The partition, if the sender chose one.</summary>
     public const string Partition = "wiber-delayed-partition";
 
-    /// <summary>The id that it will have, if that is not the one it has while it waits.</summary>
+    /// <summary>The ID of the delivered message, if it differs from the ID while waiting.</summary>
     public const string Id = "wiber-delayed-id";
 
-    /// <summary>How many of them a message has at most. It has so many headers fewer of its sender.</summary>
+    /// <summary>The maximum number of delivery headers. The sender's header limit is reduced by this number.</summary>
     public const int CountMax = 4;
 }

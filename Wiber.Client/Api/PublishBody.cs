@@ -103,7 +103,7 @@ internal sealed record PublishBody(ReadOnlyMemory<byte> Bytes, string ContentTyp
             writer.WriteStartObject("headers");
             foreach ((string name, string value) in message.Headers)
             {
-                writer.WriteString(WholeText.Require(name, "name of a header"), WholeText.Require(value, $"header \"{name}\""));
+                writer.WriteString(WholeText.Require(name, "header name"), WholeText.Require(value, $"header \"{name}\""));
             }
 
             writer.WriteEndObject();
@@ -122,7 +122,7 @@ internal sealed record PublishBody(ReadOnlyMemory<byte> Bytes, string ContentTyp
         writer.WriteStartArray("headerList");
         foreach (MessageHeader header in headers)
         {
-            WholeText.Require(header.Name, "name of a header");
+            WholeText.Require(header.Name, "header name");
             WholeText.Require(header.Value, $"header \"{header.Name}\"");
             HeaderConverter.Write(writer, header, WiberJsonContext.Default.Options);
         }
@@ -150,7 +150,8 @@ internal sealed record PublishBody(ReadOnlyMemory<byte> Bytes, string ContentTyp
         {
             writer.WriteStringValue(Utf8.IsValid(payload)
                 ? payload
-                : throw new ArgumentException("the payload is not UTF-8 text; give the message a content type"));
+                : throw new ArgumentException(
+                    "the payload is not valid UTF-8; for binary data, set a content type such as application/octet-stream"));
         }
         else if (PayloadForm.IsJson(message.ContentType))
         {
@@ -182,7 +183,7 @@ internal sealed record PublishBody(ReadOnlyMemory<byte> Bytes, string ContentTyp
         }
         catch (JsonException error)
         {
-            throw new ArgumentException("the payload is not one JSON value, as its content type says", error);
+            throw new ArgumentException("the content type is JSON, but the payload is not a single valid JSON value", error);
         }
     }
 
@@ -195,29 +196,29 @@ internal sealed record PublishBody(ReadOnlyMemory<byte> Bytes, string ContentTyp
     }
 }
 
-/// <summary>A request of somebody else's that is passed on to the cluster.</summary>
+/// <summary>Represents a request to forward to the cluster on behalf of another client.</summary>
 public sealed record RelayRequest
 {
-    /// <summary>The method.</summary>
+    /// <summary>Gets the HTTP method.</summary>
     public required HttpMethod Method { get; init; }
 
-    /// <summary>Path below a node's address and query, as they came.</summary>
+    /// <summary>Gets the path and query as received, relative to a node's base address.</summary>
     public required string PathAndQuery { get; init; }
 
-    /// <summary>The body; empty for none.</summary>
+    /// <summary>Gets the request body, which can be empty.</summary>
     public ReadOnlyMemory<byte> Body { get; init; }
 
-    /// <summary>Media type of the body; null sends none.</summary>
+    /// <summary>Gets the media type of the body, or null to send none.</summary>
     public string? ContentType { get; init; }
 
-    /// <summary>Further headers.</summary>
+    /// <summary>Gets the additional request headers.</summary>
     public IReadOnlyDictionary<string, string> Headers { get; init; } = new Dictionary<string, string>();
 
-    /// <summary>How long a node may wait with its answer because it was asked to; comes on top of the timeouts.</summary>
+    /// <summary>Gets the long-poll wait that the request specifies. It is added to the timeouts.</summary>
     public TimeSpan Wait { get; init; }
 }
 
-/// <summary>Times as RFC 3339 UTC text with microseconds.</summary>
+/// <summary>Converts timestamps to and from RFC 3339 text in UTC with microsecond precision.</summary>
 public sealed class TimestampConverter : JsonConverter<DateTimeOffset>
 {
     private const string Format = "yyyy-MM-dd'T'HH:mm:ss.ffffff'Z'";
@@ -227,7 +228,7 @@ public sealed class TimestampConverter : JsonConverter<DateTimeOffset>
     public override DateTimeOffset Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
         Instant.TryParse(reader.GetString(), out DateTimeOffset time)
             ? time
-            : throw new JsonException("a time must be written as in 2026-01-31T12:00:00Z");
+            : throw new JsonException("a timestamp must be in RFC 3339 format, such as 2026-01-31T12:00:00Z");
 
     public override void Write(Utf8JsonWriter writer, DateTimeOffset value, JsonSerializerOptions options) =>
         writer.WriteStringValue(ToText(value));

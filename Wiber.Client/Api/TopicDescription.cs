@@ -2,92 +2,105 @@ using System.Text.Json.Serialization;
 
 namespace Wiber.Client.Api;
 
-/// <summary>A topic as a node knows it.</summary>
+/// <summary>Describes a topic as known to one node.</summary>
 public sealed record TopicDescription
 {
-    /// <summary>Its name.</summary>
+    /// <summary>Gets the topic name.</summary>
     public required string Topic { get; init; }
 
-    /// <summary>Its partitions.</summary>
+    /// <summary>Gets the partitions.</summary>
     public required IReadOnlyList<PartitionDescription> Partitions { get; init; }
 
-    /// <summary>Messages that can be read, in all partitions.</summary>
+    /// <summary>Gets the number of readable messages across all partitions.</summary>
     public long MessageCount { get; init; }
 
-    /// <summary>Bytes that they take in the log of each node; null from a node that is older than that.</summary>
+    /// <summary>Gets the size of those messages in each node's log in bytes, or null from an older node.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public long? Bytes { get; init; }
 
-    /// <summary>Messages older than this go, in milliseconds; 0 keeps them.</summary>
+    /// <summary>Gets the age in milliseconds after which messages are removed, or 0 for no limit.</summary>
     public long RetentionMs { get; init; }
 
-    /// <summary>The oldest messages of a partition go when those behind them have this many bytes; 0 keeps them.</summary>
+    /// <summary>
+    /// Gets the size limit per partition, or 0 for no limit. The oldest messages are removed once the later ones hold this many
+    /// bytes.
+    /// </summary>
     public long RetentionBytes { get; init; }
 
-    /// <summary>So many of the last messages of a partition are kept; 0 keeps all.</summary>
+    /// <summary>Gets the number of most recent messages retained per partition, or 0 for no limit.</summary>
     public long RetentionMessages { get; init; }
 
-    /// <summary>Bytes of the largest payload that is taken.</summary>
+    /// <summary>Gets the maximum payload size in bytes.</summary>
     public int MessageBytesMax { get; init; }
 
-    /// <summary>When a publish that does not say otherwise is acknowledged.</summary>
+    /// <summary>Gets the acknowledgement level of publishes that do not specify one.</summary>
     public required string Acks { get; init; }
 }
 
-/// <summary>The topics of a cluster.</summary>
+/// <summary>Represents the topics of a cluster.</summary>
 public sealed record TopicList
 {
-    /// <summary>The topics.</summary>
+    /// <summary>Gets the topics.</summary>
     public required IReadOnlyList<TopicDescription> Topics { get; init; }
 }
 
-/// <summary>How a topic is kept. What is null is the default when a topic is made, and stays as it is when one is altered.</summary>
+/// <summary>
+/// Specifies the settings of a topic. A null value means the default when creating a topic, and no change when altering one.
+/// </summary>
 public record TopicSettings
 {
-    /// <summary>Into how many partitions messages are spread by their key, 1 to 256. It can grow later, and never shrink.</summary>
+    /// <summary>
+    /// Gets the number of partitions, from 1 to 256, across which messages are distributed by key. It can be increased later
+    /// but never decreased.
+    /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public int? Partitions { get; init; }
 
-    /// <summary>Messages older than this go, in milliseconds; 0 keeps them.</summary>
+    /// <summary>Gets the age in milliseconds after which messages are removed, or 0 for no limit.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public long? RetentionMs { get; init; }
 
-    /// <summary>The oldest messages of a partition go when those behind them have this many bytes; 0 keeps them.</summary>
+    /// <summary>
+    /// Gets the size limit per partition, or 0 for no limit. The oldest messages are removed once the later ones hold this many
+    /// bytes.
+    /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public long? RetentionBytes { get; init; }
 
-    /// <summary>So many of the last messages of a partition are kept; 0 keeps all.</summary>
+    /// <summary>Gets the number of most recent messages retained per partition, or 0 for no limit.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public long? RetentionMessages { get; init; }
 
-    /// <summary>Bytes of the largest payload that is taken, at most 1 MiB.</summary>
+    /// <summary>Gets the maximum payload size in bytes, up to 1 MiB.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public int? MessageBytesMax { get; init; }
 
-    /// <summary>When a publish that does not say otherwise is acknowledged: <c>quorum</c>, <c>leader</c> or <c>none</c>.</summary>
+    /// <summary>
+    /// Gets the acknowledgement level of publishes that do not specify one: <c>quorum</c>, <c>leader</c> or <c>none</c>.
+    /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Acks { get; init; }
 }
 
-/// <summary>A topic that is to be made.</summary>
+/// <summary>Specifies a topic to create.</summary>
 public sealed record NewTopic : TopicSettings
 {
-    /// <summary>Its name: 1 to 249 of the characters <c>A-Z a-z 0-9 . _ -</c>.</summary>
+    /// <summary>Gets the topic name: 1 to 249 characters from <c>A-Z a-z 0-9 . _ : -</c>.</summary>
     public required string Topic { get; init; }
 }
 
-/// <summary>A partition of a topic.</summary>
+/// <summary>Describes a partition of a topic.</summary>
 public sealed record PartitionDescription
 {
-    /// <summary>Its number, from 0.</summary>
+    /// <summary>Gets the zero-based partition number.</summary>
     public required int Partition { get; init; }
 
-    /// <summary>The first offset that can be read.</summary>
+    /// <summary>Gets the first readable offset.</summary>
     public long FirstOffset { get; init; }
 
-    /// <summary>The offset that the next message gets.</summary>
+    /// <summary>Gets the offset that the next message will have.</summary>
     public long EndOffset { get; init; }
 
-    /// <summary>Messages that can be read.</summary>
+    /// <summary>Gets the number of readable messages.</summary>
     public long MessageCount { get; init; }
 }

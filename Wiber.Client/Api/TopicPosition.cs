@@ -3,9 +3,9 @@ using System.Globalization;
 namespace Wiber.Client.Api;
 
 /// <summary>
-/// Where reading goes on in each partition of a topic. Its text is the cursor of the API, <c>7~0-12.1-40</c> for offset 12 in
-/// partition 0 and 40 in partition 1 of the topic number 7; a partition that is not in it is read from its first message. Without
-/// the number it is of whichever topic has the name.
+/// Represents the next offset to read in each partition of a topic. Its string form is the API cursor: <c>7~0-12.1-40</c> means
+/// offset 12 in partition 0 and offset 40 in partition 1 of topic number 7. A partition that is not listed is read from its
+/// first message. Without a topic number, the position applies to whichever topic has the name.
 /// </summary>
 public sealed class TopicPosition
 {
@@ -19,10 +19,10 @@ public sealed class TopicPosition
 
     private readonly SortedDictionary<int, long> _next = [];
 
-    /// <summary>Which topic it is of: one that is deleted and made again has another number, and other messages.</summary>
+    /// <summary>Gets the topic number, which changes if the topic is deleted and recreated.</summary>
     public int? TopicNumber { get; private set; }
 
-    /// <summary>The offset to go on at in a partition.</summary>
+    /// <summary>Gets or sets the next offset to read in a partition.</summary>
     public long this[int partition]
     {
         get => _next.GetValueOrDefault(partition);
@@ -30,9 +30,10 @@ public sealed class TopicPosition
     }
 
     /// <summary>
-    /// Reads the text of a cursor; of one of a read in the order of timestamps, up to where everything was given out.
+    /// Parses a cursor. For the cursor of a timestamp-ordered read, the result is the position up to which everything was
+    /// delivered.
     /// </summary>
-    /// <exception cref="FormatException">It is none.</exception>
+    /// <exception cref="FormatException">The text is not a valid cursor.</exception>
     public static TopicPosition Parse(string cursor)
     {
         ArgumentNullException.ThrowIfNull(cursor);
@@ -53,21 +54,24 @@ public sealed class TopicPosition
         return position;
     }
 
-    /// <summary>Whether a message lies before this position.</summary>
+    /// <summary>Determines whether a message is before this position.</summary>
     public bool HasPassed(Message message)
     {
         ArgumentNullException.ThrowIfNull(message);
         return message.Offset < this[message.Partition];
     }
 
-    /// <summary>Goes behind a message.</summary>
+    /// <summary>Advances this position past a message.</summary>
     public void Pass(Message message)
     {
         ArgumentNullException.ThrowIfNull(message);
         this[message.Partition] = Math.Max(this[message.Partition], message.Offset + 1);
     }
 
-    /// <summary>Goes to the beginning of another position's topic, if that is another one of the same name.</summary>
+    /// <summary>
+    /// Resets this position to the beginning if the other position belongs to a different topic with the same name, and adopts
+    /// its topic number.
+    /// </summary>
     public void Enter(TopicPosition other)
     {
         ArgumentNullException.ThrowIfNull(other);
@@ -80,7 +84,7 @@ public sealed class TopicPosition
     }
 
     /// <summary>
-    /// Goes on to another position where that is further; never back, but to the one of another topic of the same name.
+    /// Advances each partition to the other position if that is later. Offsets move back only if the topic was recreated.
     /// </summary>
     public void MoveTo(TopicPosition other)
     {
@@ -91,14 +95,14 @@ public sealed class TopicPosition
         }
     }
 
-    /// <summary>Whether it is at least as far as another one in every partition.</summary>
+    /// <summary>Determines whether this position is at or past another one in every partition.</summary>
     public bool HasReached(TopicPosition end)
     {
         ArgumentNullException.ThrowIfNull(end);
         return end._next.All(each => this[each.Key] >= each.Value);
     }
 
-    /// <summary>The text of the cursor.</summary>
+    /// <summary>Returns the position as a cursor.</summary>
     public override string ToString()
     {
         string offsets = string.Join(
@@ -133,5 +137,6 @@ public sealed class TopicPosition
 
     private static string FirstOf(string offsets) => offsets.Split('-')[0];
 
-    private static FormatException NoCursor(string text) => new($"\"{text}\" is not a cursor such as 7~0-12.1-40");
+    private static FormatException NoCursor(string text) => new(
+        $"\"{text}\" is not a valid cursor; expected a value such as 7~0-12.1-40");
 }

@@ -2,16 +2,16 @@ using System.Net;
 
 namespace Wiber.Client.Api;
 
-/// <summary>A call was refused, or could not be completed in time.</summary>
+/// <summary>The exception that is thrown when a call is rejected or does not complete in time.</summary>
 public sealed class WiberApiException : Exception
 {
     private readonly string? _localDetail;
 
-    /// <summary>Describes a failed call.</summary>
-    /// <param name="code">One of <see cref="WiberErrorCodes"/>, or another code that the node sent.</param>
-    /// <param name="status">The HTTP status; null if no node answered.</param>
-    /// <param name="detail">What happened.</param>
-    /// <param name="innerException">What it was found by, or null.</param>
+    /// <summary>Initializes a new instance that describes a failed call.</summary>
+    /// <param name="code">A value of <see cref="WiberErrorCodes"/>, or another code that the node returned.</param>
+    /// <param name="status">The HTTP status code, or null if no node responded.</param>
+    /// <param name="detail">The description of the failure.</param>
+    /// <param name="innerException">The exception that caused this one, or null.</param>
     public WiberApiException(string code, int? status, string detail, Exception? innerException = null)
         : base($"{detail} ({code})", innerException)
     {
@@ -21,18 +21,18 @@ public sealed class WiberApiException : Exception
         MayBeStored = code is WiberErrorCodes.OutcomeUnknown or WiberErrorCodes.SequenceTooOld;
     }
 
-    /// <summary>The stable code that says what kind of failure it is.</summary>
+    /// <summary>Gets the stable error code.</summary>
     public string Code { get; }
 
-    /// <summary>The HTTP status; null if no node answered.</summary>
+    /// <summary>Gets the HTTP status code, or null if no node responded.</summary>
     public int? Status { get; }
 
-    /// <summary>What happened, without the code.</summary>
+    /// <summary>Gets the description of the failure, without the code.</summary>
     public string Detail { get; }
 
     /// <summary>
-    /// Whether the cluster could not do it for now, such as while it has no leader: the same call may succeed later. Otherwise it
-    /// is refused again until something else changes.
+    /// Gets a value indicating whether the failure is temporary, such as a missing leader, so that the same call might succeed
+    /// later. Otherwise, the call keeps failing until something else changes.
     /// </summary>
     public bool IsTransient =>
         Code is WiberErrorCodes.Unreachable or WiberErrorCodes.NoLeader or WiberErrorCodes.NotLeader
@@ -40,13 +40,14 @@ public sealed class WiberApiException : Exception
         || Status is (int)HttpStatusCode.TooManyRequests or >= (int)HttpStatusCode.InternalServerError;
 
     /// <summary>
-    /// Whether messages that were published may be stored all the same, or another change may be done; false if they are not.
+    /// Gets a value indicating whether the messages might have been stored, or the change applied, despite the error. False
+    /// means that they were not.
     /// </summary>
     public bool MayBeStored { get; private set; }
 
     /// <summary>
-    /// The messages that were published and not acknowledged, if sending them again may help. Sent together and to the same topic,
-    /// they are stored once, whatever became of the first try: see <see cref="OutgoingMessage.FirstTry"/>.
+    /// Gets the unacknowledged messages, if resending them might succeed. When resent together to the same topic, they are
+    /// stored once regardless of the first attempt's outcome; see <see cref="OutgoingMessage.FirstTry"/>.
     /// </summary>
     public IReadOnlyList<OutgoingMessage> Unacknowledged { get; private set; } = [];
 
@@ -68,8 +69,8 @@ public sealed class WiberApiException : Exception
     }
 
     /// <summary>
-    /// What only users of this machine may know, such as the folder of another cluster; null if nothing. Neither
-    /// <see cref="Exception.Message"/> nor <see cref="Detail"/> has it, for servers pass those on.
+    /// Gets details intended only for local users, such as the directory of another cluster, or null. They are excluded from
+    /// <see cref="Exception.Message"/> and <see cref="Detail"/>, which servers forward to clients.
     /// </summary>
     public string? LocalDetail
     {
@@ -77,10 +78,10 @@ public sealed class WiberApiException : Exception
         init => _localDetail = value;
     }
 
-    /// <summary>The message for users of this machine: with <see cref="LocalDetail"/>.</summary>
+    /// <summary>Gets the message for local users, including <see cref="LocalDetail"/>.</summary>
     public string LocalMessage => LocalDetail is null ? Message : $"{Detail}, {LocalDetail} ({Code})";
 
-    /// <summary>As ever, and with <see cref="LocalDetail"/>: it is for logs.</summary>
+    /// <summary>Returns the string representation of the exception for logs, including <see cref="LocalDetail"/>.</summary>
     public override string ToString() =>
         _localDetail is null ? base.ToString() : $"{base.ToString()}{Environment.NewLine}   {_localDetail}";
 
@@ -89,122 +90,129 @@ public sealed class WiberApiException : Exception
         or HttpStatusCode.RequestEntityTooLarge or HttpStatusCode.UnsupportedMediaType;
 }
 
-/// <summary>An error as nodes send it: problem details (RFC 9457) with a stable code.</summary>
+/// <summary>Represents an error response from a node: problem details (RFC 9457) with a stable code.</summary>
 public sealed record Problem
 {
-    /// <summary>Kind of problem as a URI.</summary>
+    /// <summary>Gets the URI of the problem type.</summary>
     public string? Type { get; init; }
 
-    /// <summary>Kind of problem in words.</summary>
+    /// <summary>Gets the human-readable summary of the problem type.</summary>
     public string? Title { get; init; }
 
-    /// <summary>The HTTP status.</summary>
+    /// <summary>Gets the HTTP status code.</summary>
     public int? Status { get; init; }
 
-    /// <summary>What happened this time.</summary>
+    /// <summary>Gets the description of this occurrence.</summary>
     public string? Detail { get; init; }
 
-    /// <summary>Kind of problem for programs, see <see cref="WiberErrorCodes"/>.</summary>
+    /// <summary>Gets the machine-readable error code. See <see cref="WiberErrorCodes"/>.</summary>
     public string? Code { get; init; }
 
-    /// <summary>With <c>not_leader</c>: base address of the leader.</summary>
+    /// <summary>Gets the base address of the leader, for <c>not_leader</c>.</summary>
     public Uri? LeaderUrl { get; init; }
 }
 
-/// <summary>The values of <c>code</c> that callers act on. Nodes send more; those are refusals to be shown to the user.</summary>
+/// <summary>
+/// Defines the values of <c>code</c> that callers handle. Nodes also return other codes, for rejections that should be shown to
+/// the user.
+/// </summary>
 public static class WiberErrorCodes
 {
-    /// <summary>The node is a follower; another one is the leader.</summary>
+    /// <summary>The node is not the leader.</summary>
     public const string NotLeader = "not_leader";
 
-    /// <summary>No leader is elected, or the node does not know it.</summary>
+    /// <summary>No leader is elected, or the node does not know the leader.</summary>
     public const string NoLeader = "no_leader";
 
-    /// <summary>Whether the messages are stored is not known. A retry must carry the same producer and sequence.</summary>
+    /// <summary>
+    /// It is unknown whether the messages were stored. A retry must use the same producer ID and sequence number.
+    /// </summary>
     public const string OutcomeUnknown = "outcome_unknown";
 
     /// <summary>
-    /// Whether the messages are stored is not known any more: too much came from their producer since, or the topic got other
-    /// partitions.
+    /// It can no longer be determined whether the messages were stored, because the producer has sent too much since or the
+    /// topic's partitions have changed.
     /// </summary>
     public const string SequenceTooOld = "sequence_too_old";
 
-    /// <summary>The node has no room for the request now.</summary>
+    /// <summary>The node is overloaded.</summary>
     public const string Overloaded = "overloaded";
 
     /// <summary>A node's disk is full, and nothing was stored. Writes resume when space is freed.</summary>
     public const string DiskFull = "disk_full";
 
-    /// <summary>The topic's name is not allowed.</summary>
+    /// <summary>The topic name is invalid.</summary>
     public const string InvalidTopic = "invalid_topic";
 
-    /// <summary>Only Wiber's nodes can do it, and the client works with a Kafka cluster.</summary>
+    /// <summary>The operation requires Wiber nodes, but the client is connected to a Kafka cluster.</summary>
     public const string NeedsWiber = "needs_wiber";
 
-    /// <summary>No broker of a Kafka cluster answers. Who works with Wiber's nodes is told to start them instead.</summary>
+    /// <summary>
+    /// No broker of the Kafka cluster responds. This is separate from the code for unreachable Wiber nodes, whose remedy is to
+    /// start them.
+    /// </summary>
     public const string KafkaUnreachable = "kafka_unreachable";
 
-    /// <summary>A Kafka cluster refuses the user's name or password.</summary>
+    /// <summary>The Kafka cluster rejected the user name or password.</summary>
     public const string KafkaLogin = "kafka_login";
 
-    /// <summary>No connection with a Kafka cluster can be made safe with TLS.</summary>
+    /// <summary>A TLS connection to the Kafka cluster could not be established.</summary>
     public const string KafkaTls = "kafka_tls";
 
-    /// <summary>There is no such topic.</summary>
+    /// <summary>The topic does not exist.</summary>
     public const string UnknownTopic = "unknown_topic";
 
     /// <summary>
-    /// A reader goes on where this cluster never was: it was founded anew since, or restored from an older backup. Whether to read
-    /// all that is there, or only what comes, is up to the reader.
+    /// The read position is unknown because the cluster was recreated, or restored from an older backup, after it was issued.
+    /// The reader must choose to restart from the earliest or the latest message.
     /// </summary>
     public const string UnknownPosition = "unknown_position";
 
-    /// <summary>There is no such message, or not any more.</summary>
+    /// <summary>The message does not exist or has been removed.</summary>
     public const string UnknownMessage = "unknown_message";
 
     /// <summary>The node is not a member of the cluster.</summary>
     public const string UnknownNode = "unknown_node";
 
-    /// <summary>There is no such consumer group.</summary>
+    /// <summary>The consumer group does not exist.</summary>
     public const string UnknownGroup = "unknown_group";
 
-    /// <summary>The consumer group has no such member: it left, or was silent too long. It may join again.</summary>
+    /// <summary>The member is not in the group, because it left or its session expired. It can rejoin.</summary>
     public const string UnknownMember = "unknown_member";
 
-    /// <summary>Another consumer joined the group under this name since.</summary>
+    /// <summary>Another consumer has joined the group under this member name.</summary>
     public const string MemberReplaced = "member_replaced";
 
-    /// <summary>Another change of the members is not done yet; the same request may be sent again.</summary>
+    /// <summary>Another membership change is in progress. The request can be retried.</summary>
     public const string ChangeInProgress = "change_in_progress";
 
-    /// <summary>The node takes this only from its own machine.</summary>
+    /// <summary>The node accepts this request only from its own machine.</summary>
     public const string LocalOnly = "local_only";
 
-    /// <summary>The request has no token that the cluster knows.</summary>
+    /// <summary>The request has no valid token.</summary>
     public const string Unauthorized = "unauthorized";
 
-    /// <summary>The role of the request's token is too weak for it.</summary>
+    /// <summary>The token's role does not permit the request.</summary>
     public const string Forbidden = "forbidden";
 
-    /// <summary>The leader gets no answer from the node that is to become a member.</summary>
+    /// <summary>The leader cannot reach the node that is being added.</summary>
     public const string NodeUnreachable = "node_unreachable";
 
-    /// <summary>
-    /// Made by the client: a node's certificate is not one that the cluster's authority signed for its address.
-    /// </summary>
+    /// <summary>Raised by the client: the node's certificate was not signed by the cluster's CA for that address.</summary>
     public const string Untrusted = "untrusted";
 
     /// <summary>
-    /// Made by the client: at the address of a node whose data directory is on this machine, a node of another cluster answers.
+    /// Raised by the client: a node of another cluster responds at the address of a node whose data directory is on this
+    /// machine.
     /// </summary>
     public const string OtherCluster = "other_cluster";
 
-    /// <summary>Made by the client: nobody answered a request in time.</summary>
+    /// <summary>Raised by the client: no reply to a request arrived in time.</summary>
     public const string NoAnswer = "no_answer";
 
-    /// <summary>Made by the client: no node could be reached in time.</summary>
+    /// <summary>Raised by the client: no node could be reached in time.</summary>
     public const string Unreachable = "unreachable";
 
-    /// <summary>Made by the client: a node answered something that is not of this API.</summary>
+    /// <summary>Raised by the client: a response does not conform to the API.</summary>
     public const string InvalidAnswer = "invalid_answer";
 }

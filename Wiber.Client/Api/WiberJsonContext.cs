@@ -50,32 +50,36 @@ public sealed partial class WiberJsonContext : JsonSerializerContext
     private const int AnswerDepthMax = 16;
 }
 
-/// <summary>The HTTP headers of a node's API that are its own.</summary>
+/// <summary>Defines the custom HTTP headers of the node API.</summary>
 public static class WiberHeaders
 {
-    /// <summary>
-    /// Of a publish request, so that a retry of it is stored once: who numbers its requests; an unsigned 64-bit number, not 0.
-    /// </summary>
+    /// <summary>On a publish request, the producer ID used to deduplicate retries: a nonzero unsigned 64-bit integer.</summary>
     public const string Producer = "Wiber-Producer";
 
-    /// <summary>Of a publish request: the producer's number of it.</summary>
+    /// <summary>On a publish request, the producer's sequence number.</summary>
     public const string Sequence = "Wiber-Sequence";
 
     /// <summary>
-    /// Of a publish request: for how many milliseconds a node that knows no leader may wait for one before it says so; at most the
-    /// longest election timeout. Without it a node does not wait. Of a long poll: the client retries for as long as nodes have no leader.
+    /// On a publish request, how many milliseconds a node without a leader may wait for one before failing, up to the maximum
+    /// election timeout. Without it, the node does not wait. On a long poll, it indicates that the client retries while there
+    /// is no leader.
     /// </summary>
     public const string LeaderWait = "Wiber-Leader-Wait-Ms";
 
-    /// <summary>Of a request: the client cannot reach the leader, so a follower forwards the request instead of redirecting it.</summary>
+    /// <summary>
+    /// On a request, indicates that the client cannot reach the leader, so a follower forwards the request instead of
+    /// redirecting it.
+    /// </summary>
     public const string Forward = "Wiber-Forward";
 
-    /// <summary>Of a response: the node has lost contact with the majority, so other nodes may have newer data.</summary>
+    /// <summary>
+    /// On a response, indicates that the node has lost contact with the majority, so other nodes might have newer data.
+    /// </summary>
     public const string Stalled = "Wiber-Stalled";
 
-    /// <summary>Of fetched batches: the offset to go on at.</summary>
+    /// <summary>On a batch fetch response, the offset to fetch next.</summary>
     public const string NextOffset = "Wiber-Next-Offset";
 
-    /// <summary>Of fetched batches: the offset of the message that comes next to the partition.</summary>
+    /// <summary>On a batch fetch response, the end offset of the partition.</summary>
     public const string EndOffset = "Wiber-End-Offset";
 }

@@ -4,28 +4,32 @@ using Wiber.Client.Files;
 namespace Wiber.Client.Backups;
 
 /// <summary>
-/// A backup on the disk. It appears under its name only when it is whole, checked, and safe from a power loss.
+/// Represents a backup file. The file appears under its final name only after it is complete, verified and flushed to disk.
 /// </summary>
-/// <param name="path">The file.</param>
+/// <param name="path">The path of the file.</param>
 public sealed class BackupFile(string path)
 {
-    /// <summary>Ends the name of a file that is still being made; it can be deleted if nobody is making it.</summary>
+    /// <summary>
+    /// The suffix of a backup that is still being written. Such a file can be deleted if no backup is in progress.
+    /// </summary>
     public const string TemporarySuffix = ".new";
 
-    /// <summary>What a node calls it in its answer.</summary>
+    /// <summary>The media type of a backup response.</summary>
     public const string MediaType = "application/vnd.wiber.backup";
 
     private const string Extension = ".wiberbackup";
     private const int BufferBytes = 256 * 1024;
 
-    /// <summary>The file.</summary>
+    /// <summary>Gets the path of the file.</summary>
     public string Path { get; } = path;
 
-    /// <summary>The file that a user named, or a new one in the folder that he named.</summary>
-    /// <param name="target">A file, or a folder that exists.</param>
-    /// <param name="cluster">The cluster's name.</param>
-    /// <param name="now">The time, which is a part of the name.</param>
-    /// <exception cref="IOException">There is a file of this name.</exception>
+    /// <summary>
+    /// Returns the backup file for a path that the user specified: the file itself, or a new file in that directory.
+    /// </summary>
+    /// <param name="target">A file path or an existing directory.</param>
+    /// <param name="cluster">The cluster name.</param>
+    /// <param name="now">The time to include in a generated file name.</param>
+    /// <exception cref="IOException">The file already exists.</exception>
     public static BackupFile ForNew(string target, string cluster, DateTimeOffset now)
     {
         string stamp = now.UtcDateTime.ToString("yyyyMMdd'T'HHmmss'Z'", CultureInfo.InvariantCulture);
@@ -38,16 +42,16 @@ public sealed class BackupFile(string path)
             ? System.IO.Path.Combine(target, $"{cluster}-{stamp}{Extension}")
             : target;
         return File.Exists(path)
-            ? throw new IOException($"{path} exists; a backup does not replace another one")
+            ? throw new IOException($"{path} already exists, and a backup never overwrites a file; choose another name")
             : new BackupFile(System.IO.Path.GetFullPath(path));
     }
 
-    /// <summary>Lets a backup be written, checks what is on the disk then, and gives it its name.</summary>
-    /// <param name="write">Writes it.</param>
-    /// <param name="cancellationToken">Gives up; nothing is left.</param>
-    /// <returns>What the backup is of.</returns>
-    /// <exception cref="BackupException">What was written is not a whole backup.</exception>
-    /// <exception cref="IOException">It cannot be written.</exception>
+    /// <summary>Writes a backup to a temporary file, verifies it on disk, and renames it.</summary>
+    /// <param name="write">A function that writes the backup.</param>
+    /// <param name="cancellationToken">The token to cancel the operation. No partial file is left.</param>
+    /// <returns>A summary of the backup.</returns>
+    /// <exception cref="BackupException">The written data is not a complete backup.</exception>
+    /// <exception cref="IOException">The file cannot be written.</exception>
     public async Task<BackupSummary> WriteAsync(
         Func<Stream, CancellationToken, Task> write, CancellationToken cancellationToken = default)
     {
@@ -88,10 +92,12 @@ public sealed class BackupFile(string path)
         }
     }
 
-    /// <summary>Reads all of it and checks every checksum.</summary>
-    /// <param name="cancellationToken">Gives up.</param>
-    /// <exception cref="BackupException">It is no backup, of another format, or damaged; the message says where.</exception>
-    /// <exception cref="IOException">It cannot be read.</exception>
+    /// <summary>Reads the whole backup and verifies every checksum.</summary>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
+    /// <exception cref="BackupException">
+    /// The file is not a backup, has an unsupported format, or is corrupt. The message states where.
+    /// </exception>
+    /// <exception cref="IOException">The file cannot be read.</exception>
     public async Task<BackupSummary> VerifyAsync(CancellationToken cancellationToken = default)
     {
         FileStream file = OpenRead();
@@ -107,10 +113,12 @@ public sealed class BackupFile(string path)
         }
     }
 
-    /// <summary>Reads what it is of, and checks nothing behind that.</summary>
-    /// <param name="cancellationToken">Gives up.</param>
-    /// <exception cref="BackupException">It is no backup, of another format, or damaged at its beginning.</exception>
-    /// <exception cref="IOException">It cannot be read.</exception>
+    /// <summary>Reads the manifest without verifying the rest of the file.</summary>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
+    /// <exception cref="BackupException">
+    /// The file is not a backup, has an unsupported format, or has a corrupt manifest.
+    /// </exception>
+    /// <exception cref="IOException">The file cannot be read.</exception>
     public async Task<BackupManifest> ReadManifestAsync(CancellationToken cancellationToken = default)
     {
         FileStream file = OpenRead();
@@ -120,34 +128,34 @@ public sealed class BackupFile(string path)
         }
     }
 
-    /// <summary>Opens it to be read from front to end.</summary>
-    /// <exception cref="IOException">It cannot be read.</exception>
+    /// <summary>Opens the file for sequential reading.</summary>
+    /// <exception cref="IOException">The file cannot be read.</exception>
     public FileStream OpenRead() => new(
         Path, FileMode.Open, FileAccess.Read, FileShare.Read, BufferBytes, FileOptions.Asynchronous | FileOptions.SequentialScan);
 }
 
-/// <summary>A backup whose checksums are all right.</summary>
-/// <param name="Path">The file.</param>
-/// <param name="Bytes">Its size.</param>
-/// <param name="Manifest">What it is of.</param>
+/// <summary>Describes a verified backup.</summary>
+/// <param name="Path">The path of the file.</param>
+/// <param name="Bytes">The file size.</param>
+/// <param name="Manifest">The manifest.</param>
 public sealed record BackupSummary(string Path, long Bytes, BackupManifest Manifest);
 
 /// <summary>
-/// A file is no backup, or a damaged one, or one of another format, or nothing can be made of it here; the message names the
-/// file, the place and what was found.
+/// The exception that is thrown when a file is not a backup, is corrupt, has an unsupported format, or cannot be created or
+/// restored. The message states the file, the position and the problem.
 /// </summary>
 public sealed class BackupException : Exception
 {
-    /// <summary>Nothing else failed.</summary>
-    /// <param name="message">What is wrong, and where.</param>
+    /// <summary>Initializes a new instance with an error message.</summary>
+    /// <param name="message">The problem and its location.</param>
     public BackupException(string message)
         : base(message)
     {
     }
 
-    /// <summary>Something else failed first.</summary>
-    /// <param name="message">What is wrong, and where.</param>
-    /// <param name="inner">What failed first.</param>
+    /// <summary>Initializes a new instance with an error message and an inner exception.</summary>
+    /// <param name="message">The problem and its location.</param>
+    /// <param name="inner">The exception that caused this one.</param>
     public BackupException(string message, Exception inner)
         : base(message, inner)
     {

@@ -2,38 +2,38 @@ using System.Buffers.Binary;
 
 namespace Wiber.Client.Backups;
 
-/// <summary>A frame of a backup whose checksums are right.</summary>
-/// <param name="Kind">What it holds.</param>
-/// <param name="Position">Where that belongs, see <see cref="BackupFrameKind"/>.</param>
-/// <param name="Body">What it holds; valid until the next frame is read.</param>
-/// <param name="FilePosition">The byte of the file at which the body begins.</param>
+/// <summary>Represents a backup frame with verified checksums.</summary>
+/// <param name="Kind">The kind of content.</param>
+/// <param name="Position">The position of the content; see <see cref="BackupFrameKind"/>.</param>
+/// <param name="Body">The content, which is valid until the next frame is read.</param>
+/// <param name="FilePosition">The file offset of the body.</param>
 public readonly record struct BackupFrame(
     BackupFrameKind Kind, ulong Position, Memory<byte> Body, long FilePosition);
 
 /// <summary>
-/// The 64 bytes in front of each frame of a backup. Little-endian, checksums are CRC-32C:
+/// Represents the 64-byte header of a backup frame. The layout is little-endian, and checksums are CRC-32C:
 /// <code>
 ///  0 magic "WBRBACK1"   8 u32 version          12 u32 kind
 /// 16 u64 position      24 u32 body bytes       28 u32 body checksum
-/// 32 u32 checksum of the header before, 0 in the first
+/// 32 u32 checksum of the previous header, 0 in the first
 /// 36 zeros             60 u32 checksum of bytes 0 to 59
 /// </code>
 /// </summary>
-/// <param name="Kind">What the body is.</param>
-/// <param name="Position">Where the body belongs, see <see cref="BackupFrameKind"/>.</param>
-/// <param name="BodyBytes">Bytes that follow.</param>
-/// <param name="BodyChecksum">Their checksum.</param>
-/// <param name="Chain">The checksum of the header before.</param>
+/// <param name="Kind">The kind of content.</param>
+/// <param name="Position">The position of the content; see <see cref="BackupFrameKind"/>.</param>
+/// <param name="BodyBytes">The length of the body.</param>
+/// <param name="BodyChecksum">The checksum of the body.</param>
+/// <param name="Chain">The checksum of the previous header.</param>
 public readonly record struct BackupFrameHeader(
     BackupFrameKind Kind, ulong Position, int BodyBytes, uint BodyChecksum, uint Chain)
 {
-    /// <summary>Its length.</summary>
+    /// <summary>The size of the header in bytes.</summary>
     public const int Bytes = 64;
 
-    /// <summary>The format that this build writes and reads.</summary>
+    /// <summary>The format version that this build reads and writes.</summary>
     public const uint FormatVersion = 1;
 
-    /// <summary>The most that a body may have: room for the largest entry behind others.</summary>
+    /// <summary>The maximum size of a body, which leaves space for the largest log entry after other entries.</summary>
     public const int BodyBytesMax = 64 * 1024 * 1024;
 
     private const int UsedBytes = 36;
@@ -41,38 +41,38 @@ public readonly record struct BackupFrameHeader(
 
     private static ReadOnlySpan<byte> Magic => "WBRBACK1"u8;
 
-    /// <summary>Reads the header at the start of a frame.</summary>
-    /// <param name="source">Its bytes.</param>
-    /// <param name="header">What they say.</param>
-    /// <param name="checksum">Its checksum, to which the next one is chained.</param>
-    /// <returns>Nothing, or what is wrong with it.</returns>
+    /// <summary>Parses a frame header.</summary>
+    /// <param name="source">The header bytes.</param>
+    /// <param name="header">The parsed header.</param>
+    /// <param name="checksum">The header checksum, to which the next header is chained.</param>
+    /// <returns>An error message, or null on success.</returns>
     public static string? Read(ReadOnlySpan<byte> source, out BackupFrameHeader header, out uint checksum)
     {
         header = default;
         checksum = 0;
         if (source.Length < Bytes || !source.StartsWith(Magic))
         {
-            return "it is not of a Wiber backup";
+            return "not a Wiber backup (wrong file signature)";
         }
 
         // The version comes before the checksum, so that a newer format is called so, whatever it looks like.
         uint version = BinaryPrimitives.ReadUInt32LittleEndian(source[8..]);
         if (version != FormatVersion)
         {
-            return $"it is of backup format version {version}; this build reads version {FormatVersion}";
+            return $"unsupported backup format version {version}; this build reads version {FormatVersion}";
         }
 
         checksum = BinaryPrimitives.ReadUInt32LittleEndian(source[ChecksumOffset..]);
         if (checksum != Crc32C.Compute(source[..ChecksumOffset]) || source[UsedBytes..ChecksumOffset].ContainsAnyExcept((byte)0))
         {
-            return "the header of a frame is damaged";
+            return "a frame header has a wrong checksum";
         }
 
         uint kind = BinaryPrimitives.ReadUInt32LittleEndian(source[12..]);
         uint bodyBytes = BinaryPrimitives.ReadUInt32LittleEndian(source[24..]);
         if (kind is < (uint)BackupFrameKind.Manifest or > (uint)BackupFrameKind.End || bodyBytes > BodyBytesMax)
         {
-            return "the header of a frame makes no sense";
+            return $"a frame header has an invalid kind ({kind}) or length ({bodyBytes} bytes)";
         }
 
         header = new BackupFrameHeader(
@@ -85,8 +85,8 @@ public readonly record struct BackupFrameHeader(
     }
 
     /// <summary>Writes the header.</summary>
-    /// <param name="target">At least <see cref="Bytes"/>.</param>
-    /// <returns>Its checksum.</returns>
+    /// <param name="target">The destination, at least <see cref="Bytes"/> long.</param>
+    /// <returns>The header checksum.</returns>
     public uint Write(Span<byte> target)
     {
         target = target[..Bytes];
@@ -104,18 +104,18 @@ public readonly record struct BackupFrameHeader(
     }
 }
 
-/// <summary>What a frame of a backup holds; they come in this order.</summary>
+/// <summary>Specifies the content of a backup frame. Frames appear in this order.</summary>
 public enum BackupFrameKind
 {
-    /// <summary>The first frame: what the backup is of.</summary>
+    /// <summary>The first frame, which describes the backup.</summary>
     Manifest = 1,
 
-    /// <summary>A piece of the broker's lookups; the position is its first byte.</summary>
+    /// <summary>A chunk of the broker's state store. The position is the offset of its first byte.</summary>
     State = 2,
 
-    /// <summary>Entries of the log, whole and without a gap; the position is the first one's index.</summary>
+    /// <summary>Complete, consecutive log entries. The position is the index of the first one.</summary>
     Log = 3,
 
-    /// <summary>The last frame, without a body; the position is the number of frames before it.</summary>
+    /// <summary>The last frame, which has no body. The position is the number of preceding frames.</summary>
     End = 4,
 }

@@ -2,43 +2,43 @@ using System.Text.Json.Serialization;
 
 namespace Wiber.Client.Backups;
 
-/// <summary>What a backup is of: the first frame of it, as JSON.</summary>
+/// <summary>Describes a backup. It is stored as JSON in the first frame.</summary>
 public sealed record BackupManifest
 {
-    /// <summary>The cluster's name.</summary>
+    /// <summary>Gets the cluster name.</summary>
     public required string Cluster { get; init; }
 
-    /// <summary>The node that it was taken from.</summary>
+    /// <summary>Gets the ID of the node that the backup was taken from.</summary>
     public required string Node { get; init; }
 
-    /// <summary>The version of the node's build.</summary>
+    /// <summary>Gets the version of that node.</summary>
     public required string WiberVersion { get; init; }
 
-    /// <summary>When it was begun, by the node's clock.</summary>
+    /// <summary>Gets the time at which the backup started, by the node's clock.</summary>
     public required DateTimeOffset CreatedAt { get; init; }
 
-    /// <summary>The entry in front of the log's first one.</summary>
+    /// <summary>Gets the index of the entry that precedes the first log entry in the backup.</summary>
     public required ulong PreviousIndex { get; init; }
 
-    /// <summary>The term of that entry.</summary>
+    /// <summary>Gets the term of the preceding entry.</summary>
     public required ulong PreviousTerm { get; init; }
 
-    /// <summary>The header checksum of that entry, to which the first one is chained.</summary>
+    /// <summary>Gets the header checksum of the preceding entry, to which the first entry is chained.</summary>
     public required uint PreviousChecksum { get; init; }
 
-    /// <summary>The log's last entry: the backup is the cluster after this entry.</summary>
+    /// <summary>Gets the index of the last log entry. The backup represents the cluster as of this entry.</summary>
     public required ulong LastIndex { get; init; }
 
-    /// <summary>The term of that entry.</summary>
+    /// <summary>Gets the term of the last entry.</summary>
     public required ulong LastTerm { get; init; }
 
-    /// <summary>The lookups are those after this entry; what lies behind it is applied again.</summary>
+    /// <summary>Gets the last log index included in the state store. Later entries are replayed on restore.</summary>
     public required ulong StateIndex { get; init; }
 
-    /// <summary>The hash over everything applied up to that entry, as 16 hexadecimal digits.</summary>
+    /// <summary>Gets the hash of all entries applied up to that index, as 16 hexadecimal digits.</summary>
     public required string StateHash { get; init; }
 
-    /// <summary>Bytes of the lookups.</summary>
+    /// <summary>Gets the size of the state store in bytes.</summary>
     public required long StateBytes { get; init; }
 
     /// <summary>Whether its numbers can belong to one log.</summary>
@@ -56,7 +56,7 @@ public sealed record BackupManifest
             out _);
 }
 
-/// <summary>Reads and writes what is in a backup without reflection.</summary>
+/// <summary>Provides source-generated JSON serialization for backup metadata.</summary>
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
 [JsonSerializable(typeof(BackupManifest))]
 [JsonSerializable(typeof(BackupSummary))]

@@ -3,12 +3,11 @@ using System.Text.Json;
 namespace Wiber.Client.Backups;
 
 /// <summary>
-/// Reads a backup from front to end, a frame at a time, and checks everything that can be checked without knowing what an entry
-/// of the log looks like: every checksum, that no frame is missing, doubled or in another place, and that it ends where it
-/// should.
+/// Reads a backup sequentially, one frame at a time. It verifies every checksum, that no frame is missing, duplicated or out of
+/// order, and that the file ends correctly. It does not parse log entries.
 /// </summary>
-/// <param name="source">The backup, at its start; stays the caller's.</param>
-/// <param name="name">What it is called in messages.</param>
+/// <param name="source">The stream, positioned at the start of the backup. The caller keeps ownership.</param>
+/// <param name="name">The name to use in error messages.</param>
 public sealed class BackupReader(Stream source, string name)
 {
     private readonly byte[] _header = new byte[BackupFrameHeader.Bytes];
@@ -21,33 +20,33 @@ public sealed class BackupReader(Stream source, string name)
     private BackupManifest? _manifest;
     private bool _hasEnded;
 
-    /// <summary>What the backup is of; there once <see cref="ReadManifestAsync"/> has returned.</summary>
-    /// <exception cref="InvalidOperationException">It was not read yet.</exception>
-    public BackupManifest Manifest => _manifest ?? throw new InvalidOperationException("the manifest is read first");
+    /// <summary>Gets the manifest, which is available after <see cref="ReadManifestAsync"/> completes.</summary>
+    /// <exception cref="InvalidOperationException">The manifest has not been read yet.</exception>
+    public BackupManifest Manifest => _manifest ?? throw new InvalidOperationException("call ReadManifestAsync first");
 
-    /// <summary>Bytes read so far.</summary>
+    /// <summary>Gets the number of bytes read so far.</summary>
     public long BytesRead => _position;
 
-    /// <summary>Reads the first frame.</summary>
-    /// <param name="cancellationToken">Gives up.</param>
-    /// <exception cref="BackupException">It is no backup, of another format, or damaged.</exception>
+    /// <summary>Reads the first frame, which contains the manifest.</summary>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
+    /// <exception cref="BackupException">The data is not a backup, has an unsupported format, or is corrupt.</exception>
     /// <exception cref="IOException">The source cannot be read.</exception>
     public async Task<BackupManifest> ReadManifestAsync(CancellationToken cancellationToken = default)
     {
         BackupFrame frame = await NextAsync(cancellationToken).ConfigureAwait(false);
         if (frame.Kind != BackupFrameKind.Manifest)
         {
-            throw Damage(0, $"it begins with a frame of kind {frame.Kind} and not with its manifest");
+            throw Damage(0, $"the first frame is of kind {frame.Kind} instead of the manifest");
         }
 
         _manifest = ReadManifest(frame);
         return _manifest;
     }
 
-    /// <summary>Reads the next frame of state or log.</summary>
-    /// <param name="cancellationToken">Gives up.</param>
-    /// <returns>The frame; nothing at the end, and then the backup is whole.</returns>
-    /// <exception cref="BackupException">It is damaged or ends too early.</exception>
+    /// <summary>Reads the next state or log frame.</summary>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
+    /// <returns>The frame, or null at the end of a complete backup.</returns>
+    /// <exception cref="BackupException">The backup is corrupt or truncated.</exception>
     /// <exception cref="IOException">The source cannot be read.</exception>
     public async Task<BackupFrame?> ReadAsync(CancellationToken cancellationToken = default)
     {
@@ -79,7 +78,7 @@ public sealed class BackupReader(Stream source, string name)
 
         if (await source.ReadAsync(_header.AsMemory(0, 1), cancellationToken).ConfigureAwait(false) > 0)
         {
-            throw Damage(_position, "there is more behind its end");
+            throw Damage(_position, "unexpected data after the end of the backup");
         }
 
         _hasEnded = true;
@@ -97,7 +96,7 @@ public sealed class BackupReader(Stream source, string name)
 
         if (header.Chain != _chain)
         {
-            throw Damage(start, "the frame does not follow the one before");
+            throw Damage(start, "a frame is missing, duplicated or out of order");
         }
 
         if (_body.Length < header.BodyBytes)
@@ -109,7 +108,7 @@ public sealed class BackupReader(Stream source, string name)
         await FillAsync(body, start, cancellationToken).ConfigureAwait(false);
         if (Crc32C.Compute(body.Span) != header.BodyChecksum)
         {
-            throw Damage(start, $"{Describe(header)} from there on, {header.BodyBytes} bytes, are not what was written");
+            throw Damage(start, $"checksum mismatch in {Describe(header)} ({header.BodyBytes} bytes)");
         }
 
         _chain = checksum;
@@ -119,10 +118,10 @@ public sealed class BackupReader(Stream source, string name)
 
     private static string Describe(BackupFrameHeader header) => header.Kind switch
     {
-        BackupFrameKind.State => $"the lookups from their byte {header.Position}",
-        BackupFrameKind.Log => $"the entries of the log from {header.Position}",
+        BackupFrameKind.State => $"the state store chunk at offset {header.Position}",
+        BackupFrameKind.Log => $"the log entries from index {header.Position}",
         BackupFrameKind.Manifest => "the manifest",
-        _ => "the end",
+        _ => "the end frame",
     };
 
     private async Task FillAsync(Memory<byte> buffer, long frameStart, CancellationToken cancellationToken)
@@ -133,8 +132,8 @@ public sealed class BackupReader(Stream source, string name)
         if (read < buffer.Length)
         {
             throw frameStart == 0 && _position < BackupFrameHeader.Bytes
-                ? new BackupException($"{name}: it is not a Wiber backup: it has {_position} bytes")
-                : Damage(_position, "it ends there, in the middle");
+                ? new BackupException($"{name}: not a Wiber backup: the file has only {_position} bytes")
+                : Damage(_position, "the file is truncated");
         }
     }
 
@@ -147,10 +146,10 @@ public sealed class BackupReader(Stream source, string name)
         }
         catch (JsonException error)
         {
-            throw new BackupException($"{name}: damaged: its manifest cannot be read: {error.Message}", error);
+            throw new BackupException($"{name}: the backup is corrupt: cannot parse its manifest: {error.Message}", error);
         }
 
-        return manifest is { IsPlausible: true } ? manifest : throw Damage(0, "its manifest makes no sense");
+        return manifest is { IsPlausible: true } ? manifest : throw Damage(0, "the manifest has inconsistent values");
     }
 
     private string? TakeState(BackupFrame frame, BackupManifest manifest)
@@ -159,7 +158,7 @@ public sealed class BackupReader(Stream source, string name)
             && frame.Position == (ulong)_stateBytes
             && frame.Body.Length <= manifest.StateBytes - _stateBytes;
         _stateBytes += frame.Body.Length;
-        return fits ? null : $"the piece of the lookups does not follow the one before";
+        return fits ? null : "a state store chunk is out of order or exceeds the size in the manifest";
     }
 
     private string? TakeLog(BackupFrame frame, BackupManifest manifest)
@@ -168,7 +167,7 @@ public sealed class BackupReader(Stream source, string name)
         _lastLogPosition = frame.Position;
         return fits && frame.Position <= manifest.LastIndex && _stateBytes == manifest.StateBytes
             ? null
-            : "the entries do not follow what is before them";
+            : "the log entries are out of order or do not match the manifest";
     }
 
     private string? FindMissing(BackupFrame end, BackupManifest manifest, ulong frameCount)
@@ -176,8 +175,9 @@ public sealed class BackupReader(Stream source, string name)
         bool hasLog = _lastLogPosition is not null || manifest.LastIndex == manifest.PreviousIndex;
         return end.Position == frameCount && end.Body.IsEmpty && hasLog && _stateBytes == manifest.StateBytes
             ? null
-            : "something is missing in front of its end";
+            : "the end frame comes before all data listed in the manifest";
     }
 
-    private BackupException Damage(long position, string what) => new($"{name}: damaged at byte {position}: {what}");
+    private BackupException Damage(long position, string what) => new(
+        $"{name}: the backup is corrupt at byte {position}: {what}");
 }

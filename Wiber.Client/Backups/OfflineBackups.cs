@@ -6,19 +6,19 @@ using Wiber.Client.Processes;
 namespace Wiber.Client.Backups;
 
 /// <summary>
-/// Takes a backup from the folder of a node that does not run, and makes one from a backup. The daemon's own program does it:
-/// nobody else knows what is in a folder.
+/// Backs up the data directory of a stopped node, and restores one from a backup. It runs the node executable, which is the
+/// only program that knows the on-disk format.
 /// </summary>
-/// <param name="config">The cluster.</param>
-/// <param name="executablePath">The daemon's executable; null for the one that <see cref="NodeExecutable"/> finds.</param>
+/// <param name="config">The cluster configuration.</param>
+/// <param name="executablePath">The path of the node executable, or null to locate it with <see cref="NodeExecutable"/>.</param>
 public sealed class OfflineBackups(ClusterConfig config, string? executablePath = null)
 {
-    /// <summary>Saves what a stopped node has, and checks what was written.</summary>
-    /// <param name="node">The node; its folder is on this machine.</param>
-    /// <param name="target">The file to make.</param>
-    /// <param name="cancellationToken">Gives up; nothing is left of the file.</param>
-    /// <exception cref="BackupException">The node runs, has no data, or its data is damaged.</exception>
-    /// <exception cref="FileNotFoundException">The daemon's executable was not found.</exception>
+    /// <summary>Backs up a stopped node and verifies the result.</summary>
+    /// <param name="node">The node, whose data directory must be on this machine.</param>
+    /// <param name="target">The file to create.</param>
+    /// <param name="cancellationToken">The token to cancel the operation. No partial file is left.</param>
+    /// <exception cref="BackupException">The node is running, has no data, or has corrupt data.</exception>
+    /// <exception cref="FileNotFoundException">The node executable was not found.</exception>
     public async Task<BackupSummary> BackupAsync(
         NodeConfig node, BackupFile target, CancellationToken cancellationToken = default)
     {
@@ -29,22 +29,24 @@ public sealed class OfflineBackups(ClusterConfig config, string? executablePath 
     }
 
     /// <summary>
-    /// Makes the folder of the cluster's first node from a backup. When all nodes are started then, the others with empty
-    /// folders, they found a new cluster with it.
+    /// Restores a backup into the data directory of the first node. When all nodes are then started, the others with empty
+    /// directories, they bootstrap a new cluster from it.
     /// </summary>
     /// <param name="backup">The backup.</param>
-    /// <param name="cancellationToken">Gives up; the folder is left as it was.</param>
-    /// <returns>The node whose folder was made.</returns>
-    /// <exception cref="BackupException">The backup is damaged, or a node of the cluster has data on this machine.</exception>
-    /// <exception cref="FileNotFoundException">The daemon's executable was not found.</exception>
+    /// <param name="cancellationToken">The token to cancel the operation. The directory is left unchanged.</param>
+    /// <returns>The node whose directory was restored.</returns>
+    /// <exception cref="BackupException">
+    /// The backup is corrupt, or a node of the cluster already has data on this machine.
+    /// </exception>
+    /// <exception cref="FileNotFoundException">The node executable was not found.</exception>
     public async Task<NodeConfig> RestoreAsync(BackupFile backup, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(backup);
         if (config.Nodes.FirstOrDefault(node => File.Exists(NodeFiles.Identity(node.DataDirectory))) is { } used)
         {
             throw new BackupException(
-                $"{used.Id} has data in {used.DataDirectory}; a backup is restored into empty folders only: "
-                + "stop all nodes and move their folders away first");
+                $"cannot restore: {used.Id} has data in {used.DataDirectory}, and a restore requires empty data directories; "
+                    + "stop all nodes and move their directories away first");
         }
 
         NodeConfig first = config.Nodes[0];
@@ -84,7 +86,7 @@ public sealed class OfflineBackups(ClusterConfig config, string? executablePath 
         string said = (await error.ConfigureAwait(false)).Trim();
         if (process.ExitCode != 0)
         {
-            throw new BackupException(said.Length > 0 ? said : $"{executable} ended with exit code {process.ExitCode}");
+            throw new BackupException(said.Length > 0 ? said : $"{executable} failed with exit code {process.ExitCode}");
         }
     }
 
@@ -96,7 +98,7 @@ public sealed class OfflineBackups(ClusterConfig config, string? executablePath 
         }
         catch (Win32Exception error)
         {
-            throw new BackupException($"{start.FileName} did not start: {error.Message}", error);
+            throw new BackupException($"cannot start {start.FileName}: {error.Message}", error);
         }
     }
 }

@@ -1,6 +1,6 @@
 namespace Wiber.Client.Files;
 
-/// <summary>Tells errors of disks apart.</summary>
+/// <summary>Classifies disk errors.</summary>
 public static class DiskErrors
 {
     private const int NoSpaceUnix = 28;
@@ -9,8 +9,10 @@ public static class DiskErrors
     private const int DiskFullWindows = unchecked((int)0x80070070);
     private const int HandleDiskFullWindows = unchecked((int)0x80070027);
 
-    /// <summary>True if there was no room on the disk, or a quota did not allow more.</summary>
-    /// <param name="errorCode">The system's error number, or <see cref="Exception.HResult"/> of an <see cref="IOException"/>.</param>
+    /// <summary>Determines whether an error means that the disk is full or a quota is exceeded.</summary>
+    /// <param name="errorCode">
+    /// The system error number, or the <see cref="Exception.HResult"/> of an <see cref="IOException"/>.
+    /// </param>
     public static bool IsFull(int errorCode) =>
         errorCode is DiskFullWindows or HandleDiskFullWindows
         || (!OperatingSystem.IsWindows() && errorCode == NoSpaceUnix)

@@ -5,8 +5,8 @@ using Wiber.Client.Security;
 namespace Wiber.Client.Files;
 
 /// <summary>
-/// Writes whole files. Who reads one, also after a power failure, finds what was there or what is there then, never a part of it
-/// or nothing; and when a method returns, it is what is there then.
+/// Writes files atomically and durably. A reader sees either the old or the new contents, even after a power failure, and the
+/// new contents are on disk when a method returns.
 /// </summary>
 public static class DurableFile
 {
@@ -17,14 +17,14 @@ public static class DurableFile
     private const int NotSupported = 22;
 
     /// <summary>
-    /// Writes a file in the place of what is there, which keeps its rights and, where this process may say so, its owner; a link
-    /// stays a link. A new file gets what <paramref name="isSecret"/> says.
+    /// Atomically replaces or creates a file. An existing file keeps its permissions and, if this process is allowed to set it,
+    /// its owner; a symbolic link remains a link. The permissions of a new file depend on <paramref name="isSecret"/>.
     /// </summary>
-    /// <param name="path">The file.</param>
-    /// <param name="content">All that is to be in it.</param>
-    /// <param name="isSecret">True for a new file that only its owner may read; else the umask counts.</param>
-    /// <exception cref="IOException">It cannot be written.</exception>
-    /// <exception cref="UnauthorizedAccessException">It may not be written.</exception>
+    /// <param name="path">The path of the file.</param>
+    /// <param name="content">The complete new contents.</param>
+    /// <param name="isSecret">True to make a new file readable only by its owner; false to apply the umask.</param>
+    /// <exception cref="IOException">The file cannot be written.</exception>
+    /// <exception cref="UnauthorizedAccessException">The caller lacks permission to write the file.</exception>
     public static void Replace(string path, ReadOnlySpan<byte> content, bool isSecret = false)
     {
         bool isLink = new FileInfo(path).LinkTarget is not null;
@@ -33,21 +33,21 @@ public static class DurableFile
         Write(target, content, isSecret || !isNew, overwrite: true, keepFrom: isNew ? null : target);
     }
 
-    /// <summary>Writes a new file.</summary>
-    /// <param name="path">The file.</param>
-    /// <param name="content">All that is to be in it.</param>
-    /// <param name="isSecret">True if only its owner may read it; else the umask counts.</param>
-    /// <exception cref="IOException">It is there already, or cannot be written.</exception>
-    /// <exception cref="UnauthorizedAccessException">It may not be written.</exception>
+    /// <summary>Atomically creates a new file.</summary>
+    /// <param name="path">The path of the file.</param>
+    /// <param name="content">The complete contents.</param>
+    /// <param name="isSecret">True to make the file readable only by its owner; false to apply the umask.</param>
+    /// <exception cref="IOException">The file already exists or cannot be written.</exception>
+    /// <exception cref="UnauthorizedAccessException">The caller lacks permission to write the file.</exception>
     public static void Create(string path, ReadOnlySpan<byte> content, bool isSecret = false) =>
         Write(path, content, isSecret, overwrite: false);
 
-    /// <summary>Gives a file its name, when all that is in it has been flushed to the disk.</summary>
-    /// <param name="from">The file, in the same folder.</param>
-    /// <param name="path">Its name from now on.</param>
-    /// <param name="overwrite">Whether it may take the place of another one.</param>
-    /// <exception cref="IOException">There is another one, or the disk failed.</exception>
-    /// <exception cref="UnauthorizedAccessException">It may not be renamed.</exception>
+    /// <summary>Durably renames a file whose contents have been flushed to disk.</summary>
+    /// <param name="from">The current path, in the same directory.</param>
+    /// <param name="path">The new path.</param>
+    /// <param name="overwrite">True to replace an existing file.</param>
+    /// <exception cref="IOException">The destination exists, or a disk error occurred.</exception>
+    /// <exception cref="UnauthorizedAccessException">The caller lacks permission to rename the file.</exception>
     public static void Rename(string from, string path, bool overwrite = false)
     {
         SharedFile.Move(from, path, overwrite);
@@ -56,8 +56,8 @@ public static class DurableFile
         Sync(Path.GetDirectoryName(Path.GetFullPath(path))!, NotAllowed, NotSupported);
     }
 
-    /// <summary>Waits until all that was written to a file is on the disk, and not only in the memory of the drive.</summary>
-    /// <exception cref="IOException">The disk failed; it must not be tried again.</exception>
+    /// <summary>Flushes all data written to a file to stable storage, including the drive's cache.</summary>
+    /// <exception cref="IOException">A disk error occurred. The flush must not be retried.</exception>
     public static void Sync(SafeFileHandle file)
     {
         if (OperatingSystem.IsWindows())
@@ -74,8 +74,8 @@ public static class DurableFile
         }
     }
 
-    /// <summary>Makes names that were given, changed and deleted in a folder durable.</summary>
-    /// <exception cref="IOException">The disk failed; it must not be tried again.</exception>
+    /// <summary>Flushes a directory, which makes file creations, renames and deletions in it durable.</summary>
+    /// <exception cref="IOException">A disk error occurred. The flush must not be retried.</exception>
     public static void SyncFolder(string folder) => Sync(folder);
 
     private static void Sync(string folder, params ReadOnlySpan<int> accepted)

@@ -3,8 +3,8 @@ using System.Diagnostics;
 namespace Wiber.Client.Files;
 
 /// <summary>
-/// Reads, renames and deletes files that other programs may have open. Unix lets them keep what they opened. Windows refuses, so this waits:
-/// readers, virus scanners and indexers let go of a file within moments.
+/// Reads, renames and deletes files that other processes might have open. Unix allows this. On Windows the methods retry
+/// briefly, because readers, virus scanners and indexers release files quickly.
 /// </summary>
 public static class SharedFile
 {
@@ -15,21 +15,23 @@ public static class SharedFile
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(5);
 
     /// <summary>Renames a file.</summary>
-    /// <param name="from">The file.</param>
-    /// <param name="to">Its name from now on.</param>
-    /// <param name="overwrite">Whether it may take the place of another one.</param>
-    /// <exception cref="IOException">There is another one, or somebody keeps one of them open.</exception>
-    /// <exception cref="UnauthorizedAccessException">It may not be renamed, or somebody keeps the other one open.</exception>
+    /// <param name="from">The current path.</param>
+    /// <param name="to">The new path.</param>
+    /// <param name="overwrite">True to replace an existing file.</param>
+    /// <exception cref="IOException">The destination exists, or another process keeps one of the files open.</exception>
+    /// <exception cref="UnauthorizedAccessException">
+    /// The caller lacks permission, or another process keeps the destination open.
+    /// </exception>
     public static void Move(string from, string to, bool overwrite = false) => Try(() => File.Move(from, to, overwrite));
 
-    /// <summary>Deletes a file if it is there.</summary>
-    /// <exception cref="IOException">Somebody keeps it open.</exception>
-    /// <exception cref="UnauthorizedAccessException">It may not be deleted.</exception>
+    /// <summary>Deletes a file if it exists.</summary>
+    /// <exception cref="IOException">Another process keeps the file open.</exception>
+    /// <exception cref="UnauthorizedAccessException">The caller lacks permission to delete the file.</exception>
     public static void Delete(string path) => Try(() => File.Delete(path));
 
-    /// <summary>Deletes a folder and all that is in it.</summary>
-    /// <exception cref="IOException">Somebody keeps a file of it open, or it is not there.</exception>
-    /// <exception cref="UnauthorizedAccessException">It may not be deleted.</exception>
+    /// <summary>Deletes a directory recursively.</summary>
+    /// <exception cref="IOException">Another process keeps one of its files open, or the directory does not exist.</exception>
+    /// <exception cref="UnauthorizedAccessException">The caller lacks permission to delete the directory.</exception>
     public static void DeleteFolder(string path) => Try(() => Directory.Delete(path, recursive: true));
 
     /// <summary>Renames a folder.</summary>
@@ -37,9 +39,9 @@ public static class SharedFile
     /// <exception cref="UnauthorizedAccessException">It may not be renamed.</exception>
     internal static void MoveFolder(string from, string to) => Try(() => Directory.Move(from, to));
 
-    /// <summary>Opens a file to read it, whoever writes, renames or deletes it meanwhile.</summary>
-    /// <exception cref="IOException">It cannot be read.</exception>
-    /// <exception cref="UnauthorizedAccessException">It may not be read.</exception>
+    /// <summary>Opens a file for reading without preventing other processes from writing, renaming or deleting it.</summary>
+    /// <exception cref="IOException">The file cannot be read.</exception>
+    /// <exception cref="UnauthorizedAccessException">The caller lacks permission to read the file.</exception>
     public static FileStream OpenRead(string path) =>
         new(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
 

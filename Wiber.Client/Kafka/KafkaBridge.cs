@@ -9,18 +9,18 @@ using Wiber.Client.Security;
 namespace Wiber.Client.Kafka;
 
 /// <summary>
-/// Lets a <see cref="WiberClient"/> work with an Apache Kafka cluster. Between them is a program of its own, <c>wiber-kafka</c>, which
-/// runs on this machine for as long as it is used. It is a package of its own, too: <c>dotnet tool install --global Wiber.Kafka</c>.
+/// Connects a <see cref="WiberClient"/> to an Apache Kafka cluster through <c>wiber-kafka</c>, a bridge process that runs on
+/// this machine while it is in use. Install it separately with <c>dotnet tool install --global Wiber.Kafka</c>.
 /// <code>
 /// using var kafka = await KafkaBridge.StartAsync(new KafkaPlace("broker1:9092"));
 /// using WiberClient client = kafka.Connect();
 /// await client.PublishAsync("orders", OutgoingMessage.Text("hello"));
 /// </code>
-/// What a Kafka cluster cannot do, such as to deliver a message later, is refused with <c>needs_wiber</c>.
+/// Operations that Kafka does not support, such as delayed delivery, are rejected with <c>needs_wiber</c>.
 /// </summary>
 public sealed class KafkaBridge : IDisposable
 {
-    /// <summary>Environment variable that names the program.</summary>
+    /// <summary>The environment variable that specifies the path of the bridge executable.</summary>
     public const string PathVariable = "WIBER_KAFKA";
 
     private const int TokenBytes = 32;
@@ -39,23 +39,26 @@ public sealed class KafkaBridge : IDisposable
         Address = address;
     }
 
-    /// <summary>The Kafka cluster.</summary>
+    /// <summary>Gets the Kafka cluster.</summary>
     public KafkaPlace Place { get; }
 
-    /// <summary>Where the program serves the API, on this machine. It answers only who has its token.</summary>
+    /// <summary>Gets the local address of the bridge's API, which requires the bridge's token.</summary>
     public Uri Address { get; }
 
-    /// <summary>Whether the program has ended, and another one is to be started.</summary>
+    /// <summary>Gets a value indicating whether the bridge process has exited and a new one must be started.</summary>
     public bool HasEnded => _process.HasExited;
 
     /// <summary>
-    /// Returns when the program has ended, though this was not disposed of. What was being sent then may be stored or not: start anew, and look.
+    /// Completes when the bridge process exits unexpectedly. Messages in flight might or might not have been stored; start a
+    /// new bridge and check.
     /// </summary>
     public Task WaitForEndAsync(CancellationToken cancellationToken = default) => _process.WaitForExitAsync(cancellationToken);
 
-    /// <summary>Starts the program. It ends with this object, and at the latest with this process.</summary>
-    /// <exception cref="FileNotFoundException">It is not installed; the message says how to.</exception>
-    /// <exception cref="WiberApiException">A setting of the place cannot be.</exception>
+    /// <summary>
+    /// Starts the bridge process. It exits when this object is disposed, or at the latest when this process exits.
+    /// </summary>
+    /// <exception cref="FileNotFoundException">The bridge is not installed. The message explains how to install it.</exception>
+    /// <exception cref="WiberApiException">A connection setting is invalid.</exception>
     public static async Task<KafkaBridge> StartAsync(KafkaPlace place, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(place);
@@ -94,12 +97,12 @@ public sealed class KafkaBridge : IDisposable
         }
     }
 
-    /// <summary>A client of the Kafka cluster.</summary>
-    /// <param name="options">Timeouts; null for the defaults. Their token is not used.</param>
+    /// <summary>Creates a client for the Kafka cluster.</summary>
+    /// <param name="options">The client options, or null to use the defaults. Their token is ignored.</param>
     public WiberClient Connect(WiberClientOptions? options = null) =>
         new([Address], (options ?? new WiberClientOptions()) with { Token = _token, CertificateAuthority = "", Kafka = Place.Brokers });
 
-    /// <summary>Ends the program.</summary>
+    /// <summary>Stops the bridge process.</summary>
     public void Dispose()
     {
         try
@@ -121,13 +124,14 @@ public sealed class KafkaBridge : IDisposable
         {
             return File.Exists(named)
                 ? Path.GetFullPath(named)
-                : throw new FileNotFoundException($"{PathVariable} names {named}, which does not exist", named);
+                : throw new FileNotFoundException($"{PathVariable} is set to {named}, which does not exist", named);
         }
 
         return Program.Find(ProgramFile.FindRunning())
             ?? ConsoleExecutable.InstallDirectories.Select(each => Path.Combine(each, Program.FileName)).FirstOrDefault(File.Exists)
             ?? throw new FileNotFoundException(
-                "to work with a Kafka cluster install its part of Wiber: dotnet tool install --global Wiber.Kafka", Program.FileName);
+                "connecting to a Kafka cluster requires the wiber-kafka bridge, which was not found; install it with: dotnet "
+                    + "tool install --global Wiber.Kafka", Program.FileName);
     }
 
     private static async Task WriteAsync(Process process, string request, CancellationToken cancellationToken)
@@ -144,27 +148,27 @@ public sealed class KafkaBridge : IDisposable
     }
 }
 
-/// <summary>What the program <c>wiber-kafka</c> is told on its standard input.</summary>
+/// <summary>Represents the startup request that <c>wiber-kafka</c> reads from its standard input.</summary>
 public sealed record KafkaBridgeStart
 {
-    /// <summary>Who has it may use the program.</summary>
+    /// <summary>Gets the token that clients must present to the bridge.</summary>
     public required string Token { get; init; }
 
-    /// <summary>Some of the brokers.</summary>
+    /// <summary>Gets the bootstrap servers.</summary>
     public required string Brokers { get; init; }
 
-    /// <summary>Further settings of librdkafka.</summary>
+    /// <summary>Gets additional librdkafka settings.</summary>
     public required IReadOnlyDictionary<string, string> Settings { get; init; }
 
-    /// <summary>Reads it from a line.</summary>
-    /// <exception cref="JsonException">The line has something else.</exception>
+    /// <summary>Parses the request from a line of JSON.</summary>
+    /// <exception cref="JsonException">The line is not a valid request.</exception>
     public static KafkaBridgeStart Read(string json) => JsonSerializer.Deserialize(json, KafkaJsonContext.Default.KafkaBridgeStart)
-        ?? throw new JsonException("expected what to do, and found null");
+        ?? throw new JsonException("expected a startup request, but found null");
 
-    /// <summary>Writes it in a line.</summary>
+    /// <summary>Serializes the request as one line of JSON.</summary>
     public string ToJson() => JsonSerializer.Serialize(this, KafkaJsonContext.Default.KafkaBridgeStart);
 
-    /// <summary>Without the values: some of them are secrets.</summary>
+    /// <summary>Returns the type name only, because the request includes secrets.</summary>
     public override string ToString() => nameof(KafkaBridgeStart);
 }
 

@@ -4,24 +4,24 @@ using Wiber.Client.Text;
 
 namespace Wiber.Client.Kafka;
 
-/// <summary>An Apache Kafka cluster: where its brokers are, and how to speak to them.</summary>
-/// <param name="Brokers">Some of its brokers, as in <c>broker1:9092,broker2:9092</c>.</param>
+/// <summary>Specifies how to connect to an Apache Kafka cluster.</summary>
+/// <param name="Brokers">The bootstrap servers, such as <c>broker1:9092,broker2:9092</c>.</param>
 public sealed record KafkaPlace(string Brokers)
 {
-    /// <summary>How the text of a place begins, where it could be something else.</summary>
+    /// <summary>The prefix that marks an otherwise ambiguous address as a Kafka cluster.</summary>
     public const string Scheme = "kafka://";
 
     private const string BrokersSetting = "bootstrap.servers";
     private const string FileExtension = ".properties";
     private const int FileBytesMax = 1 << 20;
 
-    /// <summary>Settings of librdkafka beside the brokers, such as <c>sasl.password</c>.</summary>
+    /// <summary>Gets the librdkafka settings other than the bootstrap servers, such as <c>sasl.password</c>.</summary>
     public IReadOnlyDictionary<string, string> Settings { get; init; } = new Dictionary<string, string>();
 
-    /// <summary>The file that they are from; null if they are not from one.</summary>
+    /// <summary>Gets the path of the file that the settings were read from, or null.</summary>
     public string? File { get; init; }
 
-    /// <summary>Whether a text says by itself that it is the place of a Kafka cluster.</summary>
+    /// <summary>Determines whether a string unambiguously refers to a Kafka cluster.</summary>
     public static bool IsPlace(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
@@ -30,14 +30,14 @@ public sealed record KafkaPlace(string Brokers)
     }
 
     /// <summary>
-    /// Reads what a user typed: brokers, with commas between them, or a file of settings of librdkafka, a <c>name=value</c> a line, as
-    /// kcat takes it too. <see cref="Scheme"/> may stand in front.
+    /// Tries to parse a comma-separated list of brokers, or the path of a librdkafka settings file with one <c>name=value</c>
+    /// per line, as used by kcat. The <see cref="Scheme"/> prefix is optional.
     /// </summary>
-    /// <param name="text">The text.</param>
-    /// <param name="place">The place.</param>
-    /// <param name="problem">Why it is none, for the user.</param>
+    /// <param name="text">The text to parse.</param>
+    /// <param name="place">The connection settings.</param>
+    /// <param name="problem">On failure, an error message for the user.</param>
     /// <exception cref="IOException">The file cannot be read.</exception>
-    /// <exception cref="UnauthorizedAccessException">The file is closed to this user.</exception>
+    /// <exception cref="UnauthorizedAccessException">The caller lacks permission to read the file.</exception>
     public static bool TryParse(string text, [NotNullWhen(true)] out KafkaPlace? place, out string problem)
     {
         ArgumentNullException.ThrowIfNull(text);
@@ -46,10 +46,10 @@ public sealed record KafkaPlace(string Brokers)
         return isFile ? TryRead(Path.GetFullPath(rest), out place, out problem) : TryParseBrokers(rest, out place, out problem);
     }
 
-    /// <summary>The place as <see cref="TryParse"/> takes it, without what is secret.</summary>
+    /// <summary>Returns a string that <see cref="TryParse"/> accepts and that contains no secrets.</summary>
     public override string ToString() => Scheme + (File ?? Brokers);
 
-    /// <summary>Whether it is the same text.</summary>
+    /// <summary>Determines whether two instances have the same string representation.</summary>
     public bool Equals(KafkaPlace? other) => other?.ToString() == ToString();
 
     /// <inheritdoc/>
@@ -64,14 +64,14 @@ public sealed record KafkaPlace(string Brokers)
         {
             if (!HostAndPort.TrySplit(part, out string host, out int? port) || Uri.CheckHostName(host) == UriHostNameType.Unknown)
             {
-                problem = $"\"{part}\" is no broker such as broker1:9092, and there is no such file of settings";
+                problem = $"\"{part}\" is neither a broker address, such as broker1:9092, nor an existing settings file";
                 return false;
             }
 
             brokers.Add(HostAndPort.Join(host, port ?? KafkaAddress.PortDefault));
         }
 
-        problem = brokers.Count == 0 ? "name a broker, as in broker1:9092" : "";
+        problem = brokers.Count == 0 ? "specify at least one broker, such as broker1:9092" : "";
         place = brokers.Count == 0 ? null : new KafkaPlace(string.Join(',', brokers));
         return place is not null;
     }
@@ -102,7 +102,7 @@ public sealed record KafkaPlace(string Brokers)
 
         if (!settings.Remove(BrokersSetting, out string? brokers))
         {
-            problem = $"{path} does not say where the cluster is; add {BrokersSetting}=broker1:9092";
+            problem = $"{path} does not specify the brokers; add {BrokersSetting}=broker1:9092";
             return false;
         }
 

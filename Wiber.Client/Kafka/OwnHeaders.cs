@@ -1,20 +1,20 @@
 namespace Wiber.Client.Kafka;
 
 /// <summary>
-/// The headers of Kafka's messages that have what Wiber's clients say of a message: at a Kafka cluster, and where Kafka clients read from
-/// Wiber's nodes.
+/// Defines the Kafka record headers that carry Wiber message fields, both in a Kafka cluster and when Kafka clients read from
+/// Wiber nodes.
 /// </summary>
 public static class OwnHeaders
 {
-    /// <summary>The id that its sender gave a message.</summary>
+    /// <summary>The ID that the sender assigned.</summary>
     public const string Id = "wiber-id";
 
-    /// <summary>Who sent it.</summary>
+    /// <summary>The sender.</summary>
     public const string Sender = "wiber-sender";
 
-    /// <summary>Whom it is for.</summary>
+    /// <summary>The recipient.</summary>
     public const string Recipient = "wiber-recipient";
 
-    /// <summary>What its payload is.</summary>
+    /// <summary>The media type of the payload.</summary>
     public const string ContentType = "content-type";
 }

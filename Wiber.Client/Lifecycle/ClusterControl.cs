@@ -5,23 +5,23 @@ using Wiber.Client.Processes;
 
 namespace Wiber.Client.Lifecycle;
 
-/// <summary>Starts and stops the nodes of a cluster on this machine, all of them together.</summary>
-/// <param name="config">The cluster.</param>
-/// <param name="options">How nodes are started and stopped; null for the defaults.</param>
+/// <summary>Starts and stops all nodes of a cluster on this machine.</summary>
+/// <param name="config">The cluster configuration.</param>
+/// <param name="options">The process options, or null to use the defaults.</param>
 public sealed class ClusterControl(ClusterConfig config, NodeProcessOptions? options = null)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(25);
 
-    /// <summary>Starts every node that does not run, all at once, and returns when each of them runs or has failed.</summary>
-    /// <exception cref="FileNotFoundException">The daemon's executable was not found.</exception>
+    /// <summary>Starts all stopped nodes concurrently, and completes when each is running or has failed.</summary>
+    /// <exception cref="FileNotFoundException">The node executable was not found.</exception>
     public async Task<IReadOnlyList<StartedNode>> StartAsync(CancellationToken cancellationToken)
     {
         // Each start is awaited even if another one throws: nobody else knows of the process it is about to make.
         return await Task.WhenAll(config.Nodes.Select(node => StartAsync(node, cancellationToken))).ConfigureAwait(false);
     }
 
-    /// <summary>The same nodes; one that was started and has ended meanwhile says why.</summary>
-    /// <param name="nodes">What <see cref="StartAsync(CancellationToken)"/> answered.</param>
+    /// <summary>Rechecks started nodes, and sets the error of any that has since exited.</summary>
+    /// <param name="nodes">The result of <see cref="StartAsync(CancellationToken)"/>.</param>
     public IReadOnlyList<StartedNode> LookAgain(IReadOnlyList<StartedNode> nodes)
     {
         ArgumentNullException.ThrowIfNull(nodes);
@@ -30,13 +30,13 @@ public sealed class ClusterControl(ClusterConfig config, NodeProcessOptions? opt
                 ? started with
                 {
                     Error = new NodeStartException(
-                        started.Node.Id, null, LastWords.Of(started.Node.DataDirectory), "ended after its start"),
+                        started.Node.Id, null, LastWords.Of(started.Node.DataDirectory), "exited after starting"),
                 }
                 : started)];
     }
 
-    /// <summary>One error instead of one for each node, if none could start because another cluster has their ports.</summary>
-    /// <exception cref="WiberApiException">So it is.</exception>
+    /// <summary>Throws a single exception if every node failed to start because another cluster is using its ports.</summary>
+    /// <exception cref="WiberApiException">Another cluster is using the ports.</exception>
     public static void ThrowIfOtherCluster(IReadOnlyList<StartedNode> nodes)
     {
         ArgumentNullException.ThrowIfNull(nodes);
@@ -47,10 +47,10 @@ public sealed class ClusterControl(ClusterConfig config, NodeProcessOptions? opt
     }
 
     /// <summary>
-    /// The status of a cluster that is to be stopped; null if its nodes refuse the client, because it has another token or
-    /// certificate than they were started with. Whoever may end their processes needs neither.
+    /// Gets the status of a cluster before stopping it. Returns null if the nodes reject the client's token or certificate,
+    /// which are not needed to stop their processes.
     /// </summary>
-    /// <exception cref="WiberApiException">Another cluster answers.</exception>
+    /// <exception cref="WiberApiException">Another cluster responds at these addresses.</exception>
     public static async Task<ClusterStatus?> FindStatusToStopAsync(WiberClient client, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(client);
@@ -64,9 +64,9 @@ public sealed class ClusterControl(ClusterConfig config, NodeProcessOptions? opt
         }
     }
 
-    /// <summary>Stops the followers together and the leader last, so that no election begins on the way down.</summary>
-    /// <param name="leader">The leader's id, if there is one.</param>
-    /// <param name="cancellationToken">Gives up; nodes that were not yet asked to stop go on.</param>
+    /// <summary>Stops the followers concurrently and the leader last, so that no election starts during shutdown.</summary>
+    /// <param name="leader">The ID of the leader, or null.</param>
+    /// <param name="cancellationToken">The token to cancel the operation. Nodes that have not been signaled keep running.</param>
     public async Task<IReadOnlyList<StoppedNode>> StopAsync(string? leader, CancellationToken cancellationToken)
     {
         var stopped = new List<StoppedNode>(config.Nodes.Count);
@@ -79,10 +79,10 @@ public sealed class ClusterControl(ClusterConfig config, NodeProcessOptions? opt
     }
 
     /// <summary>
-    /// Asks until a leader has brought an entry of its log to a majority and applied what is committed, and the members that are
-    /// up have heard of it.
+    /// Polls until a leader has committed an entry and applied all committed entries, and the running members know the
+    /// membership.
     /// </summary>
-    /// <returns>The last status; without a leader if there was none in time.</returns>
+    /// <returns>The last status, with a null leader if none was ready in time.</returns>
     public static async Task<ClusterStatus> WaitForLeaderAsync(
         WiberClient client, TimeSpan timeout, CancellationToken cancellationToken)
     {
@@ -128,29 +128,29 @@ public sealed class ClusterControl(ClusterConfig config, NodeProcessOptions? opt
         new(node, await new NodeProcess(config, node, options).StopAsync(cancellationToken).ConfigureAwait(false));
 }
 
-/// <summary>Waits until a cluster is fit for what comes next.</summary>
-/// <param name="client">The cluster.</param>
-/// <param name="tell">Told what is still missing.</param>
+/// <summary>Waits until a cluster is ready.</summary>
+/// <param name="client">The client.</param>
+/// <param name="tell">A callback that receives what is still missing.</param>
 public sealed class ClusterWait(WiberClient client, Action<string> tell)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(500);
 
     /// <summary>Waits until a leader is ready.</summary>
-    /// <param name="timeout">How long.</param>
-    /// <param name="cancellationToken">Gives up.</param>
-    /// <exception cref="TimeoutException">Not in time; the message says what is missing.</exception>
+    /// <param name="timeout">The maximum time to wait.</param>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
+    /// <exception cref="TimeoutException">The timeout expired. The message states what is missing.</exception>
     public Task<ClusterStatus> ForLeaderAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
         WaitAsync(timeout, _ => false, cancellationToken);
 
     /// <summary>
-    /// Waits until a leader is ready and nodes are up and have applied what was committed when the leader was first seen: under
-    /// load nobody is ever at the end of what is committed.
+    /// Waits until a leader is ready and the selected nodes have applied everything that was committed when the leader was
+    /// first seen. The target is fixed because, under load, the commit index keeps advancing.
     /// </summary>
-    /// <param name="timeout">How long.</param>
-    /// <param name="isWanted">Which nodes.</param>
-    /// <param name="cancellationToken">Gives up.</param>
-    /// <exception cref="TimeoutException">Not in time; the message says what is missing.</exception>
+    /// <param name="timeout">The maximum time to wait.</param>
+    /// <param name="isWanted">A function that selects the nodes to wait for.</param>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
+    /// <exception cref="TimeoutException">The timeout expired. The message states what is missing.</exception>
     public async Task<ClusterStatus> WaitAsync(
         TimeSpan timeout, Func<ClusterNodeStatus, bool> isWanted, CancellationToken cancellationToken)
     {
@@ -170,7 +170,7 @@ public sealed class ClusterWait(WiberClient client, Action<string> tell)
             tell(missing);
             if (Stopwatch.GetElapsedTime(start) >= timeout)
             {
-                throw new TimeoutException($"not ready after {timeout.TotalSeconds:0.#} s: {missing}");
+                throw new TimeoutException($"the cluster is not ready after {timeout.TotalSeconds:0.#} s: {missing}");
             }
 
             await Task.Delay(PollInterval, cancellationToken).ConfigureAwait(false);
@@ -186,7 +186,7 @@ public sealed class ClusterWait(WiberClient client, Action<string> tell)
         if (status.Leader is null)
         {
             string down = string.Join(", ", status.Nodes.Where(node => node.Role is null).Select(Name));
-            IEnumerable<string> missing = down.Length == 0 ? ["no leader yet"] : ["no leader yet", $"{down} not answering"];
+            IEnumerable<string> missing = down.Length == 0 ? ["no leader yet"] : ["no leader yet", $"{down} not responding"];
             return string.Join("; ", missing.Concat(status.FindProblems()));
         }
 
@@ -195,10 +195,10 @@ public sealed class ClusterWait(WiberClient client, Action<string> tell)
             .Where(node => node.Role is null or "waiting" or "joining" or "candidate" || node.AppliedIndex < goal)
             .Select(node => node.Role switch
             {
-                null => $"{Name(node)} does not answer",
+                null => $"{Name(node)} does not respond",
                 "waiting" or "joining" => $"{Name(node)} is {node.Role}",
-                "candidate" => $"{Name(node)} looks for the leader",
-                _ => $"{Name(node)} is at {node.AppliedIndex} of {goal}",
+                "candidate" => $"{Name(node)} is a candidate",
+                _ => $"{Name(node)} has applied {node.AppliedIndex} of {goal} log entries",
             })
             .ToArray();
         return behind.Length == 0 ? null : string.Join(", ", behind);
@@ -207,11 +207,11 @@ public sealed class ClusterWait(WiberClient client, Action<string> tell)
     private static string Name(ClusterNodeStatus node) => node.Id ?? node.Url;
 }
 
-/// <summary>What came of starting a node.</summary>
+/// <summary>Represents the result of starting a node.</summary>
 /// <param name="Node">The node.</param>
-/// <param name="Before">Whether its process ran before.</param>
-/// <param name="Error">Why it does not run; null if it does.</param>
+/// <param name="Before">The state of its process before the call.</param>
+/// <param name="Error">The reason why it is not running, or null if it is.</param>
 public sealed record StartedNode(NodeConfig Node, NodeRunState Before, NodeStartException? Error);
 
-/// <summary>What came of stopping a node.</summary>
+/// <summary>Represents the result of stopping a node.</summary>
 public sealed record StoppedNode(NodeConfig Node, NodeStopOutcome Outcome);

@@ -7,13 +7,14 @@ using Wiber.Client.Processes;
 namespace Wiber.Client.Lifecycle;
 
 /// <summary>
-/// Clusters to play and test with: in a temporary folder, on free loopback ports. Such a cluster ends with the process that made it, also
-/// when that is killed: a second process watches over it, and then kills the nodes and deletes the folder.
+/// Creates disposable clusters for experiments and tests, in a temporary directory on free loopback ports. A watchdog process
+/// kills the nodes and deletes the directory when the creating process exits, even if it is killed.
 /// </summary>
 public static class EphemeralCluster
 {
     /// <summary>
-    /// The daemon's option for <see cref="EndWithAsync"/>. Behind it stand the id of the process and the path of the cluster's file.
+    /// The node executable's option that runs <see cref="EndWithAsync"/>. It is followed by the process ID and the path of the
+    /// configuration file.
     /// </summary>
     public const string EndWithOption = "--end-with";
 
@@ -25,10 +26,10 @@ public static class EphemeralCluster
     /// <summary>How long the second process may take to start.</summary>
     private static readonly TimeSpan StartPatience = TimeSpan.FromSeconds(30);
 
-    /// <summary>Writes the file of a new cluster into a folder of its own. Nothing runs yet.</summary>
-    /// <param name="nodeCount">How many nodes it has: n1, n2 and so on.</param>
-    /// <param name="isForKafka">The nodes get ports for Kafka clients too.</param>
-    /// <exception cref="IOException">It cannot be written.</exception>
+    /// <summary>Writes the configuration of a new cluster to a new temporary directory, without starting it.</summary>
+    /// <param name="nodeCount">The number of nodes, which are named n1, n2 and so on.</param>
+    /// <param name="isForKafka">True to give the nodes Kafka ports.</param>
+    /// <exception cref="IOException">The file cannot be written.</exception>
     public static ClusterConfig Create(int nodeCount, bool isForKafka = false)
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(nodeCount);
@@ -47,13 +48,13 @@ public static class EphemeralCluster
     }
 
     /// <summary>
-    /// Has a second process remove a cluster when this one has ended, however it ends. That process ends by itself once the cluster is
-    /// removed.
+    /// Starts a watchdog process that removes the cluster when this process exits for any reason. The watchdog exits once the
+    /// cluster is removed.
     /// </summary>
-    /// <param name="config">What <see cref="Create"/> answered.</param>
-    /// <param name="cancellationToken">Gives up.</param>
-    /// <exception cref="FileNotFoundException">The daemon's executable was not found.</exception>
-    /// <exception cref="NotSupportedException">The daemon is of an older release, which cannot do that.</exception>
+    /// <param name="config">The result of <see cref="Create"/>.</param>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
+    /// <exception cref="FileNotFoundException">The node executable was not found.</exception>
+    /// <exception cref="NotSupportedException">The node executable is from an older release without this feature.</exception>
     public static async Task EndWithThisProcessAsync(ClusterConfig config, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(config);
@@ -81,15 +82,16 @@ public static class EphemeralCluster
         {
             string reason = (await watch.Error.ReadToEndAsync(cancellationToken).ConfigureAwait(false)).Trim();
             throw new NotSupportedException(
-                $"{copy.Program} is of an older release, which does not remove an ephemeral cluster when this process is killed ({reason}); "
-                + $"install the console of this release, or set {NodeExecutable.PathVariable} to its wiber-node");
+                $"{copy.Program} is from an older release that cannot remove an ephemeral cluster when this process is killed "
+                    + $"({reason}); install the wiber CLI of this release, or set {NodeExecutable.PathVariable} to its "
+                    + "wiber-node");
         }
     }
 
-    /// <summary>Kills the nodes of a cluster and deletes its folder; nothing if it is gone.</summary>
-    /// <param name="config">What <see cref="Create"/> answered. Nodes that were added since are found.</param>
-    /// <exception cref="TimeoutException">The system did not end a node.</exception>
-    /// <exception cref="IOException">Files cannot be deleted.</exception>
+    /// <summary>Kills the nodes of a cluster and deletes its directory. Does nothing if the cluster is already removed.</summary>
+    /// <param name="config">The result of <see cref="Create"/>. Nodes added since then are included.</param>
+    /// <exception cref="TimeoutException">A node did not exit.</exception>
+    /// <exception cref="IOException">The files cannot be deleted.</exception>
     public static async Task RemoveAsync(ClusterConfig config)
     {
         ArgumentNullException.ThrowIfNull(config);
@@ -102,11 +104,11 @@ public static class EphemeralCluster
         }
     }
 
-    /// <summary>What the second process does: waits until the first has ended, and removes the cluster.</summary>
-    /// <param name="processId">The first process.</param>
-    /// <param name="configPath">The cluster's file.</param>
-    /// <param name="onWatching">Called when nothing can be missed any more.</param>
-    /// <exception cref="ArgumentException">It is another cluster, which must not be deleted.</exception>
+    /// <summary>Runs the watchdog: waits until the owning process exits, and then removes the cluster.</summary>
+    /// <param name="processId">The ID of the owning process.</param>
+    /// <param name="configPath">The path of the configuration file.</param>
+    /// <param name="onWatching">A callback invoked once the exit can no longer be missed.</param>
+    /// <exception cref="ArgumentException">The cluster is not ephemeral, so it must not be deleted.</exception>
     /// <exception cref="ClusterConfigException">The file cannot be read.</exception>
     public static async Task EndWithAsync(int processId, string configPath, Action onWatching)
     {
@@ -115,7 +117,8 @@ public static class EphemeralCluster
         if (config.Name != Name
             || !Path.GetFileName(Path.GetDirectoryName(config.FilePath)!).StartsWith(FolderPrefix, StringComparison.Ordinal))
         {
-            throw new ArgumentException($"{configPath} is no ephemeral cluster; its data stays", nameof(configPath));
+            throw new ArgumentException(
+                $"{configPath} is not an ephemeral cluster, so its data will not be deleted", nameof(configPath));
         }
 
         string? startToken = ProcessIdentity.StartToken(processId);

@@ -6,14 +6,14 @@ using Wiber.Client.Processes;
 namespace Wiber.Client.Lifecycle;
 
 /// <summary>
-/// Restarts the nodes of a running cluster one at a time, so that it takes messages all along: the leader last, after it has
-/// handed leadership over, and each one only when all members are up and have applied what was committed by then. Ends at the
-/// first that does not come back; the others are left as they are.
+/// Restarts the nodes of a running cluster one at a time, so that it keeps accepting messages. Each restart waits until all
+/// members are up and have caught up, and the leader goes last, after transferring leadership. The procedure stops at the first
+/// node that does not come back, and leaves the others untouched.
 /// </summary>
-/// <param name="config">The cluster.</param>
-/// <param name="client">A client of it.</param>
-/// <param name="tell">Told what is done, and what is waited for.</param>
-/// <param name="options">What is restarted, and how; null for all nodes, here.</param>
+/// <param name="config">The cluster configuration.</param>
+/// <param name="client">A client of the cluster.</param>
+/// <param name="tell">A callback that receives progress messages.</param>
+/// <param name="options">The restart options, or null to restart all nodes as local processes.</param>
 public sealed class RollingRestart(
     ClusterConfig config, WiberClient client, Action<string> tell, RollingRestartOptions? options = null)
 {
@@ -21,10 +21,10 @@ public sealed class RollingRestart(
 
     private readonly RollingRestartOptions _options = options ?? new RollingRestartOptions();
 
-    /// <summary>Restarts them.</summary>
-    /// <param name="cancellationToken">Gives up; a node may be down then.</param>
+    /// <summary>Runs the rolling restart.</summary>
+    /// <param name="cancellationToken">The token to cancel the operation. A node might be left stopped.</param>
     /// <returns>The nodes in the order in which they were restarted.</returns>
-    /// <exception cref="RollingRestartException">The cluster is not whole, or was not again in time.</exception>
+    /// <exception cref="RollingRestartException">The cluster is not healthy, or did not recover in time.</exception>
     public async Task<IReadOnlyList<RestartedNode>> RunAsync(CancellationToken cancellationToken = default)
     {
         List<NodeConfig> left = [.. config.Nodes.Where(node => _options.Nodes?.Contains(node.Id) != false)];
@@ -36,13 +36,13 @@ public sealed class RollingRestart(
             NodeConfig next = left.FirstOrDefault(node => node.Id != status.Leader) ?? left[0];
             bool wasLeader = next.Id == status.Leader;
             left.Remove(next);
-            string untouched = left.Count == 0 ? "" : $"; left as they are: {string.Join(", ", left.Select(node => node.Id))}";
+            string untouched = left.Count == 0 ? "" : $"; not restarted: {string.Join(", ", left.Select(node => node.Id))}";
             long start = Stopwatch.GetTimestamp();
             try
             {
                 if (wasLeader && status.Nodes.Count(node => node.Member == true) > 1)
                 {
-                    tell($"{next.Id} hands leadership over");
+                    tell($"transferring leadership from {next.Id}");
                     await client.MoveLeaderAsync(null, cancellationToken).ConfigureAwait(false);
                 }
 
@@ -84,8 +84,8 @@ public sealed class RollingRestart(
         if (_options.Command is null && elsewhere.Length > 0)
         {
             throw new RollingRestartException(
-                $"{string.Join(", ", elsewhere)} cannot be restarted from here: the process is on another machine, or another "
-                + "user's; give the command that restarts a node, or name the nodes of this machine only");
+                $"cannot restart {string.Join(", ", elsewhere)} from here: the process runs on another machine or as another "
+                    + "user; specify a restart command, or select only local nodes");
         }
     }
 
@@ -107,7 +107,7 @@ public sealed class RollingRestart(
             if (Stopwatch.GetElapsedTime(start) > _options.NodeTimeout)
             {
                 throw new TimeoutException(
-                    $"the command did not bring a new process up within {_options.NodeTimeout.TotalSeconds:0} s");
+                    $"the restart command did not start a new node process within {_options.NodeTimeout.TotalSeconds:0} s");
             }
 
             await Task.Delay(PollInterval, cancellationToken).ConfigureAwait(false);
@@ -130,48 +130,51 @@ public sealed class RollingRestart(
     }
 }
 
-/// <summary>A rolling restart was not begun, or ended before its end; the message says why, and what was left as it is.</summary>
+/// <summary>
+/// The exception that is thrown when a rolling restart cannot start or is aborted. The message states the reason and which
+/// nodes were not restarted.
+/// </summary>
 public sealed class RollingRestartException : Exception
 {
-    /// <summary>Nothing else failed.</summary>
-    /// <param name="message">Why it ended.</param>
+    /// <summary>Initializes a new instance with an error message.</summary>
+    /// <param name="message">The reason for the failure.</param>
     public RollingRestartException(string message)
         : base(message)
     {
     }
 
-    /// <summary>Something else failed first.</summary>
-    /// <param name="message">Why it ended.</param>
-    /// <param name="inner">What failed.</param>
+    /// <summary>Initializes a new instance with an error message and an inner exception.</summary>
+    /// <param name="message">The reason for the failure.</param>
+    /// <param name="inner">The exception that caused this one.</param>
     public RollingRestartException(string message, Exception inner)
         : base(message, inner)
     {
     }
 }
 
-/// <summary>What is restarted, and how.</summary>
+/// <summary>Specifies which nodes a rolling restart includes and how they are restarted.</summary>
 public sealed record RollingRestartOptions
 {
-    /// <summary>Ids of the nodes; null for all of cluster.toml.</summary>
+    /// <summary>Gets the IDs of the nodes to restart, or null for all nodes in cluster.toml.</summary>
     public IReadOnlyList<string>? Nodes { get; init; }
 
     /// <summary>
-    /// A command for the system's shell that restarts a node, in which <c>{id}</c> and <c>{host}</c> stand for the node's; null
-    /// to stop and start the node's process, which must be on this machine.
+    /// Gets the shell command that restarts a node, with the placeholders <c>{id}</c> and <c>{host}</c>, or null to restart the
+    /// node's process directly, which requires it to be local.
     /// </summary>
     public string? Command { get; init; }
 
-    /// <summary>How long the cluster may take to be whole again after each node. Default 2 minutes.</summary>
+    /// <summary>Gets how long the cluster may take to recover after each node. The default is 2 minutes.</summary>
     public TimeSpan NodeTimeout { get; init; } = TimeSpan.FromMinutes(2);
 
-    /// <summary>How processes are started and stopped; null for the defaults.</summary>
+    /// <summary>Gets the process options, or null to use the defaults.</summary>
     public NodeProcessOptions? Process { get; init; }
 }
 
-/// <summary>A node that was restarted and has caught up.</summary>
-/// <param name="Id">Its id.</param>
-/// <param name="WasLeader">It led, and handed leadership over first.</param>
-/// <param name="Duration">From the stop until it had applied what was committed.</param>
+/// <summary>Represents a node that was restarted and has caught up.</summary>
+/// <param name="Id">The node ID.</param>
+/// <param name="WasLeader">Whether the node was the leader and transferred leadership first.</param>
+/// <param name="Duration">The time from stopping the node until it had caught up.</param>
 public sealed record RestartedNode(string Id, bool WasLeader, TimeSpan Duration);
 
 /// <summary>Runs a command line that a user gave, as the system's shell understands it.</summary>
@@ -197,7 +200,7 @@ internal static class ShellCommand
 
         if (process.ExitCode != 0)
         {
-            throw new RollingRestartException($"\"{command}\" ended with exit code {process.ExitCode}");
+            throw new RollingRestartException($"the restart command \"{command}\" failed with exit code {process.ExitCode}");
         }
     }
 }

@@ -6,12 +6,11 @@ using Wiber.Client.Files;
 namespace Wiber.Client.Logs;
 
 /// <summary>
-/// Reads a log file that another process appends to, and goes on with the new file when the old one was renamed away. Rotation is
-/// seen by content, which every file system has: a file that only grows is another one if it is shorter than what was read, or
-/// begins differently.
+/// Tails a log file that another process appends to, and continues with the new file after rotation. Rotation is detected from
+/// the contents, which works on every file system: the file is new if it is shorter than what was read or starts differently.
 /// </summary>
-/// <param name="path">The file.</param>
-/// <param name="isRaw">Gives lines as they are in the file. Else those that are JSON are given as lines for people.</param>
+/// <param name="path">The path of the file.</param>
+/// <param name="isRaw">True to return lines unchanged; false to format JSON lines as readable text.</param>
 public sealed class LogFollower(string path, bool isRaw = false)
 {
     private const int HeadBytes = 256;
@@ -25,9 +24,9 @@ public sealed class LogFollower(string path, bool isRaw = false)
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan IdleInterval = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>Reads the last lines that are there now.</summary>
-    /// <exception cref="FileNotFoundException">There is no log.</exception>
-    /// <exception cref="DirectoryNotFoundException">There is no log.</exception>
+    /// <summary>Reads the last lines of the file.</summary>
+    /// <exception cref="FileNotFoundException">The file does not exist.</exception>
+    /// <exception cref="DirectoryNotFoundException">The directory does not exist.</exception>
     public IEnumerable<string> ReadTail(long lineCount)
     {
         using FileStream file = Open();
@@ -44,7 +43,8 @@ public sealed class LogFollower(string path, bool isRaw = false)
     }
 
     /// <summary>
-    /// Reads the last lines, waiting for the file if there is none, and then whole lines as they come, without end.
+    /// Reads the last lines and then streams new complete lines indefinitely. If the file does not exist, the method waits for
+    /// it.
     /// </summary>
     public async IAsyncEnumerable<string> FollowAsync(
         long lineCount, [EnumeratorCancellation] CancellationToken cancellationToken)

@@ -3,9 +3,8 @@ using System.Numerics;
 namespace Wiber.Client.Measuring;
 
 /// <summary>
-/// Counts how long things took, in buckets whose width grows with the time: 128 to a power of two, so that what is read from it
-/// is off by less than 1 %. Its size is fixed, and recording allocates nothing. May be used by several threads. The layout is
-/// that of HdrHistogram (Gil Tene).
+/// Records latencies in a histogram with the layout of HdrHistogram (Gil Tene): 128 buckets per power of two, for an error
+/// below 1%. The size is fixed, and recording does not allocate. This type is thread-safe.
 /// </summary>
 public sealed class LatencyHistogram
 {
@@ -17,15 +16,15 @@ public sealed class LatencyHistogram
     private long _count;
     private long _maxUs;
 
-    /// <summary>How many were recorded.</summary>
+    /// <summary>Gets the number of recorded values.</summary>
     public long Count => Interlocked.Read(ref _count);
 
-    /// <summary>The longest that was recorded.</summary>
+    /// <summary>Gets the largest recorded value.</summary>
     public TimeSpan Max => FromUs(Interlocked.Read(ref _maxUs));
 
-    /// <summary>Records how long something took; more than an hour counts as an hour.</summary>
-    /// <param name="latency">How long it took.</param>
-    /// <param name="count">For how many it took that long.</param>
+    /// <summary>Records a latency. Values above one hour are recorded as one hour.</summary>
+    /// <param name="latency">The latency.</param>
+    /// <param name="count">The number of times to record it.</param>
     public void Record(TimeSpan latency, long count = 1)
     {
         long us = Math.Clamp(latency.Ticks / TimeSpan.TicksPerMicrosecond, 0, UsMax);
@@ -39,7 +38,7 @@ public sealed class LatencyHistogram
         }
     }
 
-    /// <summary>Forgets everything. What others record meanwhile may be kept in part.</summary>
+    /// <summary>Removes all values. Values recorded concurrently might be partly retained.</summary>
     public void Clear()
     {
         Array.Clear(_counts);
@@ -47,8 +46,8 @@ public sealed class LatencyHistogram
         Interlocked.Exchange(ref _maxUs, 0);
     }
 
-    /// <summary>The time within which a part of them was done; zero without any.</summary>
-    /// <param name="part">The part, from 0 to 1: 0.99 for the 99th percentile.</param>
+    /// <summary>Returns the latency at a percentile, or zero if the histogram is empty.</summary>
+    /// <param name="part">The percentile as a fraction from 0 to 1, such as 0.99.</param>
     public TimeSpan Percentile(double part)
     {
         long rank = Math.Max(1, (long)Math.Ceiling(Math.Clamp(part, 0, 1) * Count));
@@ -65,7 +64,7 @@ public sealed class LatencyHistogram
         return Max;
     }
 
-    /// <summary>How many took no longer than this, as exactly as the buckets tell.</summary>
+    /// <summary>Returns the number of values at or below a latency, to the precision of the buckets.</summary>
     public long CountUpTo(TimeSpan latency)
     {
         int last = IndexOf(Math.Clamp(latency.Ticks / TimeSpan.TicksPerMicrosecond, 0, UsMax));
@@ -78,7 +77,7 @@ public sealed class LatencyHistogram
         return count;
     }
 
-    /// <summary>Adds what another one recorded.</summary>
+    /// <summary>Adds the values of another histogram.</summary>
     public void Add(LatencyHistogram other)
     {
         ArgumentNullException.ThrowIfNull(other);

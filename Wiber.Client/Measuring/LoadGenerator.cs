@@ -3,14 +3,14 @@ using System.Diagnostics;
 namespace Wiber.Client.Measuring;
 
 /// <summary>
-/// Publishes with several producers, as fast as acknowledgements come or at a rate, and measures how long each takes. With a rate,
-/// a publish that could not begin in time because all producers were waiting is counted from the time it was due: a cluster that
-/// stands still for a second is seen as that, and not as a few slow publishes ("coordinated omission", Gil Tene).
+/// Generates publish load from concurrent producers, at maximum speed or at a fixed rate, and measures latency. At a fixed
+/// rate, a publish that starts late because all producers are busy is measured from its scheduled time, which avoids
+/// coordinated omission (Gil Tene).
 /// </summary>
-/// <param name="options">The load.</param>
+/// <param name="options">The load options.</param>
 /// <param name="publish">
-/// Publishes the messages from this number on, the first is 0, and answers whether they were acknowledged. What it throws ends the
-/// load.
+/// A function that publishes the messages starting at a zero-based number, and returns whether they were acknowledged. An
+/// exception stops the run.
 /// </param>
 public sealed class LoadGenerator(LoadOptions options, Func<long, CancellationToken, Task<bool>> publish)
 {
@@ -20,20 +20,20 @@ public sealed class LoadGenerator(LoadOptions options, Func<long, CancellationTo
     private long _failed;
     private TimeSpan? _elapsed;
 
-    /// <summary>How long acknowledged messages took.</summary>
+    /// <summary>Gets the latencies of the acknowledged messages.</summary>
     public LatencyHistogram Latencies { get; } = new();
 
-    /// <summary>Messages that were acknowledged so far.</summary>
+    /// <summary>Gets the number of messages acknowledged so far.</summary>
     public long AcknowledgedCount => Interlocked.Read(ref _acknowledged);
 
-    /// <summary>Messages that were not acknowledged.</summary>
+    /// <summary>Gets the number of messages that were not acknowledged.</summary>
     public long FailedCount => Interlocked.Read(ref _failed);
 
-    /// <summary>From the start until now, or until the last publish ended.</summary>
+    /// <summary>Gets the time from the start until now, or until the last publish completed.</summary>
     public TimeSpan Elapsed => _elapsed ?? Stopwatch.GetElapsedTime(_start);
 
-    /// <summary>Runs the load, once, and returns when every publish has ended.</summary>
-    /// <exception cref="OperationCanceledException">It was stopped; what was measured until then is there.</exception>
+    /// <summary>Runs the load, and completes when every publish has finished. Call it only once.</summary>
+    /// <exception cref="OperationCanceledException">The run was canceled. The measurements so far remain available.</exception>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         // Who fails stops the others: a load with a producer missing is not the one that was asked for.
@@ -118,21 +118,21 @@ public sealed class LoadGenerator(LoadOptions options, Func<long, CancellationTo
     }
 }
 
-/// <summary>What load a <see cref="LoadGenerator"/> makes.</summary>
+/// <summary>Specifies the load that a <see cref="LoadGenerator"/> produces.</summary>
 public sealed record LoadOptions
 {
-    /// <summary>Producers, each with one publish on its way at a time. Default 1.</summary>
+    /// <summary>Gets the number of producers, each with one publish in flight. The default is 1.</summary>
     public int Producers { get; init; } = 1;
 
-    /// <summary>Messages of each publish. Default 1.</summary>
+    /// <summary>Gets the number of messages per publish. The default is 1.</summary>
     public int MessagesPerPublish { get; init; } = 1;
 
-    /// <summary>Messages a second of all producers together; null for as many as are acknowledged.</summary>
+    /// <summary>Gets the total rate in messages per second, or null to publish as fast as acknowledgements arrive.</summary>
     public double? MessagesPerSecond { get; init; }
 
-    /// <summary>Publish that many messages, rounded up to whole publishes; null for no limit.</summary>
+    /// <summary>Gets the number of messages to publish, rounded up to whole publishes, or null for no limit.</summary>
     public long? CountMax { get; init; }
 
-    /// <summary>Begin no publish after this time; null for no limit.</summary>
+    /// <summary>Gets the time after which no new publish starts, or null for no limit.</summary>
     public TimeSpan? Duration { get; init; }
 }

@@ -1,25 +1,22 @@
 namespace Wiber.Client.Measuring;
 
-/// <summary>
-/// Something of which only so much may be used at a time, such as memory or connections, and how much of it is. May be used by
-/// several threads.
-/// </summary>
-/// <param name="max">The most that may be used.</param>
+/// <summary>Tracks the use of a limited resource, such as memory or connections. This type is thread-safe.</summary>
+/// <param name="max">The limit.</param>
 public sealed class ResourceLimit(long max)
 {
     private long _used;
     private long _refused;
 
-    /// <summary>The most that may be used.</summary>
+    /// <summary>Gets the limit.</summary>
     public long Max => max;
 
-    /// <summary>How much is used now.</summary>
+    /// <summary>Gets the amount in use.</summary>
     public long Used => Interlocked.Read(ref _used);
 
-    /// <summary>How often somebody wanted more than was left.</summary>
+    /// <summary>Gets the number of rejected requests.</summary>
     public long Refused => Interlocked.Read(ref _refused);
 
-    /// <summary>Takes some of it. False, and nothing is taken, if so much is not left.</summary>
+    /// <summary>Tries to acquire an amount. Returns false and acquires nothing if that much is not available.</summary>
     public bool TryTake(long amount = 1)
     {
         if (Interlocked.Add(ref _used, amount) <= max)
@@ -33,8 +30,8 @@ public sealed class ResourceLimit(long max)
     }
 
     /// <summary>
-    /// Whether anything is left, for those who learn only while they work how much they need: they ask this first and then
-    /// <see cref="Take"/>. If not, that counts as refused.
+    /// Determines whether any capacity is left, for callers that learn the amount later and then call <see cref="Take"/>. A
+    /// false result counts as a rejection.
     /// </summary>
     public bool HasRoom()
     {
@@ -47,9 +44,9 @@ public sealed class ResourceLimit(long max)
         return false;
     }
 
-    /// <summary>Takes some of it, also more than is left.</summary>
+    /// <summary>Acquires an amount, even if that exceeds the limit.</summary>
     public void Take(long amount) => Interlocked.Add(ref _used, amount);
 
-    /// <summary>Gives back what was taken.</summary>
+    /// <summary>Releases an acquired amount.</summary>
     public void Return(long amount = 1) => Interlocked.Add(ref _used, -amount);
 }

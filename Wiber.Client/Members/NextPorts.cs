@@ -31,7 +31,8 @@ internal static class NextPorts
             }
         }
 
-        throw new MemberChangeException($"no free ports on {host} behind those of the other nodes; give --port and --peer-port");
+        throw new MemberChangeException(
+            $"no free ports were found on {host} after those of the other nodes; specify --port and --peer-port");
     }
 
     /// <summary>
@@ -55,8 +56,8 @@ internal static class NextPorts
         if (port == 0)
         {
             throw new MemberChangeException(
-                $"no free port for Kafka clients on {node.Host} behind those of the other nodes; write {node.Id} into "
-                + $"{config.FilePath} with a kafka_port of your choice");
+                $"no free Kafka port was found on {node.Host} after those of the other nodes; add {node.Id} to {config.FilePath} "
+                    + "with a kafka_port of your choice");
         }
 
         bool isNumbered = node.KafkaNodeId is { } own && others.All(other => other.KafkaNodeId != own);

@@ -6,13 +6,13 @@ using Wiber.Client.Processes;
 namespace Wiber.Client.Members;
 
 /// <summary>
-/// Adds a node: writes it into cluster.toml, starts it, asks the leader to take it in, waits until it has the log. What was done
-/// is undone if the cluster refuses.
+/// Adds a node: writes it to cluster.toml, starts it, asks the leader to add it, and waits until it has caught up. The changes
+/// are rolled back if the cluster rejects the node.
 /// </summary>
-/// <param name="config">The cluster.</param>
-/// <param name="options">Timeouts.</param>
-/// <param name="request">The node.</param>
-/// <param name="tell">Told what is done on the way, by any thread.</param>
+/// <param name="config">The cluster configuration.</param>
+/// <param name="options">The client options.</param>
+/// <param name="request">The node to add.</param>
+/// <param name="tell">A callback that receives progress messages. It can run on any thread.</param>
 public sealed class NodeAddition(ClusterConfig config, WiberClientOptions options, NewNodeRequest request, Action<string> tell)
 {
     /// <summary>A node that gets no further for so long may have a fault that waiting does not mend.</summary>
@@ -23,10 +23,10 @@ public sealed class NodeAddition(ClusterConfig config, WiberClientOptions option
     private ClusterConfigEdit? _edit;
     private NodeProcess? _started;
 
-    /// <summary>Adds the node and returns when it has the log and, unless it is a learner, its vote.</summary>
-    /// <exception cref="MemberChangeException">The request does not fit cluster.toml.</exception>
+    /// <summary>Adds the node, and completes when it has caught up and, unless it is a learner, become a voter.</summary>
+    /// <exception cref="MemberChangeException">The request conflicts with cluster.toml.</exception>
     /// <exception cref="TimeoutException">The node does not catch up.</exception>
-    /// <exception cref="WiberApiException">The cluster refused, or did not answer in time.</exception>
+    /// <exception cref="WiberApiException">The cluster rejected the request or did not respond in time.</exception>
     public async Task<MemberChangeResult> RunAsync(CancellationToken cancellationToken = default)
     {
         NodeConfig node = FindOrWrite();
@@ -47,7 +47,7 @@ public sealed class NodeAddition(ClusterConfig config, WiberClientOptions option
             throw;
         }
 
-        tell($"{node.Id} is a member and {(request.IsLearner ? "gets the log" : "votes when it has the log")}");
+        tell($"{node.Id} is a member and {(request.IsLearner ? "is replicating the log" : "will vote once it has caught up")}");
         await TellOthersAsync(client, withNode, node, cancellationToken).ConfigureAwait(false);
         string role = await WaitUntilCaughtUpAsync(client, node, cancellationToken).ConfigureAwait(false);
         return new MemberChangeResult(node.Id, "added", role, pid, node.DataDirectory);
@@ -67,7 +67,8 @@ public sealed class NodeAddition(ClusterConfig config, WiberClientOptions option
             bool fits = (request.Host ?? known.Host) == known.Host && (request.Port ?? known.Port) == known.Port
                 && (request.PeerPort ?? known.PeerPort) == known.PeerPort;
             return fits ? known : throw new MemberChangeException(
-                $"{known.Id} is in {config.FilePath} already, as {known.Host} with the ports {known.Port} and {known.PeerPort}");
+                $"{known.Id} is already in {config.FilePath} with a different address: host {known.Host}, port {known.Port}, "
+                    + $"peer port {known.PeerPort}");
         }
 
         string host = request.Host ?? config.Nodes[^1].Host;
@@ -81,7 +82,7 @@ public sealed class NodeAddition(ClusterConfig config, WiberClientOptions option
 
         _edit = ClusterConfigEditor.AddNode(config.FilePath, node);
         string kafka = node.KafkaAddress is { } address ? $", Kafka clients on {address}" : "";
-        tell($"{node.Id} is in {config.FilePath}: {host}:{port}, peers on {peerPort}{kafka}");
+        tell($"added {node.Id} to {config.FilePath}: {host}:{port}, peers on {peerPort}{kafka}");
         return node;
     }
 
@@ -97,7 +98,7 @@ public sealed class NodeAddition(ClusterConfig config, WiberClientOptions option
         bool wasDown = process.GetState().State == NodeRunState.Down;
         int pid = await process.StartAsync(cancellationToken).ConfigureAwait(false);
         _started = wasDown ? process : null;
-        tell(wasDown ? $"{node.Id} started (pid {pid})" : $"{node.Id} runs already (pid {pid})");
+        tell(wasDown ? $"{node.Id} started (pid {pid})" : $"{node.Id} is already running (pid {pid})");
         return pid;
     }
 
@@ -143,7 +144,7 @@ public sealed class NodeAddition(ClusterConfig config, WiberClientOptions option
             }
             catch (WiberApiException error)
             {
-                tell($"{other.Id} sends no Kafka clients to {node.Id} before it has read cluster.toml again, with "
+                tell($"{other.Id} could not reload cluster.toml, so it will not direct Kafka clients to {node.Id} until you run "
                     + $"`wiber reload {other.Id}`: {error.LocalMessage}");
             }
         }
@@ -155,14 +156,14 @@ public sealed class NodeAddition(ClusterConfig config, WiberClientOptions option
         if (_started is not null)
         {
             await _started.StopAsync(CancellationToken.None).ConfigureAwait(false);
-            tell($"{request.Id} stopped; its files are left in {_started.Node.DataDirectory}");
+            tell($"{request.Id} stopped; its data remains in {_started.Node.DataDirectory}");
         }
 
         if (_edit is not null)
         {
             tell(_edit.TryUndo()
-                ? $"{config.FilePath} is as it was"
-                : $"{config.FilePath} was changed meanwhile; {request.Id} is left in it");
+                ? $"reverted the change to {config.FilePath}"
+                : $"{config.FilePath} was modified in the meantime, so {request.Id} was not removed from it");
         }
     }
 
@@ -181,7 +182,7 @@ public sealed class NodeAddition(ClusterConfig config, WiberClientOptions option
             NodeStatus? status = await TryGetStatusAsync(client, node, cancellationToken).ConfigureAwait(false);
             if (member?.Role == role && status?.AppliedIndex >= goal)
             {
-                tell($"{node.Id} has the log{(request.IsLearner ? "" : " and votes")}");
+                tell($"{node.Id} has caught up{(request.IsLearner ? "" : " and is a voter")}");
                 return role;
             }
 
@@ -191,8 +192,8 @@ public sealed class NodeAddition(ClusterConfig config, WiberClientOptions option
             if (Stopwatch.GetElapsedTime(movedAt) > StandstillMax)
             {
                 throw new TimeoutException(
-                    $"{node.Id} is a member ({member?.Role ?? "removed meanwhile"}) and has got no further for "
-                    + $"{StandstillMax.TotalSeconds:0} s; its log is {NodeFiles.ConsoleLog(node.DataDirectory)}");
+                    $"{node.Id} was added ({member?.Role ?? "since removed"}) but has made no progress catching up for "
+                        + $"{StandstillMax.TotalSeconds:0} s; see its log, {NodeFiles.ConsoleLog(node.DataDirectory)}");
             }
 
             await Task.Delay(PollInterval, cancellationToken).ConfigureAwait(false);
@@ -214,27 +215,28 @@ public sealed class NodeAddition(ClusterConfig config, WiberClientOptions option
     }
 }
 
-/// <summary>The node that <see cref="NodeAddition"/> shall add, as the user named it.</summary>
-/// <param name="Id">Its id.</param>
-/// <param name="Host">Its host; null for that of the last node in cluster.toml.</param>
-/// <param name="Port">Its port for clients; null for the next free one.</param>
-/// <param name="PeerPort">Its port for peers; null for the default.</param>
-/// <param name="IsLearner">True if it shall never vote.</param>
-/// <param name="IsStartedElsewhere">True if it is not to be started here.</param>
+/// <summary>Specifies the node for <see cref="NodeAddition"/> to add.</summary>
+/// <param name="Id">The node ID.</param>
+/// <param name="Host">The host, or null for the host of the last node in cluster.toml.</param>
+/// <param name="Port">The client port, or null for the next free port.</param>
+/// <param name="PeerPort">The peer port, or null for the default.</param>
+/// <param name="IsLearner">True to add a learner, which never votes.</param>
+/// <param name="IsStartedElsewhere">True to skip starting the node on this machine.</param>
 public sealed record NewNodeRequest(
     string Id, string? Host, int? Port, int? PeerPort, bool IsLearner, bool IsStartedElsewhere);
 
 /// <summary>
-/// A node cannot be added or removed as it was asked for: the request does not fit the cluster's configuration.
+/// The exception that is thrown when a request to add or remove a node conflicts with the cluster configuration.
 /// </summary>
-/// <param name="message">What does not fit.</param>
+/// <param name="message">The description of the conflict.</param>
 public sealed class MemberChangeException(string message) : Exception(message);
 
-/// <summary>What adding or removing a node did.</summary>
-/// <param name="Id">The node.</param>
-/// <param name="Outcome"><c>added</c> or <c>removed</c>; <c>was_no_member</c> if only cluster.toml had to be changed.</param>
-/// <param name="Role"><c>voter</c> or <c>learner</c>; null for a node that was removed.</param>
-/// <param name="Pid">The process on this machine that runs now; null if none does.</param>
-/// <param name="DataDirectory">Where the node's files are, also after it was removed; null if cluster.toml did not name
-/// it.</param>
+/// <summary>Represents the result of adding or removing a node.</summary>
+/// <param name="Id">The node ID.</param>
+/// <param name="Outcome"><c>added</c>, <c>removed</c>, or <c>was_no_member</c> if only cluster.toml had to be changed.</param>
+/// <param name="Role"><c>voter</c> or <c>learner</c>, or null for a removed node.</param>
+/// <param name="Pid">The ID of the node's local process, or null if none is running.</param>
+/// <param name="DataDirectory">
+/// The node's data directory, even after removal, or null if the node was not in cluster.toml.
+/// </param>
 public sealed record MemberChangeResult(string Id, string Outcome, string? Role, int? Pid, string? DataDirectory);

@@ -5,18 +5,18 @@ using Wiber.Client.Processes;
 namespace Wiber.Client.Members;
 
 /// <summary>
-/// Removes a node: asks the leader to let it go, stops its process, takes it out of cluster.toml. Run again after an interruption
-/// it does what is left to do.
+/// Removes a node: asks the leader to remove it, stops its process, and deletes it from cluster.toml. If interrupted, running
+/// it again completes the remaining steps.
 /// </summary>
-/// <param name="config">The cluster.</param>
-/// <param name="options">Timeouts.</param>
-/// <param name="id">The node's id; it need not be in the configuration.</param>
-/// <param name="tell">Told what is done on the way, by any thread.</param>
+/// <param name="config">The cluster configuration.</param>
+/// <param name="options">The client options.</param>
+/// <param name="id">The node ID. It does not have to be in the configuration.</param>
+/// <param name="tell">A callback that receives progress messages. It can run on any thread.</param>
 public sealed class NodeRemoval(ClusterConfig config, WiberClientOptions options, string id, Action<string> tell)
 {
     /// <summary>Removes the node.</summary>
-    /// <exception cref="MemberChangeException">There is no such node.</exception>
-    /// <exception cref="WiberApiException">The cluster refused, or did not answer in time.</exception>
+    /// <exception cref="MemberChangeException">The node does not exist.</exception>
+    /// <exception cref="WiberApiException">The cluster rejected the request or did not respond in time.</exception>
     public async Task<MemberChangeResult> RunAsync(CancellationToken cancellationToken = default)
     {
         NodeConfig? node = config.FindNode(id);
@@ -24,10 +24,11 @@ public sealed class NodeRemoval(ClusterConfig config, WiberClientOptions options
         bool wasMember = await RemoveAsync(client, cancellationToken).ConfigureAwait(false);
         if (!wasMember && node is null)
         {
-            throw new MemberChangeException($"there is no node \"{id}\", neither among the members nor in {config.FilePath}");
+            throw new MemberChangeException(
+                $"cannot remove node \"{id}\": it is neither a cluster member nor listed in {config.FilePath}");
         }
 
-        tell(wasMember ? $"{id} is not a member any more" : $"{id} was not a member");
+        tell(wasMember ? $"removed {id} from the cluster" : $"{id} was not a member");
         if (node is not null)
         {
             await CleanUpAsync(node, cancellationToken).ConfigureAwait(false);
@@ -57,10 +58,10 @@ public sealed class NodeRemoval(ClusterConfig config, WiberClientOptions options
         }
 
         ClusterConfigEditor.RemoveNode(config.FilePath, id);
-        tell($"{id} is out of {config.FilePath}");
+        tell($"removed {id} from {config.FilePath}");
         if (Directory.Exists(node.DataDirectory))
         {
-            tell($"its files are left in {node.DataDirectory}; delete them if nobody needs them");
+            tell($"its data remains in {node.DataDirectory}; delete the directory if you no longer need it");
         }
     }
 }

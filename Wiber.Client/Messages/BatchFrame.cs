@@ -4,23 +4,24 @@ using System.Buffers.Binary;
 namespace Wiber.Client.Messages;
 
 /// <summary>
-/// Message batches one behind the other in one body, media type <see cref="MediaType"/>. Each is a u32 of its bytes, a u32 with
-/// their CRC-32C, both little-endian, and the batch as <see cref="MessageBatchReader"/> reads it. Where a node gives batches out,
-/// each has a frame with its <see cref="BatchPlace"/> in front.
+/// Encodes a sequence of message batches in one body of type <see cref="MediaType"/>. Each frame is the batch length and its
+/// CRC-32C, both little-endian u32, followed by the batch in the format of <see cref="MessageBatchReader"/>. In a fetch
+/// response, each batch is preceded by a frame with its <see cref="BatchPlace"/>.
 /// </summary>
 public static class BatchFrame
 {
     public const string MediaType = "application/vnd.wiber.batches";
 
     /// <summary>
-    /// What a reader says in <c>Accept</c> that knows batches of version 2 too. Others get a copy as <see cref="TextBatch"/> makes it.
+    /// The <c>Accept</c> value of a reader that supports version 2 batches. Other readers receive a copy converted by
+    /// <see cref="TextBatch"/>.
     /// </summary>
     public const string NewestMediaType = MediaType + ";version=2";
 
-    /// <summary>Bytes in front of each batch.</summary>
+    /// <summary>The size of a frame header in bytes.</summary>
     public const int HeaderBytes = 8;
 
-    /// <summary>Writes a batch behind what is there.</summary>
+    /// <summary>Appends a framed batch to the buffer.</summary>
     public static void Write(IBufferWriter<byte> target, ReadOnlySpan<byte> batch)
     {
         WriteHeader(target.GetSpan(HeaderBytes), batch.Length, Crc32C.Compute(batch));
@@ -28,27 +29,27 @@ public static class BatchFrame
         target.Write(batch);
     }
 
-    /// <summary>Writes what stands in front of a batch.</summary>
-    /// <param name="target">At least <see cref="HeaderBytes"/>.</param>
-    /// <param name="bytes">How many bytes the batch has.</param>
-    /// <param name="checksum">Their CRC-32C.</param>
+    /// <summary>Writes a frame header.</summary>
+    /// <param name="target">The destination, at least <see cref="HeaderBytes"/> long.</param>
+    /// <param name="bytes">The length of the batch.</param>
+    /// <param name="checksum">The CRC-32C of the batch.</param>
     public static void WriteHeader(Span<byte> target, int bytes, uint checksum)
     {
         BinaryPrimitives.WriteInt32LittleEndian(target, bytes);
         BinaryPrimitives.WriteUInt32LittleEndian(target[sizeof(int)..], checksum);
     }
 
-    /// <summary>Takes the first batch off a body. Its content is not looked at.</summary>
-    /// <param name="body">What is left of the body; without the batch afterwards.</param>
+    /// <summary>Tries to read the next batch from a body, without parsing its contents.</summary>
+    /// <param name="body">The remaining body. On success, it is advanced past the batch.</param>
     /// <param name="batch">The batch.</param>
-    /// <param name="checksum">Its CRC-32C, which was checked.</param>
-    /// <param name="problem">Why there is none, for the sender.</param>
+    /// <param name="checksum">The verified CRC-32C of the batch.</param>
+    /// <param name="problem">On failure, an error message for the sender.</param>
     public static bool TryRead(
         ref ReadOnlySpan<byte> body, out ReadOnlySpan<byte> batch, out uint checksum, out string problem)
     {
         batch = default;
         checksum = 0;
-        problem = "the body ends within the header of a batch";
+        problem = "the body is truncated inside a batch header";
         if (body.Length < HeaderBytes)
         {
             return false;
@@ -63,14 +64,14 @@ public static class BatchFrame
         }
 
         ReadOnlySpan<byte> rest = body[HeaderBytes..];
-        problem = "the body ends within a batch";
+        problem = "the body is truncated inside a batch";
         if (rest.Length < bytes)
         {
             return false;
         }
 
         batch = rest[..(int)bytes];
-        problem = "the checksum of the batch is wrong";
+        problem = "the batch is corrupt: its checksum does not match";
         if (Crc32C.Compute(batch) != checksum)
         {
             return false;
@@ -82,15 +83,15 @@ public static class BatchFrame
     }
 }
 
-/// <summary>Batches that a node gave out are not what it sent: a checksum is wrong, or they do not fit together.</summary>
+/// <summary>The exception that is thrown when fetched batches have a wrong checksum or are inconsistent.</summary>
 public sealed class DamagedBatchException : Exception
 {
-    /// <summary>Describes the damage.</summary>
-    /// <param name="batch">Which batch of the answer, from 0.</param>
-    /// <param name="problem">What is wrong, in one sentence.</param>
+    /// <summary>Initializes a new instance that describes a corrupt batch.</summary>
+    /// <param name="batch">The zero-based index of the batch in the response.</param>
+    /// <param name="problem">A one-sentence description of the problem.</param>
     public DamagedBatchException(int batch, string problem)
-        : base($"batch {batch} of the answer: {problem}") => Batch = batch;
+        : base($"batch {batch} of the response: {problem}") => Batch = batch;
 
-    /// <summary>Which batch of the answer, from 0.</summary>
+    /// <summary>Gets the zero-based index of the batch in the response.</summary>
     public int Batch { get; }
 }

@@ -4,8 +4,8 @@ using System.Diagnostics.CodeAnalysis;
 namespace Wiber.Client.Messages;
 
 /// <summary>
-/// Where a stored batch lies, and which of its messages can be read: what a node sends in a frame in front of the batch.
-/// Little-endian:
+/// Represents the metadata that a node sends in a frame before a stored batch: its position, and which of its messages are
+/// readable. The layout is little-endian:
 /// <code>
 ///  0 u8 version (3)   1 u8 flags      2 u16 clock bound (see <see cref="ClockBound"/>)   4 u32 partition
 ///  8 i64 base offset 16 i64 timestampUs               24 u64 hybrid time
@@ -13,66 +13,68 @@ namespace Wiber.Client.Messages;
 /// 48 with flag 1, the positions that were stored: a bit each (see <see cref="PositionBits"/>)
 ///    with flag 2, the positions of those whose messages were removed since, in the same form
 /// </code>
-/// The other flags are zero. A message that was not stored was there already; it has no offset. The others have the offsets from
-/// the base on, removed ones too.
+/// All other flags are zero. A message that was not stored is a duplicate and has no offset. The others, including removed
+/// ones, have consecutive offsets from the base offset.
 /// </summary>
 public sealed record BatchPlace
 {
-    /// <summary>The first byte of the frame, by which it differs from that of a batch.</summary>
+    /// <summary>The first byte of the frame, which distinguishes it from a batch frame.</summary>
     public const byte Version = 3;
 
     private const int FixedBytes = 48;
     private const byte HasStored = 1;
     private const byte HasRemoved = 2;
 
-    /// <summary>The partition, from 0.</summary>
+    /// <summary>Gets the zero-based partition.</summary>
     public required int Partition { get; init; }
 
-    /// <summary>The offset of the first message that was stored.</summary>
+    /// <summary>Gets the offset of the first stored message.</summary>
     public required long BaseOffset { get; init; }
 
-    /// <summary>The leader's time when it took the batch, microseconds since 1970.</summary>
+    /// <summary>Gets the time at which the leader accepted the batch, in microseconds since the Unix epoch.</summary>
     public required long TimestampUs { get; init; }
 
-    /// <summary>How far the leader's clock may have been off, in microseconds; null if it did not know.</summary>
+    /// <summary>Gets the error bound of the leader's clock in microseconds, or null if it was unknown.</summary>
     public long? TimestampBoundUs => Messages.ClockBound.ToMicroseconds(ClockBound);
 
-    /// <summary>The same as it is encoded.</summary>
+    /// <summary>Gets the error bound in its encoded form.</summary>
     public ushort ClockBound { get; init; }
 
     /// <summary>
-    /// The hybrid logical clock of the message at position 0, one more for each behind it: microseconds since 1970 in the upper
-    /// 52 bits, a count in the lower 12.
+    /// Gets the hybrid logical clock value of the first message, which increases by one for each later position. The upper 52
+    /// bits are microseconds since the Unix epoch, and the lower 12 bits are a counter.
     /// </summary>
     public required ulong HybridTime { get; init; }
 
-    /// <summary>The term of the leader that took the batch.</summary>
+    /// <summary>Gets the term of the leader that accepted the batch.</summary>
     public required ulong Term { get; init; }
 
-    /// <summary>The entry of the log that the batch is.</summary>
+    /// <summary>Gets the log index of the batch.</summary>
     public required ulong LogIndex { get; init; }
 
-    /// <summary>The positions that were stored, as <see cref="PositionBits"/>; empty if all were.</summary>
+    /// <summary>
+    /// Gets the stored positions as <see cref="PositionBits"/>. The value is empty if all messages were stored.
+    /// </summary>
     public ReadOnlyMemory<byte> Stored { get; init; }
 
     /// <summary>
-    /// The stored positions whose messages were deleted or removed by retention since, as <see cref="PositionBits"/>; empty if
-    /// none were.
+    /// Gets the stored positions whose messages have since been deleted or removed by retention, as <see cref="PositionBits"/>.
+    /// The value is empty if there are none.
     /// </summary>
     public ReadOnlyMemory<byte> Removed { get; init; }
 
-    /// <summary>Bytes of the encoded place.</summary>
+    /// <summary>Gets the encoded size in bytes.</summary>
     public int Bytes => FixedBytes + Stored.Length + Removed.Length;
 
-    /// <summary>Whether the message at a position was stored, and so has an offset.</summary>
+    /// <summary>Determines whether the message at a position was stored, and therefore has an offset.</summary>
     public bool IsStored(int position) => Stored.IsEmpty || PositionBits.Contains(Stored.Span, position);
 
-    /// <summary>Whether the message at a position can be read.</summary>
+    /// <summary>Determines whether the message at a position is readable.</summary>
     public bool IsReadable(int position) =>
         IsStored(position) && (Removed.IsEmpty || !PositionBits.Contains(Removed.Span, position));
 
-    /// <summary>Encodes the place.</summary>
-    /// <param name="target">At least <see cref="Bytes"/>.</param>
+    /// <summary>Encodes the metadata.</summary>
+    /// <param name="target">The destination, at least <see cref="Bytes"/> long.</param>
     public void Write(Span<byte> target)
     {
         target[0] = Version;
@@ -88,11 +90,11 @@ public sealed record BatchPlace
         Removed.Span.CopyTo(target[(FixedBytes + Stored.Length)..]);
     }
 
-    /// <summary>Reads a place, whose positions stay slices of the memory given.</summary>
-    /// <param name="source">The encoded place, and nothing behind it.</param>
-    /// <param name="count">Messages of the batch behind it.</param>
-    /// <param name="place">The place.</param>
-    /// <param name="problem">Why there is none, in one sentence.</param>
+    /// <summary>Tries to decode batch metadata. The position bitmaps refer to the source memory.</summary>
+    /// <param name="source">The encoded metadata, without trailing data.</param>
+    /// <param name="count">The number of messages in the batch.</param>
+    /// <param name="place">The decoded metadata.</param>
+    /// <param name="problem">On failure, a one-sentence description of the problem.</param>
     public static bool TryRead(
         ReadOnlyMemory<byte> source, int count, [NotNullWhen(true)] out BatchPlace? place, out string problem)
     {
@@ -110,7 +112,7 @@ public sealed record BatchPlace
         ReadOnlyMemory<byte> removed = source[(FixedBytes + storedBytes)..];
         if (!PositionBits.AreWithin(stored.Span, count) || !PositionBits.AreWithin(removed.Span, count))
         {
-            problem = "the place of the batch marks messages that the batch does not have";
+            problem = "the batch metadata marks positions past the last message";
             return false;
         }
 
@@ -133,53 +135,55 @@ public sealed record BatchPlace
     {
         if (source.IsEmpty || source[0] != Version)
         {
-            return $"in front of the batch there is no place of version {Version}";
+            return $"the batch is not preceded by metadata of version {Version}";
         }
 
         if (source.Length < FixedBytes)
         {
-            return "the place of the batch ends too early";
+            return "the batch metadata is truncated";
         }
 
         byte flags = source[1];
         if ((flags & ~(HasStored | HasRemoved)) != 0)
         {
-            return "a reserved bit is set in the place of the batch";
+            return "a reserved bit is set in the batch metadata";
         }
 
         int sets = ((flags & HasStored) == 0 ? 0 : 1) + ((flags & HasRemoved) == 0 ? 0 : 1);
         int bytes = FixedBytes + (sets * PositionBits.MeasureBytes(count));
         if (source.Length != bytes)
         {
-            return $"the place of the batch has {source.Length} bytes instead of {bytes}";
+            return $"the batch metadata has {source.Length} bytes instead of {bytes}";
         }
 
         return BinaryPrimitives.ReadInt32LittleEndian(source[4..]) < 0
             || BinaryPrimitives.ReadInt64LittleEndian(source[8..]) is < 0 or > long.MaxValue - MessageBatchLimits.MessagesMax
-                ? "the place of the batch names a partition or an offset that cannot be"
+                ? "the partition or offset in the batch metadata is out of range"
                 : "";
     }
 }
 
-/// <summary>Some of the messages of a batch: a bit for each position, beginning with the lowest of the first byte.</summary>
+/// <summary>
+/// Provides operations on a bitmap of positions in a batch. Position 0 is the least significant bit of the first byte.
+/// </summary>
 public static class PositionBits
 {
     private const int BitsPerByte = 8;
 
-    /// <summary>Bytes for the positions of so many messages.</summary>
+    /// <summary>Returns the size in bytes of a bitmap for the specified number of messages.</summary>
     public static int MeasureBytes(int count) => (count + BitsPerByte - 1) / BitsPerByte;
 
-    /// <summary>Whether a position is among them.</summary>
+    /// <summary>Determines whether the bitmap contains a position.</summary>
     public static bool Contains(ReadOnlySpan<byte> bits, int position) =>
         (bits[position / BitsPerByte] & (1 << (position % BitsPerByte))) != 0;
 
-    /// <summary>Takes a position in.</summary>
+    /// <summary>Adds a position to the bitmap.</summary>
     public static void Add(Span<byte> bits, int position) =>
         bits[position / BitsPerByte] |= (byte)(1 << (position % BitsPerByte));
 
-    /// <summary>Whether all positions are those of a batch of so many messages.</summary>
-    /// <param name="bits">As many bytes as <see cref="MeasureBytes"/> says, or none.</param>
-    /// <param name="count">Messages of the batch.</param>
+    /// <summary>Determines whether all positions in the bitmap are within a batch.</summary>
+    /// <param name="bits">The bitmap, either empty or of the size returned by <see cref="MeasureBytes"/>.</param>
+    /// <param name="count">The number of messages in the batch.</param>
     public static bool AreWithin(ReadOnlySpan<byte> bits, int count) =>
         bits.IsEmpty || count % BitsPerByte == 0 || bits[^1] >> (count % BitsPerByte) == 0;
 }

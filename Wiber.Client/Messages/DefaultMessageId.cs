@@ -3,18 +3,18 @@ using System.Globalization;
 namespace Wiber.Client.Messages;
 
 /// <summary>
-/// The id of a message that its sender gave none: its place in the log, <c>&lt;log index&gt;.&lt;position in the batch&gt;</c>.
-/// It is not stored.
+/// Formats the ID of a message whose sender assigned none: <c>&lt;log index&gt;.&lt;position in the batch&gt;</c>. The ID is
+/// derived, not stored.
 /// </summary>
 public static class DefaultMessageId
 {
-    /// <summary>Bytes that any such id fits in.</summary>
+    /// <summary>The maximum length of such an ID in bytes.</summary>
     public const int BytesMax = 20 + 1 + 10;
 
-    /// <summary>Writes the id in ASCII and gives its bytes.</summary>
-    /// <param name="target">At least <see cref="BytesMax"/>.</param>
+    /// <summary>Writes the ID as ASCII and returns its length.</summary>
+    /// <param name="target">The destination, at least <see cref="BytesMax"/> long.</param>
     /// <param name="index">The log index of the batch.</param>
-    /// <param name="position">The message's position in it.</param>
+    /// <param name="position">The position of the message in the batch.</param>
     public static int Write(Span<byte> target, ulong index, int position)
     {
         // Neither can fail in so many bytes.

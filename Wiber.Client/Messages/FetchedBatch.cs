@@ -3,8 +3,8 @@ using System.Diagnostics.CodeAnalysis;
 namespace Wiber.Client.Messages;
 
 /// <summary>
-/// A batch of stored messages as a node gave it out, with its place. It keeps the answer that it came in; its messages are read
-/// in place.
+/// Represents a fetched batch of stored messages with its metadata. It keeps the response buffer alive, and its messages are
+/// read without copying.
 /// <code>
 /// foreach (FetchedMessageView each in batch) Use(each.Offset, each.Message.Payload);
 /// </code>
@@ -21,19 +21,19 @@ public sealed class FetchedBatch
         FromOffset = fromOffset;
     }
 
-    /// <summary>Where it lies, and which of its messages can be read.</summary>
+    /// <summary>Gets the position of the batch and which of its messages are readable.</summary>
     public BatchPlace Place { get; }
 
-    /// <summary>The batch as it lies in the log, or without the content of messages that cannot be read.</summary>
+    /// <summary>Gets the encoded batch as stored in the log, possibly with the content of unreadable messages erased.</summary>
     public ReadOnlyMemory<byte> Encoded { get; }
 
     /// <summary>Messages in front of this offset are passed over.</summary>
     internal long FromOffset { get; }
 
-    /// <summary>Reads the body of an answer and checks its checksums.</summary>
-    /// <param name="answer">The body, media type <see cref="BatchFrame.MediaType"/>.</param>
-    /// <param name="fromOffset">The offset that was asked for; earlier messages of its batch are passed over.</param>
-    /// <exception cref="DamagedBatchException">The body is damaged.</exception>
+    /// <summary>Parses a response body and verifies its checksums.</summary>
+    /// <param name="answer">The body, of type <see cref="BatchFrame.MediaType"/>.</param>
+    /// <param name="fromOffset">The requested offset. Earlier messages in the same batch are skipped.</param>
+    /// <exception cref="DamagedBatchException">The body is corrupt.</exception>
     public static IReadOnlyList<FetchedBatch> ReadAll(ReadOnlyMemory<byte> answer, long fromOffset = 0)
     {
         var batches = new List<FetchedBatch>();
@@ -47,7 +47,7 @@ public sealed class FetchedBatch
         return batches;
     }
 
-    /// <summary>The messages that can be read.</summary>
+    /// <summary>Returns an enumerator over the readable messages.</summary>
     public FetchedMessageReader GetEnumerator() =>
         MessageBatchReader.TryOpen(Encoded.Span, out MessageBatchReader batch, out MessageBatchError error)
             ? new FetchedMessageReader(this, batch)
@@ -83,11 +83,12 @@ public sealed class FetchedBatch
         return found.Partition == reader.Partition
             ? new FetchedBatch(number, found, batch, fromOffset)
             : throw new DamagedBatchException(
-                number, $"it is of partition {reader.Partition}, and its place of partition {found.Partition}");
+                number,
+                    $"the batch belongs to partition {reader.Partition}, but its metadata specifies partition {found.Partition}");
     }
 }
 
-/// <summary>Goes through the messages of a fetched batch that can be read, in place and in the order of their offsets.</summary>
+/// <summary>Enumerates the readable messages of a fetched batch in offset order, without copying.</summary>
 public ref struct FetchedMessageReader
 {
     private readonly FetchedBatch _fetched;
@@ -104,7 +105,7 @@ public ref struct FetchedMessageReader
         _isWhole = fetched.Place is { Stored.IsEmpty: true, Removed.IsEmpty: true };
     }
 
-    /// <summary>The message that <see cref="MoveNext"/> went to.</summary>
+    /// <summary>Gets the message that <see cref="MoveNext"/> advanced to.</summary>
     public readonly FetchedMessageView Current
     {
         get
@@ -121,8 +122,8 @@ public ref struct FetchedMessageReader
         }
     }
 
-    /// <summary>Goes to the next message; false at the end.</summary>
-    /// <exception cref="DamagedBatchException">The batch is not encoded as it must be.</exception>
+    /// <summary>Advances to the next message. Returns false at the end of the batch.</summary>
+    /// <exception cref="DamagedBatchException">The batch is malformed.</exception>
     public bool MoveNext()
     {
         while (true)
@@ -147,7 +148,7 @@ public ref struct FetchedMessageReader
     }
 }
 
-/// <summary>A message of a fetched batch; nothing of it is copied.</summary>
+/// <summary>Provides a zero-copy view of a message in a fetched batch.</summary>
 public readonly ref struct FetchedMessageView
 {
     private readonly ReadOnlySpan<byte> _id;
@@ -164,12 +165,12 @@ public readonly ref struct FetchedMessageView
         _position = position;
     }
 
-    /// <summary>The place within the partition.</summary>
+    /// <summary>Gets the offset within the partition.</summary>
     public required long Offset { get; init; }
 
     /// <summary>
-    /// The sender's id, or the one made from the place in the log, in UTF-8. One that was made is valid until the next message is
-    /// read.
+    /// Gets the UTF-8 message ID, assigned by the sender or derived from the log position. A derived ID is valid only until the
+    /// next message is read.
     /// </summary>
     public required ReadOnlySpan<byte> Id
     {
@@ -179,17 +180,18 @@ public readonly ref struct FetchedMessageView
         init => _id = value;
     }
 
-    /// <summary>The leader's time when it took the message, microseconds since 1970.</summary>
+    /// <summary>Gets the time at which the leader accepted the message, in microseconds since the Unix epoch.</summary>
     public required long TimestampUs { get; init; }
 
     /// <summary>
-    /// The hybrid logical clock: microseconds since 1970 in the upper 52 bits, a count in the lower 12. It never runs backwards.
+    /// Gets the hybrid logical clock value, which never decreases. The upper 52 bits are microseconds since the Unix epoch, and
+    /// the lower 12 bits are a counter.
     /// </summary>
     public required ulong HybridTime { get; init; }
 
-    /// <summary>The term of the leader that took the message.</summary>
+    /// <summary>Gets the term of the leader that accepted the message.</summary>
     public required ulong Term { get; init; }
 
-    /// <summary>Its fields and its payload.</summary>
+    /// <summary>Gets the fields and payload of the message.</summary>
     public required MessageView Message { get; init; }
 }

@@ -1,14 +1,14 @@
 namespace Wiber.Client.Messages;
 
 /// <summary>
-/// Which partition of a topic the messages with a key belong to: the CRC-32C of the key, in UTF-8 if it is text, modulo the
-/// number of partitions. Nodes and clients in any language agree on it.
+/// Maps a key to a partition: the CRC-32C of the key (UTF-8 if it is text) modulo the number of partitions. Nodes and clients
+/// in all languages use this function.
 /// </summary>
 public static class KeyPartition
 {
-    /// <summary>The partition, from 0.</summary>
-    /// <param name="key">The key. One that no message may have, because it is too long or half a character, gives 0.</param>
-    /// <param name="partitions">How many the topic has, at least 1.</param>
+    /// <summary>Returns the zero-based partition for a key.</summary>
+    /// <param name="key">The key. A key that is too long or contains an unpaired surrogate maps to partition 0.</param>
+    /// <param name="partitions">The number of partitions, at least 1.</param>
     public static int Of(in MessageField key, int partitions)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(partitions, 1);

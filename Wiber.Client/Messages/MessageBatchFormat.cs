@@ -48,8 +48,9 @@ internal static class MessageBatchFormat
 }
 
 /// <summary>
-/// The bounds of a message batch. Writers refuse what is over them and readers call it damage. Text is counted in UTF-8 bytes.
-/// What is called wide holds for messages whose key and headers may be any bytes, see <see cref="MessageContent.TakesBytes"/>.
+/// Defines the limits of a message batch. Writers reject data that exceeds them, and readers treat it as corrupt. Text is
+/// measured in UTF-8 bytes. The wide limits apply to messages with binary keys or headers; see
+/// <see cref="MessageContent.TakesBytes"/>.
 /// </summary>
 public static class MessageBatchLimits
 {
@@ -69,19 +70,21 @@ public static class MessageBatchLimits
     public const int PayloadBytesMax = 1024 * 1024;
     public const int MessagesMax = 10_000;
 
-    /// <summary>Bounds the whole encoded batch: header, topic and messages.</summary>
+    /// <summary>The maximum size of an encoded batch, including its header, topic and messages.</summary>
     public const int BatchBytesMax = 8 * 1024 * 1024;
 }
 
-/// <summary>What is wrong with a message or an encoded batch. <see cref="MessageBatchProblem"/> puts it in a sentence.</summary>
+/// <summary>
+/// Specifies why a message or an encoded batch is invalid. <see cref="MessageBatchProblem"/> provides the error message.
+/// </summary>
 public enum MessageBatchError
 {
     None = 0,
 
-    /// <summary>The bytes end before what they announce.</summary>
+    /// <summary>The data is shorter than its declared length.</summary>
     Truncated,
 
-    /// <summary>The batch was encoded by a version that this build does not know.</summary>
+    /// <summary>The batch has a version that this build does not support.</summary>
     UnsupportedVersion,
 
     /// <summary>A reserved bit is set in the batch header.</summary>
@@ -96,7 +99,7 @@ public enum MessageBatchError
     /// <summary>A length is not a shortest-form varint of at most five bytes.</summary>
     InvalidLength,
 
-    /// <summary>Bytes follow the last message.</summary>
+    /// <summary>Unexpected data follows the last message.</summary>
     TrailingBytes,
 
     IdEmpty,
@@ -107,46 +110,44 @@ public enum MessageBatchError
     ContentTypeTooLong,
     TooManyHeaders,
 
-    /// <summary>The message says that it has headers and then has none, which is a second encoding of a message without.</summary>
+    /// <summary>The headers flag is set but the header count is zero, which is not the canonical encoding.</summary>
     HeadersEmpty,
     HeaderNameEmpty,
     HeaderNameTooLong,
     HeaderValueTooLong,
     PayloadTooLarge,
 
-    /// <summary>A text field is not valid UTF-8, or a text with half a surrogate pair was given.</summary>
+    /// <summary>A text field is not valid UTF-8, or a string contains an unpaired surrogate.</summary>
     InvalidText,
 
-    /// <summary>A control character in a field that must be one line of plain text.</summary>
+    /// <summary>A single-line text field contains a control character.</summary>
     ControlCharacter,
 
-    /// <summary>The sender's time is before the year 1 or after the year 9999.</summary>
+    /// <summary>The sender's timestamp is before the year 1 or after the year 9999.</summary>
     TimestampOutOfRange,
 
-    /// <summary>A clock is described, and there is no time that it showed.</summary>
+    /// <summary>The message has a clock offset but no timestamp.</summary>
     ClockWithoutTimestamp,
 
-    /// <summary>A message of any bytes in a batch of the first version.</summary>
+    /// <summary>A version 1 batch contains a message with binary fields.</summary>
     WideMessage,
 
-    /// <summary>A null payload or header value in a message that was not said to take bytes.</summary>
+    /// <summary>A payload or header value is null in a message that does not allow binary fields.</summary>
     NullValue,
 }
 
-/// <summary>An error and where it is.</summary>
-/// <param name="Error">What is wrong.</param>
-/// <param name="Position">The message in the batch, from 0; -1 when it is the batch itself.</param>
+/// <summary>Represents an error in a batch and its location.</summary>
+/// <param name="Error">The error.</param>
+/// <param name="Position">The zero-based position of the message, or -1 if the error concerns the whole batch.</param>
 public readonly record struct MessageBatchProblem(MessageBatchError Error, int Position)
 {
-    /// <summary>The position of a problem that is not in one message.</summary>
+    /// <summary>The position of an error that concerns the whole batch.</summary>
     public const int WholeBatch = -1;
 
-    /// <summary>
-    /// Whether the wider limits hold that messages of any bytes have, see <see cref="MessageContent.TakesBytes"/>.
-    /// </summary>
+    /// <summary>Gets a value indicating whether the wide limits apply. See <see cref="MessageContent.TakesBytes"/>.</summary>
     public bool IsWide { get; init; }
 
-    /// <summary>One sentence for the sender.</summary>
+    /// <summary>Returns a one-sentence error message for the sender.</summary>
     public override string ToString() => Position == WholeBatch ? Describe(Error) : $"message {Position}: {Describe(Error)}";
 
     private int Max(int text, int wide) => IsWide ? wide : text;
@@ -154,18 +155,20 @@ public readonly record struct MessageBatchProblem(MessageBatchError Error, int P
     private string Describe(MessageBatchError error) => error switch
     {
         MessageBatchError.None => "no problem",
-        MessageBatchError.Truncated => "the data ends too early",
-        MessageBatchError.UnsupportedVersion => $"the batch is not of version {MessageBatchFormat.FirstVersion} or {MessageBatchFormat.SecondVersion}",
+        MessageBatchError.Truncated => "the data is truncated",
+        MessageBatchError.UnsupportedVersion =>
+            $"unsupported batch version; expected {MessageBatchFormat.FirstVersion} or {MessageBatchFormat.SecondVersion}",
         MessageBatchError.UnsupportedFlags => "a reserved flag is set",
         MessageBatchError.InvalidTopic => $"the topic is not a valid name; {TopicName.Rule}",
         MessageBatchError.InvalidPartition =>
-            $"the partition is not between 0 and {int.MaxValue}, or beyond those that it was chosen out of",
-        MessageBatchError.NoMessages => "the batch holds no message",
-        MessageBatchError.TooManyMessages => $"the batch holds more than {MessageBatchLimits.MessagesMax} messages",
+            $"the partition is not between 0 and {int.MaxValue}, or is not less than the partition count in the batch",
+        MessageBatchError.NoMessages => "the batch contains no messages",
+        MessageBatchError.TooManyMessages =>
+            $"the batch contains more than {MessageBatchLimits.MessagesMax} messages; split it into smaller batches",
         MessageBatchError.BatchTooLarge => $"the batch is larger than {MessageBatchLimits.BatchBytesMax} bytes",
-        MessageBatchError.InvalidLength => "a length is malformed",
-        MessageBatchError.TrailingBytes => "there is data after the last message",
-        MessageBatchError.IdEmpty => "the id is empty; leave it out to have one made",
+        MessageBatchError.InvalidLength => "a length field is not a valid varint",
+        MessageBatchError.TrailingBytes => "unexpected data after the last message",
+        MessageBatchError.IdEmpty => "the id is empty; omit it to have one generated",
         MessageBatchError.IdTooLong => $"the id is longer than {MessageBatchLimits.IdBytesMax} bytes",
         MessageBatchError.KeyTooLong =>
             $"the key is longer than {Max(MessageBatchLimits.KeyBytesMax, MessageBatchLimits.WideKeyBytesMax)} bytes",
@@ -174,22 +177,22 @@ public readonly record struct MessageBatchProblem(MessageBatchError Error, int P
         MessageBatchError.ContentTypeTooLong => $"the content type is longer than {MessageBatchLimits.ContentTypeBytesMax} bytes",
         MessageBatchError.TooManyHeaders =>
             $"there are more than {Max(MessageBatchLimits.HeadersMax, MessageBatchLimits.WideHeadersMax)} headers",
-        MessageBatchError.HeadersEmpty => "the headers are announced, and there are none",
+        MessageBatchError.HeadersEmpty => "the headers flag is set, but the header count is zero",
         MessageBatchError.HeaderNameEmpty => "a header has no name",
         MessageBatchError.HeaderNameTooLong =>
             $"a header name is longer than {Max(MessageBatchLimits.HeaderNameBytesMax, MessageBatchLimits.WideHeaderNameBytesMax)} bytes",
         MessageBatchError.HeaderValueTooLong =>
             $"a header value is longer than {Max(MessageBatchLimits.HeaderValueBytesMax, MessageBatchLimits.WideHeaderValueBytesMax)} bytes",
         MessageBatchError.PayloadTooLarge => $"the payload is larger than {MessageBatchLimits.PayloadBytesMax} bytes",
-        MessageBatchError.InvalidText => "a text is not valid Unicode",
+        MessageBatchError.InvalidText => "a text field is not valid Unicode",
         MessageBatchError.TimestampOutOfRange =>
-            "the timestamp is not between the years 1 and 9999, or is not when it is corrected by the clock's offset",
-        MessageBatchError.ClockWithoutTimestamp => "the sender's clock is described, but its timestamp is not given",
-        MessageBatchError.WideMessage => "a message of any bytes needs a batch of version 2",
-        MessageBatchError.NullValue => "a payload or header value is null, and the message is one of text",
+            "the timestamp must be between the years 1 and 9999, both before and after adding the clock offset",
+        MessageBatchError.ClockWithoutTimestamp => "a clock offset requires a timestamp",
+        MessageBatchError.WideMessage => "binary keys, binary headers and null values require a batch of version 2",
+        MessageBatchError.NullValue => "a null payload or header value requires a message that allows binary fields (TakesBytes)",
         MessageBatchError.ControlCharacter =>
-            "id, key, sender, recipient, content type and header names may not hold control characters such as line breaks",
-        _ => throw new ArgumentOutOfRangeException(nameof(error), error, "not an error of a message batch"),
+            "id, key, sender, recipient, content type and header names must not contain control characters such as line breaks",
+        _ => throw new ArgumentOutOfRangeException(nameof(error), error, "unknown message batch error"),
     };
 }
 

@@ -5,8 +5,8 @@ using System.Text.Unicode;
 namespace Wiber.Client.Messages;
 
 /// <summary>
-/// Reads an encoded batch in place. Whatever the bytes are, reading ends with a message, the end, or a named error; the work is
-/// bounded by the number of bytes. Ids, names and payloads are slices of the body.
+/// Reads an encoded batch without copying. For any input, reading yields a message, the end or a specific error, in time
+/// bounded by the input size. IDs, names and payloads are slices of the body.
 /// <code>
 /// if (!MessageBatchReader.TryOpen(body, out var batch, out var error)) ...
 /// while (batch.MoveNext()) Use(batch.Current);
@@ -33,27 +33,27 @@ public ref struct MessageBatchReader
         _cursor = new FieldCursor(body[(MessageBatchFormat.HeaderBytes + topic.Length + afterTopicBytes)..]);
     }
 
-    /// <summary>1, or 2 if its messages may hold any bytes.</summary>
+    /// <summary>Gets the format version: 1, or 2 if messages can have binary fields.</summary>
     public int Version { get; }
 
-    /// <summary>The topic's name, a valid one, in ASCII.</summary>
+    /// <summary>Gets the validated topic name, in ASCII.</summary>
     public ReadOnlySpan<byte> Topic { get; }
 
     public int Partition { get; }
 
     /// <summary>
-    /// How many partitions the leader chose <see cref="Partition"/> out of; 0 if the client chose it. If the leader did, the
-    /// producer and its sequence name a request of the whole topic, of which this batch is a part.
+    /// Gets the partition count from which the leader chose <see cref="Partition"/>, or 0 if the client chose it. If the leader
+    /// chose, the producer ID and sequence number identify a topic-wide request that this batch is part of.
     /// </summary>
     public int ChosenOutOf { get; }
 
-    /// <summary>Who numbers its batches with <see cref="Sequence"/> so that a retry is stored once; 0 for nobody.</summary>
+    /// <summary>Gets the producer ID that, with <see cref="Sequence"/>, deduplicates retries, or 0 for none.</summary>
     public ulong ProducerId { get; }
 
-    /// <summary>The producer's own number of this batch.</summary>
+    /// <summary>Gets the producer's sequence number for this batch.</summary>
     public ulong Sequence { get; }
 
-    /// <summary>How a producer numbered the messages one by one, as those of Kafka do; nothing if it did not.</summary>
+    /// <summary>Gets the Kafka-style per-message sequence numbers, or null if the producer does not use them.</summary>
     public readonly RecordNumbers? Numbers => _body[MessageBatchFormat.FlagsOffset] switch
     {
         MessageBatchFormat.NumberedByRecord => RecordNumbers.Of(ProducerId, Sequence, settledFrom: null),
@@ -64,22 +64,27 @@ public ref struct MessageBatchReader
         _ => null,
     };
 
-    /// <summary>How many messages the header announces: 1 to <see cref="MessageBatchLimits.MessagesMax"/>.</summary>
+    /// <summary>Gets the message count declared in the header, from 1 to <see cref="MessageBatchLimits.MessagesMax"/>.</summary>
     public int Count { get; }
 
-    /// <summary>The place of <see cref="Current"/> in the batch, from 0; -1 before the first.</summary>
+    /// <summary>Gets the zero-based position of <see cref="Current"/>, or -1 before the first message.</summary>
     public int Position { get; private set; } = -1;
 
-    /// <summary>The message that <see cref="MoveNext"/> went to.</summary>
+    /// <summary>Gets the message that <see cref="MoveNext"/> advanced to.</summary>
     public readonly MessageView Current => _current;
 
-    /// <summary>Where the bytes of the message at <see cref="Position"/> (without their length) lie in the body.</summary>
+    /// <summary>
+    /// Gets the range of the body that holds the message at <see cref="Position"/>, excluding its length prefix.
+    /// </summary>
     public Range CurrentRange { get; private set; }
 
-    /// <summary>Why <see cref="MoveNext"/> or <see cref="Skip"/> gave up; none at the proper end.</summary>
+    /// <summary>
+    /// Gets the error that stopped <see cref="MoveNext"/> or <see cref="Skip"/>, or <c>None</c> at the regular end of the
+    /// batch.
+    /// </summary>
     public MessageBatchError Error { get; private set; }
 
-    /// <summary>Reads and checks the header and the topic.</summary>
+    /// <summary>Tries to read and validate the batch header and topic.</summary>
     public static bool TryOpen(ReadOnlySpan<byte> body, out MessageBatchReader reader, out MessageBatchError error)
     {
         reader = default;
@@ -93,7 +98,8 @@ public ref struct MessageBatchReader
     }
 
     /// <summary>
-    /// Goes to the next message and parses it. False at the end, or at an error which is then in <see cref="Error"/>.
+    /// Advances to the next message and parses it. Returns false at the end, or on an error, which is reported in
+    /// <see cref="Error"/>.
     /// </summary>
     public bool MoveNext()
     {
@@ -113,12 +119,13 @@ public ref struct MessageBatchReader
     }
 
     /// <summary>
-    /// Goes to the next message without looking into it: <see cref="CurrentRange"/> is set, <see cref="Current"/> is not.
+    /// Advances to the next message without parsing it. Sets <see cref="CurrentRange"/> but not <see cref="Current"/>.
     /// </summary>
     public bool Skip() => TakeMessage(out _);
 
     /// <summary>
-    /// For <c>foreach</c>, over a copy: <see cref="Error"/> of this one stays as it is, so use it on batches known to be whole.
+    /// Returns a copy for use with <c>foreach</c>. <see cref="Error"/> of this reader is not updated, so use it only on batches
+    /// known to be valid.
     /// </summary>
     public readonly MessageBatchReader GetEnumerator() => this;
 
@@ -278,8 +285,8 @@ internal ref struct FieldCursor(ReadOnlySpan<byte> source)
 }
 
 /// <summary>
-/// Goes through the headers of a message in place, in the order in which they were sent. Names are UTF-8; so are values, but for those
-/// of a message that takes any bytes.
+/// Enumerates the headers of a message in order, without copying. Names are UTF-8, and so are values unless the message allows
+/// binary fields.
 /// </summary>
 public ref struct MessageHeaderReader
 {
@@ -294,19 +301,19 @@ public ref struct MessageHeaderReader
         Remaining = count;
     }
 
-    /// <summary>How many headers are still to come.</summary>
+    /// <summary>Gets the number of remaining headers.</summary>
     public int Remaining { get; private set; }
 
-    /// <summary>The name of the header that <see cref="MoveNext"/> went to.</summary>
+    /// <summary>Gets the name of the header that <see cref="MoveNext"/> advanced to.</summary>
     public ReadOnlySpan<byte> Name { get; private set; }
 
-    /// <summary>The value of the header that <see cref="MoveNext"/> went to.</summary>
+    /// <summary>Gets the value of the header that <see cref="MoveNext"/> advanced to.</summary>
     public ReadOnlySpan<byte> Value { get; private set; }
 
-    /// <summary>Whether that value is null, and not just empty.</summary>
+    /// <summary>Gets a value indicating whether the current value is null rather than empty.</summary>
     public bool IsNull { get; private set; }
 
-    /// <summary>Whether that value is text.</summary>
+    /// <summary>Gets a value indicating whether the current value is text.</summary>
     public readonly bool IsText => !_isWide || (!IsNull && Utf8.IsValid(Value));
 
     internal readonly MessageBatchError Error => _cursor.Error;
@@ -314,7 +321,7 @@ public ref struct MessageHeaderReader
     /// <summary>What follows the headers that were read.</summary>
     internal readonly ReadOnlySpan<byte> Rest => _cursor.Rest;
 
-    /// <summary>Goes to the next header; false when there is none.</summary>
+    /// <summary>Advances to the next header. Returns false if there is none.</summary>
     public bool MoveNext()
     {
         if (Remaining == 0 || Error != MessageBatchError.None)
@@ -338,7 +345,7 @@ public ref struct MessageHeaderReader
         return Error == MessageBatchError.None;
     }
 
-    /// <summary>A copy of the headers that are still to come, in their order.</summary>
+    /// <summary>Copies the remaining headers to an array, in order.</summary>
     public readonly MessageHeader[] ToArray()
     {
         var headers = new MessageHeader[Remaining];

@@ -2,23 +2,23 @@ using System.Buffers.Binary;
 
 namespace Wiber.Client.Messages;
 
-/// <summary>The full check of a batch that comes from outside: structure, limits, UTF-8 and control characters.</summary>
+/// <summary>Fully validates an untrusted batch: structure, limits, UTF-8 and control characters.</summary>
 public static class MessageBatchValidator
 {
     /// <summary>
-    /// True if every message of the batch may be stored; if not, <paramref name="problem"/> says what is wrong and in which
+    /// Determines whether every message in the batch is valid. If not, <paramref name="problem"/> identifies the error and the
     /// message.
     /// </summary>
     public static bool TryValidate(ReadOnlySpan<byte> body, out MessageBatchProblem problem) =>
         TryValidate(body, out problem, out _);
 
     /// <summary>
-    /// True if every message of the batch may be stored; if not, <paramref name="problem"/> says what is wrong and in which
+    /// Determines whether every message in the batch is valid. If not, <paramref name="problem"/> identifies the error and the
     /// message.
     /// </summary>
     /// <param name="body">The batch.</param>
-    /// <param name="problem">What is wrong with it.</param>
-    /// <param name="payloadBytesMax">Bytes of its largest payload, for who has a limit of his own.</param>
+    /// <param name="problem">The error, if any.</param>
+    /// <param name="payloadBytesMax">The size of the largest payload, for callers that enforce their own limit.</param>
     public static bool TryValidate(ReadOnlySpan<byte> body, out MessageBatchProblem problem, out int payloadBytesMax)
     {
         payloadBytesMax = 0;
@@ -54,15 +54,15 @@ public static class MessageBatchValidator
             : MessageRules.CheckText(message);
 }
 
-/// <summary>Takes messages out of an encoded batch without moving the others to another position.</summary>
+/// <summary>Removes messages from an encoded batch without changing the positions of the others.</summary>
 public static class MessageBatchEraser
 {
     /// <summary>
-    /// Copies a batch; of each message that is not to be kept only an empty one, without fields and payload, stays.
+    /// Copies a batch, replacing each message that is not kept with an empty one that has no fields or payload.
     /// </summary>
-    /// <param name="batch">A whole batch.</param>
-    /// <param name="isKept">Whether the message at a position stays as it is.</param>
-    /// <exception cref="ArgumentException">The batch is not encoded as it must be.</exception>
+    /// <param name="batch">A complete batch.</param>
+    /// <param name="isKept">A function that determines whether the message at a position is kept.</param>
+    /// <exception cref="ArgumentException">The batch is malformed.</exception>
     public static ReadOnlyMemory<byte> Copy(ReadOnlySpan<byte> batch, Func<int, bool> isKept)
     {
         ArgumentNullException.ThrowIfNull(isKept);
@@ -93,12 +93,12 @@ public static class MessageBatchEraser
         return copy.AsMemory(0, bytes);
     }
 
-    /// <summary>Copies one message into a batch of its own, of the same topic and partition and of no producer.</summary>
-    /// <param name="batch">A whole batch.</param>
-    /// <param name="message">Where the bytes of the message, without their length, lie in it.</param>
-    /// <param name="allocate">Gives a buffer of so many bytes for the copy.</param>
-    /// <returns>Where the bytes of the message begin in the copy.</returns>
-    /// <exception cref="ArgumentException">The batch is not encoded as it must be.</exception>
+    /// <summary>Copies one message into a new batch with the same topic and partition and no producer.</summary>
+    /// <param name="batch">A complete batch.</param>
+    /// <param name="message">The range of the message in the batch, excluding its length prefix.</param>
+    /// <param name="allocate">A function that returns a buffer of the requested size for the copy.</param>
+    /// <returns>The index at which the message starts in the copy.</returns>
+    /// <exception cref="ArgumentException">The batch is malformed.</exception>
     public static int CopyOne(ReadOnlySpan<byte> batch, Range message, Func<int, Memory<byte>> allocate)
     {
         ArgumentNullException.ThrowIfNull(allocate);

@@ -3,8 +3,8 @@ using System.Buffers.Binary;
 namespace Wiber.Client.Messages;
 
 /// <summary>
-/// Encodes a batch of messages for one topic partition. The buffer belongs to the writer and is used again for the next batch,
-/// unless <see cref="Detach"/> gives it away; a message costs no allocation beyond it. Not for use by several threads at once.
+/// Encodes a batch of messages for one partition. The writer reuses its buffer for the next batch unless <see cref="Detach"/>
+/// is called, and makes no other allocations per message. This type is not thread-safe.
 /// </summary>
 public sealed class MessageBatchWriter
 {
@@ -15,10 +15,11 @@ public sealed class MessageBatchWriter
     private byte[] _buffer = [];
     private int _end;
 
+    /// <summary>Initializes a new instance of the batch writer.</summary>
     /// <param name="headroomBytes">
-    /// Bytes to leave free in front of the body, so that who stores the batch need not copy it.
+    /// The number of bytes to reserve before the body, so that a header can be prepended without copying.
     /// </param>
-    /// <param name="capacityBytes">Body bytes to make room for at first; the buffer grows as needed.</param>
+    /// <param name="capacityBytes">The initial body capacity. The buffer grows as needed.</param>
     public MessageBatchWriter(int headroomBytes = 0, int capacityBytes = CapacityBytesMin)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(headroomBytes);
@@ -27,29 +28,33 @@ public sealed class MessageBatchWriter
         _capacityBytes = Math.Max(capacityBytes, CapacityBytesMin);
     }
 
-    /// <summary>Messages in the batch.</summary>
+    /// <summary>Gets the number of messages in the batch.</summary>
     public int Count { get; private set; }
 
-    /// <summary>1, or 2 if it has what only such a batch can hold; 0 before a batch was begun.</summary>
+    /// <summary>Gets the format version: 1, 2 if the contents require it, or 0 before a batch is started.</summary>
     public int Version => _end == 0 ? 0 : _buffer[_headroomBytes];
 
-    /// <summary>Bytes of the encoded batch, without headroom.</summary>
+    /// <summary>Gets the size of the encoded batch, excluding headroom.</summary>
     public int BodyBytes => _end == 0 ? 0 : _end - _headroomBytes;
 
-    /// <summary>The encoded batch, whole once it holds a message. Valid until the writer is used again.</summary>
+    /// <summary>
+    /// Gets the encoded batch, which is complete once it contains a message. The memory is valid until the writer is used
+    /// again.
+    /// </summary>
     public ReadOnlyMemory<byte> Body => _buffer.AsMemory(_end == 0 ? 0 : _headroomBytes, BodyBytes);
 
     /// <summary>
-    /// The batch with its <see cref="BatchFrame"/> header in front, in the headroom and without a copy. Valid until the writer is
-    /// used again.
+    /// Writes the <see cref="BatchFrame"/> header into the headroom and returns the framed batch without copying. The memory is
+    /// valid until the writer is used again.
     /// </summary>
-    /// <exception cref="InvalidOperationException">There is too little headroom, or the batch holds no message.</exception>
+    /// <exception cref="InvalidOperationException">The headroom is too small, or the batch is empty.</exception>
     public ReadOnlyMemory<byte> Frame()
     {
         if (Count == 0 || _headroomBytes < BatchFrame.HeaderBytes)
         {
             throw new InvalidOperationException(
-                $"a frame needs a message and {BatchFrame.HeaderBytes} bytes of headroom, not {Count} and {_headroomBytes}");
+                $"a frame requires at least one message and {BatchFrame.HeaderBytes} bytes of headroom, but the batch has "
+                    + $"{Count} messages and {_headroomBytes} bytes");
         }
 
         Memory<byte> framed = _buffer.AsMemory(_headroomBytes - BatchFrame.HeaderBytes, BatchFrame.HeaderBytes + BodyBytes);
@@ -57,16 +62,18 @@ public sealed class MessageBatchWriter
         return framed;
     }
 
-    /// <summary>Starts a batch and forgets the one before.</summary>
-    /// <param name="topic">Where the messages go.</param>
-    /// <param name="partition">From 0.</param>
-    /// <param name="producerId">Who numbers its batches; 0 for nobody.</param>
-    /// <param name="sequence">The producer's number of this batch. A retry carries the same one and the same messages.</param>
-    /// <param name="chosenOutOf">
-    /// If a leader chose the partition, and not the client: how many partitions it knew the topic to have. 0 if not. Then the
-    /// producer and its sequence name a request of the whole topic, of which this batch is a part.
+    /// <summary>Starts a new batch and discards the previous one.</summary>
+    /// <param name="topic">The topic.</param>
+    /// <param name="partition">The zero-based partition.</param>
+    /// <param name="producerId">The producer ID, or 0 for none.</param>
+    /// <param name="sequence">
+    /// The producer's sequence number for this batch. A retry must have the same number and messages.
     /// </param>
-    /// <exception cref="ArgumentException">The topic's name is not valid; the message says why.</exception>
+    /// <param name="chosenOutOf">
+    /// The topic's partition count if the leader chose the partition, or 0 if the client did. If nonzero, the producer ID and
+    /// sequence number identify a topic-wide request that this batch is part of.
+    /// </param>
+    /// <exception cref="ArgumentException">The topic name is invalid. The message states the reason.</exception>
     public void Begin(string topic, int partition = 0, ulong producerId = 0, ulong sequence = 0, int chosenOutOf = 0)
     {
         byte flags = chosenOutOf > 0 ? MessageBatchFormat.ChosenByLeader : (byte)0;
@@ -74,13 +81,13 @@ public sealed class MessageBatchWriter
     }
 
     /// <summary>
-    /// Starts a batch of a producer that numbers its messages one by one, and forgets the one before. For clusters of which every node
-    /// knows such batches.
+    /// Starts a new batch with per-message sequence numbers and discards the previous one. Every node of the cluster must
+    /// support this format.
     /// </summary>
-    /// <param name="topic">Where the messages go.</param>
-    /// <param name="partition">From 0.</param>
-    /// <param name="numbers">The producer, and its number of the first message.</param>
-    /// <exception cref="ArgumentException">The topic's name is not valid; the message says why.</exception>
+    /// <param name="topic">The topic.</param>
+    /// <param name="partition">The zero-based partition.</param>
+    /// <param name="numbers">The producer and the sequence number of the first message.</param>
+    /// <exception cref="ArgumentException">The topic name is invalid. The message states the reason.</exception>
     public void Begin(string topic, int partition, RecordNumbers numbers)
     {
         const byte Numbered = MessageBatchFormat.NumberedByRecord;
@@ -132,16 +139,16 @@ public sealed class MessageBatchWriter
     }
 
     /// <summary>
-    /// Adds a message. If it breaks a limit or does not fit into the batch any more, the batch stays as it was and <paramref
-    /// name="error"/> says why: <see cref="MessageBatchError.TooManyMessages"/> and <see cref="MessageBatchError.BatchTooLarge"/>
-    /// mean that this batch is full.
+    /// Tries to add a message. If it exceeds a limit or does not fit, the batch is unchanged and <paramref name="error"/> has
+    /// the reason. <see cref="MessageBatchError.TooManyMessages"/> and <see cref="MessageBatchError.BatchTooLarge"/> mean that
+    /// the batch is full.
     /// </summary>
-    /// <exception cref="InvalidOperationException">No batch was begun.</exception>
+    /// <exception cref="InvalidOperationException">No batch has been started.</exception>
     public bool TryAdd(in MessageContent message, out MessageBatchError error)
     {
         if (_end == 0)
         {
-            throw new InvalidOperationException("begin a batch before adding messages to it");
+            throw new InvalidOperationException("call Begin before adding messages");
         }
 
         int messageBytes;
@@ -184,16 +191,16 @@ public sealed class MessageBatchWriter
     }
 
     /// <summary>
-    /// Gives the buffer away: headroom, body, and zeros up to a multiple of <paramref name="alignmentBytes"/> of the whole. The
-    /// writer goes on with a new one.
+    /// Transfers ownership of the buffer to the caller: the headroom and body, padded with zeros to a multiple of
+    /// <paramref name="alignmentBytes"/>. The writer continues with a new buffer.
     /// </summary>
-    /// <exception cref="InvalidOperationException">The batch holds no message.</exception>
+    /// <exception cref="InvalidOperationException">The batch is empty.</exception>
     public Memory<byte> Detach(int alignmentBytes = 1)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(alignmentBytes, 1);
         if (Count == 0)
         {
-            throw new InvalidOperationException("a batch needs a message before it can be sent");
+            throw new InvalidOperationException("cannot detach an empty batch; add a message first");
         }
 
         int wholeBytes = (_end + alignmentBytes - 1) / alignmentBytes * alignmentBytes;

@@ -5,39 +5,38 @@ using System.Text.Unicode;
 
 namespace Wiber.Client.Messages;
 
-/// <summary>A header of a message. A name may occur more than once; order is kept.</summary>
-/// <param name="Name">One line of text, 1 to 128 bytes in UTF-8; up to 1,024 in messages of any bytes.</param>
-/// <param name="Value">At most 4,096 bytes in UTF-8; up to 64 KiB in messages of any bytes. Empty for one that is no
-/// text.</param>
+/// <summary>Represents a message header. Names can repeat, and order is preserved.</summary>
+/// <param name="Name">A single line of text of 1 to 128 UTF-8 bytes, or up to 1,024 in messages that allow binary fields.</param>
+/// <param name="Value">
+/// The text value, at most 4,096 UTF-8 bytes, or 64 KiB in messages that allow binary fields. It is empty for a binary value.
+/// </param>
 [JsonConverter(typeof(MessageHeaderConverter))]
 public readonly record struct MessageHeader(string Name, string Value)
 {
-    /// <summary>A header whose value is any bytes, or null; for messages with <see cref="MessageContent.TakesBytes"/>.</summary>
+    /// <summary>
+    /// Creates a header with a binary or null value, for messages with <see cref="MessageContent.TakesBytes"/>.
+    /// </summary>
     public static MessageHeader OfBytes(string name, ReadOnlyMemory<byte>? value) =>
         new(name, "") { Bytes = value, IsNull = value is null };
 
-    /// <summary>
-    /// A header whose value is an array of any bytes, or null; for messages with <see cref="MessageContent.TakesBytes"/>.
-    /// </summary>
+    /// <summary>Creates a header from a byte array or null, for messages with <see cref="MessageContent.TakesBytes"/>.</summary>
     public static MessageHeader OfBytes(string name, byte[]? value) =>
         OfBytes(name, value is null ? default(ReadOnlyMemory<byte>?) : new ReadOnlyMemory<byte>(value));
 
-    /// <summary>The value, if it is not <see cref="Value"/>.</summary>
+    /// <summary>Gets the binary value, if the header has one instead of <see cref="Value"/>.</summary>
     public ReadOnlyMemory<byte>? Bytes { get; private init; }
 
-    /// <summary>The value is null, and not just empty.</summary>
+    /// <summary>Gets a value indicating whether the value is null rather than empty.</summary>
     public bool IsNull { get; private init; }
 
     internal MessageField ValueField => IsNull ? default : Bytes is { } bytes ? bytes.Span : Value;
 
-    /// <summary>The value as text, also where it was given as bytes; null if it is null or no text.</summary>
+    /// <summary>Returns the value as text, even if it was specified as bytes, or null if it is null or not valid UTF-8.</summary>
     public string? FindText() => Bytes is { } bytes
         ? Utf8.IsValid(bytes.Span) ? Encoding.UTF8.GetString(bytes.Span) : null
         : IsNull ? null : Value;
 
-    /// <summary>
-    /// What can be said of headers by a name and a text for each: of a name that repeats, the last value that is text.
-    /// </summary>
+    /// <summary>Converts headers to a dictionary of text values. For a repeated name, the last text value is used.</summary>
     public static IReadOnlyDictionary<string, string> ToTexts(IEnumerable<MessageHeader> headers)
     {
         ArgumentNullException.ThrowIfNull(headers);
@@ -66,18 +65,18 @@ internal static class GivenBytes
 }
 
 /// <summary>
-/// Headers as the API has them in <c>headerList</c>: <c>{"name", "value"}</c>, or <c>{"name", "valueBase64"}</c> for bytes that
-/// are no text; a value that is null is null.
+/// Converts headers to and from the API's <c>headerList</c> format: <c>{"name", "value"}</c>, or <c>{"name", "valueBase64"}</c>
+/// for binary values. A null value is JSON null.
 /// </summary>
 public sealed class MessageHeaderConverter : JsonConverter<MessageHeader>
 {
-    /// <exception cref="JsonException">It is none; the message says why.</exception>
+    /// <exception cref="JsonException">The JSON is not a valid header. The message states the reason.</exception>
     /// <inheritdoc/>
     public override MessageHeader Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options)
     {
         if (reader.TokenType != JsonTokenType.StartObject)
         {
-            throw new JsonException("a header is an object such as {\"name\": \"a\", \"value\": \"x\"}");
+            throw new JsonException("a header must be an object such as {\"name\": \"a\", \"value\": \"x\"}");
         }
 
         string? name = null;
@@ -90,7 +89,7 @@ public sealed class MessageHeaderConverter : JsonConverter<MessageHeader>
             {
                 value = value is null
                     ? ReadValue(ref reader, field)
-                    : throw new JsonException("a header has one value: \"value\" or \"valueBase64\"");
+                    : throw new JsonException("a header must have only one \"value\" or \"valueBase64\"");
             }
             else if (field == "name" && reader.TokenType == JsonTokenType.String)
             {
@@ -102,7 +101,7 @@ public sealed class MessageHeaderConverter : JsonConverter<MessageHeader>
             }
         }
 
-        return name is null ? throw new JsonException("a header has no \"name\", or one that is no string")
+        return name is null ? throw new JsonException("a header must have a \"name\" that is a string")
             : value is { } found ? found with { Name = name }
             : throw new JsonException($"header \"{name}\" has neither \"value\" nor \"valueBase64\"");
     }
@@ -134,7 +133,7 @@ public sealed class MessageHeaderConverter : JsonConverter<MessageHeader>
 
         if (reader.TokenType != JsonTokenType.String)
         {
-            throw new JsonException($"the \"{field}\" of a header is a string or null");
+            throw new JsonException($"the \"{field}\" of a header must be a string or null");
         }
 
         return field == "value" ? new MessageHeader("", reader.GetString()!)

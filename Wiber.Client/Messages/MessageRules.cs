@@ -122,12 +122,13 @@ internal static class MessageRules
 }
 
 /// <summary>
-/// The rule for topic names: safe in a URL, in a log line and, but for the colon of <c>dm:a:b</c>, as a file name.
+/// Validates topic names. A valid name is safe in a URL and a log line and, except for the colons in names such as
+/// <c>dm:a:b</c>, as a file name.
 /// </summary>
 public static class TopicName
 {
-    /// <summary>The rule, for who breaks it.</summary>
-    public const string Rule = "a topic name has 1 to 249 characters out of A-Z a-z 0-9 . _ : - and is neither '.' nor '..'";
+    /// <summary>The naming rule, for use in error messages.</summary>
+    public const string Rule = "a topic name must be 1 to 249 characters from A-Z a-z 0-9 . _ : - and must not be '.' or '..'";
 
     private const int ShownCharsMax = 64;
 
@@ -137,9 +138,7 @@ public static class TopicName
     private static readonly SearchValues<byte> AllowedBytes =
         SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._:-"u8);
 
-    /// <summary>
-    /// Tells whether a topic may have this name; if not, <paramref name="problem"/> is a sentence that says why.
-    /// </summary>
+    /// <summary>Determines whether a topic name is valid. If not, <paramref name="problem"/> describes the error.</summary>
     public static bool TryValidate(string name, out string problem)
     {
         ArgumentNullException.ThrowIfNull(name);
@@ -164,7 +163,7 @@ public static class TopicName
 
         if (name is "." or "..")
         {
-            problem = $"the topic name '{name}' is a path; {Rule}";
+            problem = $"the topic name '{name}' is reserved; {Rule}";
             return false;
         }
 
@@ -172,7 +171,7 @@ public static class TopicName
         return true;
     }
 
-    /// <summary>The same rule for a name in its encoded form.</summary>
+    /// <summary>Determines whether an encoded topic name is valid.</summary>
     public static bool IsValid(ReadOnlySpan<byte> name) =>
         name.Length is > 0 and <= MessageBatchLimits.TopicCharsMax
         && name.IndexOfAnyExcept(AllowedBytes) < 0

@@ -5,10 +5,12 @@ using System.Text.Unicode;
 namespace Wiber.Client.Messages;
 
 /// <summary>
-/// A message read in place: every property is a slice of the encoded bytes, nothing is copied. Text is UTF-8; a field that is not
-/// there is empty and its flag is missing in <see cref="Fields"/>.
+/// Provides a zero-copy view of an encoded message: every property is a slice of its bytes. Text is UTF-8. An absent field is
+/// empty, and its flag is not set in <see cref="Fields"/>.
 /// </summary>
-/// <remarks>It holds where its fields begin and not the fields: who reads millions of messages copies one for each.</remarks>
+/// <remarks>
+/// The view stores field offsets rather than spans, which keeps it cheap to copy when reading millions of messages.
+/// </remarks>
 public readonly ref struct MessageView
 {
     private readonly ReadOnlySpan<byte> _encoded;
@@ -69,21 +71,27 @@ public readonly ref struct MessageView
         }
     }
 
-    /// <summary>Which optional fields the message has.</summary>
+    /// <summary>Gets the optional fields that are present.</summary>
     public MessageFields Fields { get; }
 
     /// <summary>
-    /// Whether the key and the values of headers may be any bytes, and longer than text; if not, they are UTF-8.
+    /// Gets a value indicating whether the key and header values can be binary and use the wide limits. If false, they are
+    /// UTF-8.
     /// </summary>
     public bool IsWide { get; }
 
-    /// <summary>Whether the payload is null, and not just empty. Kafka's programs tell the two apart.</summary>
+    /// <summary>
+    /// Gets a value indicating whether the payload is null rather than empty. Kafka clients distinguish the two.
+    /// </summary>
     public bool IsPayloadNull { get; }
 
-    /// <summary>Whether the key is one line of text, as it always is unless <see cref="IsWide"/>.</summary>
+    /// <summary>
+    /// Gets a value indicating whether the key is a single line of text, which is always true unless <see cref="IsWide"/> is
+    /// set.
+    /// </summary>
     public bool IsKeyText => !IsWide || MessageRules.CheckLine(Key) == MessageBatchError.None;
 
-    /// <summary>The id that the sender chose, 1 to 256 bytes.</summary>
+    /// <summary>Gets the ID that the sender assigned, 1 to 256 bytes.</summary>
     public ReadOnlySpan<byte> Id => Read(MessageFields.Id, _idAt);
 
     public ReadOnlySpan<byte> Key => Read(MessageFields.Key, _keyAt);
@@ -94,7 +102,7 @@ public readonly ref struct MessageView
 
     public ReadOnlySpan<byte> ContentType => Read(MessageFields.ContentType, _contentTypeAt);
 
-    /// <summary>The sender's clock, microseconds since 1970, if it was given.</summary>
+    /// <summary>Gets the sender's timestamp in microseconds since the Unix epoch, or null.</summary>
     public long? ClientTimestampUs
     {
         get
@@ -104,7 +112,7 @@ public readonly ref struct MessageView
         }
     }
 
-    /// <summary>What the sender knows of its clock, if it was given; only with <see cref="ClientTimestampUs"/>.</summary>
+    /// <summary>Gets the sender's clock offset, or null. It is present only with <see cref="ClientTimestampUs"/>.</summary>
     public ClientClock? ClientClock
     {
         get
@@ -116,8 +124,8 @@ public readonly ref struct MessageView
     }
 
     /// <summary>
-    /// The sender's time as the cluster's clock would have shown it, microseconds since 1970; if the sender gave no offset, its
-    /// own time.
+    /// Gets the sender's timestamp converted to cluster time, in microseconds since the Unix epoch. Without a clock offset, it
+    /// is unchanged.
     /// </summary>
     public long? CorrectedTimestampUs => ClientTimestampUs + (ClientClock?.OffsetUs ?? 0);
 
@@ -128,8 +136,8 @@ public readonly ref struct MessageView
     public bool Has(MessageFields field) => (Fields & field) != 0;
 
     /// <summary>
-    /// Reads a message from its bytes without the length in front, and checks every length in it. Whether its text is valid is
-    /// for <see cref="MessageBatchValidator"/>.
+    /// Tries to parse a message without its length prefix, and checks all lengths. Use <see cref="MessageBatchValidator"/> to
+    /// validate its text.
     /// </summary>
     public static bool TryParse(ReadOnlySpan<byte> encoded, out MessageView message, out MessageBatchError error)
     {
@@ -196,7 +204,7 @@ public readonly ref struct MessageView
 }
 
 /// <summary>
-/// A message to be added to a batch. Only the payload is always there; it may be empty. Limits are in
+/// Represents a message to add to a batch. Only the payload is required, and it can be empty. See
 /// <see cref="MessageBatchLimits"/>.
 /// </summary>
 public readonly ref struct MessageContent
@@ -211,10 +219,10 @@ public readonly ref struct MessageContent
 
     public MessageField ContentType { get; init; }
 
-    /// <summary>The sender's clock, microseconds since 1970.</summary>
+    /// <summary>Gets the sender's timestamp in microseconds since the Unix epoch.</summary>
     public long? ClientTimestampUs { get; init; }
 
-    /// <summary>What the sender knows of its clock; only with <see cref="ClientTimestampUs"/>.</summary>
+    /// <summary>Gets the sender's clock offset. It requires <see cref="ClientTimestampUs"/>.</summary>
     public ClientClock? ClientClock { get; init; }
 
     public ReadOnlySpan<MessageHeader> Headers { get; init; }
@@ -222,15 +230,15 @@ public readonly ref struct MessageContent
     public MessageField Payload { get; init; }
 
     /// <summary>
-    /// The key and the values of headers may be any bytes, longer than text and null, and a payload that is not given is null and not
-    /// empty. For clusters of which every node knows such messages.
+    /// Gets a value indicating whether the key and header values can be binary or null and use the wide limits, and an absent
+    /// payload is null rather than empty. Every node of the cluster must support such messages.
     /// </summary>
     public bool TakesBytes { get; init; }
 }
 
 /// <summary>
-/// The value of a message's field or payload on its way into a batch: text, which is encoded as UTF-8 straight into the batch, or
-/// bytes, which are taken as they are. The default value, or null, is a field that is not there.
+/// Represents a field or payload to write into a batch: either text, which is encoded as UTF-8 directly into the batch, or raw
+/// bytes. The default value, or null, is an absent field.
 /// </summary>
 public readonly ref struct MessageField
 {
@@ -250,7 +258,7 @@ public readonly ref struct MessageField
         IsPresent = true;
     }
 
-    /// <summary>Whether there is a value; it may be empty.</summary>
+    /// <summary>Gets a value indicating whether the field has a value, which can be empty.</summary>
     public bool IsPresent { get; }
 
     public static implicit operator MessageField(string? text) => text is null ? default : new MessageField(text.AsSpan());
@@ -267,7 +275,7 @@ public readonly ref struct MessageField
     /// <summary>The value, if it was given as bytes; empty for text.</summary>
     internal ReadOnlySpan<byte> Bytes => _bytes;
 
-    /// <summary>Bytes of the value in UTF-8.</summary>
+    /// <summary>Returns the size of the value in bytes, as UTF-8 if it is text.</summary>
     public int MeasureBytes() => IsText ? Encoding.UTF8.GetByteCount(_text) : _bytes.Length;
 
     /// <summary>Writes exactly <see cref="MeasureBytes"/> bytes. False if the text has half a surrogate pair.</summary>
@@ -283,36 +291,36 @@ public readonly ref struct MessageField
     }
 }
 
-/// <summary>
-/// The optional parts of a message, as the flags byte in front of each encoded message. They are encoded in this order.
-/// </summary>
+/// <summary>Specifies the optional fields of a message, as stored in its flags byte. Fields are encoded in this order.</summary>
 [Flags]
 public enum MessageFields : byte
 {
     None = 0,
 
-    /// <summary>The id that the sender chose; a second message with it in the same topic is a duplicate.</summary>
+    /// <summary>The ID that the sender assigned. A second message with this ID in the same topic is a duplicate.</summary>
     Id = 1,
 
-    /// <summary>What messages that belong together share.</summary>
+    /// <summary>The key that related messages share.</summary>
     Key = 2,
 
-    /// <summary>Who sent the message.</summary>
+    /// <summary>The sender.</summary>
     Sender = 4,
 
-    /// <summary>Whom the message is for.</summary>
+    /// <summary>The recipient.</summary>
     Recipient = 8,
 
     /// <summary>The media type of the payload.</summary>
     ContentType = 16,
 
-    /// <summary>The sender's own clock, microseconds since 1970.</summary>
+    /// <summary>The sender's timestamp, in microseconds since the Unix epoch.</summary>
     ClientTimestamp = 32,
 
-    /// <summary>Names and values.</summary>
+    /// <summary>The headers.</summary>
     Headers = 64,
 
-    /// <summary>What the sender knows of its clock, see <see cref="Messages.ClientClock"/>; only with its timestamp, and
-    /// encoded directly behind it.</summary>
+    /// <summary>
+    /// The sender's clock offset; see <see cref="Messages.ClientClock"/>. It requires the timestamp, and is encoded directly
+    /// after it.
+    /// </summary>
     ClientClock = 128,
 }

@@ -2,17 +2,17 @@ using System.Buffers.Binary;
 
 namespace Wiber.Client.Messages;
 
-/// <summary>Puts a batch into the partition that a node chose for it, where the client left that to the node.</summary>
+/// <summary>Records in a batch the partition that a node chose on the client's behalf.</summary>
 public static class PartitionChoice
 {
-    /// <summary>How many bytes longer the batch becomes.</summary>
+    /// <summary>The number of bytes by which the batch grows.</summary>
     public const int AddedBytes = MessageBatchFormat.PartitionCountBytes;
 
-    /// <summary>Copies a batch and says in the copy where it goes.</summary>
-    /// <param name="batch">A whole batch with a partition of the client's choice, which counts no more.</param>
-    /// <param name="target">As long as the batch and <see cref="AddedBytes"/>.</param>
-    /// <param name="partition">The partition.</param>
-    /// <param name="partitions">Out of how many it was chosen.</param>
+    /// <summary>Copies a batch and sets the chosen partition in the copy.</summary>
+    /// <param name="batch">A complete batch with a client-specified partition, which is replaced.</param>
+    /// <param name="target">The destination, <see cref="AddedBytes"/> longer than the batch.</param>
+    /// <param name="partition">The chosen partition.</param>
+    /// <param name="partitions">The partition count from which it was chosen.</param>
     public static void Write(ReadOnlySpan<byte> batch, Span<byte> target, int partition, int partitions)
     {
         int headBytes = MessageBatchFormat.HeaderBytes

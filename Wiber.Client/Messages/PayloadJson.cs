@@ -7,14 +7,14 @@ using Wiber.Client.Api;
 namespace Wiber.Client.Messages;
 
 /// <summary>
-/// A payload as the API has it in JSON: text as text, JSON as JSON, and what is neither, whatever it calls itself, as base64. A null
-/// payload is an empty one with a mark beside it.
+/// Writes a payload in the API's JSON representation: text as a string, JSON as is, and anything else as base64, regardless of
+/// its content type. A null payload is written as empty, with a flag.
 /// </summary>
 public static class PayloadJson
 {
     /// <summary>
-    /// Payloads are other people's text: leave letters readable, escape only what JSON must. Answers are JSON, never put into a
-    /// page as they are.
+    /// Gets writer options that escape only what JSON requires, so that text stays readable. Responses are JSON and are never
+    /// embedded in HTML unescaped.
     /// </summary>
     public static JsonWriterOptions Options { get; } = new()
     {
@@ -22,7 +22,7 @@ public static class PayloadJson
         SkipValidation = true,
     };
 
-    /// <summary>Writes <c>payload</c>, and <c>encoding</c> and <c>payloadIsNull</c> where they are needed.</summary>
+    /// <summary>Writes <c>payload</c>, and <c>encoding</c> and <c>payloadIsNull</c> if needed.</summary>
     public static void Write(Utf8JsonWriter json, in MessageView message)
     {
         ArgumentNullException.ThrowIfNull(json);

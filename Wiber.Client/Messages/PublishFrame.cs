@@ -6,46 +6,45 @@ using Wiber.Client.Api;
 namespace Wiber.Client.Messages;
 
 /// <summary>
-/// Publishing single messages over one connection, the next ones sent before the first are answered: what follows an HTTP/1.1
-/// request for <see cref="Path"/> that was upgraded to <see cref="Protocol"/>. Little-endian, each with a u32 of its remaining bytes
-/// in front:
+/// Encodes the pipelined protocol for publishing single messages, which follows an HTTP/1.1 request for <see cref="Path"/> that
+/// is upgraded to <see cref="Protocol"/>. Each frame is little-endian and starts with its remaining length as a u32:
 /// <code>
 /// request   4 u32 number     8 u8 acks (0 the topic's, 1 quorum, 2 leader, 3 none)    9 u8 1 if the client chose the partition
 ///          10 u16 milliseconds to wait for a leader   12 u32 CRC-32C of the batch   16 batch of one message (MessageBatchReader)
-/// answer    4 u32 number     8 u16 status, as HTTP has it  10 u16 seconds after which to come back, 0 for any time
-///  stored: 12 u32 partition  16 i64 offset, -1 if it is not known yet   24 i64 timestamp in microseconds, the same   32 u8 1 if it was
-///          there before   33 id in UTF-8
+/// response  4 u32 number     8 u16 HTTP status             10 u16 seconds before a retry, 0 for none
+///  stored: 12 u32 partition  16 i64 offset, -1 if it is not known yet   24 i64 timestamp in microseconds, or -1
+///          32 u8 1 for a duplicate   33 id in UTF-8
 ///  else:   12 problem details in JSON
 /// </code>
-/// Numbers are the client's and come back with the answers, which have an order of their own.
+/// The client chooses the request numbers. Responses carry them back and can arrive in any order.
 /// </summary>
 public static class PublishFrame
 {
-    /// <summary>Where the request goes that begins the connection.</summary>
+    /// <summary>The path of the upgrade request.</summary>
     public const string Path = "/v1/publish";
 
-    /// <summary>What it is upgraded to.</summary>
+    /// <summary>The name of the protocol to upgrade to.</summary>
     public const string Protocol = "wiber-publish";
 
-    /// <summary>Bytes in front of a frame: how many follow.</summary>
+    /// <summary>The size of the length prefix of a frame.</summary>
     public const int LengthBytes = sizeof(uint);
 
-    /// <summary>Bytes of a request in front of its batch.</summary>
+    /// <summary>The size of the request header that precedes the batch.</summary>
     public const int RequestHeaderBytes = 16;
 
-    /// <summary>Bytes of an answer that all have.</summary>
+    /// <summary>The size of the header common to all responses.</summary>
     public const int AnswerHeaderBytes = 12;
 
-    /// <summary>The largest request: a batch of one message.</summary>
+    /// <summary>The maximum size of a request, which holds a batch of one message.</summary>
     public const int RequestBytesMax = RequestHeaderBytes + (2 * MessageBatchLimits.PayloadBytesMax);
 
     private const int StoredHeaderBytes = 33;
     private const long Unknown = -1;
 
-    /// <summary>Writes what stands in front of a batch.</summary>
-    /// <param name="target">At least <see cref="RequestHeaderBytes"/>.</param>
+    /// <summary>Writes a request header.</summary>
+    /// <param name="target">The destination, at least <see cref="RequestHeaderBytes"/> long.</param>
     /// <param name="request">The request.</param>
-    /// <param name="batch">Its batch.</param>
+    /// <param name="batch">The batch that follows the header.</param>
     public static void WriteRequestHeader(Span<byte> target, in PublishFrameRequest request, ReadOnlySpan<byte> batch)
     {
         BinaryPrimitives.WriteInt32LittleEndian(target, RequestHeaderBytes - LengthBytes + batch.Length);
@@ -56,7 +55,7 @@ public static class PublishFrame
         BinaryPrimitives.WriteUInt32LittleEndian(target[12..], Crc32C.Compute(batch));
     }
 
-    /// <summary>Reads a whole request, without its length; false if it is none.</summary>
+    /// <summary>Tries to parse a complete request, excluding its length prefix. Returns false if it is invalid.</summary>
     public static bool TryReadRequest(ReadOnlySpan<byte> frame, out PublishFrameRequest request, out ReadOnlySpan<byte> batch)
     {
         request = default;
@@ -75,12 +74,12 @@ public static class PublishFrame
         return Crc32C.Compute(batch) == BinaryPrimitives.ReadUInt32LittleEndian(frame[8..]);
     }
 
-    /// <summary>Writes the answer to a message that is stored, or taken with weaker acks.</summary>
-    /// <param name="target">Where to write it.</param>
-    /// <param name="number">Whose answer it is.</param>
-    /// <param name="status">200, or 202 if it was only taken.</param>
-    /// <param name="place">Where it is.</param>
-    /// <param name="id">Its id in UTF-8; empty if it is not known yet.</param>
+    /// <summary>Writes the response for a message that was stored, or accepted under a weaker acknowledgement level.</summary>
+    /// <param name="target">The destination.</param>
+    /// <param name="number">The request number.</param>
+    /// <param name="status">200, or 202 if the message was only accepted.</param>
+    /// <param name="place">The position of the message.</param>
+    /// <param name="id">The UTF-8 message ID, or empty if it is not known yet.</param>
     public static void WriteStored(
         IBufferWriter<byte> target, uint number, int status, in PublishFramePlace place, ReadOnlySpan<byte> id)
     {
@@ -95,11 +94,11 @@ public static class PublishFrame
         target.Advance(bytes);
     }
 
-    /// <summary>Writes why a message is not stored.</summary>
-    /// <param name="target">Where to write it.</param>
-    /// <param name="number">Whose answer it is.</param>
-    /// <param name="status">The status that HTTP has for it.</param>
-    /// <param name="retryAfterSeconds">When to come back; null for any time.</param>
+    /// <summary>Writes an error response.</summary>
+    /// <param name="target">The destination.</param>
+    /// <param name="number">The request number.</param>
+    /// <param name="status">The HTTP status code.</param>
+    /// <param name="retryAfterSeconds">The delay before a retry, or null for none.</param>
     /// <param name="problem">The problem details.</param>
     public static void WriteProblem(
         IBufferWriter<byte> target, uint number, int status, int? retryAfterSeconds, ReadOnlySpan<byte> problem)
@@ -111,22 +110,22 @@ public static class PublishFrame
         target.Advance(bytes);
     }
 
-    /// <summary>Reads the part of an answer that all have, without its length.</summary>
-    /// <exception cref="InvalidDataException">It is none.</exception>
+    /// <summary>Parses the common header of a response, excluding its length prefix.</summary>
+    /// <exception cref="InvalidDataException">The frame is too short.</exception>
     public static PublishFrameAnswer ReadAnswer(ReadOnlySpan<byte> frame) => frame.Length >= AnswerHeaderBytes - LengthBytes
         ? new PublishFrameAnswer(
             BinaryPrimitives.ReadUInt32LittleEndian(frame),
             BinaryPrimitives.ReadUInt16LittleEndian(frame[4..]),
             BinaryPrimitives.ReadUInt16LittleEndian(frame[6..]))
-        : throw new InvalidDataException("an answer is too short");
+        : throw new InvalidDataException($"the publish response is truncated: its frame has only {frame.Length} bytes");
 
-    /// <summary>Reads the rest of an answer with a status of success.</summary>
-    /// <exception cref="InvalidDataException">It is none.</exception>
+    /// <summary>Parses the rest of a successful response.</summary>
+    /// <exception cref="InvalidDataException">The frame is too short.</exception>
     public static PublishFramePlace ReadStored(ReadOnlySpan<byte> frame, out string? id)
     {
         if (frame.Length < StoredHeaderBytes - LengthBytes)
         {
-            throw new InvalidDataException("an answer is too short");
+            throw new InvalidDataException($"the publish response is truncated: its frame has only {frame.Length} bytes");
         }
 
         long offset = BinaryPrimitives.ReadInt64LittleEndian(frame[12..]);
@@ -149,22 +148,24 @@ public static class PublishFrame
     }
 }
 
-/// <summary>A message to publish, as a <see cref="PublishFrame"/> has it in front of the batch.</summary>
-/// <param name="Number">The client's number, which comes back with the answer.</param>
-/// <param name="Acks">When it counts as acknowledged; null for what the topic says.</param>
-/// <param name="HasPartition">Whether the batch's partition is the client's choice; else the node chooses.</param>
+/// <summary>Represents the request header of a <see cref="PublishFrame"/>.</summary>
+/// <param name="Number">The request number, which the response carries back.</param>
+/// <param name="Acks">The acknowledgement level, or null to use the topic's setting.</param>
+/// <param name="HasPartition">Whether the client chose the batch's partition. If false, the node chooses.</param>
 /// <param name="LeaderWaitMs">How long a node without a leader may wait for one.</param>
 public readonly record struct PublishFrameRequest(uint Number, Acks? Acks, bool HasPartition, int LeaderWaitMs);
 
-/// <summary>The part of an answer that all have.</summary>
-/// <param name="Number">Whose answer it is.</param>
-/// <param name="Status">As HTTP has it.</param>
-/// <param name="RetryAfterSeconds">When to come back; 0 for any time.</param>
+/// <summary>Represents the header common to all responses.</summary>
+/// <param name="Number">The request number.</param>
+/// <param name="Status">The HTTP status code.</param>
+/// <param name="RetryAfterSeconds">The delay before a retry, or 0 for none.</param>
 public readonly record struct PublishFrameAnswer(uint Number, int Status, int RetryAfterSeconds);
 
-/// <summary>Where a message is.</summary>
-/// <param name="Partition">Its partition.</param>
-/// <param name="Offset">Its place there; null if that is not known yet.</param>
-/// <param name="TimestampUs">When the leader took it, in microseconds since 1970; null if that is not known.</param>
-/// <param name="IsDuplicate">Whether it was there before.</param>
+/// <summary>Represents the position of a published message.</summary>
+/// <param name="Partition">The partition.</param>
+/// <param name="Offset">The offset, or null if it is not known yet.</param>
+/// <param name="TimestampUs">
+/// The time at which the leader accepted the message, in microseconds since the Unix epoch, or null if it is unknown.
+/// </param>
+/// <param name="IsDuplicate">Whether the message already existed.</param>
 public readonly record struct PublishFramePlace(int Partition, long? Offset, long? TimestampUs, bool IsDuplicate);

@@ -4,9 +4,9 @@ using System.Globalization;
 namespace Wiber.Client.Messages;
 
 /// <summary>
-/// A stored message with its place, as a node gives it to readers that ask for <see cref="MediaType"/> in place of JSON: cheaper to write
-/// and to read, because nothing of the message is decoded. The answer is a byte <see cref="Mark"/>, a u32 of bytes, so many bytes with the
-/// JSON document that the answer would else be, without messages, and behind it the messages, each in a frame. Little-endian:
+/// Represents a stored message and its position in a response of type <see cref="MediaType"/>, which is cheaper than JSON
+/// because messages are not decoded. The response consists of the <see cref="Mark"/> byte, a u32 length, the JSON response of
+/// that length without its messages, and one frame per message. The frame layout is little-endian:
 /// <code>
 ///  0 u32 bytes of the message   4 u32 partition       8 i64 offset
 /// 16 i64 timestampUs           24 u64 hybrid time    32 u64 term
@@ -16,53 +16,53 @@ namespace Wiber.Client.Messages;
 /// </summary>
 public readonly ref struct StoredMessageFrame
 {
-    /// <summary>What a reader accepts that knows this form.</summary>
+    /// <summary>The <c>Accept</c> value of a reader that supports this format.</summary>
     public const string MediaType = "application/vnd.wiber.messages";
 
-    /// <summary>The first byte of an answer; no JSON begins with it.</summary>
+    /// <summary>The first byte of a response, which cannot start a JSON document.</summary>
     public const byte Mark = 1;
 
-    /// <summary>Bytes in front of the JSON document: the mark and its length.</summary>
+    /// <summary>The size of the mark and length that precede the JSON document.</summary>
     public const int MarkBytes = 1 + sizeof(int);
 
-    /// <summary>Bytes in front of each message.</summary>
+    /// <summary>The size of the header that precedes each message.</summary>
     public const int HeaderBytes = 54;
 
     private const int HybridCountBits = 12;
 
-    /// <summary>Bytes of the encoded message.</summary>
+    /// <summary>Gets the size of the encoded message.</summary>
     public required int MessageBytes { get; init; }
 
-    /// <summary>The partition, from 0.</summary>
+    /// <summary>Gets the zero-based partition.</summary>
     public required int Partition { get; init; }
 
-    /// <summary>The place within the partition.</summary>
+    /// <summary>Gets the offset within the partition.</summary>
     public required long Offset { get; init; }
 
-    /// <summary>The leader's time when it took the message, microseconds since 1970.</summary>
+    /// <summary>Gets the time at which the leader accepted the message, in microseconds since the Unix epoch.</summary>
     public required long TimestampUs { get; init; }
 
-    /// <summary>The hybrid logical clock of the message.</summary>
+    /// <summary>Gets the hybrid logical clock value of the message.</summary>
     public required ulong HybridTime { get; init; }
 
-    /// <summary>The term of the leader that took the message.</summary>
+    /// <summary>Gets the term of the leader that accepted the message.</summary>
     public required ulong Term { get; init; }
 
-    /// <summary>The entry of the log that holds it.</summary>
+    /// <summary>Gets the index of the log entry that contains the message.</summary>
     public required ulong LogIndex { get; init; }
 
-    /// <summary>Its position in that entry.</summary>
+    /// <summary>Gets the position of the message in that entry.</summary>
     public required int Position { get; init; }
 
-    /// <summary>How far the leader's clock may have been off, encoded.</summary>
+    /// <summary>Gets the encoded error bound of the leader's clock.</summary>
     public required ushort ClockBound { get; init; }
 
-    /// <summary>A hybrid time as "microseconds.count": as text it sorts like the time itself.</summary>
+    /// <summary>Formats a hybrid logical clock value as "microseconds.count", which sorts in time order.</summary>
     public static string ToText(ulong hybridTime) => string.Create(
         CultureInfo.InvariantCulture, $"{hybridTime >> HybridCountBits}.{hybridTime & ((1UL << HybridCountBits) - 1):D4}");
 
-    /// <summary>Reads a frame's header.</summary>
-    /// <param name="source">At least <see cref="HeaderBytes"/>.</param>
+    /// <summary>Reads a frame header.</summary>
+    /// <param name="source">The source, at least <see cref="HeaderBytes"/> long.</param>
     public static StoredMessageFrame Read(ReadOnlySpan<byte> source) => new()
     {
         MessageBytes = BinaryPrimitives.ReadInt32LittleEndian(source),
@@ -76,8 +76,8 @@ public readonly ref struct StoredMessageFrame
         ClockBound = BinaryPrimitives.ReadUInt16LittleEndian(source[52..]),
     };
 
-    /// <summary>Writes the frame's header.</summary>
-    /// <param name="target">At least <see cref="HeaderBytes"/>.</param>
+    /// <summary>Writes the frame header.</summary>
+    /// <param name="target">The destination, at least <see cref="HeaderBytes"/> long.</param>
     public void Write(Span<byte> target)
     {
         BinaryPrimitives.WriteInt32LittleEndian(target, MessageBytes);

@@ -5,14 +5,14 @@ using System.Text.Unicode;
 namespace Wiber.Client.Messages;
 
 /// <summary>
-/// A batch as programs read it that know version 1 only. A null payload is an empty one there. A key or a header that is no text, or is too
-/// long, is left out.
+/// Converts batches for readers that support only version 1. A null payload becomes empty, and binary or oversized keys and
+/// headers are omitted.
 /// </summary>
 public static class TextBatch
 {
-    /// <summary>Copies a batch of version 2. Every message keeps its position.</summary>
-    /// <param name="batch">A whole batch.</param>
-    /// <exception cref="ArgumentException">The batch is not encoded as it must be.</exception>
+    /// <summary>Copies a version 2 batch as version 1, preserving the position of every message.</summary>
+    /// <param name="batch">A complete batch.</param>
+    /// <exception cref="ArgumentException">The batch is malformed.</exception>
     public static ReadOnlyMemory<byte> Copy(ReadOnlySpan<byte> batch)
     {
         bool isWhole = MessageBatchReader.TryOpen(batch, out MessageBatchReader reader, out MessageBatchError error);

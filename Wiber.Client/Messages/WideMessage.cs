@@ -70,34 +70,34 @@ internal static class WideMessage
 }
 
 /// <summary>
-/// How a producer of Kafka numbers what it sends: one number for each message, counted for each partition from 0, and after the highest
-/// comes 0 again.
+/// Represents the sequence numbers of a Kafka producer: one per message, counted per partition from 0 and wrapping around to 0.
 /// </summary>
-/// <param name="ProducerId">Who numbers; no two producers have the same.</param>
-/// <param name="Epoch">Grows when a producer begins anew under its id.</param>
-/// <param name="First">The number of the batch's first message.</param>
+/// <param name="ProducerId">The unique producer ID.</param>
+/// <param name="Epoch">The producer epoch, which increases when a producer restarts under the same ID.</param>
+/// <param name="First">The sequence number of the first message in the batch.</param>
 public readonly record struct RecordNumbers(long ProducerId, short Epoch, int First)
 {
     private const int EpochShift = 32;
     private const int TopicShift = 48;
 
     /// <summary>
-    /// Which topic of that name the numbers are for, from <see cref="MarkOf"/>; 0 for whichever has it. A topic that was made again
-    /// while the batch was on its way must not take it: what the producer sent before it may have gone to the old one.
+    /// Gets the topic incarnation that the numbers belong to, from <see cref="MarkOf"/>, or 0 for any. A topic recreated while
+    /// the batch was in flight must reject it, because the producer's earlier batches might have gone to the old topic.
     /// </summary>
     public ushort TopicMark { get; init; }
 
     /// <summary>
-    /// The producer wants no answer any more for the numbers from this one up to <see cref="First"/>. Where they are not stored, they were in
-    /// the topic that had the name before. Null if the batch follows the one before it, or nothing is known of that.
+    /// Gets the first of the sequence numbers before <see cref="First"/> for which the producer no longer expects a response.
+    /// Any that are not stored went to an earlier topic with the same name. The value is null if the batch directly follows the
+    /// previous one, or if that is unknown.
     /// </summary>
     public int? SettledFrom { get; init; }
 
     /// <summary>As a batch's header holds it.</summary>
     internal ulong Sequence => ((ulong)TopicMark << TopicShift) | ((ulong)(ushort)Epoch << EpochShift) | (uint)First;
 
-    /// <summary>Tells topics apart that had the same name one after the other.</summary>
-    /// <param name="topicNumber">The number that the cluster gave the topic.</param>
+    /// <summary>Returns a value that distinguishes successive topics with the same name.</summary>
+    /// <param name="topicNumber">The number that the cluster assigned to the topic.</param>
     public static ushort MarkOf(int topicNumber) => (ushort)((topicNumber % ushort.MaxValue) + 1);
 
     internal static RecordNumbers Of(ulong producerId, ulong sequence, int? settledFrom) =>

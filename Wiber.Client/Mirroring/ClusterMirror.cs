@@ -4,8 +4,8 @@ using Wiber.Client.Api.Groups;
 namespace Wiber.Client.Mirroring;
 
 /// <summary>
-/// Copies topics from one cluster to another while both are in use: partitions, keys, headers, times, and where consumer groups are. Either of
-/// them may be a Kafka cluster.
+/// Mirrors topics from one live cluster to another, preserving partitions, keys, headers, timestamps and consumer group
+/// offsets. Either side can be a Kafka cluster.
 /// </summary>
 public sealed class ClusterMirror
 {
@@ -23,20 +23,20 @@ public sealed class ClusterMirror
     private ClusterMirror(MirrorSide source, MirrorSide target, IReadOnlyList<MirroredPartition> partitions, Action<string> report)
     {
         (_source, _target, Partitions, _report) = (source, target, partitions, report);
-        _groupCalls = new PatientCalls("what lets groups go on", report);
+        _groupCalls = new PatientCalls("group offset translation", report);
     }
 
-    /// <summary>What is copied, and how far that is.</summary>
+    /// <summary>Gets the mirrored partitions and their progress.</summary>
     public IReadOnlyList<MirroredPartition> Partitions { get; }
 
-    /// <summary>Makes the topics that the target does not have, and finds out how far an earlier mirror came.</summary>
-    /// <param name="source">Where the messages are.</param>
-    /// <param name="target">Where they go.</param>
-    /// <param name="topics">The topics; none for all.</param>
-    /// <param name="report">Told, in sentences for people, what takes longer; null for nobody.</param>
-    /// <param name="cancellationToken">Gives up.</param>
+    /// <summary>Creates the topics that are missing on the target, and determines where an earlier run stopped.</summary>
+    /// <param name="source">The source cluster.</param>
+    /// <param name="target">The target cluster.</param>
+    /// <param name="topics">The topics to mirror, or an empty list for all.</param>
+    /// <param name="report">A callback that receives human-readable messages about delays, or null.</param>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
     /// <exception cref="WiberApiException">
-    /// A topic is not there, the target has it with fewer partitions, or a cluster does not answer.
+    /// A topic does not exist, has fewer partitions on the target, or a cluster does not respond.
     /// </exception>
     public static async Task<ClusterMirror> PrepareAsync(
         MirrorSide source,
@@ -52,7 +52,7 @@ public sealed class ClusterMirror
         IReadOnlyList<TopicDescription> all = await source.Client.GetTopicsAsync(cancellationToken).ConfigureAwait(false);
         if (topics.FirstOrDefault(name => !all.Any(each => each.Topic == name)) is { } missing)
         {
-            throw new WiberApiException(WiberErrorCodes.UnknownTopic, null, $"the source has no topic \"{missing}\"");
+            throw new WiberApiException(WiberErrorCodes.UnknownTopic, null, $"the source cluster has no topic \"{missing}\"");
         }
 
         // What waits for its time goes to its topic by itself, and is copied from there.
@@ -72,22 +72,23 @@ public sealed class ClusterMirror
         return mirror;
     }
 
-    /// <summary>Copies up to the ends of the source.</summary>
-    /// <exception cref="WiberApiException">A message cannot be stored at the target; or a cluster refuses.</exception>
+    /// <summary>Copies messages up to the current end of the source.</summary>
+    /// <exception cref="WiberApiException">A message cannot be stored on the target, or a cluster rejected a request.</exception>
     public Task CopyAsync(CancellationToken cancellationToken = default) =>
         ForEachAsync((partition, token) => partition.CopyAsync(isFollowing: false, token), cancellationToken);
 
-    /// <summary>Copies what there is and what comes, until it is cancelled.</summary>
-    /// <exception cref="WiberApiException">A message cannot be stored at the target; or a cluster refuses.</exception>
-    /// <exception cref="OperationCanceledException">It was cancelled.</exception>
+    /// <summary>Copies existing and new messages until canceled.</summary>
+    /// <exception cref="WiberApiException">A message cannot be stored on the target, or a cluster rejected a request.</exception>
+    /// <exception cref="OperationCanceledException">The operation was canceled.</exception>
     public Task FollowAsync(CancellationToken cancellationToken = default) =>
         ForEachAsync((partition, token) => partition.CopyAsync(isFollowing: true, token), cancellationToken, atOnce: Partitions.Count);
 
     /// <summary>
-    /// Lets the groups of the source go on at the target where they are. Of a group that has consumers at the target, nothing is changed.
+    /// Translates the committed offsets of the source's groups and commits them on the target. Groups with active consumers on
+    /// the target are skipped.
     /// </summary>
-    /// <returns>The groups whose places were set.</returns>
-    /// <exception cref="WiberApiException">A cluster refuses.</exception>
+    /// <returns>The groups whose offsets were committed.</returns>
+    /// <exception cref="WiberApiException">A cluster rejected a request.</exception>
     public async Task<IReadOnlyList<string>> CopyGroupsAsync(CancellationToken cancellationToken = default)
     {
         var moved = new List<string>();
@@ -123,8 +124,8 @@ public sealed class ClusterMirror
         return moved;
     }
 
-    /// <summary>Reads everything that was copied from both clusters, and compares it message by message.</summary>
-    /// <exception cref="WiberApiException">A cluster does not answer, or refuses.</exception>
+    /// <summary>Reads all mirrored messages from both clusters and compares them one by one.</summary>
+    /// <exception cref="WiberApiException">A cluster did not respond or rejected a request.</exception>
     public async Task<IReadOnlyList<MirrorCheck>> CheckAsync(CancellationToken cancellationToken = default)
     {
         var checks = new MirrorCheck[Partitions.Count];
@@ -147,7 +148,8 @@ public sealed class ClusterMirror
                 throw new WiberApiException(
                     "topic_exists",
                     null,
-                    $"topic \"{topic.Topic}\" has {topic.Partitions.Count} partitions, and {there.Partitions.Count} at the target: add some there");
+                    $"topic \"{topic.Topic}\" has {topic.Partitions.Count} partitions on the source but only "
+                        + $"{there.Partitions.Count} on the target; add partitions on the target");
             }
         }
         catch (WiberApiException error) when (error.Code == WiberErrorCodes.UnknownTopic)
@@ -192,7 +194,7 @@ public sealed class ClusterMirror
         {
             if (_active.Add(group))
             {
-                _report($"group {group} has consumers at the target, and goes on there as they do");
+                _report($"group {group} has active consumers on the target, so its offsets are not copied");
             }
 
             return false;

@@ -5,36 +5,41 @@ using Wiber.Client.Api;
 
 namespace Wiber.Client.Mirroring;
 
-/// <summary>What comparing a partition with its copy brought. What one of the clusters does not keep any more is not compared.</summary>
+/// <summary>
+/// Represents the result of comparing a partition with its mirror. Messages that either cluster no longer retains are not
+/// compared.
+/// </summary>
 public sealed record MirrorCheck
 {
     private const int PageMessages = 5_000;
 
-    /// <summary>The topic.</summary>
+    /// <summary>Gets the topic.</summary>
     public required string Topic { get; init; }
 
-    /// <summary>The partition.</summary>
+    /// <summary>Gets the partition.</summary>
     public required int Partition { get; init; }
 
-    /// <summary>Messages that both have.</summary>
+    /// <summary>Gets the number of messages present on both sides.</summary>
     public long Count { get; private set; }
 
-    /// <summary>Those of them that are not the same: key, payload, headers or time.</summary>
+    /// <summary>Gets the number of those messages that differ in key, payload, headers or timestamp.</summary>
     public long DifferentCount { get; private set; }
 
-    /// <summary>Messages that the target does not have.</summary>
+    /// <summary>Gets the number of messages missing from the target.</summary>
     public long MissingCount { get; private set; }
 
-    /// <summary>Copies that are there twice, or behind later ones.</summary>
+    /// <summary>Gets the number of copies that are duplicated or out of order.</summary>
     public long RepeatedCount { get; private set; }
 
-    /// <summary>SHA-256 over what both have, in hexadecimal digits: the same for the same messages.</summary>
+    /// <summary>
+    /// Gets the hexadecimal SHA-256 hash of the messages present on both sides. Identical messages produce the same hash.
+    /// </summary>
     public string Hash { get; private set; } = "";
 
-    /// <summary>The offset at the source of the first message that is wrong; null if none is.</summary>
+    /// <summary>Gets the source offset of the first mismatch, or null if there is none.</summary>
     public long? FirstFault { get; private set; }
 
-    /// <summary>Whether all that was copied is there once, in order and the same.</summary>
+    /// <summary>Gets a value indicating whether every mirrored message is present exactly once, in order and unchanged.</summary>
     public bool IsRight => FirstFault is null;
 
     internal static async Task<MirrorCheck> RunAsync(

@@ -7,8 +7,8 @@ using Wiber.Client.Api;
 namespace Wiber.Client.Mirroring;
 
 /// <summary>
-/// Copies a partition, one batch behind the other. Where it is, the last copy at the target says: so it goes on after any failure, and nothing
-/// is lost or doubled.
+/// Mirrors one partition, batch by batch. Progress is derived from the last copy on the target, so mirroring resumes after any
+/// failure without loss or duplicates.
 /// </summary>
 public sealed class MirroredPartition
 {
@@ -45,22 +45,22 @@ public sealed class MirroredPartition
         _producer = BinaryPrimitives.ReadUInt64LittleEndian(name) | 1;
     }
 
-    /// <summary>The topic.</summary>
+    /// <summary>Gets the topic.</summary>
     public string Topic { get; }
 
-    /// <summary>The partition.</summary>
+    /// <summary>Gets the partition.</summary>
     public int Partition { get; }
 
-    /// <summary>Everything before this offset of the source is at the target.</summary>
+    /// <summary>Gets the next source offset to copy. All earlier messages are on the target.</summary>
     public long Next { get; private set; }
 
-    /// <summary>Where the source ends, as far as it is known.</summary>
+    /// <summary>Gets the last known end offset of the source.</summary>
     public long End { get; private set; }
 
-    /// <summary>Messages that were copied.</summary>
+    /// <summary>Gets the number of messages copied.</summary>
     public long CopiedCount { get; private set; }
 
-    /// <summary>Messages whose ids the target had already, so that it did not store them again.</summary>
+    /// <summary>Gets the number of messages that the target deduplicated by ID.</summary>
     public long KnownCount { get; private set; }
 
     /// <summary>For what is asked of this partition, at either side.</summary>
@@ -248,7 +248,7 @@ public sealed class MirroredPartition
     }
 
     private string DescribeRefusal(Message first, string reason) =>
-        $"{Topic}[{Partition}] from offset {first.Offset} on cannot be copied: {reason}";
+        $"cannot copy {Topic}[{Partition}] from offset {first.Offset}: {reason}";
 
     /// <summary>Whether the Kafka cluster has said what it will, and nothing of the batch is on its way any more.</summary>
     private static bool IsDecided(WiberApiException error) =>
@@ -262,7 +262,7 @@ public sealed class MirroredPartition
 /// <param name="Target">Its offset at the target.</param>
 internal sealed record LastCopy(long Source, long Target);
 
-/// <summary>One of the two clusters of a mirror.</summary>
-/// <param name="Client">Speaks to it.</param>
-/// <param name="IsKafka">Whether it is a Kafka cluster, see <see cref="Kafka.KafkaBridge"/>.</param>
+/// <summary>Represents the source or target cluster of a mirror.</summary>
+/// <param name="Client">The client of the cluster.</param>
+/// <param name="IsKafka">Whether it is a Kafka cluster; see <see cref="Kafka.KafkaBridge"/>.</param>
 public sealed record MirrorSide(WiberClient Client, bool IsKafka);

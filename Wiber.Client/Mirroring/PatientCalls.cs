@@ -24,7 +24,7 @@ internal sealed class PatientCalls(string who, Action<string> report)
                 if (told != error.Code)
                 {
                     told = error.Code;
-                    report($"{who} waits: {error.Detail}");
+                    report($"{who} is waiting to retry: {error.Detail}");
                 }
             }
 

@@ -5,8 +5,8 @@ using Wiber.Client.Configuration;
 namespace Wiber.Client.Processes;
 
 /// <summary>
-/// Finds ports that nothing uses, for clusters that must not get in anyone's way. They lie outside the ranges from which systems
-/// take the ports of outgoing connections, so that none of those takes the port of a node that is down for a moment.
+/// Finds unused ports for clusters that must not conflict with other programs. The ports are outside the ephemeral port range,
+/// so an outgoing connection cannot take the port of a node that is briefly down.
 /// </summary>
 public static class FreePorts
 {
@@ -18,10 +18,10 @@ public static class FreePorts
     private static readonly HashSet<int> Given = [];
 
     /// <summary>
-    /// Picks different free loopback ports, none that this process has picked before as long as there are others. Nothing keeps
-    /// them free: use them soon.
+    /// Picks distinct free loopback ports, avoiding ports that this process picked before if possible. The ports are not
+    /// reserved, so bind them promptly.
     /// </summary>
-    /// <exception cref="SocketException">The system has not that many free ports.</exception>
+    /// <exception cref="SocketException">Not enough ports are free.</exception>
     public static int[] Pick(int count)
     {
         // All are held until the last is picked, or two calls at the same time might find the same ones.
@@ -81,11 +81,11 @@ public static class FreePorts
     }
 
     /// <summary>
-    /// Chooses the ports of a cluster.toml to begin with: 9101 and those behind it if they and the peers' are free, else the next
-    /// in a row that are. Nodes that run from the file's folder already keep theirs.
+    /// Chooses consecutive client ports for a new cluster.toml, starting at 9101 if those ports and their peer ports are free,
+    /// and otherwise at the next free range. Nodes already running from the file's directory keep their ports.
     /// </summary>
-    /// <param name="configPath">The file that is to be written.</param>
-    /// <param name="nodeCount">How many nodes it is for.</param>
+    /// <param name="configPath">The path of the file to write.</param>
+    /// <param name="nodeCount">The number of nodes.</param>
     /// <returns>The port of n1, for <see cref="ClusterConfigTemplate.Write(int, int)"/>.</returns>
     public static int ChooseFirst(string configPath, int nodeCount) =>
         FindRunning(configPath, nodeCount) is var (node, url)
@@ -93,12 +93,12 @@ public static class FreePorts
             : FindRow(ClusterConfigTemplate.FirstPort, nodeCount);
 
     /// <summary>
-    /// Chooses those for Kafka clients in the same way: 9092 and those behind it, or the next that are free and no other port of
-    /// the nodes.
+    /// Chooses consecutive Kafka ports for a new cluster.toml, starting at 9092 or at the next free range that does not overlap
+    /// the nodes' other ports.
     /// </summary>
-    /// <param name="configPath">The file that is to be written.</param>
-    /// <param name="nodeCount">How many nodes it is for.</param>
-    /// <param name="firstPort">What <see cref="ChooseFirst"/> said.</param>
+    /// <param name="configPath">The path of the file to write.</param>
+    /// <param name="nodeCount">The number of nodes.</param>
+    /// <param name="firstPort">The result of <see cref="ChooseFirst"/>.</param>
     public static int ChooseFirstForKafka(string configPath, int nodeCount, int firstPort)
     {
         if (FindRunning(configPath, nodeCount) is var (node, _) && FindKafkaPort(configPath, node) is { } port)
@@ -161,7 +161,7 @@ public static class FreePorts
         }
     }
 
-    /// <summary>Nodes <c>n1</c>, <c>n2</c>, ... on free loopback ports, their peer ports given explicitly.</summary>
+    /// <summary>Creates the nodes <c>n1</c>, <c>n2</c> and so on with free loopback client and peer ports.</summary>
     public static NodeConfig[] PickNodes(int count)
     {
         int[] ports = Pick(count * 2);

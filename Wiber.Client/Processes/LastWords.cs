@@ -4,15 +4,17 @@ using Wiber.Client.Logs;
 
 namespace Wiber.Client.Processes;
 
-/// <summary>Why a node ended, as its files tell.</summary>
+/// <summary>Determines from a node's log files why it exited.</summary>
 public static class LastWords
 {
     private const int LinesMax = 50;
     private const int CrashCharsMax = 4 * 1024;
     private const string CriticalMark = " CRT ";
 
-    /// <summary>What a node logged as critical in the end, else what the runtime said when it broke down, else where to look.</summary>
-    /// <param name="dataDirectory">The node's, with its id in the end.</param>
+    /// <summary>
+    /// Returns the node's last critical log message, or else the runtime's crash output, or else the path of the log.
+    /// </summary>
+    /// <param name="dataDirectory">The node's own data directory, whose name is the node ID.</param>
     public static string Of(string dataDirectory)
     {
         try
@@ -31,10 +33,10 @@ public static class LastWords
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {
-            return $"its log cannot be read: {error.Message}";
+            return $"cannot read the node's log: {error.Message}";
         }
 
-        return $"its log does not say why: {NodeFiles.ConsoleLog(dataDirectory)}";
+        return $"no reason was logged; see {NodeFiles.ConsoleLog(dataDirectory)}";
     }
 
     private static string ReadCrash(string path)

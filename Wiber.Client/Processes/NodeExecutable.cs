@@ -4,10 +4,13 @@ using Wiber.Client.Security;
 
 namespace Wiber.Client.Processes;
 
-/// <summary>Finds the daemon: where WIBER_NODE points, else near the running program, else where the console is installed.</summary>
+/// <summary>
+/// Locates the node executable: at the path in WIBER_NODE, otherwise near the running program, otherwise next to the installed
+/// CLI.
+/// </summary>
 public static class NodeExecutable
 {
-    /// <summary>Environment variable that names the daemon's executable.</summary>
+    /// <summary>The environment variable that specifies the path of the node executable.</summary>
     public const string PathVariable = "WIBER_NODE";
 
     /// <summary>
@@ -18,17 +21,17 @@ public static class NodeExecutable
 
     private static readonly ProgramFile Daemon = new("wiber-node", "Wiber.Node");
 
-    /// <summary>Finds the daemon's executable.</summary>
-    /// <returns>Its absolute path.</returns>
-    /// <exception cref="FileNotFoundException">It is in none of the places.</exception>
+    /// <summary>Locates the node executable.</summary>
+    /// <returns>The absolute path.</returns>
+    /// <exception cref="FileNotFoundException">The executable was not found in any location.</exception>
     public static string Locate() => Locate(
         Environment.GetEnvironmentVariable(PathVariable), ProgramFile.FindRunning(), ConsoleExecutable.InstallDirectories);
 
     /// <summary>
-    /// How the daemon is started: by itself, or by <c>dotnet</c> if it is the portable one. What unpacked it may have lost its right to
-    /// be executed; its owner gets that again.
+    /// Creates the start information for the node executable, which runs directly or, for the portable build, through
+    /// <c>dotnet</c>. Restores the execute permission if unpacking dropped it.
     /// </summary>
-    /// <param name="path">What <see cref="Locate()"/> answered. Further arguments go behind those that are there.</param>
+    /// <param name="path">The result of <see cref="Locate()"/>. Append further arguments after the existing ones.</param>
     public static ProcessStartInfo StartOf(string path)
     {
         ProcessStartInfo start = ProgramFile.StartOf(path);
@@ -41,11 +44,13 @@ public static class NodeExecutable
         return start;
     }
 
-    /// <summary>Copies the daemon, with all that it needs, for a service: no update of its source touches that.</summary>
-    /// <param name="path">What <see cref="Locate()"/> answered.</param>
-    /// <param name="folder">Where the copy will be; what is there is replaced.</param>
-    /// <exception cref="IOException">It cannot be written.</exception>
-    /// <exception cref="UnauthorizedAccessException">The folder is closed to this user.</exception>
+    /// <summary>
+    /// Copies the node executable and its dependencies for a service, so that updating the original does not affect it.
+    /// </summary>
+    /// <param name="path">The result of <see cref="Locate()"/>.</param>
+    /// <param name="folder">The destination directory. Its contents are replaced.</param>
+    /// <exception cref="IOException">The copy cannot be written.</exception>
+    /// <exception cref="UnauthorizedAccessException">The caller lacks permission to write to the directory.</exception>
     public static void CopyTo(string path, string folder)
     {
         ArgumentNullException.ThrowIfNull(folder);
@@ -66,7 +71,8 @@ public static class NodeExecutable
     }
 
     /// <summary>
-    /// For the daemon itself: if it runs from a copy that its starter made, that stays until the answer is disposed of.
+    /// Called by the node process. If it runs from a copy made by its launcher, keeps that copy from being deleted until the
+    /// result is disposed.
     /// </summary>
     public static IDisposable? HoldOwnFiles() => ProgramCopy.HoldOwn();
 
@@ -78,18 +84,19 @@ public static class NodeExecutable
             return File.Exists(environmentPath)
                 ? Path.GetFullPath(environmentPath)
                 : throw new FileNotFoundException(
-                    $"{PathVariable} names {environmentPath}, which does not exist", environmentPath);
+                    $"{PathVariable} is set to {environmentPath}, which does not exist", environmentPath);
         }
 
         return Daemon.Find(programDirectories) ?? Daemon.FindBeside(ConsoleExecutable.FindIn(installDirectories))
             ?? throw new FileNotFoundException(
-                $"the daemon {Daemon.FileName} was not found in or near {string.Join(" or ", programDirectories)}, nor with a console "
-                + $"`wiber` on the PATH; install that (dotnet tool install --global Wiber), or set {PathVariable} to the daemon's path",
+                $"the node executable {Daemon.FileName} was not found in or near {string.Join(" or ", programDirectories)}, or "
+                    + "next to a `wiber` CLI on the PATH; install the CLI (dotnet tool install --global Wiber), or set "
+                    + $"{PathVariable} to the path of the executable",
                 Daemon.FileName);
     }
 }
 
-/// <summary>Finds the console <c>wiber</c>: near the running program, else on the path.</summary>
+/// <summary>Locates the <c>wiber</c> CLI: near the running program, otherwise on the PATH.</summary>
 public static class ConsoleExecutable
 {
     private static readonly ProgramFile Console = new("wiber", "Wiber.Tui");
@@ -101,12 +108,13 @@ public static class ConsoleExecutable
         Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".dotnet", "tools"),
     ];
 
-    /// <summary>How the console is started; arguments go behind those that are there.</summary>
-    /// <exception cref="FileNotFoundException">It is in none of the places.</exception>
+    /// <summary>Creates the start information for the CLI. Append further arguments after the existing ones.</summary>
+    /// <exception cref="FileNotFoundException">The CLI was not found in any location.</exception>
     public static ProcessStartInfo CreateStart() => ProgramFile.StartOf(
         Console.Find(ProgramFile.FindRunning())
         ?? FindIn(InstallDirectories)
-        ?? throw new FileNotFoundException($"the console {Console.FileName} was not found beside the module or on the PATH", Console.FileName));
+        ?? throw new FileNotFoundException($"the CLI {Console.FileName} was not found next to the module or on the PATH; install "
+            + "it with: dotnet tool install --global Wiber", Console.FileName));
 
     /// <summary>The first console in these folders; null if there is none.</summary>
     internal static string? FindIn(IEnumerable<string> directories) =>

@@ -4,16 +4,18 @@ using Wiber.Client.Files;
 
 namespace Wiber.Client.Processes;
 
-/// <summary>The files in a node's data directory that others than the node know of.</summary>
+/// <summary>Provides the paths of the files in a node's data directory that other programs use.</summary>
 public static class NodeFiles
 {
-    /// <summary>Path of the pid file, see <see cref="NodePidFile"/>.</summary>
+    /// <summary>Returns the path of the pid file. See <see cref="NodePidFile"/>.</summary>
     public static string PidFile(string dataDirectory) => Path.Combine(dataDirectory, "node.pid");
 
-    /// <summary>Path of the lock file, see <see cref="NodeLock"/>.</summary>
+    /// <summary>Returns the path of the lock file. See <see cref="NodeLock"/>.</summary>
     public static string LockFile(string dataDirectory) => Path.Combine(dataDirectory, "node.lock");
 
-    /// <summary>Path of the file that says whose directory it is; where it is, there is data of a node.</summary>
+    /// <summary>
+    /// Returns the path of the file that identifies the directory's node. If it exists, the directory contains node data.
+    /// </summary>
     public static string Identity(string dataDirectory) => Path.Combine(dataDirectory, "identity");
 
     /// <summary>
@@ -34,16 +36,16 @@ public static class NodeFiles
         }
     }
 
-    /// <summary>Path of the node's console log.</summary>
+    /// <summary>Returns the path of the node's console log.</summary>
     public static string ConsoleLog(string dataDirectory) => Path.Combine(dataDirectory, "logs", "console.log");
 
-    /// <summary>Path of what the runtime said when a node that was started detached broke down.</summary>
+    /// <summary>Returns the path of the runtime's crash output for a detached node.</summary>
     public static string CrashLog(string dataDirectory) => Path.Combine(dataDirectory, "logs", "crash.log");
 }
 
 /// <summary>
-/// The right to be the one process of a node: <c>node.lock</c> in its data directory, opened exclusively. The system lets go of
-/// it when the process ends, however it ends; the file itself stays.
+/// Represents the exclusive lock on <c>node.lock</c> that allows only one process per data directory. The operating system
+/// releases it when the process exits for any reason; the file remains.
 /// </summary>
 public sealed class NodeLock : IDisposable
 {
@@ -51,11 +53,11 @@ public sealed class NodeLock : IDisposable
 
     private NodeLock(FileStream file) => _file = file;
 
-    /// <summary>Takes the lock; the directory must exist.</summary>
-    /// <returns>The lock; null if another process holds it.</returns>
-    /// <exception cref="DirectoryNotFoundException">There is no such directory.</exception>
-    /// <exception cref="UnauthorizedAccessException">The file may not be written.</exception>
-    /// <exception cref="IOException">There is no room on the disk for the file.</exception>
+    /// <summary>Tries to acquire the lock. The directory must exist.</summary>
+    /// <returns>The lock, or null if another process holds it.</returns>
+    /// <exception cref="DirectoryNotFoundException">The directory does not exist.</exception>
+    /// <exception cref="UnauthorizedAccessException">The caller lacks permission to write the file.</exception>
+    /// <exception cref="IOException">The disk is full.</exception>
     public static NodeLock? TryAcquire(string dataDirectory)
     {
         try
@@ -84,40 +86,38 @@ public sealed class NodeLock : IDisposable
         }
     }
 
-    /// <summary>Lets go of the lock.</summary>
+    /// <summary>Releases the lock.</summary>
     public void Dispose() => _file.Dispose();
 }
 
 /// <summary>
-/// Says which process runs a node: <c>node.pid</c> in the node's data directory. It outlives a killed node and a reboot, so it
-/// counts only while <see cref="IsCurrent"/>.
+/// Represents <c>node.pid</c> in a data directory, which identifies the node's process. The file survives a kill or a reboot,
+/// so it is valid only while <see cref="IsCurrent"/> returns true.
 /// </summary>
-/// <param name="Pid">The process id.</param>
-/// <param name="StartToken">The process's <see cref="ProcessIdentity.StartToken"/>.</param>
-/// <param name="Node">The node's id.</param>
-/// <param name="Cluster">The cluster's name.</param>
+/// <param name="Pid">The process ID.</param>
+/// <param name="StartToken">The <see cref="ProcessIdentity.StartToken"/> of the process.</param>
+/// <param name="Node">The node ID.</param>
+/// <param name="Cluster">The cluster name.</param>
 public sealed record NodePidFile(int Pid, string StartToken, string Node, string Cluster)
 {
     // Twice the longest path of Linux, and what stands around it.
     private const int SizeBytesMax = 16 * 1024;
 
-    /// <summary>The data directory that it was written into; null from a node that is older than that.</summary>
+    /// <summary>Gets the data directory that the file was written to, or null from an older node.</summary>
     public string? DataDirectory { get; init; }
 
-    /// <summary>
-    /// Base address at which the node listens; null as long as it does not, and from a node that is older than that.
-    /// </summary>
+    /// <summary>Gets the base address that the node listens on, or null before it listens or from an older node.</summary>
     public string? Url { get; init; }
 
-    /// <summary>True if the process that wrote the file still runs.</summary>
+    /// <summary>Determines whether the process that wrote the file is still running.</summary>
     public bool IsCurrent() => ProcessIdentity.IsAlive(Pid, StartToken);
 
     /// <summary>
-    /// Reads the file of a node that runs, and runs from this directory: a copy of a running node's directory has its pid file,
-    /// too. Null if none does.
+    /// Reads the pid file if a node is running from this directory, and otherwise returns null. The pid file in a copy of a
+    /// running node's directory is ignored.
     /// </summary>
-    /// <exception cref="IOException">The file is there and cannot be read.</exception>
-    /// <exception cref="UnauthorizedAccessException">The file may not be read.</exception>
+    /// <exception cref="IOException">The file exists but cannot be read.</exception>
+    /// <exception cref="UnauthorizedAccessException">The caller lacks permission to read the file.</exception>
     public static NodePidFile? TryReadCurrent(string dataDirectory) =>
         TryRead(dataDirectory) is { } file && file.IsCurrent()
         && (file.DataDirectory is null || file.DataDirectory == dataDirectory || NodeLock.IsHeld(dataDirectory))
@@ -137,7 +137,7 @@ public sealed record NodePidFile(int Pid, string StartToken, string Node, string
         }
     }
 
-    /// <summary>Describes the calling process.</summary>
+    /// <summary>Creates an instance for the current process.</summary>
     public static NodePidFile OfThisProcess(string node, string cluster)
     {
         int pid = Environment.ProcessId;
@@ -147,8 +147,8 @@ public sealed record NodePidFile(int Pid, string StartToken, string Node, string
     }
 
     /// <summary>
-    /// Writes the file whole or not at all: a temporary file is renamed. After a power failure it means nothing, so nobody waits for
-    /// the disk. The caller holds the <see cref="NodeLock"/>.
+    /// Writes the file atomically by renaming a temporary file. It is not flushed, because it is meaningless after a power
+    /// failure. The caller must hold the <see cref="NodeLock"/>.
     /// </summary>
     /// <exception cref="IOException">The file cannot be written.</exception>
     public void Write(string dataDirectory)
@@ -171,9 +171,9 @@ public sealed record NodePidFile(int Pid, string StartToken, string Node, string
         }
     }
 
-    /// <summary>Reads the file; null if there is none or it is not a pid file.</summary>
-    /// <exception cref="IOException">The file is there and cannot be read.</exception>
-    /// <exception cref="UnauthorizedAccessException">The file may not be read.</exception>
+    /// <summary>Reads the pid file, or returns null if it is missing or invalid.</summary>
+    /// <exception cref="IOException">The file exists but cannot be read.</exception>
+    /// <exception cref="UnauthorizedAccessException">The caller lacks permission to read the file.</exception>
     public static NodePidFile? TryRead(string dataDirectory)
     {
         try
@@ -190,7 +190,7 @@ public sealed record NodePidFile(int Pid, string StartToken, string Node, string
         }
     }
 
-    /// <summary>Deletes the file if it is there.</summary>
+    /// <summary>Deletes the file if it exists.</summary>
     public static void Delete(string dataDirectory) => SharedFile.Delete(NodeFiles.PidFile(dataDirectory));
 
     /// <summary>Without the serializer, which every start of a node would have to load for these few values.</summary>

@@ -6,13 +6,13 @@ using Wiber.Client.Configuration;
 namespace Wiber.Client.Processes;
 
 /// <summary>
-/// The process of one node on this machine: start, stop, kill, suspend, resume, state. Knows it by its pid file, which is trusted
-/// only while the process in it is the one that wrote it; that is checked again right before every signal.
-/// Instances hold nothing: any number of them, in any process, may steer the same node.
+/// Controls the process of one local node: start, stop, kill, suspend, resume and state. It finds the process through the pid
+/// file, and verifies the process identity before every signal. Instances are stateless, so any number of them, in any process,
+/// can control the same node.
 /// </summary>
-/// <param name="config">The cluster.</param>
-/// <param name="node">One of its nodes.</param>
-/// <param name="options">Timeouts and the executable; null for the defaults.</param>
+/// <param name="config">The cluster configuration.</param>
+/// <param name="node">The node.</param>
+/// <param name="options">The process options, or null to use the defaults.</param>
 public sealed class NodeProcess(ClusterConfig config, NodeConfig node, NodeProcessOptions? options = null)
 {
     /// <summary>How long the system may take to act on a signal that a process cannot refuse.</summary>
@@ -20,10 +20,10 @@ public sealed class NodeProcess(ClusterConfig config, NodeConfig node, NodeProce
 
     private readonly NodeProcessOptions _options = options ?? new NodeProcessOptions();
 
-    /// <summary>The node.</summary>
+    /// <summary>Gets the node.</summary>
     public NodeConfig Node { get; } = node;
 
-    /// <summary>Whether the process runs.</summary>
+    /// <summary>Gets the state of the process.</summary>
     public NodeProcessState GetState() => Find() switch
     {
         null => new NodeProcessState(NodeRunState.Down, null),
@@ -32,18 +32,20 @@ public sealed class NodeProcess(ClusterConfig config, NodeConfig node, NodeProce
     };
 
     /// <summary>
-    /// Starts the node detached from this process and its terminal, and returns when it runs: its ports are bound, though a
-    /// leader may still have to be elected. A node that runs already is left as it is.
+    /// Starts the node, detached from this process and its terminal, and completes when its ports are bound; a leader might not
+    /// be elected yet. Does nothing if the node is already running.
     /// </summary>
-    /// <returns>The process id.</returns>
-    /// <exception cref="NodeStartException">It did not come to run; the message says why in the node's own words.</exception>
-    /// <exception cref="FileNotFoundException">The daemon's executable was not found.</exception>
+    /// <returns>The process ID.</returns>
+    /// <exception cref="NodeStartException">The node failed to start. The message includes the node's error output.</exception>
+    /// <exception cref="FileNotFoundException">The node executable was not found.</exception>
     public async Task<int> StartAsync(CancellationToken cancellationToken = default) => Find() is { } running
         ? running.Pid
         : await new NodeStarter(config, Node, _options).StartAsync(cancellationToken).ConfigureAwait(false);
 
-    /// <summary>Asks the node to end, and kills it if it has not after <see cref="NodeProcessOptions.StopTimeout"/>.</summary>
-    /// <exception cref="TimeoutException">It did not even end when killed.</exception>
+    /// <summary>
+    /// Stops the node gracefully, and kills it if it has not exited after <see cref="NodeProcessOptions.StopTimeout"/>.
+    /// </summary>
+    /// <exception cref="TimeoutException">The process did not exit even after it was killed.</exception>
     public async Task<NodeStopOutcome> StopAsync(CancellationToken cancellationToken = default)
     {
         if (Find() is not { } process)
@@ -61,27 +63,27 @@ public sealed class NodeProcess(ClusterConfig config, NodeConfig node, NodeProce
         return NodeStopOutcome.Killed;
     }
 
-    /// <summary>Ends the node at once, as a crash would: SIGKILL, TerminateProcess.</summary>
-    /// <returns>False if it was down already.</returns>
-    /// <exception cref="TimeoutException">The system did not end it.</exception>
+    /// <summary>Kills the node immediately (SIGKILL or TerminateProcess), like a crash.</summary>
+    /// <returns>False if the node was not running.</returns>
+    /// <exception cref="TimeoutException">The process did not exit.</exception>
     public Task<bool> KillAsync(CancellationToken cancellationToken = default) =>
-        SignalAsync(ProcessControl.Current.Kill, process => !process.IsCurrent(), "end", cancellationToken);
+        SignalAsync(ProcessControl.Current.Kill, process => !process.IsCurrent(), "exit", cancellationToken);
 
-    /// <summary>Halts the node where it is, as a long pause of its machine would.</summary>
-    /// <returns>False if it is down.</returns>
-    /// <exception cref="TimeoutException">The system did not halt it.</exception>
+    /// <summary>Suspends the process, like a long machine pause.</summary>
+    /// <returns>False if the node is not running.</returns>
+    /// <exception cref="TimeoutException">The process was not suspended in time.</exception>
     public Task<bool> SuspendAsync(CancellationToken cancellationToken = default) =>
-        SignalAsync(ProcessControl.Current.Suspend, ProcessControl.Current.IsSuspended, "halt", cancellationToken);
+        SignalAsync(ProcessControl.Current.Suspend, ProcessControl.Current.IsSuspended, "suspend", cancellationToken);
 
-    /// <summary>Lets a suspended node go on.</summary>
-    /// <returns>False if it is down.</returns>
-    /// <exception cref="TimeoutException">The system did not let it go on.</exception>
+    /// <summary>Resumes a suspended node.</summary>
+    /// <returns>False if the node is not running.</returns>
+    /// <exception cref="TimeoutException">The process did not resume in time.</exception>
     public Task<bool> ResumeAsync(CancellationToken cancellationToken = default) =>
         SignalAsync(
-            ProcessControl.Current.Resume, process => !ProcessControl.Current.IsSuspended(process), "go on", cancellationToken);
+            ProcessControl.Current.Resume, process => !ProcessControl.Current.IsSuspended(process), "resume", cancellationToken);
 
-    /// <summary>Stops the node if it runs, and starts it.</summary>
-    /// <returns>The new process id.</returns>
+    /// <summary>Stops the node if it is running, and starts it.</summary>
+    /// <returns>The new process ID.</returns>
     public async Task<int> RestartAsync(CancellationToken cancellationToken = default)
     {
         await StopAsync(cancellationToken).ConfigureAwait(false);
@@ -108,45 +110,45 @@ public sealed class NodeProcess(ClusterConfig config, NodeConfig node, NodeProce
     }
 }
 
-/// <summary>How node processes are started and stopped.</summary>
+/// <summary>Specifies how node processes are started and stopped.</summary>
 public sealed record NodeProcessOptions
 {
-    /// <summary>The daemon's executable; null to look for it, see <see cref="NodeExecutable"/>.</summary>
+    /// <summary>Gets the path of the node executable, or null to locate it with <see cref="NodeExecutable"/>.</summary>
     public string? ExecutablePath { get; init; }
 
-    /// <summary>Further arguments of the daemon, behind those that name the node. Default none.</summary>
+    /// <summary>Gets additional arguments, which follow those that identify the node. The default is none.</summary>
     public IReadOnlyList<string> Arguments { get; init; } = [];
 
-    /// <summary>How long a node may take from its start to running. Default 15 s.</summary>
+    /// <summary>Gets how long a node may take to start. The default is 15 seconds.</summary>
     public TimeSpan StartTimeout { get; init; } = TimeSpan.FromSeconds(15);
 
-    /// <summary>How long a node may take to end in good order before it is killed. Default 10 s.</summary>
+    /// <summary>Gets how long a node may take to stop gracefully before it is killed. The default is 10 seconds.</summary>
     public TimeSpan StopTimeout { get; init; } = TimeSpan.FromSeconds(10);
 }
 
-/// <summary>A node's process at one moment.</summary>
-/// <param name="State">Whether it runs.</param>
-/// <param name="Pid">Its process id; null if down.</param>
+/// <summary>Represents the state of a node's process at one moment.</summary>
+/// <param name="State">The run state.</param>
+/// <param name="Pid">The process ID, or null if the node is down.</param>
 public readonly record struct NodeProcessState(NodeRunState State, int? Pid);
 
-/// <summary>Whether a node's process runs.</summary>
+/// <summary>Specifies whether a node's process is running.</summary>
 public enum NodeRunState
 {
-    /// <summary>No process.</summary>
+    /// <summary>The process is not running.</summary>
     Down,
 
-    /// <summary>The process runs.</summary>
+    /// <summary>The process is running.</summary>
     Up,
 
-    /// <summary>The process is there and halted.</summary>
+    /// <summary>The process exists but is suspended.</summary>
     Suspended,
 }
 
-/// <summary>Whether a port of this machine is in use.</summary>
+/// <summary>Checks whether a local port is in use.</summary>
 public static class PortState
 {
-    /// <summary>True if a program listens on the port, or it cannot be listened on for another reason.</summary>
-    /// <param name="host">The address; a name stands for the loopback address.</param>
+    /// <summary>Determines whether a port is in use, or cannot be bound for another reason.</summary>
+    /// <param name="host">The IP address. A host name is treated as the loopback address.</param>
     /// <param name="port">The port.</param>
     public static bool IsTaken(string host, int port)
     {

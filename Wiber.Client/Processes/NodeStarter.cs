@@ -80,7 +80,7 @@ internal sealed class NodeStarter(ClusterConfig config, NodeConfig node, NodePro
             exitCode,
             said,
             exitCode is null
-                ? $"did not run within {options.StartTimeout.TotalSeconds:0.#} s"
+                ? $"did not finish starting within {options.StartTimeout.TotalSeconds:0.#} s"
                 : $"did not start (exit code {exitCode})",
             exitCode is null or PortInUse ? await FindOtherClusterAsync(cancellationToken).ConfigureAwait(false) : null);
     }
@@ -186,16 +186,17 @@ internal sealed class NodeStarter(ClusterConfig config, NodeConfig node, NodePro
         && (heard.IsCompleted || file.Url is not null);
 }
 
-/// <summary>A node could not be started. The message holds what the node itself wrote about it.</summary>
+/// <summary>The exception that is thrown when a node fails to start. The message includes the node's error output.</summary>
 public sealed class NodeStartException : Exception
 {
-    /// <summary>Describes a start that failed.</summary>
-    /// <param name="nodeId">The node.</param>
-    /// <param name="exitCode">The process's exit code; null if it did not end by itself.</param>
-    /// <param name="errorText">What the node wrote to its standard error.</param>
-    /// <param name="detail">What happened.</param>
+    /// <summary>Initializes a new instance that describes a failed start.</summary>
+    /// <param name="nodeId">The node ID.</param>
+    /// <param name="exitCode">The exit code, or null if the process did not exit by itself.</param>
+    /// <param name="errorText">The node's standard error output.</param>
+    /// <param name="detail">The description of the failure.</param>
     /// <param name="innerException">
-    /// What it was found by, or null. That another cluster has the node's port takes the place of what the node wrote.
+    /// The exception that caused this one, or null. If it reports that another cluster uses the port, it replaces the node's
+    /// output in the message.
     /// </param>
     public NodeStartException(
         string nodeId, int? exitCode, string errorText, string detail, Exception? innerException = null)
@@ -210,33 +211,35 @@ public sealed class NodeStartException : Exception
         ErrorText = errorText;
     }
 
-    /// <summary>The node.</summary>
+    /// <summary>Gets the node ID.</summary>
     public string NodeId { get; }
 
     /// <summary>
-    /// The message for users of this machine. Where another cluster has the node's port it says whose, which servers must not
-    /// pass on.
+    /// Gets the message for local users. If another cluster uses the node's port, it identifies that cluster, so servers must
+    /// not forward it.
     /// </summary>
     public string LocalMessage => InnerException is WiberApiException other
         ? $"node {NodeId} did not start: {other.LocalMessage}"
         : Message;
 
     /// <summary>
-    /// The process's exit code: 2 for wrong usage or configuration, 1 for any other failure; null if there is none.
+    /// Gets the exit code: 2 for a usage or configuration error, 1 for any other failure, or null if there is none.
     /// </summary>
     public int? ExitCode { get; }
 
-    /// <summary>What the node wrote to its standard error, without blanks around it.</summary>
+    /// <summary>Gets the node's standard error output, trimmed.</summary>
     public string ErrorText { get; }
 }
 
-/// <summary>What a daemon that was started with <c>--detached</c> says to its starter.</summary>
+/// <summary>Defines the output with which a node started with <c>--detached</c> signals its launcher.</summary>
 public static class DetachedNode
 {
-    /// <summary>The line on its standard output when its ports are open; it leaves the terminal after that.</summary>
+    /// <summary>
+    /// The line that the node writes to standard output when its ports are open, before it detaches from the terminal.
+    /// </summary>
     public const string UpLine = "wiber-node: up";
 
-    /// <summary>True if a daemon's output so far has that line in it.</summary>
+    /// <summary>Determines whether the node's output so far contains that line.</summary>
     public static bool SaysUp(string output)
     {
         ArgumentNullException.ThrowIfNull(output);

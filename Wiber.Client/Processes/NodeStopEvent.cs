@@ -3,8 +3,8 @@ using System.Runtime.Versioning;
 namespace Wiber.Client.Processes;
 
 /// <summary>
-/// How a node is asked to end on Windows, which has no SIGTERM: a named event, <c>Global\wiber-node-PID-TOKEN</c>. The node
-/// registers for it at its start; whoever stops the node sets it.
+/// Represents the named event, <c>Global\wiber-node-PID-TOKEN</c>, that requests a graceful stop on Windows, which has no
+/// SIGTERM. The node registers for it at startup, and the stopping process sets it.
 /// </summary>
 [SupportedOSPlatform("windows")]
 public sealed class NodeStopEvent : IDisposable
@@ -18,7 +18,7 @@ public sealed class NodeStopEvent : IDisposable
         _registration = registration;
     }
 
-    /// <summary>Calls back, once and on a pool thread, when this process is asked to end.</summary>
+    /// <summary>Registers a callback that runs once, on a thread pool thread, when this process is asked to stop.</summary>
     public static NodeStopEvent Register(Action stop)
     {
         ArgumentNullException.ThrowIfNull(stop);
@@ -29,7 +29,7 @@ public sealed class NodeStopEvent : IDisposable
         return new NodeStopEvent(handle, registration);
     }
 
-    /// <summary>Ends the registration.</summary>
+    /// <summary>Removes the registration.</summary>
     public void Dispose()
     {
         _registration.Unregister(null);
@@ -53,15 +53,15 @@ public sealed class NodeStopEvent : IDisposable
     private static string NameOf(int pid, string startToken) => $@"Global\wiber-node-{pid}-{startToken}";
 }
 
-/// <summary>How a node came to a stop.</summary>
+/// <summary>Specifies how a node stopped.</summary>
 public enum NodeStopOutcome
 {
-    /// <summary>It was down already.</summary>
+    /// <summary>The node was not running.</summary>
     WasDown,
 
-    /// <summary>It ended in good order.</summary>
+    /// <summary>The node stopped gracefully.</summary>
     Stopped,
 
-    /// <summary>It did not end in time and was killed.</summary>
+    /// <summary>The node did not stop in time and was killed.</summary>
     Killed,
 }

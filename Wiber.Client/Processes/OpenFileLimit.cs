@@ -2,14 +2,14 @@ using System.Globalization;
 
 namespace Wiber.Client.Processes;
 
-/// <summary>How many files, connections among them, a process may have open.</summary>
+/// <summary>Reads the limit on a process's open file descriptors, which include connections.</summary>
 public static class OpenFileLimit
 {
     private const string Name = "Max open files";
 
-    /// <summary>The limit of a process.</summary>
-    /// <param name="pid">The process; null for this one.</param>
-    /// <returns>Null if there is none, if the system does not tell, or if there is no such process.</returns>
+    /// <summary>Returns the open file limit of a process.</summary>
+    /// <param name="pid">The process ID, or null for the current process.</param>
+    /// <returns>The limit, or null if it is unlimited or unavailable, or the process does not exist.</returns>
     public static long? Of(int? pid = null)
     {
         try

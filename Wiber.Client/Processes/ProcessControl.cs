@@ -28,18 +28,15 @@ internal abstract class ProcessControl
     public abstract string? CommandLineOf(int pid);
 }
 
-/// <summary>
-/// Tells one process from every other, past and future. A process id alone does not: it is used again, after a reboot at the
-/// latest.
-/// </summary>
+/// <summary>Identifies a process uniquely. A process ID alone is not enough, because IDs are reused.</summary>
 public static class ProcessIdentity
 {
     /// <summary>
-    /// A text that no other process with this id ever has. On Linux the boot's id and the start in clock ticks since boot,
-    /// elsewhere the start time.
+    /// Returns a token that no other process with this ID will ever have: the boot ID and the start time in clock ticks on
+    /// Linux, and the start time elsewhere.
     /// </summary>
-    /// <param name="pid">The process id.</param>
-    /// <returns>The token; null if there is no such process, or only a zombie of it.</returns>
+    /// <param name="pid">The process ID.</param>
+    /// <returns>The token, or null if the process does not exist or is a zombie.</returns>
     public static string? StartToken(int pid)
     {
         if (OperatingSystem.IsLinux())
@@ -61,7 +58,7 @@ public static class ProcessIdentity
         }
     }
 
-    /// <summary>True if the process that once had this id and token still runs.</summary>
+    /// <summary>Determines whether the process with this ID and token is still running.</summary>
     public static bool IsAlive(int pid, string startToken) => StartToken(pid) is { } token && token == startToken;
 }
 

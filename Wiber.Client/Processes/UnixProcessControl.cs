@@ -61,7 +61,8 @@ internal sealed class UnixProcessControl : ProcessControl
         int error = Marshal.GetLastPInvokeError();
         if (error != ErrorNoSuchProcess)
         {
-            throw new Win32Exception(error, $"signal {signal} to process {process.Pid}: {Marshal.GetPInvokeErrorMessage(error)}");
+            throw new Win32Exception(error,
+                $"cannot send signal {signal} to process {process.Pid}: {Marshal.GetPInvokeErrorMessage(error)}");
         }
     }
 

@@ -27,7 +27,7 @@ internal static class EncodedBody
             if (messages[i].IsDelayed)
             {
                 throw new WiberApiException(
-                    WiberErrorCodes.NeedsWiber, null, "a Kafka cluster delivers at once: only Wiber's nodes deliver a message later");
+                    WiberErrorCodes.NeedsWiber, null, "delayed delivery requires a Wiber cluster; Kafka does not support it");
             }
 
             if (!SingleMessage.TryReadPayload(messages[i], out OutgoingMessage message))

@@ -5,10 +5,9 @@ using Wiber.Client.Api;
 namespace Wiber.Client.Publishing;
 
 /// <summary>
-/// Publishes to a topic for many at once, in the order of their calls. While a request is under way what comes next gathers, and
-/// goes together in the request after it: the busier it is, the fewer requests a message costs, and nothing waits for a timer.
-/// When the leader dies one request is repeated, and not one for each message that waits. Safe for any number of concurrent
-/// calls.
+/// Publishes to one topic for concurrent callers, in call order, with automatic batching. Messages queued while a request is in
+/// flight are sent together in the next one, so batches grow with load and no timer adds latency. After a leader failure, one
+/// request is retried rather than one per message. This type is thread-safe.
 /// </summary>
 public sealed class TopicPublisher : IAsyncDisposable
 {
@@ -18,10 +17,10 @@ public sealed class TopicPublisher : IAsyncDisposable
     private readonly CancellationTokenSource _stop = new();
     private readonly Task _run;
 
-    /// <summary>A publisher to a topic.</summary>
-    /// <param name="client">Sends the requests; it must outlive the publisher.</param>
-    /// <param name="topic">The topic, made if it does not exist.</param>
-    /// <param name="options">Acks and limits; null for the defaults.</param>
+    /// <summary>Initializes a new instance for a topic.</summary>
+    /// <param name="client">The client that sends the requests. It must outlive the publisher.</param>
+    /// <param name="topic">The topic, which is created if it does not exist.</param>
+    /// <param name="options">The publisher options, or null to use the defaults.</param>
     public TopicPublisher(WiberClient client, string topic, TopicPublisherOptions? options = null)
         : this(
             (messages, token) => client.PublishAsync(topic, messages, options?.Acks, options?.Partition, token),
@@ -44,19 +43,22 @@ public sealed class TopicPublisher : IAsyncDisposable
     }
 
     /// <summary>
-    /// Publishes a message and returns when it is acknowledged; waits before that if too many others do. However often the call has
-    /// to send it, it is stored once.
+    /// Publishes a message, and completes when it is acknowledged. If the queue is full, the call first waits for space.
+    /// Retries within the call never create duplicates.
     /// </summary>
-    /// <param name="message">The message; its payload is not to be changed before this returns.</param>
-    /// <param name="cancellationToken">Stops waiting. The message may be stored all the same.</param>
+    /// <param name="message">The message. Do not modify its payload until the call completes.</param>
+    /// <param name="cancellationToken">The token to stop waiting. The message might still be stored.</param>
     /// <exception cref="WiberApiException">
-    /// Refused, or not acknowledged in time: see <see cref="WiberApiException.MayBeStored"/>. What
-    /// <see cref="WiberApiException.Unacknowledged"/> has are all messages of the request, those of other calls too: send them
-    /// again by <see cref="WiberClient.PublishAsync(string, IReadOnlyList{OutgoingMessage}, Acks?, int?, CancellationToken)"/>.
-    /// However many callers do, they are stored once.
+    /// The message was rejected or was not acknowledged in time; see <see cref="WiberApiException.MayBeStored"/>.
+    /// <see cref="WiberApiException.Unacknowledged"/> contains the whole request, including the messages of other callers.
+    /// Resend them with
+    /// <see cref="WiberClient.PublishAsync(string, IReadOnlyList{OutgoingMessage}, Acks?, int?, CancellationToken)"/>; they are
+    /// stored once even if several callers do so.
     /// </exception>
-    /// <exception cref="ArgumentException">The payload is not what its content type says, or a field is not valid Unicode.</exception>
-    /// <exception cref="ObjectDisposedException">The publisher was disposed.</exception>
+    /// <exception cref="ArgumentException">
+    /// The payload does not match its content type, or a field is not valid Unicode.
+    /// </exception>
+    /// <exception cref="ObjectDisposedException">The publisher has been disposed.</exception>
     public async Task<PublishAnswer> PublishAsync(OutgoingMessage message, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(message);
@@ -74,8 +76,9 @@ public sealed class TopicPublisher : IAsyncDisposable
     }
 
     /// <summary>
-    /// Takes no more, and returns when what was taken is acknowledged or has failed. After
-    /// <see cref="TopicPublisherOptions.ClosePatience"/> what is left fails with <see cref="OperationCanceledException"/>.
+    /// Stops accepting messages, and completes when all queued messages are acknowledged or have failed. After
+    /// <see cref="TopicPublisherOptions.ClosePatience"/>, the remaining ones fail with
+    /// <see cref="OperationCanceledException"/>.
     /// </summary>
     public async ValueTask DisposeAsync()
     {
@@ -149,25 +152,25 @@ public sealed class TopicPublisher : IAsyncDisposable
     }
 }
 
-/// <summary>Acks and limits of a <see cref="TopicPublisher"/>.</summary>
+/// <summary>Specifies the acknowledgement level and limits of a <see cref="TopicPublisher"/>.</summary>
 public sealed record TopicPublisherOptions
 {
-    /// <summary>When a message counts as acknowledged; null for what the topic says.</summary>
+    /// <summary>Gets the acknowledgement level, or null to use the topic's setting.</summary>
     public Acks? Acks { get; init; }
 
-    /// <summary>The partition; null lets the node choose, by the key where there is one.</summary>
+    /// <summary>Gets the partition, or null to let the node choose, by key if there is one.</summary>
     public int? Partition { get; init; }
 
-    /// <summary>Messages that wait to be sent; who publishes more waits until there is room. Default 10,000.</summary>
+    /// <summary>Gets the maximum number of queued messages. Further calls wait for space. The default is 10,000.</summary>
     public int WaitingMax { get; init; } = 10_000;
 
-    /// <summary>Messages in one request. Default 1,000.</summary>
+    /// <summary>Gets the maximum number of messages per request. The default is 1,000.</summary>
     public int RequestMessagesMax { get; init; } = 1_000;
 
-    /// <summary>Payload bytes in one request, or one message. Default 1 MiB.</summary>
+    /// <summary>Gets the maximum payload bytes per request. A larger message is sent alone. The default is 1 MiB.</summary>
     public int RequestBytesMax { get; init; } = 1024 * 1024;
 
-    /// <summary>How long what was taken may take to be acknowledged once the publisher is disposed. Default 10 s.</summary>
+    /// <summary>Gets how long disposal waits for queued messages to be acknowledged. The default is 10 seconds.</summary>
     public TimeSpan ClosePatience { get; init; } = TimeSpan.FromSeconds(10);
 }
 

@@ -8,11 +8,11 @@ public sealed partial class TopicReader
     private static readonly TimeSpan OrderedPause = TimeSpan.FromMilliseconds(200);
 
     /// <summary>
-    /// Reads up to the end that the topic has when reading begins, of a source in the order of timestamps: what is held at the
-    /// end is waited for.
+    /// Reads a timestamp-ordered source up to the end that the topic has when the call starts, waiting for messages that are
+    /// still held back.
     /// </summary>
-    /// <exception cref="WiberApiException">There is no such topic, or no node answered in time.</exception>
-    /// <exception cref="TimeoutException">The node that answers lags behind the end and does not catch up.</exception>
+    /// <exception cref="WiberApiException">The topic does not exist, or no node responded in time.</exception>
+    /// <exception cref="TimeoutException">The responding node is lagging and does not catch up.</exception>
     public async IAsyncEnumerable<Message> ReadOrderedAsync(
         FetchStart start, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
@@ -36,7 +36,8 @@ public sealed partial class TopicReader
             lastProgress = isBehind ? lastProgress : Environment.TickCount64;
             if (Environment.TickCount64 - lastProgress > CatchUpPatience.TotalMilliseconds)
             {
-                throw new TimeoutException("the node that answers does not have all of the topic and does not catch up");
+                throw new TimeoutException("cannot read to the end of the topic: the responding node is lagging and made no "
+                    + $"progress for {CatchUpPatience.TotalSeconds:0} s");
             }
 
             if (answer.Complete is not false)
@@ -47,7 +48,7 @@ public sealed partial class TopicReader
     }
 
     /// <summary>
-    /// Reads without end, of a source in the order of timestamps, whichever nodes come and go, and even before the topic exists.
+    /// Reads a timestamp-ordered source indefinitely, through node failures, even if the topic does not exist yet.
     /// </summary>
     public async IAsyncEnumerable<Message> FollowOrderedAsync(
         FetchStart start, [EnumeratorCancellation] CancellationToken cancellationToken)

@@ -3,9 +3,9 @@ using Wiber.Client.Api;
 
 namespace Wiber.Client.Reading;
 
-/// <summary>Reads what is in a topic, and follows it over failures without losing or repeating a message.</summary>
-/// <param name="source">The topic.</param>
-/// <param name="report">Told what following waits for, once per reason.</param>
+/// <summary>Reads a topic, or follows it through failures without losing or repeating a message.</summary>
+/// <param name="source">The topic to read.</param>
+/// <param name="report">A callback that receives the reason why following is waiting, once per reason.</param>
 public sealed partial class TopicReader(IMessageSource source, Action<string> report)
 {
     private const int FetchLimit = 1000;
@@ -14,9 +14,9 @@ public sealed partial class TopicReader(IMessageSource source, Action<string> re
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan CatchUpPatience = TimeSpan.FromSeconds(10);
 
-    /// <summary>Reads up to the end that the topic has when reading begins.</summary>
-    /// <exception cref="WiberApiException">There is no such topic, or no node answered in time.</exception>
-    /// <exception cref="TimeoutException">The node that answers lags behind the end and does not catch up.</exception>
+    /// <summary>Reads up to the end that the topic has when the call starts.</summary>
+    /// <exception cref="WiberApiException">The topic does not exist, or no node responded in time.</exception>
+    /// <exception cref="TimeoutException">The responding node is lagging and does not catch up.</exception>
     public async IAsyncEnumerable<Message> ReadAsync(
         FetchStart start, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
@@ -51,7 +51,8 @@ public sealed partial class TopicReader(IMessageSource source, Action<string> re
             if (Environment.TickCount64 - lastProgress > CatchUpPatience.TotalMilliseconds)
             {
                 throw new TimeoutException(
-                    $"read up to {position} of {end}; the node that answers does not have the rest and does not catch up");
+                    $"cannot read to the end of the topic ({end}): the responding node is lagging at {position} and made no "
+                        + $"progress for {CatchUpPatience.TotalSeconds:0} s");
             }
 
             if (isBehind)
@@ -64,8 +65,8 @@ public sealed partial class TopicReader(IMessageSource source, Action<string> re
         }
     }
 
-    /// <summary>Reads the last messages, the oldest of them first.</summary>
-    /// <exception cref="WiberApiException">There is no such topic, or no node answered in time.</exception>
+    /// <summary>Reads the most recent messages, oldest first.</summary>
+    /// <exception cref="WiberApiException">The topic does not exist, or no node responded in time.</exception>
     public async IAsyncEnumerable<Message> ReadLastAsync(
         long count, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
@@ -88,8 +89,8 @@ public sealed partial class TopicReader(IMessageSource source, Action<string> re
     }
 
     /// <summary>
-    /// Reads without end, whichever nodes come and go, and even before the topic exists. A position is fixed at the first
-    /// answer, so that what is published during a failure right after it is not passed over.
+    /// Reads indefinitely, through node failures, even if the topic does not exist yet. The first response fixes the position,
+    /// so messages published during a failure right after it are not skipped.
     /// </summary>
     public async IAsyncEnumerable<Message> FollowAsync(
         FetchStart start, [EnumeratorCancellation] CancellationToken cancellationToken)
@@ -127,8 +128,8 @@ public sealed partial class TopicReader(IMessageSource source, Action<string> re
     }
 
     /// <summary>
-    /// Puts a start into a form that does not change with the topic; the last messages become the place of the first of them. Waits
-    /// for nodes that do not answer.
+    /// Resolves a relative start to a fixed position; for the last N messages, that of the first of them. The method waits
+    /// while no node responds.
     /// </summary>
     public async Task<FetchStart> FindStartAsync(FetchStart start, CancellationToken cancellationToken) =>
         FetchStart.At((await FindAsync(start, cancellationToken).ConfigureAwait(false)).Position);
@@ -175,28 +176,28 @@ public sealed partial class TopicReader(IMessageSource source, Action<string> re
             told = error.Code;
             report(error.Code == WiberErrorCodes.UnknownTopic
                 ? "the topic does not exist yet; waiting for its first message"
-                : $"{error.Message}; trying again");
+                : $"{error.Message}; retrying");
         }
     }
 }
 
-/// <summary>Reads a topic: of the cluster, or of a test.</summary>
+/// <summary>Provides the messages of a topic, from a cluster or a test double.</summary>
 public interface IMessageSource
 {
-    /// <summary>Reads once, without waiting for messages.</summary>
+    /// <summary>Fetches one page without waiting for new messages.</summary>
     public Task<FetchAnswer> FetchAsync(FetchStart start, int limit, CancellationToken cancellationToken);
 
-    /// <summary>Reads without end.</summary>
+    /// <summary>Streams messages indefinitely.</summary>
     public IAsyncEnumerable<Message> ReceiveAsync(FetchStart start, CancellationToken cancellationToken);
 }
 
-/// <summary>Reads a topic of the cluster.</summary>
-/// <param name="client">The cluster.</param>
+/// <summary>Provides the messages of a topic from a cluster.</summary>
+/// <param name="client">The client.</param>
 /// <param name="topic">The topic.</param>
-/// <param name="partition">The only partition to read; null for all.</param>
-/// <param name="filter">Which messages; null for all.</param>
-/// <param name="consistency">What a single read must see.</param>
-/// <param name="order">The order of timestamps; null for that of the log.</param>
+/// <param name="partition">The partition to read, or null for all partitions.</param>
+/// <param name="filter">The filter, or null for all messages.</param>
+/// <param name="consistency">The consistency level of each fetch.</param>
+/// <param name="order">The options for timestamp order, or null for log order.</param>
 public sealed class ClusterSource(
     WiberClient client,
     string topic,

@@ -5,49 +5,51 @@ using Wiber.Client.Text;
 namespace Wiber.Client.Security;
 
 /// <summary>
-/// The text that shows who asks: <c>wiber_</c> and 256 random bits as base64url. Where tokens are kept, only their SHA-256 is: a
-/// slow hash with salt is for passwords, which can be guessed, and nobody guesses 256 bits.
+/// Creates and reads API tokens: <c>wiber_</c> followed by 256 random bits in base64url. Only their SHA-256 hashes are stored.
+/// A slow salted hash is unnecessary, because 256 random bits cannot be guessed.
 /// </summary>
 public static class ApiToken
 {
-    /// <summary>Environment variable with the token that clients show.</summary>
+    /// <summary>The environment variable that contains the client's token.</summary>
     public const string Variable = "WIBER_TOKEN";
 
-    /// <summary>Environment variable that names a file with the token that clients show.</summary>
+    /// <summary>The environment variable that specifies a file containing the client's token.</summary>
     public const string FileVariable = "WIBER_TOKEN_FILE";
 
-    /// <summary>Bytes of a token's hash.</summary>
+    /// <summary>The size of a token hash in bytes.</summary>
     public const int HashBytes = SHA256.HashSizeInBytes;
 
-    /// <summary>Characters of the longest token that is looked at.</summary>
+    /// <summary>The maximum length of an accepted token.</summary>
     public const int CharsMax = 256;
 
     private const string Prefix = "wiber_";
     private const int RandomBytes = 32;
     private const int FileBytesMax = 16 * 1024;
 
-    /// <summary>Makes a token.</summary>
+    /// <summary>Creates a random token.</summary>
     public static string Create()
     {
         string random = Convert.ToBase64String(RandomNumberGenerator.GetBytes(RandomBytes));
         return Prefix + random.TrimEnd('=').Replace('+', '-').Replace('/', '_');
     }
 
-    /// <summary>The hash by which a token is known.</summary>
+    /// <summary>Computes the stored hash of a token.</summary>
     public static byte[] Hash(string token) => SHA256.HashData(Encoding.UTF8.GetBytes(token));
 
     /// <summary>
-    /// The token of this process: that of <see cref="Variable"/>, else what stands in the file that <see cref="FileVariable"/>
-    /// names; null if neither is set.
+    /// Returns the token from <see cref="Variable"/>, otherwise from the file specified by <see cref="FileVariable"/>, or null
+    /// if neither is set.
     /// </summary>
-    /// <exception cref="SecurityFileException">The file cannot be read, or everyone on this machine can.</exception>
+    /// <exception cref="SecurityFileException">The file cannot be read or is world-readable.</exception>
     public static string? FromEnvironment() =>
         Environment.GetEnvironmentVariable(Variable) is { Length: > 0 } token ? token.Trim()
         : Environment.GetEnvironmentVariable(FileVariable) is { Length: > 0 } path ? ReadFile(path)
         : null;
 
-    /// <summary>Reads a file that has a token and nothing else.</summary>
-    /// <exception cref="SecurityFileException">It cannot be read, everyone on this machine can, or no token is in it.</exception>
+    /// <summary>Reads a file that contains only a token.</summary>
+    /// <exception cref="SecurityFileException">
+    /// The file cannot be read, is world-readable, or does not contain a token.
+    /// </exception>
     public static string ReadFile(string path)
     {
         FileRights.RequireUnreadByOthers(path);
@@ -56,29 +58,29 @@ public static class ApiToken
             string token = InputText.ReadFile(path, FileBytesMax).Trim();
             return token.Length is > 0 and <= CharsMax
                 ? token
-                : throw new SecurityFileException(path, "there must be a token in it, and nothing else");
+                : throw new SecurityFileException(path, $"the file must contain only a token, of 1 to {CharsMax} characters");
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {
-            throw new SecurityFileException(path, $"cannot be read: {error.Message}", error);
+            throw new SecurityFileException(path, $"cannot read the file: {error.Message}", error);
         }
     }
 }
 
-/// <summary>What the holder of a token may do; each role may do what those before it may.</summary>
+/// <summary>Specifies the permissions of a token. Each role includes the preceding ones.</summary>
 public enum ApiRole
 {
-    /// <summary>See messages, topics, groups and the state of the cluster.</summary>
+    /// <summary>Read messages, topics, groups and the cluster status.</summary>
     Read,
 
-    /// <summary>Publish, make topics by that, and consume as a member of groups.</summary>
+    /// <summary>Publish, including automatic topic creation, and consume as a group member.</summary>
     Write,
 
-    /// <summary>Everything: topics, groups, members, leadership, isolation.</summary>
+    /// <summary>All operations, including managing topics, groups, members, leadership and isolation.</summary>
     Admin,
 }
 
-/// <summary>What a token that was shown allows, for as long as it is not revoked.</summary>
+/// <summary>Represents the permissions of an accepted token until it is revoked.</summary>
 public sealed class Grant
 {
     // Never disposed of: it has no timer, and whoever is cut off by it may look at it any time later.
@@ -86,13 +88,13 @@ public sealed class Grant
 
     internal Grant(TokenEntry entry) => Entry = entry;
 
-    /// <summary>Who has the token.</summary>
+    /// <summary>Gets the name of the token.</summary>
     public string Name => Entry.Name;
 
-    /// <summary>What they may do.</summary>
+    /// <summary>Gets the role of the token.</summary>
     public ApiRole Role => Entry.Role;
 
-    /// <summary>Cancelled when the token is taken back, or its role changes.</summary>
+    /// <summary>Gets a cancellation token that is canceled when the API token is revoked or its role changes.</summary>
     public CancellationToken Revoked => _revoked.Token;
 
     internal TokenEntry Entry { get; }
@@ -103,8 +105,8 @@ public sealed class Grant
     internal void Revoke() => _revoked.Cancel();
 }
 
-/// <summary>A token as the file of tokens has it.</summary>
-/// <param name="Name">Who has it; for people and logs.</param>
-/// <param name="Role">What they may do.</param>
-/// <param name="Hash">SHA-256 of its text.</param>
+/// <summary>Represents an entry in the token file.</summary>
+/// <param name="Name">The name of the token, for display and logs.</param>
+/// <param name="Role">The role.</param>
+/// <param name="Hash">The SHA-256 hash of the token.</param>
 public sealed record TokenEntry(string Name, ApiRole Role, ReadOnlyMemory<byte> Hash);

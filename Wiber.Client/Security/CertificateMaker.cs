@@ -8,12 +8,12 @@ using Wiber.Client.Files;
 namespace Wiber.Client.Security;
 
 /// <summary>
-/// A private authority in a folder, to start with: <c>ca.pem</c> and <c>ca.key</c>, and the certificates that it signs. Keys are
-/// of ECDSA P-256; only their owner may read them. Nothing that is there is overwritten.
+/// Manages a simple private certificate authority (CA) in a directory: <c>ca.pem</c>, <c>ca.key</c> and the certificates that
+/// it signs. Keys are ECDSA P-256 and readable only by their owner. Existing files are never overwritten.
 /// </summary>
 public sealed class CertificateMaker : IDisposable
 {
-    /// <summary>How long a certificate is valid where nothing is said.</summary>
+    /// <summary>The default validity period of a certificate, in days.</summary>
     public const int DaysDefault = 825;
 
     private const int AuthorityDays = 3650;
@@ -34,19 +34,19 @@ public sealed class CertificateMaker : IDisposable
         IsNew = isNew;
     }
 
-    /// <summary>Whether the authority was made now.</summary>
+    /// <summary>Gets a value indicating whether the CA was created when this instance was opened.</summary>
     public bool IsNew { get; }
 
-    /// <summary>Path of the authority's certificate, which everyone may have.</summary>
+    /// <summary>Gets the path of the CA certificate, which is public.</summary>
     public string AuthorityPath => AuthorityFiles(_folder).Certificate;
 
-    /// <summary>Path of the authority's key: whoever has it can make themselves a node.</summary>
+    /// <summary>Gets the path of the CA private key. Anyone who has it can impersonate a node.</summary>
     public string AuthorityKeyPath => AuthorityFiles(_folder).Key;
 
-    /// <summary>Takes the authority of a folder, or makes one if there is none.</summary>
-    /// <param name="folder">The folder; made if it is missing.</param>
-    /// <param name="cluster">The cluster's name, for the authority's.</param>
-    /// <exception cref="SecurityFileException">Half of an authority is there, or it cannot be used.</exception>
+    /// <summary>Opens the CA in a directory, or creates one if there is none.</summary>
+    /// <param name="folder">The directory, which is created if it does not exist.</param>
+    /// <param name="cluster">The cluster name, which becomes part of the CA's name.</param>
+    /// <exception cref="SecurityFileException">The CA certificate or key is missing or unusable.</exception>
     public static CertificateMaker Open(string folder, string cluster)
     {
         Directory.CreateDirectory(folder);
@@ -59,7 +59,8 @@ public sealed class CertificateMaker : IDisposable
         if (!File.Exists(key))
         {
             throw new SecurityFileException(
-                key, $"the key that goes with {certificate} is missing; put it back, or sign with the tools of that authority");
+                key, $"the private key for the CA certificate {certificate} is missing; restore it, or sign certificates with "
+                    + "that CA's own tools");
         }
 
         FileRights.RequireUnreadByOthers(key);
@@ -70,20 +71,21 @@ public sealed class CertificateMaker : IDisposable
         catch (Exception error)
             when (error is IOException or UnauthorizedAccessException or CryptographicException or ArgumentException)
         {
-            throw new SecurityFileException(certificate, $"it and {key} are no authority: {error.Message}", error);
+            throw new SecurityFileException(certificate,
+                $"cannot load this file and {key} as a CA certificate and its key: {error.Message}", error);
         }
     }
 
-    /// <summary>Signs a certificate for a node: for its hosts, as server and as client of other nodes.</summary>
-    /// <param name="cluster">The cluster's name.</param>
-    /// <param name="node">The node's id; names the files.</param>
-    /// <param name="hosts">Names and addresses at which it is reached.</param>
-    /// <param name="days">How long it is valid.</param>
-    /// <returns>Paths of the certificate and its key; null if one of them is there already.</returns>
+    /// <summary>Issues a node certificate for the node's hosts, valid for both server and client authentication.</summary>
+    /// <param name="cluster">The cluster name.</param>
+    /// <param name="node">The node ID, which is also the base name of the files.</param>
+    /// <param name="hosts">The host names and IP addresses of the node.</param>
+    /// <param name="days">The validity period in days.</param>
+    /// <returns>The paths of the certificate and key, or null if either already exists.</returns>
     public (string Certificate, string Key)? MakeNode(string cluster, string node, IEnumerable<string> hosts, int days) =>
         Make(node, hosts, NodeName.Of(cluster, node), days);
 
-    /// <summary>Signs a certificate for a server that is no node, such as the gateway.</summary>
+    /// <summary>Issues a certificate for a server that is not a node, such as the gateway.</summary>
     /// <inheritdoc cref="MakeNode"/>
     public (string Certificate, string Key)? MakeServer(string name, IEnumerable<string> hosts, int days) =>
         Make(name, hosts, node: null, days);
@@ -116,7 +118,8 @@ public sealed class CertificateMaker : IDisposable
         if (certificatePath.Equals(AuthorityPath, StringComparison.OrdinalIgnoreCase))
         {
             throw new SecurityFileException(
-                certificatePath, $"that is the authority's own; \"{name}\" needs another name or folder");
+                certificatePath,
+                    $"this is the CA's own certificate file; choose a name other than \"{name}\", or another directory");
         }
 
         if (File.Exists(certificatePath) || File.Exists(keyPath))
@@ -197,9 +200,8 @@ public sealed class CertificateMaker : IDisposable
 }
 
 /// <summary>
-/// The name by which a certificate says that it is a node's: a URI among its alternative names, beside the hosts at which the
-/// node is reached. A host's name would not do: whoever has a certificate for a host that is called like a node would be the
-/// node.
+/// Reads and creates the URI subject alternative name that identifies a node in its certificate, alongside its hosts. A host
+/// name is not sufficient, because any certificate for a host named like a node could impersonate that node.
 /// </summary>
 public static class NodeName
 {
@@ -209,10 +211,12 @@ public static class NodeName
     // RFC 5280, section 4.2.1.6: uniformResourceIdentifier [6] IA5String.
     private static readonly Asn1Tag UriTag = new(TagClass.ContextSpecific, 6);
 
-    /// <summary>The URI of a node.</summary>
+    /// <summary>Returns the URI that identifies a node.</summary>
     public static Uri Of(string cluster, string node) => new($"{Prefix}{cluster}:{node}");
 
-    /// <summary>The node of a cluster that a certificate is for; null if it is for none, or for more than one.</summary>
+    /// <summary>
+    /// Returns the ID of the cluster's node that a certificate identifies, or null if it identifies none or several.
+    /// </summary>
     public static string? Read(X509Certificate2 certificate, string cluster)
     {
         ArgumentNullException.ThrowIfNull(certificate);
@@ -250,7 +254,7 @@ public static class NodeName
         }
         catch (AsnContentException error)
         {
-            throw new CryptographicException("the certificate's alternative names are damaged", error);
+            throw new CryptographicException("the certificate's subject alternative names are malformed", error);
         }
     }
 }

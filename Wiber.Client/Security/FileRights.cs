@@ -1,22 +1,22 @@
 namespace Wiber.Client.Security;
 
 /// <summary>
-/// Who may read and write the files that security rests on. Windows has no such bits; the rights of folders count there.
+/// Checks the Unix permissions of security-sensitive files. On Windows, access is controlled by the directory's ACL instead.
 /// </summary>
 public static class FileRights
 {
     private const UnixFileMode OthersRead = UnixFileMode.OtherRead | UnixFileMode.OtherWrite | UnixFileMode.OtherExecute;
     private const UnixFileMode OthersWrite = UnixFileMode.GroupWrite | UnixFileMode.OtherWrite;
 
-    /// <summary>Refuses a secret that everyone on this machine can read.</summary>
-    /// <exception cref="SecurityFileException">They can, or the file is not there.</exception>
+    /// <summary>Throws if a secret file is accessible to all users of the machine.</summary>
+    /// <exception cref="SecurityFileException">The file is accessible to all users or does not exist.</exception>
     public static void RequireUnreadByOthers(string path) =>
-        Require(path, OthersRead, "everyone on this machine may read it; run: chmod 600");
+        Require(path, OthersRead, "the file is accessible to all users of this machine; run: chmod 600");
 
-    /// <summary>Refuses a file that others than its owner can change.</summary>
-    /// <exception cref="SecurityFileException">They can, or the file is not there.</exception>
+    /// <summary>Throws if a file is writable by users other than its owner.</summary>
+    /// <exception cref="SecurityFileException">The file is writable by other users or does not exist.</exception>
     public static void RequireUnchangedByOthers(string path) =>
-        Require(path, OthersWrite, "others than its owner may change it; run: chmod go-w");
+        Require(path, OthersWrite, "the file is writable by users other than its owner; run: chmod go-w");
 
     /// <summary>How a file is made that only its owner may read.</summary>
     internal static FileStreamOptions NewSecret()
@@ -34,7 +34,7 @@ public static class FileRights
     {
         if (!File.Exists(path))
         {
-            throw new SecurityFileException(path, "there is no such file");
+            throw new SecurityFileException(path, "file not found");
         }
 
         if (!OperatingSystem.IsWindows() && (File.GetUnixFileMode(path) & forbidden) != 0)
@@ -44,13 +44,16 @@ public static class FileRights
     }
 }
 
-/// <summary>A certificate, key or token file cannot be used. The message names the file, says why and what to do.</summary>
-/// <param name="path">The file.</param>
-/// <param name="detail">What is wrong with it.</param>
-/// <param name="innerException">What it was found by, or null.</param>
+/// <summary>
+/// The exception that is thrown when a certificate, key or token file is unusable. The message states the file, the problem and
+/// the remedy.
+/// </summary>
+/// <param name="path">The path of the file.</param>
+/// <param name="detail">The description of the problem.</param>
+/// <param name="innerException">The exception that caused this one, or null.</param>
 public sealed class SecurityFileException(string path, string detail, Exception? innerException = null)
     : Exception($"{path}: {detail}", innerException)
 {
-    /// <summary>The file.</summary>
+    /// <summary>Gets the path of the file.</summary>
     public string Path { get; } = path;
 }

@@ -6,7 +6,7 @@ using Wiber.Client.Configuration;
 
 namespace Wiber.Client.Security;
 
-/// <summary>A certificate with its key, and those between it and its authority.</summary>
+/// <summary>Represents a certificate with its private key and intermediate certificates.</summary>
 public sealed class ServerCertificate : IDisposable
 {
     private ServerCertificate(X509Certificate2 certificate, X509Certificate2Collection between)
@@ -15,15 +15,17 @@ public sealed class ServerCertificate : IDisposable
         Between = between;
     }
 
-    /// <summary>The certificate, with its key.</summary>
+    /// <summary>Gets the certificate, including its private key.</summary>
     public X509Certificate2 Certificate { get; }
 
-    /// <summary>The certificates that lead from it to its authority, if there are any.</summary>
+    /// <summary>Gets the intermediate certificates, if any.</summary>
     public X509Certificate2Collection Between { get; }
 
-    /// <summary>Reads PEM files: the certificate first, then those between; and the key, which only its owner may read.</summary>
+    /// <summary>
+    /// Loads a PEM certificate, followed by its intermediates, and a PEM private key, which must not be world-readable.
+    /// </summary>
     /// <exception cref="SecurityFileException">
-    /// They cannot be read, do not belong together, or others may read the key.
+    /// The files cannot be read or do not match, or the key is world-readable.
     /// </exception>
     public static ServerCertificate Load(string certificatePath, string keyPath)
     {
@@ -37,12 +39,13 @@ public sealed class ServerCertificate : IDisposable
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {
-            throw new SecurityFileException(certificatePath, $"cannot be read: {error.Message}", error);
+            throw new SecurityFileException(certificatePath, $"cannot read the certificate or its key: {error.Message}", error);
         }
         catch (Exception error) when (error is CryptographicException or ArgumentException)
         {
             throw new SecurityFileException(
-                certificatePath, $"it and {keyPath} are not a certificate and its key as PEM: {error.Message}", error);
+                certificatePath,
+                    $"this file and {keyPath} are not a matching PEM certificate and private key: {error.Message}", error);
         }
     }
 
@@ -71,10 +74,12 @@ public sealed class ServerCertificate : IDisposable
     }
 }
 
-/// <summary>The authorities whose signature a cluster trusts; nobody else's, those of the system neither.</summary>
+/// <summary>
+/// Represents the certificate authorities (CAs) that a cluster trusts. No others are trusted, including those of the system.
+/// </summary>
 public sealed class TrustedAuthority
 {
-    /// <summary>The versions of TLS that are spoken.</summary>
+    /// <summary>The supported TLS versions.</summary>
     public const SslProtocols Protocols = SslProtocols.Tls12 | SslProtocols.Tls13;
 
     private const string ServerPurpose = "1.3.6.1.5.5.7.3.1";
@@ -84,8 +89,8 @@ public sealed class TrustedAuthority
 
     private TrustedAuthority(X509Certificate2Collection authorities) => _authorities = authorities;
 
-    /// <summary>Reads the authorities of a PEM file.</summary>
-    /// <exception cref="SecurityFileException">It cannot be read, or no certificate is in it.</exception>
+    /// <summary>Loads the CA certificates from a PEM file.</summary>
+    /// <exception cref="SecurityFileException">The file cannot be read or contains no certificate.</exception>
     public static TrustedAuthority Load(string path)
     {
         var authorities = new X509Certificate2Collection();
@@ -96,17 +101,16 @@ public sealed class TrustedAuthority
         catch (Exception error) when (error is IOException or UnauthorizedAccessException or CryptographicException)
         {
             throw new SecurityFileException(
-                path, $"the certificate of the authority cannot be read: {error.Message} `wiber cert` makes one", error);
+                path, $"cannot read the CA certificate (`wiber cert` creates one): {error.Message}", error);
         }
 
         return authorities.Count > 0
             ? new TrustedAuthority(authorities)
-            : throw new SecurityFileException(path, "no certificate is in it; it must have the authority's as PEM");
+            : throw new SecurityFileException(path,
+                "the file contains no certificate; expected the CA certificate in PEM format");
     }
 
-    /// <summary>
-    /// What a client needs to trust the servers that the authority signed and no others; their names are checked as ever.
-    /// </summary>
+    /// <summary>Creates client options that trust only servers signed by these CAs. Host names are still verified.</summary>
     public SslClientAuthenticationOptions CreateClientOptions() => new()
     {
         CertificateChainPolicy = CreatePolicy(ServerPurpose),
@@ -119,10 +123,11 @@ public sealed class TrustedAuthority
         config.Tls is { } tls ? Load(tls.Authority).CreateClientOptions() : null;
 
     /// <summary>
-    /// What is wrong with the certificate of a client; null if the authority signed it for that and it is valid.
+    /// Validates a client certificate. Returns the error, or null if it is valid and signed by a trusted CA for client
+    /// authentication.
     /// </summary>
     /// <param name="certificate">The certificate.</param>
-    /// <param name="between">Further certificates that came with it, which may lead to the authority.</param>
+    /// <param name="between">The intermediate certificates that the client presented.</param>
     public string? FindProblem(X509Certificate2 certificate, IEnumerable<X509Certificate2> between)
     {
         using var chain = new X509Chain { ChainPolicy = CreatePolicy(ClientPurpose) };

@@ -8,19 +8,19 @@ using Wiber.Client.Text;
 namespace Wiber.Client.Security;
 
 /// <summary>
-/// The file of the tokens that nodes accept: lines of <c>name role sha256</c>, the hash as 64 hexadecimal digits; blank lines and
-/// those that begin with # do not count. The tokens themselves are nowhere.
+/// Reads and edits the token file. Each line is <c>name role sha256</c>, with the hash as 64 hexadecimal digits; blank lines
+/// and lines that start with # are ignored. The tokens themselves are not stored.
 /// </summary>
 public static class TokenFile
 {
-    /// <summary>The most tokens that a file has.</summary>
+    /// <summary>The maximum number of tokens in a file.</summary>
     public const int TokensMax = 1_000;
 
     private const int BytesMax = 1 << 20;
     private const string Heading = "# Tokens of the Wiber API: name, role (read, write, admin), SHA-256. See docs/guides/security.md.";
 
-    /// <summary>Reads the file.</summary>
-    /// <exception cref="SecurityFileException">It cannot be read or used, or others than its owner can change it.</exception>
+    /// <summary>Reads the token file.</summary>
+    /// <exception cref="SecurityFileException">The file cannot be read, is invalid, or is writable by other users.</exception>
     public static IReadOnlyList<TokenEntry> Read(string path)
     {
         FileRights.RequireUnchangedByOthers(path);
@@ -30,30 +30,31 @@ public static class TokenFile
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {
-            throw new SecurityFileException(path, $"cannot be read: {error.Message}", error);
+            throw new SecurityFileException(path, $"cannot read the file: {error.Message}", error);
         }
     }
 
-    /// <summary>Makes a token and adds it to the file, which is made if it is missing.</summary>
-    /// <returns>The token, which nothing can tell again.</returns>
-    /// <exception cref="SecurityFileException">The name is taken or none, or the file cannot be used.</exception>
+    /// <summary>Creates a token and adds it to the file, creating the file if necessary.</summary>
+    /// <returns>The token, which cannot be retrieved again.</returns>
+    /// <exception cref="SecurityFileException">The name is invalid or already in use, or the file is unusable.</exception>
     public static string Add(string path, string name, ApiRole role)
     {
         if (IdentityRule.FindProblem(name) is { } problem)
         {
-            throw new SecurityFileException(path, $"\"{name}\" cannot be a token's name: it {problem}");
+            throw new SecurityFileException(path, $"\"{name}\" is not a valid token name: it {problem}");
         }
 
         bool isNew = !File.Exists(path);
         IReadOnlyList<TokenEntry> tokens = isNew ? [] : Read(path);
         if (tokens.Any(token => IsNamed(token, name)))
         {
-            throw new SecurityFileException(path, $"there is a token \"{name}\"; revoke it first, or choose another name");
+            throw new SecurityFileException(path,
+                $"a token named \"{name}\" already exists; revoke it first, or choose another name");
         }
 
         if (tokens.Count >= TokensMax)
         {
-            throw new SecurityFileException(path, $"it has {TokensMax} tokens, and may have no more");
+            throw new SecurityFileException(path, $"the file already has the maximum of {TokensMax} tokens; revoke one first");
         }
 
         string text = ApiToken.Create();
@@ -63,19 +64,19 @@ public static class TokenFile
         return text;
     }
 
-    /// <summary>Takes a token out of the file.</summary>
-    /// <exception cref="SecurityFileException">There is none of this name, or the file cannot be used.</exception>
+    /// <summary>Removes a token from the file.</summary>
+    /// <exception cref="SecurityFileException">No token has this name, or the file is unusable.</exception>
     public static void Remove(string path, string name)
     {
         if (!Read(path).Any(token => IsNamed(token, name)))
         {
-            throw new SecurityFileException(path, $"there is no token \"{name}\"");
+            throw new SecurityFileException(path, $"there is no token named \"{name}\"");
         }
 
         Write(path, [.. Lines(path).Where(line => Words(line) is not [var known, ..] || known != name)]);
     }
 
-    /// <summary>A role as the file and the console have it.</summary>
+    /// <summary>Returns the name of a role as used in the token file and the CLI.</summary>
     public static string NameOf(ApiRole role) => role.ToString().ToLowerInvariant();
 
     private static bool IsNamed(TokenEntry token, string name) => token.Name.Equals(name, StringComparison.Ordinal);
@@ -101,14 +102,13 @@ public static class TokenFile
                     // The line is not shown: somebody may have put a token there.
                     throw new SecurityFileException(path, string.Create(
                         CultureInfo.InvariantCulture,
-                        $"line {i + 1} must be a name that no other line has, a role (read, write or admin), and a SHA-256 "
-                        + $"as hexadecimal digits"));
+                        $"line {i + 1} must contain a unique name, a role (read, write or admin) and a hexadecimal SHA-256 hash"));
             }
         }
 
         return tokens.Count <= TokensMax
             ? tokens
-            : throw new SecurityFileException(path, $"it has {tokens.Count} tokens; {TokensMax} is the most");
+            : throw new SecurityFileException(path, $"the file has {tokens.Count} tokens, but the maximum is {TokensMax}");
     }
 
     private static bool TryParseRole(string text, out ApiRole role)
@@ -154,21 +154,21 @@ public static class TokenFile
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {
-            throw new SecurityFileException(path, $"cannot be written: {error.Message}", error);
+            throw new SecurityFileException(path, $"cannot write the file: {error.Message}", error);
         }
     }
 }
 
-/// <summary>The tokens that are accepted.</summary>
-/// <param name="tokens">The tokens.</param>
+/// <summary>Represents the set of accepted tokens.</summary>
+/// <param name="tokens">The token entries.</param>
 public sealed class TokenTable(IReadOnlyList<TokenEntry> tokens)
 {
-    /// <summary>The tokens.</summary>
+    /// <summary>Gets the token entries.</summary>
     public IReadOnlyList<TokenEntry> Tokens => tokens;
 
     /// <summary>
-    /// Finds the token that somebody shows; null if it is none of them. How long it takes says nothing about the tokens: the hash
-    /// is compared with each of them, to its end.
+    /// Returns the entry for a presented token, or null if it is unknown. The hash is compared with every entry in constant
+    /// time, so timing reveals nothing about the tokens.
     /// </summary>
     public TokenEntry? Find(string? shown)
     {

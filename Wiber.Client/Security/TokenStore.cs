@@ -4,8 +4,8 @@ using Wiber.Client.Files;
 namespace Wiber.Client.Security;
 
 /// <summary>
-/// The tokens of the API, as their file has them: it is looked at every second, and what changed in it holds from then on. Who
-/// has a token that is gone is cut off. A file that cannot be used changes nothing, and is told of.
+/// Provides the API tokens from a token file, which is checked for changes every second. Clients whose token is removed are
+/// disconnected. An unusable file is reported and leaves the tokens unchanged.
 /// </summary>
 public sealed class TokenStore : IAsyncDisposable
 {
@@ -28,13 +28,13 @@ public sealed class TokenStore : IAsyncDisposable
         _watching = WatchAsync();
     }
 
-    /// <summary>Reads the file and watches it from then on.</summary>
-    /// <param name="path">The file.</param>
-    /// <param name="tell">Told in a sentence what changed, or why it cannot; by any thread.</param>
-    /// <exception cref="SecurityFileException">It cannot be used.</exception>
+    /// <summary>Reads the token file and starts watching it.</summary>
+    /// <param name="path">The path of the file.</param>
+    /// <param name="tell">A callback that receives a message about each change or reload error. It can run on any thread.</param>
+    /// <exception cref="SecurityFileException">The file is unusable.</exception>
     public static TokenStore Open(string path, Action<string> tell) => new(path, tell);
 
-    /// <summary>What the token that somebody shows allows; null if it is not known.</summary>
+    /// <summary>Returns the grant for a presented token, or null if the token is unknown.</summary>
     public Grant? Find(string? token)
     {
         Snapshot current = _current;
@@ -84,7 +84,7 @@ public sealed class TokenStore : IAsyncDisposable
             if (exception.Message != _lastProblem)
             {
                 _lastProblem = exception.Message;
-                _tell($"API tokens stay as they were: {exception.Message}");
+                _tell($"API tokens were not reloaded: {exception.Message}");
             }
         }
     }

@@ -3,23 +3,26 @@ using Wiber.Client.Files;
 
 namespace Wiber.Client.Text;
 
-/// <summary>A text is in no encoding that can be known. The message names the line, what stands there and what to do.</summary>
-/// <param name="line">The line, from 1.</param>
-/// <param name="detail">What is wrong, without the line.</param>
-/// <param name="innerException">What it was found by, or null.</param>
+/// <summary>
+/// The exception that is thrown when text is not in a supported encoding. The message states the line, the invalid data and the
+/// remedy.
+/// </summary>
+/// <param name="line">The one-based line number.</param>
+/// <param name="detail">The description of the problem, without the line.</param>
+/// <param name="innerException">The exception that caused this one, or null.</param>
 public sealed class TextEncodingException(int line, string detail, Exception? innerException = null)
     : IOException($"line {line}: {detail}", innerException)
 {
-    /// <summary>The line, from 1.</summary>
+    /// <summary>Gets the one-based line number.</summary>
     public int Line { get; } = line;
 
-    /// <summary>What is wrong, without the line.</summary>
+    /// <summary>Gets the description of the problem, without the line.</summary>
     public string Detail { get; } = detail;
 }
 
 /// <summary>
-/// Text as people save it: UTF-8 with a byte order mark or without, and UTF-16, which Windows PowerShell writes. Whoever reads what
-/// users wrote decodes it here. Old code pages are refused, for nothing tells which one it was.
+/// Decodes user-written text: UTF-8 with or without a byte order mark (BOM), and UTF-16, which Windows PowerShell writes.
+/// Legacy code pages are rejected, because they cannot be identified.
 /// </summary>
 public static class InputText
 {
@@ -38,8 +41,8 @@ public static class InputText
     private static readonly Encoding PlainUtf16 = new UnicodeEncoding(bigEndian: false, byteOrderMark: false, throwOnInvalidBytes: true);
 
     /// <summary>
-    /// The encoding of a text, whose <see cref="Encoding.Preamble"/> is the mark that the text has. UTF-16 without a mark is known by
-    /// the zero behind its first letter.
+    /// Detects the encoding of text. Its <see cref="Encoding.Preamble"/> is the BOM that the text has, if any. UTF-16 without a
+    /// BOM is recognized by a zero second byte.
     /// </summary>
     /// <param name="start">The text, or at least its first four bytes.</param>
     public static Encoding FindEncoding(ReadOnlySpan<byte> start)
@@ -55,8 +58,8 @@ public static class InputText
         return start is [not 0, 0, ..] ? PlainUtf16 : Plain;
     }
 
-    /// <summary>The text, without its mark.</summary>
-    /// <exception cref="TextEncodingException">It is in none of these encodings.</exception>
+    /// <summary>Decodes text and removes its BOM.</summary>
+    /// <exception cref="TextEncodingException">The text is not in a supported encoding.</exception>
     public static string Decode(ReadOnlySpan<byte> bytes)
     {
         Encoding encoding = FindEncoding(bytes);
@@ -72,12 +75,12 @@ public static class InputText
         }
     }
 
-    /// <summary>Reads a file of text.</summary>
-    /// <param name="path">The file.</param>
-    /// <param name="bytesMax">The most that it may have; an endless one (a pipe, a device) is read no further either.</param>
-    /// <exception cref="TextEncodingException">It is in none of these encodings.</exception>
-    /// <exception cref="IOException">It cannot be read, or is too large.</exception>
-    /// <exception cref="UnauthorizedAccessException">It may not be read.</exception>
+    /// <summary>Reads a text file.</summary>
+    /// <param name="path">The path of the file.</param>
+    /// <param name="bytesMax">The maximum size. Reading also stops there for a pipe or device.</param>
+    /// <exception cref="TextEncodingException">The text is not in a supported encoding.</exception>
+    /// <exception cref="IOException">The file cannot be read or is too large.</exception>
+    /// <exception cref="UnauthorizedAccessException">The caller lacks permission to read the file.</exception>
     public static string ReadFile(string path, int bytesMax)
     {
         using FileStream file = SharedFile.OpenRead(path);
@@ -85,11 +88,11 @@ public static class InputText
         int length = file.ReadAtLeast(buffer, buffer.Length, throwOnEndOfStream: false);
         return length <= bytesMax
             ? Decode(buffer.AsSpan(0, length))
-            : throw new IOException($"it is larger than {bytesMax} bytes");
+            : throw new IOException($"the file is larger than the limit of {bytesMax} bytes");
     }
 
-    /// <summary>The text in UTF-8 without a mark. What is UTF-8 already is not copied, and not checked.</summary>
-    /// <exception cref="TextEncodingException">It is no valid UTF-16.</exception>
+    /// <summary>Converts text to UTF-8 without a BOM. UTF-8 input is neither copied nor validated.</summary>
+    /// <exception cref="TextEncodingException">The text is invalid UTF-16.</exception>
     public static ReadOnlySpan<byte> ToUtf8(ReadOnlySpan<byte> bytes)
     {
         Encoding encoding = FindEncoding(bytes);
@@ -97,8 +100,8 @@ public static class InputText
     }
 
     /// <summary>
-    /// The same for a stream: what comes can be read at once. Reading fails with <see cref="DecoderFallbackException"/> at what is no
-    /// valid UTF-16; UTF-8 is not checked.
+    /// Wraps a stream to convert it to UTF-8 without a BOM as data arrives. Reading invalid UTF-16 throws
+    /// <see cref="DecoderFallbackException"/>; UTF-8 is not validated.
     /// </summary>
     public static async Task<Stream> ToUtf8Async(Stream input, CancellationToken cancellationToken)
     {
@@ -118,7 +121,7 @@ public static class InputText
 
     private static string Describe(DecoderFallbackException error, Encoding encoding) => encoding is UTF8Encoding
         ? $"byte 0x{error.BytesUnknown![0]:X2} is not UTF-8; if the text is in an old code page such as Windows-1252, save it as UTF-8"
-        : $"the text is no valid {encoding.WebName}; save it as UTF-8";
+        : $"the text is not valid {encoding.WebName}; save it as UTF-8";
 
     /// <summary>Whether more bytes are needed to know; never where a line could end.</summary>
     private static bool MayBeginMark(ReadOnlySpan<byte> start) => start.Length < MarkBytesMax && start switch

@@ -3,20 +3,20 @@ using System.Text.RegularExpressions;
 
 namespace Wiber.Client.Text;
 
-/// <summary>Moments as text, whichever way they come in.</summary>
+/// <summary>Parses timestamps.</summary>
 public static partial class Instant
 {
     private const int SecondsEnd = 19;
     private const int TickDigits = 7;
 
     /// <summary>
-    /// Reads a time by RFC 3339, such as <c>2026-01-31T12:00:00Z</c>: <c>t</c>, <c>z</c> and a blank instead of <c>T</c> are as good;
-    /// a fraction may have any number of digits and is cut to 100 ns. A leap second, which only the last minute of a month in UTC
-    /// has, is the moment behind it, as POSIX counts.
+    /// Tries to parse an RFC 3339 timestamp, such as <c>2026-01-31T12:00:00Z</c>. It also accepts <c>t</c>, <c>z</c> and a
+    /// space instead of <c>T</c>. A fraction of any length is truncated to 100 ns. A leap second is allowed only in the last
+    /// minute of a UTC month and, as in POSIX, maps to the following second.
     /// </summary>
-    /// <param name="text">The text.</param>
+    /// <param name="text">The text to parse.</param>
     /// <param name="time">The time in UTC.</param>
-    /// <returns>False if it is none, or not within the years 1 to 9999.</returns>
+    /// <returns>False if the text is invalid or outside the years 1 to 9999.</returns>
     public static bool TryParse(ReadOnlySpan<char> text, out DateTimeOffset time)
     {
         time = default;
@@ -53,12 +53,12 @@ public static partial class Instant
     }
 
     /// <summary>
-    /// Reads a time as people type it: by RFC 3339, or in short, such as <c>2026-01-31</c> or <c>2026-01-31 12:00</c>. A time that is
-    /// written like those of RFC 3339 and has an offset of another form, such as <c>+0530</c>, is none.
+    /// Tries to parse a time that a user typed: RFC 3339, or a short form such as <c>2026-01-31</c> or <c>2026-01-31 12:00</c>.
+    /// An RFC 3339 time with a nonstandard offset, such as <c>+0530</c>, is rejected.
     /// </summary>
-    /// <param name="text">The text.</param>
-    /// <param name="zone">Whose time it is if the text does not say so.</param>
-    /// <param name="time">The time.</param>
+    /// <param name="text">The text to parse.</param>
+    /// <param name="zone">The time zone to assume if the text has no offset.</param>
+    /// <param name="time">The parsed time.</param>
     public static bool TryParseTyped(string text, DateTimeStyles zone, out DateTimeOffset time) =>
         TryParse(text, out time)
         || (!OtherOffset().IsMatch(text) && DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, zone, out time));

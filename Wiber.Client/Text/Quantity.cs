@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Wiber.Client.Text;
 
-/// <summary>Times and sizes as people write them: <c>7d</c>, <c>90s</c>, <c>512K</c>, <c>10G</c>.</summary>
+/// <summary>Parses and formats durations and sizes, such as <c>7d</c>, <c>90s</c>, <c>512K</c> and <c>10G</c>.</summary>
 public static class Quantity
 {
     private static readonly (string Unit, long Value)[] Times =
@@ -11,10 +11,10 @@ public static class Quantity
     private static readonly (string Unit, long Value)[] Sizes =
         [("", 1), ("K", 1L << 10), ("M", 1L << 20), ("G", 1L << 30), ("T", 1L << 40)];
 
-    /// <summary>Milliseconds in the largest unit that fits.</summary>
+    /// <summary>Formats milliseconds in the largest unit that divides them evenly.</summary>
     public static string Time(long ms) => Write(ms, Times);
 
-    /// <summary>Milliseconds as people say it: in the largest unit and the next one, <c>59m 58s</c>, and nothing smaller.</summary>
+    /// <summary>Formats milliseconds approximately, using the two largest units, such as <c>59m 58s</c>.</summary>
     public static string RoughTime(long ms)
     {
         int largest = Math.Max(0, Array.FindLastIndex(Times, each => ms >= each.Value));
@@ -24,13 +24,13 @@ public static class Quantity
         return rest == 0 ? text : string.Create(CultureInfo.InvariantCulture, $"{text} {rest}{Times[largest - 1].Unit}");
     }
 
-    /// <summary>Bytes in the largest unit that fits.</summary>
+    /// <summary>Formats bytes in the largest unit that divides them evenly.</summary>
     public static string Bytes(long bytes) => Write(bytes, Sizes);
 
-    /// <summary>Reads a time in milliseconds; a number alone is nothing but 0.</summary>
+    /// <summary>Tries to parse a duration as milliseconds. A unit is required, except for 0.</summary>
     public static bool TryParseTime(string text, out long ms) => TryParse(text, Times, out ms) || (text == "0" && ms == 0);
 
-    /// <summary>Reads a size in bytes; a number alone is bytes.</summary>
+    /// <summary>Tries to parse a size as bytes. A number without a unit means bytes.</summary>
     public static bool TryParseBytes(string text, out long bytes) => TryParse(text, Sizes, out bytes);
 
     private static string Write(long value, (string Unit, long Value)[] units)

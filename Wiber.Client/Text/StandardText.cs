@@ -3,14 +3,14 @@ using System.Text;
 namespace Wiber.Client.Text;
 
 /// <summary>
-/// What <see cref="Console"/> writes arrives as it is. On Windows the framework turns it into the console's code page, in files and
-/// pipes too, and what that does not have into question marks.
+/// Makes <see cref="Console"/> output lossless. On Windows, .NET otherwise converts it to the console code page, even for files
+/// and pipes, and replaces unsupported characters with question marks.
 /// </summary>
 public static class StandardText
 {
     /// <summary>
-    /// Writes UTF-8 into files and pipes from now on. A console gets UTF-16, which it takes with any code page, so that stays as it is
-    /// for the programs that come next.
+    /// Switches redirected output to UTF-8. A console receives UTF-16, which works with any code page, so the code page is left
+    /// unchanged for later programs.
     /// </summary>
     public static void UseUnicode()
     {

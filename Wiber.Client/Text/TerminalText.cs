@@ -3,12 +3,12 @@ using System.Text;
 
 namespace Wiber.Client.Text;
 
-/// <summary>Makes text of unknown origin harmless for a terminal.</summary>
+/// <summary>Sanitizes untrusted text for display in a terminal.</summary>
 public static class TerminalText
 {
     /// <summary>
-    /// The text with everything that could steer a terminal or hide text written out: control characters, line separators, and
-    /// format characters, which include those that turn the direction of writing.
+    /// Escapes the characters that could control a terminal or hide text: control characters, line separators and format
+    /// characters, including bidirectional overrides.
     /// </summary>
     public static string Escape(string text)
     {

@@ -3,8 +3,8 @@ using System.Buffers;
 namespace Wiber.Client.Text;
 
 /// <summary>
-/// A text to look for in UTF-8, where the letters A to Z and a to z are the same. It jumps from one place where the text may
-/// begin to the next, and once begun it never goes back (Knuth, Morris, Pratt 1977), so that no payload makes it slow.
+/// Searches UTF-8 data for a string, ignoring the case of A to Z. It skips to candidate positions and never backtracks (Knuth,
+/// Morris and Pratt, 1977), so it runs in linear time on any payload.
 /// </summary>
 public sealed class TextPattern
 {
@@ -12,7 +12,8 @@ public sealed class TextPattern
     private readonly int[] _fallback;
     private readonly SearchValues<byte> _firstBytes;
 
-    /// <param name="text">What to look for; not empty.</param>
+    /// <summary>Initializes a new instance that searches for the specified text.</summary>
+    /// <param name="text">The text to search for, which must not be empty.</param>
     public TextPattern(ReadOnlySpan<byte> text)
     {
         ArgumentOutOfRangeException.ThrowIfZero(text.Length);
@@ -26,7 +27,7 @@ public sealed class TextPattern
         _firstBytes = SearchValues.Create([_folded[0], Unfold(_folded[0])]);
     }
 
-    /// <summary>Whether the text occurs in these bytes.</summary>
+    /// <summary>Determines whether the bytes contain the text.</summary>
     public bool IsIn(ReadOnlySpan<byte> bytes)
     {
         int matched = 0;

@@ -12,18 +12,18 @@ namespace Wiber.Client.Toml;
 [Obsolete(Obsoletion.Message, DiagnosticId = Obsoletion.Id)]
 public static class TomlDocument
 {
-    /// <summary>The largest document that is read, in UTF-8 bytes.</summary>
+    /// <summary>The maximum size of a document in UTF-8 bytes.</summary>
     public const int SizeBytesMax = 1 << 20;
 
-    /// <summary>The deepest nesting of tables and arrays, counting every key part on the way.</summary>
+    /// <summary>The maximum nesting depth of tables and arrays, counting every key part.</summary>
     public const int DepthMax = 64;
 
     private const char ByteOrderMark = '\uFEFF';
 
-    /// <summary>Reads a document from text.</summary>
-    /// <param name="text">The document; a byte order mark at its start is skipped.</param>
+    /// <summary>Parses a document from text.</summary>
+    /// <param name="text">The document. A leading byte order mark is skipped.</param>
     /// <param name="sourceName">The name that error messages begin with.</param>
-    /// <exception cref="TomlException">The text is not TOML or passes a limit.</exception>
+    /// <exception cref="TomlException">The text is not valid TOML or exceeds a limit.</exception>
     public static TomlTable Parse(string text, string sourceName)
     {
         ArgumentNullException.ThrowIfNull(text);
@@ -32,10 +32,10 @@ public static class TomlDocument
         return new TomlReader(text.StartsWith(ByteOrderMark) ? text[1..] : text, sourceName).Read();
     }
 
-    /// <summary>Reads a document from UTF-8 bytes.</summary>
-    /// <param name="utf8">The document; a byte order mark at its start is skipped.</param>
+    /// <summary>Parses a document from UTF-8 bytes.</summary>
+    /// <param name="utf8">The document. A leading byte order mark is skipped.</param>
     /// <param name="sourceName">The name that error messages begin with.</param>
-    /// <exception cref="TomlException">The bytes are not UTF-8, not TOML, or pass a limit.</exception>
+    /// <exception cref="TomlException">The bytes are not valid UTF-8 or TOML, or exceed a limit.</exception>
     public static TomlTable Parse(ReadOnlySpan<byte> utf8, string sourceName)
     {
         ArgumentNullException.ThrowIfNull(sourceName);
@@ -50,10 +50,10 @@ public static class TomlDocument
                 sourceName, EndOf(text), null, $"byte 0x{utf8[bytesRead]:X2} is not valid UTF-8; save the file as UTF-8");
     }
 
-    /// <summary>Reads a document from a file.</summary>
-    /// <exception cref="TomlException">The file is not TOML or passes a limit.</exception>
+    /// <summary>Parses a document from a file.</summary>
+    /// <exception cref="TomlException">The file is not valid TOML or exceeds a limit.</exception>
     /// <exception cref="IOException">The file cannot be read.</exception>
-    /// <exception cref="UnauthorizedAccessException">The file may not be read.</exception>
+    /// <exception cref="UnauthorizedAccessException">The caller lacks permission to read the file.</exception>
     public static TomlTable Load(string path)
     {
         using FileStream file = SharedFile.OpenRead(path);
@@ -68,7 +68,8 @@ public static class TomlDocument
     {
         if (sizeBytes > SizeBytesMax)
         {
-            throw new TomlException(sourceName, new TomlPosition(1, 1), null, $"larger than {SizeBytesMax} bytes");
+            throw new TomlException(sourceName, new TomlPosition(1, 1), null,
+                $"the document is larger than {SizeBytesMax} bytes");
         }
     }
 
@@ -84,5 +85,5 @@ internal static class Obsoletion
 {
     public const string Id = "WIBER001";
 
-    public const string Message = "Read TOML with a library for it, such as Tomlyn, and cluster.toml with ClusterConfig.";
+    public const string Message = "Use a TOML library such as Tomlyn to read TOML, and ClusterConfig to read cluster.toml.";
 }

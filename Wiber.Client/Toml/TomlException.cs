@@ -1,14 +1,17 @@
 namespace Wiber.Client.Toml;
 
-/// <summary>A document is not TOML. The message is one line: <c>source:line:column: [key: ]detail</c>.</summary>
+/// <summary>
+/// The exception that is thrown when a document is not valid TOML. The message is one line: <c>source:line:column: [key:
+/// ]detail</c>.
+/// </summary>
 [Obsolete(Obsoletion.Message, DiagnosticId = Obsoletion.Id)]
 public sealed class TomlException : Exception
 {
-    /// <summary>Describes a fault at a place of a document.</summary>
-    /// <param name="sourceName">The document's name, usually its path as the user gave it.</param>
-    /// <param name="position">Where the fault is.</param>
-    /// <param name="key">The full key whose value was being read, or null.</param>
-    /// <param name="detail">What is wrong.</param>
+    /// <summary>Initializes a new instance that describes an error at a position in a document.</summary>
+    /// <param name="sourceName">The name of the document, usually its path as the user specified it.</param>
+    /// <param name="position">The position of the error.</param>
+    /// <param name="key">The full key whose value was being parsed, or null.</param>
+    /// <param name="detail">The description of the error.</param>
     public TomlException(string sourceName, TomlPosition position, string? key, string detail)
         : base(TomlText.OneLine($"{sourceName}:{position.Line}:{position.Column}: {(key is null ? "" : key + ": ")}{detail}"))
     {
@@ -18,21 +21,21 @@ public sealed class TomlException : Exception
         Detail = detail;
     }
 
-    /// <summary>The document's name.</summary>
+    /// <summary>Gets the name of the document.</summary>
     public string SourceName { get; }
 
-    /// <summary>Where the fault is.</summary>
+    /// <summary>Gets the position of the error.</summary>
     public TomlPosition Position { get; }
 
-    /// <summary>Line of the fault, from 1.</summary>
+    /// <summary>Gets the one-based line number of the error.</summary>
     public int Line => Position.Line;
 
-    /// <summary>Column of the fault in Unicode code points, from 1.</summary>
+    /// <summary>Gets the one-based column of the error, in Unicode code points.</summary>
     public int Column => Position.Column;
 
-    /// <summary>The full key whose value was being read, such as <c>node.port</c>; null outside of a value.</summary>
+    /// <summary>Gets the full key whose value was being parsed, such as <c>node.port</c>, or null outside a value.</summary>
     public string? Key { get; }
 
-    /// <summary>What is wrong, without the place.</summary>
+    /// <summary>Gets the description of the error, without its position.</summary>
     public string Detail { get; }
 }

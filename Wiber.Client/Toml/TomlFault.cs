@@ -13,7 +13,7 @@ internal sealed record TomlFault(TomlPosition Position, string? Key, string Deta
 {
     private const char Unreadable = '\uFFFD';
     private const string Surrogate = "surrogate";
-    private const string CarriageReturn = "this line ends with CR alone; save the file with line ends of LF or CR LF";
+    private const string CarriageReturn = "this line ends with a lone CR; save the file with LF or CRLF line endings";
     private const string TypographicQuotes = "“”„‟‘’‚‛«»";
 
     private static readonly string[] OpenStrings = ["Invalid newline in", "Invalid End-Of-File"];
@@ -36,17 +36,17 @@ internal sealed record TomlFault(TomlPosition Position, string? Key, string Deta
         ("in comment", "{0} is not allowed in a comment"),
         ("Invalid control character", "a control character is not allowed in a string; write it as an escape, such as \\u0001"),
         ("Invalid \\r", CarriageReturn),
-        ("escape", "this is not an escape; write \\\\ for a backslash, or the string in '...'"),
+        ("escape", "invalid escape sequence; write \\\\ for a backslash, or use a literal string ('...')"),
         ("Unicode scalar", "this escape is not a Unicode character"),
-        (Surrogate, "{0} is half of a surrogate pair and not a character"),
+        (Surrogate, "{0} is an unpaired surrogate, not a valid character"),
     ];
 
     /// <summary>The same for a word that is not in quotes and stands where a value begins; {0} is the word.</summary>
     private static readonly (string Part, string Words)[] SentencesOnWords =
     [
         ("parse integer", "{0} does not fit into a 64-bit integer"),
-        ("leading", "{0} begins with 0 and is not a number; strings need quotes"),
-        ("", "{0} is not a value; strings need quotes"),
+        ("leading", "{0} is not a valid number because it has a leading zero; strings need quotes"),
+        ("", "{0} is not a valid value; strings need quotes"),
     ];
 
     /// <summary>The fault that comes first in the document; null if Tomlyn refuses what is none.</summary>
@@ -159,8 +159,8 @@ internal sealed record TomlFault(TomlPosition Position, string? Key, string Deta
 
         // What cannot be told by its looks has its number too.
         return !Rune.TryGetRuneAt(text, offset, out Rune rune) || Rune.IsControl(rune) ? $"character U+{(int)found:X4}"
-            : TypographicQuotes.Contains(found.Value) ? $"'{rune}', a typographic quote; write \" in its place"
-            : !rune.IsAscii && Rune.IsWhiteSpace(rune) ? $"a blank of another kind (U+{rune.Value:X4}); type a plain one in its place"
+            : TypographicQuotes.Contains(found.Value) ? $"'{rune}', a typographic quote; replace it with \""
+            : !rune.IsAscii && Rune.IsWhiteSpace(rune) ? $"a non-ASCII space (U+{rune.Value:X4}); replace it with a regular space"
             : Rune.IsLetterOrDigit(rune) || rune.IsAscii ? $"'{rune}'"
             : $"'{rune}' (U+{rune.Value:X4})";
     }

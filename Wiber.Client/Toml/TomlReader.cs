@@ -107,7 +107,7 @@ internal sealed class TomlReader
             DateTimeValueSyntax time => _wideTimes.Find(time.Span.Offset, start) ?? ReadTime(start, time.Value),
             ArraySyntax array => ReadArray(start, array, depth),
             InlineTableSyntax table => ReadTable(start, table, depth),
-            _ => throw new NotSupportedException($"a value of type {value.Kind}"),
+            _ => throw new NotSupportedException($"unsupported TOML value type {value.Kind}"),
         };
     }
 

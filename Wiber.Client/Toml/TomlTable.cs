@@ -3,14 +3,14 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace Wiber.Client.Toml;
 
-/// <summary>A key of a table with its value.</summary>
-/// <param name="Key">The key, unquoted.</param>
-/// <param name="KeyPosition">Where the key was first written.</param>
+/// <summary>Represents a key and its value in a table.</summary>
+/// <param name="Key">The unquoted key.</param>
+/// <param name="KeyPosition">The position at which the key first appears.</param>
 /// <param name="Value">The value.</param>
 [Obsolete(Obsoletion.Message, DiagnosticId = Obsoletion.Id)]
 public sealed record TomlEntry(string Key, TomlPosition KeyPosition, TomlValue Value);
 
-/// <summary>A table: keys in document order, each with its place. Keys compare by ordinal.</summary>
+/// <summary>Represents a table. Keys are kept in document order with their positions, and are compared ordinally.</summary>
 [Obsolete(Obsoletion.Message, DiagnosticId = Obsoletion.Id)]
 public sealed class TomlTable : TomlValue
 {
@@ -20,7 +20,7 @@ public sealed class TomlTable : TomlValue
     internal TomlTable(TomlPosition position, TomlTableOrigin origin)
         : base(position) => Origin = origin;
 
-    /// <summary>The entries in document order.</summary>
+    /// <summary>Gets the entries in document order.</summary>
     public IReadOnlyList<TomlEntry> Entries => _entries;
 
     /// <inheritdoc/>
@@ -28,7 +28,7 @@ public sealed class TomlTable : TomlValue
 
     internal TomlTableOrigin Origin { get; set; }
 
-    /// <summary>Finds an entry by its key.</summary>
+    /// <summary>Tries to get the entry with the specified key.</summary>
     public bool TryGet(string key, [NotNullWhen(true)] out TomlEntry? entry) => _byKey.TryGetValue(key, out entry);
 
     internal void Add(TomlKey key, TomlValue value)
@@ -39,7 +39,7 @@ public sealed class TomlTable : TomlValue
     }
 }
 
-/// <summary>An array, or the elements of an array of tables (<c>[[name]]</c>), in document order.</summary>
+/// <summary>Represents an array, or an array of tables (<c>[[name]]</c>), in document order.</summary>
 [Obsolete(Obsoletion.Message, DiagnosticId = Obsoletion.Id)]
 public sealed class TomlArray : TomlValue, IReadOnlyList<TomlValue>
 {
@@ -48,7 +48,10 @@ public sealed class TomlArray : TomlValue, IReadOnlyList<TomlValue>
     internal TomlArray(TomlPosition position, bool isArrayOfTables)
         : base(position) => IsArrayOfTables = isArrayOfTables;
 
-    /// <summary>True if written as <c>[[name]]</c> headers; every element is then a <see cref="TomlTable"/>.</summary>
+    /// <summary>
+    /// Gets a value indicating whether the array was written as <c>[[name]]</c> headers, in which case every element is a
+    /// <see cref="TomlTable"/>.
+    /// </summary>
     public bool IsArrayOfTables { get; }
 
     /// <inheritdoc/>

@@ -3,14 +3,14 @@ using System.Text;
 
 namespace Wiber.Client.Toml;
 
-/// <summary>Writes keys and strings as TOML text.</summary>
+/// <summary>Formats keys and strings as TOML.</summary>
 [Obsolete(Obsoletion.Message, DiagnosticId = Obsoletion.Id)]
 public static class TomlText
 {
-    /// <summary>A key part: bare if it can be, else quoted.</summary>
+    /// <summary>Formats a key part, quoting it only if necessary.</summary>
     public static string Key(string name) => name.Length > 0 && name.All(IsBare) ? name : String(name);
 
-    /// <summary>A basic string with its quotes; control characters are escaped.</summary>
+    /// <summary>Formats a quoted basic string, escaping control characters.</summary>
     public static string String(string value)
     {
         var text = new StringBuilder(value.Length + 2).Append('"');

@@ -1,6 +1,6 @@
 namespace Wiber.Client.Toml;
 
-/// <summary>An instant: a date and time with its offset from UTC.</summary>
+/// <summary>Represents a date and time with an offset from UTC.</summary>
 [Obsolete(Obsoletion.Message, DiagnosticId = Obsoletion.Id)]
 public sealed class TomlOffsetDateTime : TomlValue
 {
@@ -11,55 +11,55 @@ public sealed class TomlOffsetDateTime : TomlValue
         Offset = offset;
     }
 
-    /// <summary>Date and time as written, of kind Unspecified, cut to 100 ns.</summary>
+    /// <summary>Gets the date and time as written, of kind Unspecified, truncated to 100 ns.</summary>
     public DateTime Local { get; }
 
-    /// <summary>Offset from UTC as written; <c>Z</c> is zero.</summary>
+    /// <summary>Gets the offset from UTC as written. <c>Z</c> is zero.</summary>
     public TimeSpan Offset { get; }
 
-    /// <summary>The same instant in UTC.</summary>
+    /// <summary>Gets the same instant in UTC.</summary>
     public DateTime Utc => DateTime.SpecifyKind(Local - Offset, DateTimeKind.Utc);
 
     /// <inheritdoc/>
     public override string TypeName => "an offset date-time";
 }
 
-/// <summary>A date and time without an offset, of kind Unspecified, cut to 100 ns.</summary>
+/// <summary>Represents a date and time without an offset, of kind Unspecified, truncated to 100 ns.</summary>
 [Obsolete(Obsoletion.Message, DiagnosticId = Obsoletion.Id)]
 public sealed class TomlLocalDateTime : TomlValue
 {
     internal TomlLocalDateTime(TomlPosition position, DateTime value)
         : base(position) => Value = value;
 
-    /// <summary>The value.</summary>
+    /// <summary>Gets the value.</summary>
     public DateTime Value { get; }
 
     /// <inheritdoc/>
     public override string TypeName => "a local date-time";
 }
 
-/// <summary>A date without a time.</summary>
+/// <summary>Represents a date without a time.</summary>
 [Obsolete(Obsoletion.Message, DiagnosticId = Obsoletion.Id)]
 public sealed class TomlLocalDate : TomlValue
 {
     internal TomlLocalDate(TomlPosition position, DateOnly value)
         : base(position) => Value = value;
 
-    /// <summary>The value.</summary>
+    /// <summary>Gets the value.</summary>
     public DateOnly Value { get; }
 
     /// <inheritdoc/>
     public override string TypeName => "a local date";
 }
 
-/// <summary>A time of day without a date, cut to 100 ns.</summary>
+/// <summary>Represents a time of day without a date, truncated to 100 ns.</summary>
 [Obsolete(Obsoletion.Message, DiagnosticId = Obsoletion.Id)]
 public sealed class TomlLocalTime : TomlValue
 {
     internal TomlLocalTime(TomlPosition position, TimeOnly value)
         : base(position) => Value = value;
 
-    /// <summary>The value.</summary>
+    /// <summary>Gets the value.</summary>
     public TimeOnly Value { get; }
 
     /// <inheritdoc/>

@@ -5,7 +5,7 @@ using Wiber.Client.Processes;
 
 namespace Wiber.Client.Testing;
 
-/// <content>Faults, at once and on order.</content>
+/// <content>Provides immediate and scheduled fault injection.</content>
 public sealed partial class WiberTestCluster
 {
     private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(10);
@@ -13,59 +13,60 @@ public sealed partial class WiberTestCluster
     private readonly CancellationTokenSource _end = new();
     private readonly List<Task> _orders = [];
 
-    /// <summary>Kills a node, as a crash would.</summary>
-    /// <param name="node">Its id, such as n1.</param>
-    /// <param name="cancellationToken">Gives up.</param>
+    /// <summary>Kills a node to simulate a crash.</summary>
+    /// <param name="node">The node ID, such as n1.</param>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
     public Task KillAsync(string node, CancellationToken cancellationToken = default) =>
         ProcessOf(node).KillAsync(cancellationToken);
 
-    /// <summary>Kills the leader; the others elect another one.</summary>
-    /// <param name="cancellationToken">Gives up.</param>
-    /// <returns>The id of the node that led.</returns>
+    /// <summary>Kills the leader, so that the other nodes elect a new one.</summary>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
+    /// <returns>The ID of the former leader.</returns>
     public Task<string> KillLeaderAsync(CancellationToken cancellationToken = default) => StrikeLeaderAsync(KillAsync, cancellationToken);
 
-    /// <summary>Halts a node where it is, as a long pause of its machine would, until <see cref="ResumeAsync"/>.</summary>
-    /// <param name="node">Its id.</param>
-    /// <param name="cancellationToken">Gives up.</param>
+    /// <summary>Suspends a node's process until <see cref="ResumeAsync"/> is called, to simulate a long machine pause.</summary>
+    /// <param name="node">The node ID.</param>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
     public Task SuspendAsync(string node, CancellationToken cancellationToken = default) =>
         ProcessOf(node).SuspendAsync(cancellationToken);
 
-    /// <summary>Halts the leader. The others find that out by its silence, within an election timeout.</summary>
-    /// <param name="cancellationToken">Gives up.</param>
-    /// <returns>The id of the node that led.</returns>
+    /// <summary>Suspends the leader. The other nodes detect the missing heartbeats within an election timeout.</summary>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
+    /// <returns>The ID of the former leader.</returns>
     public Task<string> SuspendLeaderAsync(CancellationToken cancellationToken = default) =>
         StrikeLeaderAsync(SuspendAsync, cancellationToken);
 
-    /// <summary>Lets a halted node go on.</summary>
-    /// <param name="node">Its id.</param>
-    /// <param name="cancellationToken">Gives up.</param>
+    /// <summary>Resumes a suspended node.</summary>
+    /// <param name="node">The node ID.</param>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
     public Task ResumeAsync(string node, CancellationToken cancellationToken = default) =>
         ProcessOf(node).ResumeAsync(cancellationToken);
 
     /// <summary>
-    /// Cuts a node off from all others, as a broken network would, until <see cref="HealAsync"/> or a restart. Clients reach it as before.
+    /// Isolates a node from all other nodes until <see cref="HealAsync"/> is called or it restarts, to simulate a network
+    /// partition. Clients can still reach it.
     /// </summary>
-    /// <param name="node">Its id.</param>
-    /// <param name="cancellationToken">Gives up.</param>
+    /// <param name="node">The node ID.</param>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
     public Task IsolateAsync(string node, CancellationToken cancellationToken = default) =>
         Client.IsolateAsync(Find(node).ClientUri, null, cancellationToken);
 
-    /// <summary>Cuts the leader off from the others, which elect another one.</summary>
-    /// <param name="cancellationToken">Gives up.</param>
-    /// <returns>The id of the node that led.</returns>
+    /// <summary>Isolates the leader from the other nodes, which elect a new one.</summary>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
+    /// <returns>The ID of the former leader.</returns>
     public Task<string> IsolateLeaderAsync(CancellationToken cancellationToken = default) =>
         StrikeLeaderAsync(IsolateAsync, cancellationToken);
 
-    /// <summary>Lets a node reach the others again.</summary>
-    /// <param name="node">Its id.</param>
-    /// <param name="cancellationToken">Gives up.</param>
+    /// <summary>Ends the isolation of a node.</summary>
+    /// <param name="node">The node ID.</param>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
     public Task HealAsync(string node, CancellationToken cancellationToken = default) =>
         Client.HealAsync(Find(node).ClientUri, cancellationToken);
 
-    /// <summary>Stops a node in good order if it runs, also a halted one, and starts it.</summary>
-    /// <param name="node">Its id.</param>
-    /// <param name="cancellationToken">Gives up.</param>
-    /// <exception cref="NodeStartException">It did not start; the message says why.</exception>
+    /// <summary>Stops a node gracefully if it is running or suspended, and starts it again.</summary>
+    /// <param name="node">The node ID.</param>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
+    /// <exception cref="NodeStartException">The node failed to start. The message states the reason.</exception>
     public async Task RestartAsync(string node, CancellationToken cancellationToken = default)
     {
         await ResumeAsync(node, cancellationToken).ConfigureAwait(false);
@@ -73,24 +74,33 @@ public sealed partial class WiberTestCluster
     }
 
     /// <summary>
-    /// Orders a fault for when a topic has so many messages: <c>cluster.AfterMessagesAsync("orders", 100, cluster.KillLeaderAsync)</c>.
+    /// Schedules a fault for when a topic reaches a number of messages: <c>cluster.AfterMessagesAsync("orders", 100,
+    /// cluster.KillLeaderAsync)</c>.
     /// </summary>
-    /// <param name="topic">The topic. It need not exist yet.</param>
-    /// <param name="count">How many messages, from the topic's first one on.</param>
-    /// <param name="fault">What happens then.</param>
-    /// <param name="cancellationToken">Takes the order back.</param>
-    /// <returns>Ends when the fault has happened: await it, or a fault that did not come goes unnoticed.</returns>
-    /// <exception cref="TimeoutException">There are fewer messages after <see cref="WiberTestClusterOptions.Timeout"/>.</exception>
+    /// <param name="topic">The topic. It does not have to exist yet.</param>
+    /// <param name="count">The number of messages, counted from the first message of the topic.</param>
+    /// <param name="fault">The fault to inject.</param>
+    /// <param name="cancellationToken">The token to cancel the scheduled fault.</param>
+    /// <returns>
+    /// A task that completes after the fault is injected. Await it; otherwise a fault that never happens goes unnoticed.
+    /// </returns>
+    /// <exception cref="TimeoutException">
+    /// The topic has fewer messages after <see cref="WiberTestClusterOptions.Timeout"/>.
+    /// </exception>
     public Task AfterMessagesAsync(
         string topic, long count, Func<CancellationToken, Task> fault, CancellationToken cancellationToken = default) =>
         OrderAsync(token => WaitForMessagesAsync(topic, count, token), fault, cancellationToken);
 
-    /// <summary>Orders a fault for when a condition holds.</summary>
-    /// <param name="condition">Asked again and again, 10 ms after each answer.</param>
-    /// <param name="fault">What happens then.</param>
-    /// <param name="cancellationToken">Takes the order back.</param>
-    /// <returns>Ends when the fault has happened: await it, or a fault that did not come goes unnoticed.</returns>
-    /// <exception cref="TimeoutException">The condition does not hold after <see cref="WiberTestClusterOptions.Timeout"/>.</exception>
+    /// <summary>Schedules a fault for when a condition becomes true.</summary>
+    /// <param name="condition">The condition, which is polled at intervals of 10 milliseconds.</param>
+    /// <param name="fault">The fault to inject.</param>
+    /// <param name="cancellationToken">The token to cancel the scheduled fault.</param>
+    /// <returns>
+    /// A task that completes after the fault is injected. Await it; otherwise a fault that never happens goes unnoticed.
+    /// </returns>
+    /// <exception cref="TimeoutException">
+    /// The condition is still false after <see cref="WiberTestClusterOptions.Timeout"/>.
+    /// </exception>
     public Task WhenAsync(
         Func<CancellationToken, Task<bool>> condition, Func<CancellationToken, Task> fault, CancellationToken cancellationToken = default) =>
         OrderAsync(token => WaitUntilAsync(condition, token), fault, cancellationToken);
@@ -122,7 +132,8 @@ public sealed partial class WiberTestCluster
         {
             if (Environment.TickCount64 > deadline)
             {
-                throw new TimeoutException($"the condition for a fault does not hold after {_options.Timeout.TotalSeconds:0.#} s");
+                throw new TimeoutException(
+                    $"the fault was not injected: its condition was still false after {_options.Timeout.TotalSeconds:0.#} s");
             }
 
             await Task.Delay(LookInterval, cancellationToken).ConfigureAwait(false);
@@ -153,5 +164,5 @@ public sealed partial class WiberTestCluster
     private NodeProcess ProcessOf(string node) => new(Config, Find(node), _processOptions);
 
     private NodeConfig Find(string node) => Config.FindNode(node) ?? throw new ArgumentException(
-        $"the cluster has no node {node}, but {string.Join(", ", Config.Nodes.Select(each => each.Id))}", nameof(node));
+        $"the cluster has no node {node}; its nodes are {string.Join(", ", Config.Nodes.Select(each => each.Id))}", nameof(node));
 }

@@ -6,8 +6,8 @@ using Wiber.Client.Processes;
 namespace Wiber.Client.Testing;
 
 /// <summary>
-/// A cluster for tests: real nodes on free loopback ports, in a temporary folder. They end, and the folder goes, when it is disposed of,
-/// and also when the tests' process ends or is killed.
+/// Runs a cluster of real nodes for a test, on free loopback ports in a temporary directory. The nodes stop and the directory
+/// is deleted when the cluster is disposed, or when the test process exits or is killed.
 /// </summary>
 public sealed partial class WiberTestCluster : IAsyncDisposable
 {
@@ -22,30 +22,38 @@ public sealed partial class WiberTestCluster : IAsyncDisposable
         Client = new WiberClient(config, new WiberClientOptions { CallTimeout = options.Timeout });
     }
 
-    /// <summary>The cluster's nodes and files; <see cref="ClusterConfig.FilePath"/> is its cluster.toml, for programs under test.</summary>
+    /// <summary>
+    /// Gets the cluster configuration. Pass <see cref="ClusterConfig.FilePath"/> to programs under test that need a
+    /// cluster.toml.
+    /// </summary>
     public ClusterConfig Config { get; }
 
-    /// <summary>A client that waits as long as <see cref="WiberTestClusterOptions.Timeout"/> says. It is disposed of with the cluster.</summary>
+    /// <summary>
+    /// Gets a client whose call timeout is <see cref="WiberTestClusterOptions.Timeout"/>. It is disposed with the cluster.
+    /// </summary>
     public WiberClient Client { get; }
 
     /// <summary>
-    /// Where programs that know the cluster by addresses begin, as the connection string of <c>Wiber.Client.Hosting</c> has them:
+    /// Gets the node addresses as a connection string for <c>Wiber.Client.Hosting</c>:
     /// <c>http://host:port,http://host:port</c>.
     /// </summary>
     public string Addresses => string.Join(',', Config.Nodes.Select(node => node.ClientUri.GetLeftPart(UriPartial.Authority)));
 
     /// <summary>
-    /// Where Kafka clients begin, as they take it: <c>host:port,host:port</c>; null without <see cref="WiberTestClusterOptions.Kafka"/>.
+    /// Gets the Kafka bootstrap servers as <c>host:port,host:port</c>, or null unless
+    /// <see cref="WiberTestClusterOptions.Kafka"/> is set.
     /// </summary>
     public string? KafkaAddresses => KafkaAddress.BootstrapOf(Config.Nodes);
 
-    /// <summary>Starts a cluster, and returns when it has a leader that all nodes follow.</summary>
-    /// <param name="options">How many nodes, and more; null for three.</param>
-    /// <param name="cancellationToken">Gives up. Nothing is left then.</param>
-    /// <exception cref="FileNotFoundException">The program of the nodes was not found; the message says how to get it.</exception>
-    /// <exception cref="NotSupportedException">The program of the nodes is older than this library.</exception>
-    /// <exception cref="NodeStartException">A node did not start; the message says why.</exception>
-    /// <exception cref="TimeoutException">There was no leader in time; the message says what is missing.</exception>
+    /// <summary>Starts a cluster, and completes when all nodes follow a leader.</summary>
+    /// <param name="options">The cluster options, or null for three nodes with the defaults.</param>
+    /// <param name="cancellationToken">The token to cancel the operation. Started nodes and their files are removed.</param>
+    /// <exception cref="FileNotFoundException">
+    /// The node executable was not found. The message explains how to install it.
+    /// </exception>
+    /// <exception cref="NotSupportedException">The node executable is older than this library.</exception>
+    /// <exception cref="NodeStartException">A node failed to start. The message states the reason.</exception>
+    /// <exception cref="TimeoutException">No leader was elected in time. The message states what is missing.</exception>
     public static async Task<WiberTestCluster> StartAsync(
         WiberTestClusterOptions? options = null, CancellationToken cancellationToken = default)
     {
@@ -67,12 +75,12 @@ public sealed partial class WiberTestCluster : IAsyncDisposable
     }
 
     /// <summary>
-    /// Undoes all faults: what is down starts, what is halted goes on, and what is cut off is reached again. Returns when all nodes have
-    /// caught up, so that the next test finds the cluster whole.
+    /// Reverts all faults: starts stopped nodes, resumes suspended ones and ends isolation. Completes when all nodes have
+    /// caught up, so that the next test starts with a healthy cluster.
     /// </summary>
-    /// <param name="cancellationToken">Gives up.</param>
-    /// <exception cref="NodeStartException">A node did not start; the message says why.</exception>
-    /// <exception cref="TimeoutException">They did not catch up in time; the message says what is missing.</exception>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
+    /// <exception cref="NodeStartException">A node failed to start. The message states the reason.</exception>
+    /// <exception cref="TimeoutException">The nodes did not catch up in time. The message states what is missing.</exception>
     public async Task RecoverAsync(CancellationToken cancellationToken = default)
     {
         await Task.WhenAll(Config.Nodes.Select(node => ResumeAsync(node.Id, cancellationToken))).ConfigureAwait(false);
@@ -81,11 +89,13 @@ public sealed partial class WiberTestCluster : IAsyncDisposable
         await WaitForAllAsync(cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Waits until a topic has so many messages, in all its partitions. It need not exist yet.</summary>
-    /// <param name="topic">The topic.</param>
-    /// <param name="count">How many, from the topic's first one on.</param>
-    /// <param name="cancellationToken">Gives up.</param>
-    /// <exception cref="TimeoutException">It has fewer after <see cref="WiberTestClusterOptions.Timeout"/>; the message says how many.</exception>
+    /// <summary>Waits until a topic has a number of messages across all its partitions.</summary>
+    /// <param name="topic">The topic. It does not have to exist yet.</param>
+    /// <param name="count">The number of messages, counted from the first message of the topic.</param>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
+    /// <exception cref="TimeoutException">
+    /// The topic has fewer messages after <see cref="WiberTestClusterOptions.Timeout"/>. The message states how many.
+    /// </exception>
     public async Task WaitForMessagesAsync(string topic, long count, CancellationToken cancellationToken = default)
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(count);
@@ -107,11 +117,11 @@ public sealed partial class WiberTestCluster : IAsyncDisposable
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
             throw new TimeoutException(
-                $"topic {topic} has {ends.Values.Sum()} of {count} messages after {_options.Timeout.TotalSeconds:0.#} s");
+                $"timed out: topic {topic} has {ends.Values.Sum()} of {count} messages after {_options.Timeout.TotalSeconds:0.#} s");
         }
     }
 
-    /// <summary>Kills the nodes and deletes their files. Faults that were ordered and did not come are taken back.</summary>
+    /// <summary>Kills the nodes, deletes their files, and cancels scheduled faults that have not happened.</summary>
     public async ValueTask DisposeAsync()
     {
         await CancelOrdersAsync().ConfigureAwait(false);
@@ -133,15 +143,17 @@ public sealed partial class WiberTestCluster : IAsyncDisposable
         new ClusterWait(Client, _ => { }).WaitAsync(_options.Timeout, _ => true, cancellationToken);
 }
 
-/// <summary>What a <see cref="WiberTestCluster"/> is like.</summary>
+/// <summary>Specifies the options of a <see cref="WiberTestCluster"/>.</summary>
 public sealed record WiberTestClusterOptions
 {
-    /// <summary>How many nodes it has, 1 to 9: n1, n2 and so on. Default 3.</summary>
+    /// <summary>Gets the number of nodes, from 1 to 9. They are named n1, n2 and so on. The default is 3.</summary>
     public int Nodes { get; init; } = 3;
 
-    /// <summary>The nodes serve Kafka clients too. Default false.</summary>
+    /// <summary>Gets a value indicating whether the nodes also serve Kafka clients. The default is false.</summary>
     public bool Kafka { get; init; }
 
-    /// <summary>How long anything may take that the cluster is waited for: a start, a leader, a call, messages. Default 30 s.</summary>
+    /// <summary>
+    /// Gets the timeout for every wait: node startup, leader election, client calls and messages. The default is 30 seconds.
+    /// </summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(30);
 }

@@ -149,7 +149,7 @@ public sealed class BackupTests : IDisposable
             Assert.NotNull(await FindProblemAsync(bytes[..length]));
         }
 
-        Assert.Contains("more behind its end", await FindProblemAsync([.. bytes, 0]), StringComparison.Ordinal);
+        Assert.Contains("unexpected data after the end", await FindProblemAsync([.. bytes, 0]), StringComparison.Ordinal);
         byte[] ofTheFuture = [.. bytes];
         ofTheFuture[8] = 9;
         Assert.Contains(
@@ -163,7 +163,8 @@ public sealed class BackupTests : IDisposable
             string folder = config.Nodes[0].DataDirectory;
             var refused = await Assert.ThrowsAsync<BackupException>(
                 () => new OfflineBackups(config).RestoreAsync(new BackupFile(bad)));
-            Assert.Matches("bad: damaged at byte [0-9]+: the entries of the log from [0-9]+", refused.Message);
+            Assert.Matches(
+                "bad: the backup is corrupt at byte [0-9]+: checksum mismatch in the log entries from index [0-9]+", refused.Message);
             Assert.False(File.Exists(Path.Combine(folder, "identity")));
             Assert.False(Directory.Exists(Path.Combine(folder, "restore.new")));
         });

@@ -160,7 +160,7 @@ public sealed class ConsoleTests : IAsyncLifetime
         using JsonDocument status = JsonDocument.Parse(await SucceedAsync(null, "status", "--json"));
         string leader = status.RootElement.GetProperty("leader").GetString()!;
         string removed = await SucceedAsync(null, "node", "remove", leader);
-        Assert.Contains($"{leader} is not a member any more", removed, StringComparison.Ordinal);
+        Assert.Contains($"removed {leader} from the cluster", removed, StringComparison.Ordinal);
         Assert.DoesNotContain($"\"{leader}\"", await File.ReadAllTextAsync(ConfigPath), StringComparison.Ordinal);
         Assert.True(Directory.Exists(Path.Combine(_folder, "data", leader)));
 

@@ -53,7 +53,7 @@ public sealed class RollingRestartTests(ITestOutputHelper output)
         var refused = await Assert.ThrowsAsync<RollingRestartException>(
             () => new RollingRestart(cluster.Config, cluster.Client, output.WriteLine, options).RunAsync());
 
-        Assert.Contains($"{down} does not answer; nothing was restarted", refused.Message, StringComparison.Ordinal);
+        Assert.Contains($"{down} does not respond; nothing was restarted", refused.Message, StringComparison.Ordinal);
         Assert.Equal(before, PidsOf(cluster));
     }
 
@@ -74,8 +74,8 @@ public sealed class RollingRestartTests(ITestOutputHelper output)
         var ended = await Assert.ThrowsAsync<RollingRestartException>(
             () => new RollingRestart(cluster.Config, cluster.Client, output.WriteLine, options).RunAsync());
 
-        Assert.StartsWith($"{first}: the command did not bring a new process up", ended.Message, StringComparison.Ordinal);
-        Assert.Contains("left as they are: ", ended.Message, StringComparison.Ordinal);
+        Assert.StartsWith($"{first}: the restart command did not start a new node process", ended.Message, StringComparison.Ordinal);
+        Assert.Contains("not restarted: ", ended.Message, StringComparison.Ordinal);
         Dictionary<string, int?> after = PidsOf(cluster);
         Assert.Null(after[first]);
         Assert.All(cluster.NodeIds.Where(id => id != first), id => Assert.Equal(before[id], after[id]));

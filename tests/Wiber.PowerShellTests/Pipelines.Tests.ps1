@@ -67,7 +67,7 @@ Describe 'Sending' {
         $refused = $null
         'first', "$([char] 0xd83d)", @{ text = "$([char] 0xd83d)" }, 'last' | Send-WiberMessage cut -ErrorAction SilentlyContinue -ErrorVariable refused
         $refused | Should -HaveCount 2
-        $refused[0].Exception.Message | Should -BeLike '*half a surrogate pair*'
+        $refused[0].Exception.Message | Should -BeLike '*unpaired surrogate*'
         (Receive-WiberMessage cut).Payload | Should -Be 'first', 'last'
     }
 

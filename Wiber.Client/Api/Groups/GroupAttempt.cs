@@ -3,80 +3,84 @@ using System.Text.Json.Serialization;
 namespace Wiber.Client.Api.Groups;
 
 /// <summary>
-/// An attempt of a group at a message: it failed, or it begins. The attempts at a message are counted by the cluster, so the count
-/// survives consumers and leaders. To say this also commits everything before the message.
+/// Reports that a group's attempt to process a message has started or failed. The cluster keeps the count, so it survives
+/// consumer and leader changes. Reporting an attempt also commits all earlier messages of the partition.
 /// </summary>
 public sealed record GroupAttempt
 {
-    /// <summary>The member that owns the partition; null for a consumer that is none, while the group has no members.</summary>
+    /// <summary>
+    /// Gets the member that owns the partition, or null for a standalone consumer while the group has no members.
+    /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Member { get; init; }
 
-    /// <summary>What the answer to its join said; null without a member.</summary>
+    /// <summary>Gets the value from the member's join response, or null without a member.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public long? JoinedAt { get; init; }
 
     public required string Topic { get; init; }
 
-    /// <summary>Which topic of that name it must be, as the assignment said; null for whichever it is.</summary>
+    /// <summary>Gets the topic number from the assignment, or null to accept whichever topic has the name.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public int? TopicNumber { get; init; }
 
     public required int Partition { get; init; }
 
-    /// <summary>The message.</summary>
+    /// <summary>Gets the offset of the message.</summary>
     public required long Offset { get; init; }
 
     /// <summary>
-    /// Which attempt it is: 1 for the first. So a request that is repeated counts once. Null for one more than were counted; 0 takes
-    /// back what was counted.
+    /// Gets the attempt number, starting at 1, which makes the request idempotent. Null increments the count, and 0 resets it.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public int? Attempt { get; init; }
 
     /// <summary>
-    /// Why it failed. Null for an attempt that begins: if nothing is heard of it, because it ended the consumer, it still counts.
+    /// Gets the reason for the failure, or null for an attempt that is starting. A started attempt counts even if the consumer
+    /// crashes without reporting a result.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Reason { get; init; }
 
-    /// <summary>How many attempts there are before the message becomes a dead letter; null for no end.</summary>
+    /// <summary>Gets the maximum number of attempts before the message is dead-lettered, or null for no limit.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public int? Attempts { get; init; }
 
-    /// <summary>How long to wait after the first attempt, in milliseconds; twice as long after each further one. Null for 1,000.</summary>
+    /// <summary>
+    /// Gets the backoff after the first attempt in milliseconds, or null for 1,000. It doubles after each further attempt.
+    /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public int? PauseMs { get; init; }
 
-    /// <summary>The longest pause. Null for 60,000.</summary>
+    /// <summary>Gets the maximum backoff in milliseconds, or null for 60,000.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public int? PauseMsMax { get; init; }
 
     /// <summary>
-    /// Where dead letters go. Null for the topic's name and <c>.dead</c>; of a topic whose name ends so already, messages then are
-    /// tried without end.
+    /// Gets the dead-letter topic, or null to append <c>.dead</c> to the topic name. With null, messages of a topic whose name
+    /// already has that suffix are retried indefinitely.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? DeadTopic { get; init; }
 }
 
-/// <summary>What comes after an attempt.</summary>
+/// <summary>Represents the result of reporting an attempt.</summary>
 public sealed record AttemptAnswer
 {
-    /// <summary>How many attempts at the message are counted now.</summary>
+    /// <summary>Gets the number of attempts counted for the message.</summary>
     public required int Attempt { get; init; }
 
     /// <summary>
-    /// How long to wait before the next attempt, in milliseconds; 0 for an attempt that begins. Null if there is none: the group
-    /// goes on behind the message.
+    /// Gets the backoff before the next attempt in milliseconds, 0 for an attempt that is starting, or null if the group has
+    /// moved past the message.
     /// </summary>
     public int? PauseMs { get; init; }
 
-    /// <summary>Where the message is, if it became a dead letter.</summary>
+    /// <summary>Gets the location of the dead letter, or null if the message was not dead-lettered.</summary>
     public DeadLetterPlace? Dead { get; init; }
 }
 
-/// <summary>Where a dead letter is.</summary>
+/// <summary>Represents the location of a dead letter.</summary>
 public sealed record DeadLetterPlace
 {
     public required string Topic { get; init; }

@@ -1,20 +1,22 @@
 namespace Wiber.Client.Api.Groups;
 
-/// <summary>A consumer group.</summary>
+/// <summary>Describes a consumer group.</summary>
 public sealed record GroupDescription
 {
     public required string Group { get; init; }
 
-    /// <summary><c>wiber</c>, or <c>kafka</c> if its members are Kafka clients. Null from older nodes.</summary>
+    /// <summary>
+    /// Gets the group protocol: <c>wiber</c>, or <c>kafka</c> if the members are Kafka clients. Older nodes return null.
+    /// </summary>
     public string? Kind { get; init; }
 
-    /// <summary><c>empty</c>, <c>rebalancing</c> or <c>stable</c>.</summary>
+    /// <summary>Gets the group state: <c>empty</c>, <c>rebalancing</c> or <c>stable</c>.</summary>
     public required string State { get; init; }
 
-    /// <summary>Grows whenever the members, or what they consume, change.</summary>
+    /// <summary>Gets the generation, which increases whenever the members or their assignments change.</summary>
     public required long Generation { get; init; }
 
-    /// <summary>Messages that are not done, in all partitions.</summary>
+    /// <summary>Gets the number of unprocessed messages across all partitions.</summary>
     public required long Lag { get; init; }
 
     public required IReadOnlyList<GroupMemberDescription> Members { get; init; }
@@ -22,69 +24,71 @@ public sealed record GroupDescription
     public required IReadOnlyList<GroupPartition> Partitions { get; init; }
 }
 
-/// <summary>The consumer groups of a cluster.</summary>
+/// <summary>Represents the consumer groups of a cluster.</summary>
 public sealed record GroupList
 {
     public required IReadOnlyList<GroupSummary> Groups { get; init; }
 }
 
-/// <summary>A consumer group in a list.</summary>
+/// <summary>Summarizes a consumer group.</summary>
 public sealed record GroupSummary
 {
     public required string Group { get; init; }
 
-    /// <summary><c>wiber</c>, or <c>kafka</c> if its members are Kafka clients. Null from older nodes.</summary>
+    /// <summary>
+    /// Gets the group protocol: <c>wiber</c>, or <c>kafka</c> if the members are Kafka clients. Older nodes return null.
+    /// </summary>
     public string? Kind { get; init; }
 
-    /// <summary><c>empty</c>, <c>rebalancing</c> or <c>stable</c>.</summary>
+    /// <summary>Gets the group state: <c>empty</c>, <c>rebalancing</c> or <c>stable</c>.</summary>
     public required string State { get; init; }
 
     public required long Generation { get; init; }
 
     public required int MemberCount { get; init; }
 
-    /// <summary>Partitions in which it committed.</summary>
+    /// <summary>Gets the number of partitions with a committed offset.</summary>
     public required int OffsetCount { get; init; }
 }
 
-/// <summary>A member of a consumer group.</summary>
+/// <summary>Describes a member of a consumer group.</summary>
 public sealed record GroupMemberDescription
 {
     public required string Member { get; init; }
 
-    /// <summary>What it calls itself.</summary>
+    /// <summary>Gets the display name that the member reported.</summary>
     public string? Client { get; init; }
 
     public required IReadOnlyList<string> Topics { get; init; }
 
     public required int SessionTimeoutMs { get; init; }
 
-    /// <summary>Partitions that it consumes.</summary>
+    /// <summary>Gets the number of assigned partitions.</summary>
     public required int PartitionCount { get; init; }
 
-    /// <summary>How many of them it is to let go of.</summary>
+    /// <summary>Gets the number of assigned partitions that are being revoked.</summary>
     public required int RevokingCount { get; init; }
 }
 
-/// <summary>A partition that a group consumes, or has an offset in.</summary>
+/// <summary>Describes a partition that a group consumes or has a committed offset in.</summary>
 public sealed record GroupPartition
 {
     public required string Topic { get; init; }
 
     public required int Partition { get; init; }
 
-    /// <summary>Where the group goes on; null if it never committed.</summary>
+    /// <summary>Gets the committed offset, or null if there is none.</summary>
     public long? Offset { get; init; }
 
-    /// <summary>One behind the last message.</summary>
+    /// <summary>Gets the offset after the last message.</summary>
     public required long EndOffset { get; init; }
 
-    /// <summary>Messages from there to the end.</summary>
+    /// <summary>Gets the number of messages between the group's position and the end of the partition.</summary>
     public required long Lag { get; init; }
 
-    /// <summary>The member that consumes it, if one does.</summary>
+    /// <summary>Gets the member that the partition is assigned to, or null.</summary>
     public string? Member { get; init; }
 
-    /// <summary>True if that member is to let go of it.</summary>
+    /// <summary>Gets a value indicating whether the partition is being revoked from that member.</summary>
     public bool Revoking { get; init; }
 }

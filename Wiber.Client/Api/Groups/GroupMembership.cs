@@ -2,82 +2,92 @@ using System.Text.Json.Serialization;
 
 namespace Wiber.Client.Api.Groups;
 
-/// <summary>What a consumer says when it comes into a group.</summary>
+/// <summary>Represents a request to join a consumer group.</summary>
 public sealed record GroupJoin
 {
-    /// <summary>The topics it consumes; they need not exist yet.</summary>
+    /// <summary>Gets the topics to consume. They do not have to exist yet.</summary>
     public required IReadOnlyList<string> Topics { get; init; }
 
-    /// <summary>How long it may be silent before its partitions go to others: 1,000 to 300,000; null for 10,000.</summary>
+    /// <summary>
+    /// Gets how long the member can go without a heartbeat before its partitions are reassigned: 1,000 to 300,000 milliseconds,
+    /// or null for 10,000.
+    /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public int? SessionTimeoutMs { get; init; }
 
-    /// <summary>What it calls itself for people, such as its host and process.</summary>
+    /// <summary>Gets the display name of the consumer, such as its host and process.</summary>
     public string? Client { get; init; }
 }
 
-/// <summary>A sign of life of a member.</summary>
+/// <summary>Represents the heartbeat of a group member.</summary>
 public sealed record GroupHeartbeat
 {
-    /// <summary>What the answer to its join said.</summary>
+    /// <summary>Gets the value from the member's join response.</summary>
     public required long JoinedAt { get; init; }
 
-    /// <summary>The generation that it knows.</summary>
+    /// <summary>Gets the latest generation that the member knows.</summary>
     public required long Generation { get; init; }
 
-    /// <summary>Partitions that it was asked to let go of, and is done with.</summary>
+    /// <summary>Gets the revoked partitions that the member has released.</summary>
     public IReadOnlyList<PartitionRef>? Released { get; init; }
 }
 
-/// <summary>What a member is to consume.</summary>
+/// <summary>Represents the partitions assigned to a group member.</summary>
 public sealed record GroupAssignment
 {
     public required string Group { get; init; }
 
     public required string Member { get; init; }
 
-    /// <summary>The entry of its join. It tells the member from an earlier one of its name, and goes with all that it says.</summary>
+    /// <summary>
+    /// Gets the log index of the join. It distinguishes this member from earlier ones with the same name, and accompanies all
+    /// its requests.
+    /// </summary>
     public required long JoinedAt { get; init; }
 
-    /// <summary>Grows whenever the members, or what they consume, change.</summary>
+    /// <summary>Gets the generation, which increases whenever the members or their assignments change.</summary>
     public required long Generation { get; init; }
 
-    /// <summary>How long the member may be silent.</summary>
+    /// <summary>Gets the session timeout in milliseconds.</summary>
     public required int SessionTimeoutMs { get; init; }
 
-    /// <summary>The partitions that are the member's.</summary>
+    /// <summary>Gets the assigned partitions.</summary>
     public required IReadOnlyList<AssignedPartition> Partitions { get; init; }
 }
 
-/// <summary>A partition that a member consumes.</summary>
+/// <summary>Represents a partition assigned to a member.</summary>
 public sealed record AssignedPartition
 {
     public required string Topic { get; init; }
 
-    /// <summary>Which topic of that name it is: one that is deleted and made again has another number.</summary>
+    /// <summary>Gets the topic number, which changes if the topic is deleted and recreated.</summary>
     public required int TopicNumber { get; init; }
 
     public required int Partition { get; init; }
 
     /// <summary>
-    /// The first message that is not done; null if the group never committed here, and the consumer decides where to begin.
+    /// Gets the offset of the first unprocessed message, or null if nothing is committed and the consumer chooses where to
+    /// start.
     /// </summary>
     public long? Offset { get; init; }
 
-    /// <summary>What was kept with the offset.</summary>
+    /// <summary>Gets the metadata stored with the offset.</summary>
     public string? Metadata { get; init; }
 
-    /// <summary>How often the message at the offset was tried, see <see cref="GroupAttempt"/>; 0 if none was, or nobody counts.</summary>
+    /// <summary>
+    /// Gets the number of attempts recorded for the message at the offset, or 0 if there were none or they are not counted. See
+    /// <see cref="GroupAttempt"/>.
+    /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public int Attempts { get; init; }
 
-    /// <summary>True if the member is to finish with it, commit, and let go of it.</summary>
+    /// <summary>Gets a value indicating whether the member must finish processing, commit, and release the partition.</summary>
     public bool Revoking { get; init; }
 
-    /// <summary>Which partition it is.</summary>
+    /// <summary>Gets the topic and partition.</summary>
     [JsonIgnore]
     public PartitionRef Ref => new(Topic, Partition);
 }
 
-/// <summary>A partition of a topic.</summary>
+/// <summary>Identifies a partition of a topic.</summary>
 public readonly record struct PartitionRef(string Topic, int Partition);

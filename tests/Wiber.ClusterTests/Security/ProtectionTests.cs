@@ -62,7 +62,7 @@ public sealed class ProtectionTests : IDisposable
     public async Task A_node_says_what_is_wrong_with_its_files()
     {
         Write("127.0.0.1", "[tls]\nca = \"tls/ca.pem\"\n");
-        Assert.Contains("the certificate of the authority cannot be read", await RefusedAsync(), StringComparison.Ordinal);
+        Assert.Contains("cannot read the CA certificate", await RefusedAsync(), StringComparison.Ordinal);
 
         using (CertificateMaker maker = CertificateMaker.Open(Path.Combine(_folder.Path, "tls"), "test"))
         {
@@ -76,7 +76,7 @@ public sealed class ProtectionTests : IDisposable
         Assert.Contains("the certificate is not valid for 127.0.0.1", await RefusedAsync(), StringComparison.Ordinal);
 
         Write("127.0.0.1", "[security]\ntokens = \"tokens\"\n");
-        Assert.Contains("there is no such file", await RefusedAsync(), StringComparison.Ordinal);
+        Assert.Contains("file not found", await RefusedAsync(), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -235,8 +235,8 @@ public sealed class MessageLimitTests
 
     [Theory]
     [InlineData("", "empty")]
-    [InlineData(".", "is a path")]
-    [InlineData("..", "is a path")]
+    [InlineData(".", "is reserved")]
+    [InlineData("..", "is reserved")]
     [InlineData("../x", "'/' at position 3")]
     [InlineData("a\\b", "'\\' at position 2")]
     [InlineData("a b", "U+0020 at position 2")]

@@ -50,7 +50,7 @@ public sealed class BatchFrameTests
         {
             ReadOnlySpan<byte> rest = body.AsSpan(0, bytes);
             Assert.False(BatchFrame.TryRead(ref rest, out _, out _, out string problem));
-            Assert.Contains("ends within", problem, StringComparison.Ordinal);
+            Assert.Contains("is truncated inside", problem, StringComparison.Ordinal);
             Assert.Equal(bytes, rest.Length);
         }
     }

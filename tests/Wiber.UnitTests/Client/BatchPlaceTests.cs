@@ -49,12 +49,12 @@ public sealed class BatchPlaceTests
     }
 
     [Theory]
-    [InlineData(0, 2, "no place of version 3")]
+    [InlineData(0, 2, "not preceded by metadata of version 3")]
     [InlineData(1, 4, "a reserved bit")]
     [InlineData(1, 3, "bytes instead of")]
-    [InlineData(7, 0x80, "cannot be")]
-    [InlineData(15, 0x80, "cannot be")]
-    [InlineData(48, 0x08, "does not have")]
+    [InlineData(7, 0x80, "out of range")]
+    [InlineData(15, 0x80, "out of range")]
+    [InlineData(48, 0x08, "past the last message")]
     public void What_a_place_cannot_hold_is_refused(int at, byte value, string expected)
     {
         byte[] encoded = Encode(Place([], Bits(3, _ => true)));

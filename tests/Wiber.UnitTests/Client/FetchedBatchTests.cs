@@ -49,7 +49,7 @@ public sealed class FetchedBatchTests
             {
                 var damage = Assert.Throws<DamagedBatchException>(() => FetchedBatch.ReadAll(answer.AsMemory(0, bytes)));
                 Assert.Equal(bytes < first.Length ? 0 : 1, damage.Batch);
-                Assert.Contains("the body ends within", damage.Message, StringComparison.Ordinal);
+                Assert.Contains("the body is truncated inside", damage.Message, StringComparison.Ordinal);
             }
         }
 
@@ -75,11 +75,11 @@ public sealed class FetchedBatchTests
         byte[] batch = Batch("a");
         byte[] truncated = [.. batch[..^1]];
 
-        AssertDamaged("no place of version 3", Frames(batch, batch));
-        AssertDamaged("not of version 1", Frames(Encode(Place(0)), Encode(Place(0))));
-        AssertDamaged("of partition 0, and its place of partition 1", Answer(Place(0) with { Partition = 1 }, batch));
+        AssertDamaged("not preceded by metadata of version 3", Frames(batch, batch));
+        AssertDamaged("unsupported batch version", Frames(Encode(Place(0)), Encode(Place(0))));
+        AssertDamaged("partition 0, but its metadata specifies partition 1", Answer(Place(0) with { Partition = 1 }, batch));
         AssertDamaged("bytes instead of", Answer(Place(0, stored: 1) with { Stored = new byte[2] }, batch));
-        AssertDamaged("message 0: the data ends too early", Answer(Place(0), truncated));
+        AssertDamaged("message 0: the data is truncated", Answer(Place(0), truncated));
         AssertDamaged("data after the last message", Answer(Place(0), [.. batch, 0]));
     }
 

@@ -209,9 +209,9 @@ public sealed class ClusterCheckTests
         Assert.Null(FindMissing(nodes, allNodes: false));
         Assert.Equal("n2 is at 90 of 100", FindMissing(nodes, allNodes: true));
         nodes[2] = nodes[2] with { IsThere = false };
-        Assert.Contains("n3 does not answer", FindMissing(nodes, allNodes: true));
+        Assert.Contains("n3 does not respond", FindMissing(nodes, allNodes: true));
         nodes[0] = nodes[0] with { IsThere = false };
-        Assert.Equal("no leader yet; n1, n3 not answering", FindMissing(nodes, allNodes: false));
+        Assert.Equal("no leader yet; n1, n3 not responding", FindMissing(nodes, allNodes: false));
     }
 
     [Fact]
@@ -222,7 +222,7 @@ public sealed class ClusterCheckTests
         nodes[1] = nodes[1] with { Role = "joining" };
         Assert.Equal("n2 is joining", FindMissing(nodes, allNodes: true));
         nodes[1] = nodes[1] with { Role = "candidate" };
-        Assert.Equal("n2 looks for the leader", FindMissing(nodes, allNodes: true));
+        Assert.Equal("n2 is a candidate", FindMissing(nodes, allNodes: true));
     }
 
     private static string? FindMissing(NodeAnswer[] nodes, bool allNodes) =>

@@ -217,11 +217,12 @@ public sealed class ClusterConfigTests : IDisposable
     [InlineData("groups_max", "group_max", "40: limits.group_max: unknown key; did you mean groups_max?")]
     [InlineData("data = \".wiber\"", "data = \"\"", "3: cluster.data: must be a non-empty path without NUL characters")]
     [InlineData("[cluster]", "[[cluster]]", "1: cluster: is an array of tables but must be a table; write [cluster]")]
-    [InlineData("port = 9101", "port = 9101x", "12: node.port: 9101x is not a value; strings need quotes")]
+    [InlineData("port = 9101", "port = 9101x", "12: node.port: 9101x is not a valid value; strings need quotes")]
     [InlineData("port = 9101", "port = 9101\nport = 9103", "13: node.port: port is already set on line 12")]
     [InlineData("[raft]", "[cluster.name]", "5: name is already set on line 2")]
     [InlineData("name = \"wiber\"", "name = \"wiber", "2: cluster.name: this string is not closed on its line; \" is missing")]
-    [InlineData("\".wiber\"", "\"C:\\data\"", "3: cluster.data: this is not an escape; write \\\\ for a backslash, or the string in '...'")]
+    [InlineData("\".wiber\"",
+        "\"C:\\data\"", "3: cluster.data: invalid escape sequence; write \\\\ for a backslash, or use a literal string ('...')")]
     [InlineData("port = 9101", "port: 9101", "12: node.port: expected = after the key, found ':'")]
     public void A_bad_file_is_refused_in_one_line(string good, string bad, string message)
     {

@@ -52,7 +52,7 @@ public sealed class EphemeralClusterTests : IDisposable
         ArgumentException refusal = await Assert.ThrowsAsync<ArgumentException>(
             () => EphemeralCluster.EndWithAsync(NoProcess, file, () => { }));
 
-        Assert.Contains("its data stays", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("its data will not be deleted", refusal.Message, StringComparison.Ordinal);
         Assert.True(File.Exists(file));
     }
 }

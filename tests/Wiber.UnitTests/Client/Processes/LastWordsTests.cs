@@ -14,7 +14,7 @@ public sealed class LastWordsTests : IDisposable
     public void Dispose() => _node.Dispose();
 
     [Theory]
-    [InlineData("", "", "its log does not say why")]
+    [InlineData("", "", "no reason was logged")]
     [InlineData("2026-01-31T12:00:00.0Z CRT n1: [n1] ENDS: no luck\n2026-01-31T12:00:01.0Z INF n1: bye\n", "", "n1: [n1] ENDS: no luck")]
     [InlineData("2026-01-31T12:00:00.0Z INF n1: fine\n", "Unhandled exception.\n", "Unhandled exception.")]
     public void A_node_that_ended_after_its_start_says_why(string log, string crash, string reason)
@@ -26,6 +26,6 @@ public sealed class LastWordsTests : IDisposable
 
         NodeStartException? error = new ClusterControl(_node.Config).LookAgain([started]).Single().Error;
 
-        Assert.StartsWith($"node n1 ended after its start: {reason}", error?.Message, StringComparison.Ordinal);
+        Assert.StartsWith($"node n1 exited after starting: {reason}", error?.Message, StringComparison.Ordinal);
     }
 }

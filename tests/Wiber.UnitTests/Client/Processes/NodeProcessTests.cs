@@ -130,7 +130,7 @@ public sealed class NodeProcessTests
 
         NodeStartException error = await Assert.ThrowsAsync<NodeStartException>(() => fake.Process.StartAsync());
 
-        Assert.Equal("node n1 did not run within 3 s: waiting", error.Message);
+        Assert.Equal("node n1 did not finish starting within 3 s: waiting", error.Message);
         Assert.Null(error.ExitCode);
         Assert.Equal(NodeRunState.Down, fake.Process.GetState().State);
     }

@@ -78,7 +78,7 @@ public sealed class CertificateMakerTests : IDisposable
         File.SetUnixFileMode(key, UnixFileMode.UserRead | UnixFileMode.OtherRead);
         SecurityFileException error = Assert.Throws<SecurityFileException>(
             () => ServerCertificate.Load(Path.Combine(folder, "n1.pem"), key));
-        Assert.Equal($"{key}: everyone on this machine may read it; run: chmod 600 {key}", error.Message);
+        Assert.Equal($"{key}: the file is accessible to all users of this machine; run: chmod 600 {key}", error.Message);
     }
 
     [Fact]
@@ -90,7 +90,7 @@ public sealed class CertificateMakerTests : IDisposable
         string key = Path.Combine(folder, "n2.key");
         SecurityFileException error = Assert.Throws<SecurityFileException>(
             () => ServerCertificate.Load(Path.Combine(folder, "n1.pem"), key));
-        Assert.Contains("are not a certificate and its key", error.Message, StringComparison.Ordinal);
+        Assert.Contains("are not a matching PEM certificate and private key", error.Message, StringComparison.Ordinal);
         Assert.DoesNotContain(File.ReadAllLines(key)[1], error.ToString(), StringComparison.Ordinal);
     }
 

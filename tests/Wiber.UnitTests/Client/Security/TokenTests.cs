@@ -78,7 +78,7 @@ public sealed class TokenTests : IDisposable
     {
         Write(lines);
         SecurityFileException error = Assert.Throws<SecurityFileException>(() => TokenFile.Read(FilePath));
-        Assert.Matches(@"line \d must be a name", error.Message);
+        Assert.Matches(@"line \d must contain a unique name", error.Message);
         Assert.DoesNotContain("wiber_", error.Message, StringComparison.Ordinal);
     }
 
@@ -89,7 +89,7 @@ public sealed class TokenTests : IDisposable
         Write("ana write HASH");
         File.SetUnixFileMode(FilePath, UnixFileMode.UserRead | UnixFileMode.OtherWrite);
         Assert.Contains(
-            "others than its owner may change it",
+            "writable by users other than its owner",
             Assert.Throws<SecurityFileException>(() => TokenFile.Read(FilePath)).Message,
             StringComparison.Ordinal);
     }
@@ -119,7 +119,7 @@ public sealed class TokenTests : IDisposable
         await using TokenStore store = TokenStore.Open(FilePath, line => told = line);
         Write("nonsense");
         await TestCluster.WaitUntilAsync(() => Task.FromResult(told is not null), "the complaint");
-        Assert.StartsWith("API tokens stay as they were: ", told, StringComparison.Ordinal);
+        Assert.StartsWith("API tokens were not reloaded: ", told, StringComparison.Ordinal);
         Assert.NotNull(store.Find(token));
     }
 
