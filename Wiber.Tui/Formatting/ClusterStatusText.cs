@@ -25,7 +25,7 @@ internal static class ClusterStatusText
                 Cell.Of(node.Pid));
         }
 
-        foreach (string line in table.Lines(palette).Concat(KafkaLine(status)).Concat(Notes(status)))
+        foreach (string line in table.Lines(palette).Concat(VersionLine(status)).Concat(KafkaLine(status)).Concat(Notes(status)))
         {
             yield return line;
         }
@@ -60,6 +60,15 @@ internal static class ClusterStatusText
         long? committed = status.Nodes.Max(each => each.CommitIndex);
         return node.AppliedIndex is { } applied && committed is { } end ? Math.Max(0, end - applied) : null;
     }
+
+    /// <summary>Names the nodes only if their versions differ, as they do during a rolling upgrade.</summary>
+    private static string[] VersionLine(ClusterStatus status) =>
+        status.Nodes.Where(node => node.Version is not null).GroupBy(node => node.Version, node => node.Id).ToArray() switch
+        {
+            [] => [],
+            [var only] => [$"Version: {only.Key}"],
+            var versions => [$"Versions: {string.Join(", ", versions.Select(nodes => $"{nodes.Key} ({string.Join(", ", nodes)})"))}"],
+        };
 
     /// <summary>What Kafka clients take as <c>bootstrap.servers</c>.</summary>
     private static string[] KafkaLine(ClusterStatus status) => status.Kafka is null ? [] : [$"Kafka: {status.Kafka}"];

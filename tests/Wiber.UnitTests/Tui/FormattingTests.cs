@@ -60,6 +60,19 @@ public sealed class FormattingTests
             ClusterStatusText.Full(Status, new Palette(false)));
     }
 
+    [Theory]
+    [InlineData("0.2.7", "Version: 0.2.7")]
+    [InlineData("0.1.0", "Versions: 0.1.0 (n1), 0.2.7 (n2)")]
+    public void The_status_shows_the_versions_of_the_running_nodes(string first, string expected)
+    {
+        ClusterStatus status = Status with
+        {
+            Nodes = [Status.Nodes[0] with { Version = first }, Status.Nodes[1] with { Version = "0.2.7" }, Status.Nodes[2]],
+        };
+
+        Assert.Equal(expected, ClusterStatusText.Full(status, new Palette(false)).Last());
+    }
+
     [Fact]
     public void Where_Kafka_clients_begin_is_said_below_the_table_if_they_are_served()
     {
@@ -179,7 +192,7 @@ public sealed class FormattingTests
         Assert.Equal(("n2", 3), (root.GetProperty("leader").GetString(), root.GetProperty("term").GetInt32()));
         Assert.Equal(
             [
-                "id", "url", "pid", "state", "role", "term", "commitIndex", "appliedIndex", "lastLogIndex", "clock",
+                "id", "url", "pid", "state", "version", "role", "term", "commitIndex", "appliedIndex", "lastLogIndex", "clock",
                 "commitLatency", "isolatedFrom", "member", "configured", "problem",
             ],
             node.EnumerateObject().Select(property => property.Name));

@@ -42,8 +42,8 @@ public sealed class StatusTests
             Assert.Equal([null, null, Environment.ProcessId, null], status.Nodes.Select(node => node.Pid));
             JsonElement json = JsonSerializer.SerializeToElement(status, WiberJsonContext.Default.ClusterStatus);
             Assert.Equal(
-                $$"""{"id":"n2","url":"http://{{current.Uri.Authority}}","pid":null,"state":"up","role":"leader","term":4,"""
-                + "\"commitIndex\":12,\"appliedIndex\":11,\"lastLogIndex\":13,\"clock\":null,\"commitLatency\":null,"
+                $$"""{"id":"n2","url":"http://{{current.Uri.Authority}}","pid":null,"state":"up","version":null,"""
+                + "\"role\":\"leader\",\"term\":4,\"commitIndex\":12,\"appliedIndex\":11,\"lastLogIndex\":13,\"clock\":null,\"commitLatency\":null,"
                 + "\"isolatedFrom\":null,\"member\":null,\"configured\":true,\"problem\":null}",
                 json.GetProperty("nodes")[1].GetRawText());
         }
