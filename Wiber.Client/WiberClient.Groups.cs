@@ -10,23 +10,25 @@ namespace Wiber.Client;
 public sealed partial class WiberClient
 {
     /// <summary>Lists the consumer groups.</summary>
-    /// <exception cref="WiberApiException">Refused, or no node answered in time.</exception>
+    /// <exception cref="WiberApiException">The request was rejected, or no node responded in time.</exception>
     public async Task<IReadOnlyList<GroupSummary>> GetGroupsAsync(CancellationToken cancellationToken = default)
     {
         byte[] answer = await _sender.SendAsync(Get("/v1/groups", TimeSpan.Zero), cancellationToken).ConfigureAwait(false);
         return Read(answer, WiberJsonContext.Default.GroupList).Groups;
     }
 
-    /// <summary>Describes a consumer group: members, offsets, lag.</summary>
-    /// <exception cref="WiberApiException">There is none of that name, or no node answered in time.</exception>
+    /// <summary>Describes a consumer group, including its members, offsets and lag.</summary>
+    /// <exception cref="WiberApiException">The group does not exist, or no node responded in time.</exception>
     public async Task<GroupDescription> GetGroupAsync(string group, CancellationToken cancellationToken = default)
     {
         byte[] answer = await _sender.SendAsync(Get(GroupPath(group), TimeSpan.Zero), cancellationToken).ConfigureAwait(false);
         return Read(answer, WiberJsonContext.Default.GroupDescription);
     }
 
-    /// <summary>Sets where a group without members goes on, and returns when that is committed.</summary>
-    /// <exception cref="WiberApiException">Refused: <c>group_active</c> while it has members; or not confirmed in time.</exception>
+    /// <summary>Resets the offsets of a group that has no members, and completes when the change is committed.</summary>
+    /// <exception cref="WiberApiException">
+    /// The request was rejected (<c>group_active</c> if the group has members) or was not confirmed in time.
+    /// </exception>
     public Task<GroupDescription> ResetGroupAsync(string group, GroupReset reset, CancellationToken cancellationToken = default) =>
         ChangeAsync(
             HttpMethod.Post,
@@ -36,13 +38,15 @@ public sealed partial class WiberClient
             WiberJsonContext.Default.GroupDescription,
             cancellationToken);
 
-    /// <summary>Forgets a group without members, with its offsets.</summary>
-    /// <exception cref="WiberApiException">Refused, or not confirmed in time.</exception>
+    /// <summary>Deletes a group that has no members, along with its offsets.</summary>
+    /// <exception cref="WiberApiException">The request was rejected or was not confirmed in time.</exception>
     public Task DeleteGroupAsync(string group, CancellationToken cancellationToken = default) =>
         DeleteAsync(GroupPath(group), WiberErrorCodes.UnknownGroup, cancellationToken);
 
-    /// <summary>Comes into a group, or comes back under a name and shuts out who had it before.</summary>
-    /// <exception cref="WiberApiException">Refused, or not confirmed in time; it may be said again.</exception>
+    /// <summary>Joins a group. Joining under an existing member name fences the previous holder of that name.</summary>
+    /// <exception cref="WiberApiException">
+    /// The request was rejected, or was not confirmed in time, in which case it is safe to retry.
+    /// </exception>
     public Task<GroupAssignment> JoinGroupAsync(
         string group, string member, GroupJoin join, CancellationToken cancellationToken = default) => ChangeAsync(
             HttpMethod.Put,
@@ -52,15 +56,15 @@ public sealed partial class WiberClient
             WiberJsonContext.Default.GroupAssignment,
             cancellationToken);
 
-    /// <summary>Says that a member lives, and gives what it is to consume.</summary>
-    /// <param name="group">The group.</param>
-    /// <param name="member">The member.</param>
-    /// <param name="heartbeat">What it knows, and what it let go of.</param>
-    /// <param name="wait">How long the node may wait for the assignment to change before it answers.</param>
-    /// <param name="cancellationToken">Gives up.</param>
+    /// <summary>Sends a heartbeat for a member and returns its assignment.</summary>
+    /// <param name="group">The group name.</param>
+    /// <param name="member">The member name.</param>
+    /// <param name="heartbeat">The generation that the member knows, and the partitions that it has released.</param>
+    /// <param name="wait">How long the node may wait for the assignment to change before responding.</param>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
     /// <exception cref="WiberApiException">
-    /// Refused: <c>unknown_member</c> if it was given up, <c>member_replaced</c> if another one has its name; or no node answered in
-    /// time.
+    /// The session has expired (<c>unknown_member</c>), another consumer has taken the name (<c>member_replaced</c>), the
+    /// request was otherwise rejected, or no node responded in time.
     /// </exception>
     public async Task<GroupAssignment> HeartbeatAsync(
         string group,
@@ -77,8 +81,13 @@ public sealed partial class WiberClient
         return Read(answer, WiberJsonContext.Default.GroupAssignment);
     }
 
-    /// <summary>Leaves a group; its partitions go to others at once. Who is not in it has left.</summary>
-    /// <exception cref="WiberApiException">Another one has its name, or it was not confirmed in time.</exception>
+    /// <summary>
+    /// Leaves a group. The member's partitions are reassigned immediately. The call also succeeds if the member is not in the
+    /// group.
+    /// </summary>
+    /// <exception cref="WiberApiException">
+    /// Another consumer has taken the member name, or the request was not confirmed in time.
+    /// </exception>
     public async Task LeaveGroupAsync(
         string group, string member, long joinedAt, CancellationToken cancellationToken = default)
     {
@@ -86,8 +95,10 @@ public sealed partial class WiberClient
         await _sender.SendAsync(Change(HttpMethod.Delete, path, default), cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Commits offsets and gives the partitions for which that does not count, or changes nothing.</summary>
-    /// <exception cref="WiberApiException">Refused as a whole, or not confirmed in time; it may be said again.</exception>
+    /// <summary>Commits offsets, and returns the partitions for which the commit was rejected or had no effect.</summary>
+    /// <exception cref="WiberApiException">
+    /// The whole commit was rejected, or was not confirmed in time, in which case it is safe to retry.
+    /// </exception>
     public Task<CommitAnswer> CommitAsync(
         string group, GroupCommit commit, CancellationToken cancellationToken = default) => ChangeAsync(
             HttpMethod.Post,
@@ -98,11 +109,12 @@ public sealed partial class WiberClient
             cancellationToken);
 
     /// <summary>
-    /// Counts an attempt of a group at a message, and says when to try again. After the last one the message is a dead letter, and the
-    /// group goes on behind it.
+    /// Records a group's attempt to process a message, and returns the backoff before the next one. After the last attempt, the
+    /// message is dead-lettered and the group moves past it.
     /// </summary>
     /// <exception cref="WiberApiException">
-    /// Refused, such as <c>not_owner</c>; or not confirmed in time: with the number of the attempt it may be said again.
+    /// The request was rejected (for example, <c>not_owner</c>) or was not confirmed in time. It is safe to retry if it
+    /// specifies the attempt number.
     /// </exception>
     public async Task<AttemptAnswer> CountAttemptAsync(
         string group, GroupAttempt attempt, CancellationToken cancellationToken = default)
@@ -123,7 +135,7 @@ public sealed partial class WiberClient
             throw new WiberApiException(
                 error.Code,
                 error.Status,
-                "the leader is of an older release, which does not count attempts: update all nodes, or leave out the retries",
+                "the leader runs an older release that cannot count attempts; upgrade all nodes, or remove the limit on attempts",
                 error);
         }
     }

@@ -3,7 +3,7 @@ using Wiber.Client.Api.Groups;
 
 namespace Wiber.Client.Api;
 
-/// <summary>Reads and writes the API's documents without reflection.</summary>
+/// <summary>Provides source-generated JSON serialization for the API types.</summary>
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
     MaxDepth = PayloadForm.JsonDepthMax + AnswerDepthMax,

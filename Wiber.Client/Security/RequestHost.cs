@@ -5,9 +5,8 @@ using Wiber.Client.Configuration;
 namespace Wiber.Client.Security;
 
 /// <summary>
-/// Which names servers of a cluster answer to where nothing else tells a web page from its reader. A page of the internet may point
-/// a name of its own at this machine (DNS rebinding) and would then be of the same origin as the server; its name in the header
-/// Host gives it away.
+/// Validates the Host header to prevent DNS rebinding, in which a web page points its own host name at this machine to gain the
+/// server's origin. It applies when nothing else distinguishes such a page from the user.
 /// </summary>
 public static class RequestHost
 {
@@ -37,12 +36,12 @@ public static class RequestHost
     }
 
     /// <summary>
-    /// Whether a request may name a server so: <c>localhost</c>, an address or a name without a dot, for nobody on the internet has
-    /// those to point elsewhere; a host of cluster.toml, or one of <see cref="SecurityOptions.AllowedHosts"/>; or not at all, as no
-    /// browser does.
+    /// Determines whether a host name is allowed: <c>localhost</c>, an IP address or a name without a dot, none of which can be
+    /// rebound from the internet; a host in cluster.toml or <see cref="SecurityOptions.AllowedHosts"/>; or an empty name, which
+    /// browsers never send.
     /// </summary>
-    /// <param name="host">The header's host, without its port.</param>
-    /// <param name="cluster">The cluster.</param>
+    /// <param name="host">The Host header, without its port.</param>
+    /// <param name="cluster">The cluster configuration.</param>
     public static bool IsAllowed(string host, ClusterConfig cluster)
     {
         ArgumentNullException.ThrowIfNull(host);
@@ -60,9 +59,9 @@ public static class RequestHost
                 .Any(known => name.Equals(known.TrimEnd('.'), StringComparison.OrdinalIgnoreCase));
     }
 
-    /// <summary>What is said to who used another name, with the way out.</summary>
-    /// <param name="host">The name.</param>
+    /// <summary>Returns the error message for a rejected host name, including the remedy.</summary>
+    /// <param name="host">The host name.</param>
     public static string Refusal(string host) =>
-        $"\"{host}\" is not known as a name of this cluster, and a web page may have pointed it here; if it is yours, as that of a "
-        + $"proxy may be, write allowed_hosts = [\"{host}\"] into [security] of cluster.toml";
+        $"the host name \"{host}\" is not allowed for this cluster (DNS rebinding protection); if it is yours, such as the name "
+            + $"of a proxy, add allowed_hosts = [\"{host}\"] under [security] in cluster.toml";
 }

@@ -47,7 +47,7 @@ public sealed partial class HostGateTests(HostGateTests.NamedNode node) : IClass
         Assert.Equal("application/problem+json", answer.Content.Headers.ContentType?.MediaType);
         Assert.Equal("forbidden_host", problem.RootElement.GetProperty("code").GetString());
         Assert.Contains(
-            "allowed_hosts = [\"rebound.example\"] into [security] of cluster.toml",
+            "allowed_hosts = [\"rebound.example\"] under [security] in cluster.toml",
             problem.RootElement.GetProperty("detail").GetString(),
             StringComparison.Ordinal);
     }
