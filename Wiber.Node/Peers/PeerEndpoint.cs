@@ -34,7 +34,7 @@ internal sealed class PeerEndpoint(
             return RefuseAsync(
                 context,
                 StatusCodes.Status403Forbidden,
-                hello is null ? "the headers are not those of a peer stream" : Refusal(hello)!);
+                hello is null ? "the request does not have the headers of a peer stream" : Refusal(hello)!);
         }
 
         if (!network.TryAddSender(hello))
@@ -42,7 +42,7 @@ internal sealed class PeerEndpoint(
             return RefuseAsync(
                 context,
                 StatusCodes.Status503ServiceUnavailable,
-                $"{PeerNetwork.StrangersMax} nodes that are no members are connected already");
+                $"the limit of {PeerNetwork.StrangersMax} connections from nodes that are not members is reached");
         }
 
         context.Features.Set(hello);
@@ -79,17 +79,17 @@ internal sealed class PeerEndpoint(
     {
         if (hello.Cluster != cluster)
         {
-            return $"this is cluster \"{cluster}\"";
+            return $"wrong cluster: the receiving node belongs to cluster \"{cluster}\"";
         }
 
         if (hello.Group != group)
         {
-            return $"this node serves Raft group {group}";
+            return $"wrong Raft group: the receiving node serves group {group}";
         }
 
         return hello.To == self ? null
-            : hello.To.Value == self.Value ? $"this is node {self} with another disk, {DiskText.Of(self.Disk)}"
-            : $"this is node {self}";
+            : hello.To.Value == self.Value ? $"wrong disk id: the receiving node is {self} with disk id {DiskText.Of(self.Disk)}"
+            : $"wrong node: the receiving node is {self}";
     }
 
     /// <summary>Others try again and again; the log says once why they are refused.</summary>
@@ -98,7 +98,7 @@ internal sealed class PeerEndpoint(
         if (reason != _lastRefusal)
         {
             _lastRefusal = reason;
-            logger.LogWarning("refused a peer stream from {Address}: {Reason}", context.Connection.RemoteIpAddress, reason);
+            logger.LogWarning("rejected a peer stream from {Address}: {Reason}", context.Connection.RemoteIpAddress, reason);
         }
 
         context.Response.StatusCode = status;
@@ -142,7 +142,7 @@ internal sealed class PeerEndpoint(
         }
         catch (Exception exception) when (exception is IOException or ObjectDisposedException or ChannelClosedException)
         {
-            logger.LogInformation("the stream from peer {Peer} broke", from);
+            logger.LogInformation("the stream from peer {Peer} was interrupted", from);
         }
 #pragma warning disable CA1031 // A thread's exception would end the process, and this one is of one peer, who connects again.
         catch (Exception exception)
@@ -227,7 +227,7 @@ internal sealed class PeerStream(PeerHello hello, PeerInput input, PeerConnectio
         return messages;
     }
 
-    private static PeerFrameException EndedWithin => new("the stream ended within a frame");
+    private static PeerFrameException EndedWithin => new("the stream ended in the middle of a frame");
 
     private bool HasWholeFrame(uint group) => input.Waiting is { Length: >= PeerFrame.HeaderBytes } come
         && come.Length - PeerFrame.HeaderBytes >= PeerFrame.ReadPayloadBytes(come[..PeerFrame.HeaderBytes], group);

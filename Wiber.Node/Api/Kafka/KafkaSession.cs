@@ -158,7 +158,8 @@ internal sealed class KafkaSession : ClientSession
         if (!isKnown)
         {
             _logger.LogWarning(
-                "closed a connection of \"{Client}\" from {Host}: it asks for version {Version} of request {Key}, which this node has not",
+                "closed the connection of Kafka client \"{Client}\" from {Host}: "
+                + "this node does not support version {Version} of request {Key}",
                 header.ClientId,
                 _host,
                 header.ApiVersion,

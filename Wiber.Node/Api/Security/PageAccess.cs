@@ -85,7 +85,8 @@ internal static class LoopbackOrigin
             throw new ProblemException(new Problem(
                 StatusCodes.Status403Forbidden,
                 ProblemCode.ForbiddenOrigin,
-                $"web pages of \"{origin}\" may not use this node, only pages of this machine"));
+                $"cross-origin requests from \"{origin}\" are not allowed; "
+                + "this node accepts requests only from web pages served from localhost"));
         }
     }
 

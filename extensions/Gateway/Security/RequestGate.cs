@@ -39,7 +39,8 @@ internal sealed class RequestGate(RequestDelegate next, GatewayContext gateway)
             throw new ProblemException(new GatewayProblem(
                 StatusCodes.Status403Forbidden,
                 "forbidden_origin",
-                $"web pages of \"{request.Headers.Origin}\" may not use this gateway, only its own"));
+                $"cross-origin requests from \"{request.Headers.Origin}\" are not allowed; "
+                + "this gateway accepts requests only from its own pages"));
         }
 
         if (!ChangeRule.IsRead(request.Method) && !ChangeRule.IsDeliberate(request))
@@ -47,7 +48,7 @@ internal sealed class RequestGate(RequestDelegate next, GatewayContext gateway)
             throw new ProblemException(new GatewayProblem(
                 StatusCodes.Status415UnsupportedMediaType,
                 "unsupported_content_type",
-                $"a request that changes something needs Content-Type: application/json, or the header {ChangeRule.Header}: 1"));
+                $"a request that changes state requires Content-Type: application/json, or the header {ChangeRule.Header}: 1"));
         }
     }
 }

@@ -36,8 +36,8 @@ internal sealed class GroupsAnswer(
     {
         KafkaAddress? leader = await findCoordinator(call.Ended);
         (KafkaError error, string? text) = request.KeyType != GroupKey
-                ? (KafkaError.TransactionalIdAuthorizationFailed, "Wiber has no transactions")
-            : leader is null ? (KafkaError.CoordinatorNotAvailable, "no node leads at the moment")
+                ? (KafkaError.TransactionalIdAuthorizationFailed, "Wiber does not support transactions; do not set transactional.id")
+            : leader is null ? (KafkaError.CoordinatorNotAvailable, "the cluster has no leader; retry shortly")
             : (KafkaError.None, (string?)null);
         (int id, string host, int port) = error == KafkaError.None ? leader! : new KafkaAddress(-1, "", -1);
         return call.Version < ManyKeysVersion
