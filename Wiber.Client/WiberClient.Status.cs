@@ -219,6 +219,7 @@ public sealed partial class WiberClient
         CommitLatency = answer?.CommitLatency,
         IsolatedFrom = answer?.IsolatedFrom,
         DiskFull = answer?.DiskFull,
+        Disk = answer?.Disk,
     };
 }
 

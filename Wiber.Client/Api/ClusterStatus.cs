@@ -80,6 +80,10 @@ public sealed record ClusterNodeStatus
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public bool? DiskFull { get; init; }
 
+    /// <summary>The node's <see cref="NodeStatus.Disk"/>.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public DiskStatus? Disk { get; init; }
+
     /// <summary>Whether it is a member of the cluster; null if no node answered that knows the members.</summary>
     public bool? Member { get; init; }
 
@@ -148,6 +152,10 @@ public sealed record NodeStatus
     /// <summary>True while the node stores nothing because its disk is full; else null.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public bool? DiskFull { get; init; }
+
+    /// <summary>The free space of the node's disk; null if the node does not report it.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public DiskStatus? Disk { get; init; }
 
     /// <summary>What the node knows of its peers, as it wrote it.</summary>
     public JsonElement? Peers { get; init; }

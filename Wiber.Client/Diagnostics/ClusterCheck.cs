@@ -21,12 +21,12 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
     private readonly string _cluster = status.Cluster ?? "?";
     private readonly ClusterLinks _links = new(status, answers);
 
-    /// <summary>Runs all checks. Each check produces at least one finding.</summary>
+    /// <summary>Runs all checks.</summary>
     public IEnumerable<ClusterFinding> Run() =>
         ((IEnumerable<ClusterFinding>[])
         [
             CheckLeader(), CheckNodes(), CheckMargin(), CheckMembers(), CheckLag(), CheckAgreement(), CheckClocks(),
-            CheckVersions(),
+            CheckVersions(), CheckReserve(),
         ])
         .SelectMany(findings => findings);
 
@@ -113,6 +113,26 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
         if (isAllUp)
         {
             yield return ClusterFinding.Ok("Node", _cluster, $"all {status.Nodes.Count} nodes respond");
+        }
+    }
+
+    private IEnumerable<ClusterFinding> CheckReserve()
+    {
+        const string Remedy = "Delete a topic, lower its retention or free disk space.";
+        string? full = answers.FirstOrDefault(node => node.Node == status.Leader)?.Disk?.FullNode;
+        if (full is not null)
+        {
+            yield return ClusterFinding.Error("Reserve", full, "the disk is full, so the cluster rejects producers", Remedy);
+        }
+
+        foreach (NodeStatus node in answers.Where(node => node.Disk is { Low: true } && node.Node != full))
+        {
+            DiskStatus disk = node.Disk!;
+            yield return ClusterFinding.Warning(
+                "Reserve",
+                node.Node,
+                $"the disk is almost full: {disk.FreeBytes >> 20} MiB free, of which {disk.ReserveBytes >> 20} MiB are reserved",
+                Remedy);
         }
     }
 

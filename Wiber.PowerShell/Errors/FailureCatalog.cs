@@ -61,6 +61,11 @@ internal static class FailureCatalog
             "An earlier attempt may have stored the message. Check with Get-WiberMessage."),
         [WiberErrorCodes.Overloaded] = new(
             "Overloaded", ErrorCategory.ResourceBusy, "The node is overloaded. Retry shortly.", EndsPipeline: true),
+        [WiberErrorCodes.DiskFull] = new(
+            "DiskFull",
+            ErrorCategory.QuotaExceeded,
+            "Free space with Remove-WiberTopic, or lower a topic's retention with Set-WiberTopic.",
+            EndsPipeline: true),
         [WiberErrorCodes.InvalidAnswer] = new(
             "InvalidAnswer",
             ErrorCategory.ProtocolError,

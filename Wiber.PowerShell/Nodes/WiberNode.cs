@@ -41,6 +41,9 @@ public sealed class WiberNode
     /// <summary>How long commits took in the last seconds; null if it does not lead or committed nothing.</summary>
     public CommitLatency? CommitLatency { get; init; }
 
+    /// <summary>The free space and the reserve of the node's disk; null if the node does not report them.</summary>
+    public DiskStatus? Disk { get; init; }
+
     /// <summary>Ids of the nodes that it is cut off from; null if it did not answer.</summary>
     public IReadOnlyList<string>? IsolatedFrom { get; init; }
 
@@ -80,6 +83,7 @@ public sealed class WiberNode
         LastLogIndex = node.LastLogIndex,
         Lag = end - node.AppliedIndex,
         CommitLatency = node.CommitLatency,
+        Disk = node.Disk,
         IsolatedFrom = node.IsolatedFrom,
         Uri = new Uri(node.Url),
         ProcessId = node.Pid,

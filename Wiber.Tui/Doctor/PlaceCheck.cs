@@ -79,12 +79,12 @@ internal sealed class PlaceCheck(ClusterConfig config, NodeConfig node)
 
     private ClusterFinding CheckSpace(long free)
     {
-        // The next file of the log is reserved before the one that is written is full.
-        long needed = 2L * config.Log.SegmentBytes;
+        // Segments shrink to fit the disk, so only the ballast and the smallest reserve are required.
+        const long Needed = 8 * Mebibyte;
         string left = $"{free / Mebibyte} MiB free";
-        return free < needed
+        return free < Needed
             ? ClusterFinding.Error(
-                "Space", node.Id, $"{left}; the log needs at least {needed / Mebibyte} MiB", MakeRoom)
+                "Space", node.Id, $"{left}; a node needs at least {Needed / Mebibyte} MiB", MakeRoom)
             : free < Math.Max(BytesFreeWanted, needed)
                 ? ClusterFinding.Warning("Space", node.Id, left, MakeRoom)
                 : ClusterFinding.Ok("Space", node.Id, left);

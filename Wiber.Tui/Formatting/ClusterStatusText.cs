@@ -84,6 +84,12 @@ internal static class ClusterStatusText
             .Where(node => node.IsolatedFrom is { Count: > 0 })
             .Select(node => $"{node.Id} is isolated from {string.Join(", ", node.IsolatedFrom!)}; run wiber heal {node.Id}"))
         .Concat(status.Nodes
+            .Where(node => node.Id == status.Leader && node.Disk?.FullNode is not null)
+            .Select(node => $"producers are rejected because the disk of {node.Disk!.FullNode} is full; run wiber doctor"))
+        .Concat(status.Nodes
+            .Where(node => node.Disk is { Low: true })
+            .Select(node => $"{node.Id} has {node.Disk!.FreeBytes >> 20} MiB free, of which {node.Disk.ReserveBytes >> 20} MiB are reserved"))
+        .Concat(status.Nodes
             .Where(node => node.DiskFull is true)
             .Select(node => $"{node.Id} cannot store messages because its disk is full"))
         .Concat(status.Nodes

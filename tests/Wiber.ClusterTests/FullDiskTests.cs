@@ -32,7 +32,10 @@ public sealed class FullDiskTests
         {
             Prepare = nodes => disk = SmallDisk.Mount(nodes.Address("n1").DataDirectory, DiskMegabytes, SmallDisk.Unreserving),
         };
-        await using TestCluster cluster = await TestCluster.StartAsync(nodes: 1, surroundings: surroundings);
+
+        // Without a reserve the node accepts messages until a write fails, as under a quota.
+        await using TestCluster cluster = await TestCluster.StartAsync(
+            nodes: 1, log: new LogOptions { ReserveBytes = 0 }, surroundings: surroundings);
         try
         {
             await cluster.Client.PublishAsync("kept", OutgoingMessage.Text("before"));
@@ -41,7 +44,7 @@ public sealed class FullDiskTests
             await cluster.Node("n1").StartAsync();
 
             // More than the room that the node may have kept for its start.
-            OutgoingMessage[] large = [.. Enumerable.Range(0, 4).Select(i => OutgoingMessage.Text(new string((char)('a' + i), 900_000)))];
+            OutgoingMessage[] large = [.. Enumerable.Range(0, 7).Select(i => OutgoingMessage.Text(new string((char)('a' + i), 900_000)))];
             Task publishing = cluster.Client.PublishAsync("kept", large);
             await TestCluster.WaitUntilAsync(
                 async () => (await cluster.GetStatusesAsync()).Any(status => status.DiskFull is true),

@@ -225,6 +225,17 @@ public sealed class ClusterCheckTests
         Assert.Equal("n2 is a candidate", FindMissing(nodes, allNodes: true));
     }
 
+    [Fact]
+    public void A_low_disk_is_a_warning_and_the_disk_that_stops_producers_is_an_error()
+    {
+        NodeAnswer[] nodes = Three();
+        nodes[2] = nodes[2] with { Disk = new DiskStatus { Low = true } };
+        Assert.Equal([("n3", FindingSeverity.Warning)], Bad(nodes).Select(finding => (finding.Target, finding.Severity)));
+
+        nodes[0] = nodes[0] with { Disk = new DiskStatus { FullNode = "n3" } };
+        Assert.Equal([("n3", FindingSeverity.Error)], Bad(nodes).Select(finding => (finding.Target, finding.Severity)));
+    }
+
     private static string? FindMissing(NodeAnswer[] nodes, bool allNodes) =>
         ClusterWait.FindMissing(StatusOf(nodes), _ => allNodes, goal: 100);
 
@@ -267,6 +278,7 @@ public sealed class ClusterCheckTests
         AppliedIndex = node.Applied,
         LogHash = new LogHash { Index = node.Applied, Hash = node.Hash },
         Version = node.Version,
+        Disk = node.Disk,
         IsolatedFrom = node.IsolatedFrom,
         Peers = JsonSerializer.SerializeToElement(all.Where(peer => peer != node).Select(peer =>
         {
@@ -305,6 +317,8 @@ public sealed class ClusterCheckTests
         public long ClockOffsetUs { get; init; }
 
         public long AheadUs { get; init; }
+
+        public DiskStatus? Disk { get; init; }
 
         /// <summary>The ids of the nodes that it gets no connection to.</summary>
         public string Unreached { get; init; } = "";

@@ -10,6 +10,7 @@ public sealed class PeerPortTests(SingleNode node) : IClassFixture<SingleNode>
     private static readonly string[] Paths =
     [
         PeerProtocol.StreamPath, PeerProtocol.IdentityPath, PeerProtocol.JoinPath, PeerProtocol.TimePath, PeerProtocol.ProducerIdsPath,
+        PeerProtocol.DiskPath,
     ];
 
     [Theory]

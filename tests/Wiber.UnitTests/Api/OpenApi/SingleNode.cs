@@ -34,6 +34,9 @@ public class SingleNode : IAsyncLifetime
     /// <summary>Whether the node also listens for Kafka, line protocol and chat clients.</summary>
     internal bool HasAllPorts { get; init; }
 
+    /// <summary>The setting <c>reserve_bytes</c> that the next reload reads.</summary>
+    internal long? ReserveBytes { get; set; }
+
     internal NodeContext Context => (_services ?? throw new InvalidOperationException("not started")).Context;
 
     internal OpenApiDocument Document => _document ?? throw new InvalidOperationException("not started");
@@ -72,7 +75,12 @@ public class SingleNode : IAsyncLifetime
         _services = NodeServices.Open(
             cluster,
             node,
-            new LiveSettings(cluster, node, () => cluster),
+            new LiveSettings(cluster, node, () => new ClusterConfig(cluster.Name, cluster.FilePath, "data", raft, [address])
+            {
+                Limits = cluster.Limits,
+                Security = cluster.Security,
+                Log = new LogOptions { ReserveBytes = ReserveBytes },
+            }),
             _security,
             new SystemClockSource(),
             loggers,

@@ -1,0 +1,118 @@
+using Wiber.Node.Jobs;
+using Wiber.Node.Peers;
+using Wiber.Node.Raft;
+
+namespace Wiber.UnitTests.Jobs;
+
+/// <summary>Goal: producers stop before any voter that can still write reaches its reserve, and a failed voter stops nobody.</summary>
+public sealed class DiskBudgetTests
+{
+    private const long Reserve = 1_000;
+    private const long Position = 1_000_000;
+
+    private readonly DiskBudget _budget = new();
+
+    [Fact]
+    public void Concurrent_producers_cannot_exceed_the_headroom_between_two_measurements()
+    {
+        Update(Voter("n1", 50_000), Voter("n2", 50_000), Voter("n3", 50_000));
+
+        int admitted = Enumerable.Range(0, 10_000).AsParallel().Count(_ => _budget.Take(100) is null);
+
+        Assert.Equal(500, admitted);
+    }
+
+    [Fact]
+    public void The_follower_with_the_least_space_limits_the_cluster_and_is_named()
+    {
+        Update(Voter("n1", 50_000), Voter("n2", 300), Voter("n3", 50_000));
+
+        Assert.Null(_budget.Take(300));
+        Assert.Equal("n2", _budget.Take(1)?.Id.Value);
+    }
+
+    [Fact]
+    public void After_a_rejection_small_batches_are_rejected_too_until_a_quarter_of_the_reserve_is_free()
+    {
+        Update(Voter("n1", 200));
+        Assert.NotNull(_budget.Take(201));
+        Assert.NotNull(_budget.Take(1));
+
+        Update(Voter("n1", 249));
+        Assert.NotNull(_budget.Take(1));
+
+        Update(Voter("n1", 250));
+        Assert.Null(_budget.Take(1));
+        Assert.Null(_budget.FullDisk);
+    }
+
+    [Theory]
+    [InlineData(400, 9_600)]
+    [InlineData(Position, 6_000)]
+    public void Entries_that_a_follower_lacks_count_against_its_headroom_up_to_a_bound(long lag, long expected)
+    {
+        VoterDisk follower = Voter("n2", 10_000);
+        Update(Voter("n1", 50_000), follower with { Disk = follower.Disk! with { LogBytes = Position - lag } });
+
+        Assert.Null(_budget.Take(expected));
+        Assert.NotNull(_budget.Take(1));
+    }
+
+    [Fact]
+    public void A_voter_whose_reserve_is_gone_is_ignored_only_while_the_others_are_a_majority()
+    {
+        Update(Voter("n1", 50_000), Voter("n2", 50_000), Exhausted("n3"));
+        Assert.Null(_budget.Take(1));
+
+        Update(Voter("n1", 50_000), Exhausted("n3"));
+        Assert.Equal("n3", _budget.Take(1)?.Id.Value);
+    }
+
+    [Fact]
+    public void Released_voters_and_voters_without_a_reserve_set_no_limit()
+    {
+        var off = new VoterDisk(new NodeId("n1"), new PeerDisk { Node = "n1" });
+        Update(off, new VoterDisk(new NodeId("n2"), null), Exhausted("n3"));
+
+        Assert.Null(_budget.Take(1L << 40));
+    }
+
+    [Fact]
+    public void Dead_letters_may_use_half_of_the_reserve()
+    {
+        Update(Voter("n1", -100));
+
+        Assert.NotNull(_budget.Take(1));
+        Assert.True(_budget.HasReserve);
+        Assert.Null(_budget.Take(400, mayUseReserve: true));
+        Assert.NotNull(_budget.Take(1, mayUseReserve: true));
+        Assert.False(_budget.HasReserve);
+    }
+
+    [Fact]
+    public void The_last_ballast_is_kept_for_deletes_only_if_no_majority_has_space()
+    {
+        _budget.Update([Exhausted("n1"), Voter("n2", -100), Voter("n3", -100)], majority: 2, Position, isBallastLow: true);
+        Assert.False(_budget.IsDepleted);
+
+        _budget.Update([Exhausted("n1"), Exhausted("n2")], majority: 2, Position, isBallastLow: false);
+        Assert.False(_budget.IsDepleted);
+
+        _budget.Update([Exhausted("n1"), Exhausted("n2")], majority: 2, Position, isBallastLow: true);
+        Assert.True(_budget.IsDepleted);
+    }
+
+    private static VoterDisk Voter(string id, long headroom, bool isExhausted = false) => new(new NodeId(id), new PeerDisk
+    {
+        Node = id,
+        LogBytes = Position,
+        HeadroomBytes = headroom,
+        ReserveBytes = Reserve,
+        ReserveBytesPerNode = Reserve,
+        IsExhausted = isExhausted,
+    });
+
+    private static VoterDisk Exhausted(string id) => Voter(id, -Reserve, isExhausted: true);
+
+    private void Update(params VoterDisk[] voters) => _budget.Update(voters, majority: 2, Position, isBallastLow: false);
+}
