@@ -11,20 +11,20 @@ namespace Wiber.Client;
 
 public sealed partial class WiberClient
 {
-    /// <summary>Asks one node for its status; no other node is tried.</summary>
-    /// <param name="node">Base address of its client API.</param>
-    /// <param name="cancellationToken">Gives up.</param>
-    /// <exception cref="WiberApiException">It did not answer in time.</exception>
+    /// <summary>Gets the status of one node, without failover.</summary>
+    /// <param name="node">The base address of the node's client API.</param>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
+    /// <exception cref="WiberApiException">The node did not respond in time.</exception>
     public Task<NodeStatus> GetStatusAsync(Uri node, CancellationToken cancellationToken = default)
     {
         ApiRequest request = Get("/v1/status", TimeSpan.Zero) with { AttemptTimeout = _options.StatusTimeout };
         return AskOneAsync(node, request, WiberJsonContext.Default.NodeStatus, cancellationToken);
     }
 
-    /// <summary>Has a node read its cluster.toml again and take over what a running node can.</summary>
-    /// <param name="node">Base address of its client API.</param>
-    /// <param name="cancellationToken">Gives up; the node may do it all the same.</param>
-    /// <exception cref="WiberApiException">The file cannot be used, or the node did not answer in time.</exception>
+    /// <summary>Makes a node reread its cluster.toml and apply the settings that do not require a restart.</summary>
+    /// <param name="node">The base address of the node's client API.</param>
+    /// <param name="cancellationToken">The token to cancel the operation. The node might still reload.</param>
+    /// <exception cref="WiberApiException">The file is invalid, or the node did not respond in time.</exception>
     public Task<ReloadAnswer> ReloadAsync(Uri node, CancellationToken cancellationToken = default)
     {
         ApiRequest request = Change(HttpMethod.Post, "/v1/reload", default) with { AttemptTimeout = _options.StatusTimeout };
@@ -42,10 +42,10 @@ public sealed partial class WiberClient
     }
 
     /// <summary>
-    /// Asks all nodes for their status at once, those too that are members and not in the configuration, and adds what this
-    /// machine knows of their processes.
+    /// Queries all nodes concurrently, including members that are not in the configuration, and adds the state of local node
+    /// processes.
     /// </summary>
-    /// <returns>The cluster; a node that does not answer in time is in it with what is known of it.</returns>
+    /// <returns>The cluster status. A node that does not respond in time is included with the information available.</returns>
     public async Task<ClusterStatus> GetClusterStatusAsync(CancellationToken cancellationToken = default)
     {
         var refusals = new ConcurrentDictionary<Uri, WiberApiException>();
@@ -77,8 +77,8 @@ public sealed partial class WiberClient
     }
 
     /// <summary>
-    /// Asks all nodes at once who leads, and sends the calls that follow to the leader first: a follower may not know yet what was
-    /// acknowledged a moment ago. Without a leader, calls go where they went before.
+    /// Queries all nodes concurrently to find the leader, and sends subsequent calls to it first, because a follower might not
+    /// have the most recently acknowledged writes. Has no effect if there is no leader.
     /// </summary>
     public async Task PreferLeaderAsync(CancellationToken cancellationToken = default)
     {
@@ -184,7 +184,7 @@ public sealed partial class WiberClient
 
     /// <summary>Without the address, which the node's status has: what is true of several nodes is the same text.</summary>
     private static string Describe(WiberApiException refusal) =>
-        refusal.LocalDetail is { } whose ? $"another cluster answers there, {whose}" : refusal.Detail;
+        refusal.LocalDetail is { } whose ? $"another cluster is using the address, {whose}" : refusal.Detail;
 
     private ClusterNodeStatus Describe(
         Uri address, NodeConfig? node, NodeStatus? answer, IEnumerable<(ClusterMember Member, NodeStatus? Answer)> elsewhere)
@@ -228,14 +228,16 @@ public sealed partial class WiberClient
     private const string IsolationPath = "/v1/isolation";
 
     /// <summary>
-    /// Cuts a node off from other nodes, as a broken network would: nothing between them gets through any more, in both
-    /// directions, until <see cref="HealAsync"/> or a restart of the node. Clients reach it as before. It replaces whatever the
-    /// node was cut off from.
+    /// Isolates a node from other nodes to simulate a network partition. Traffic between them is dropped in both directions
+    /// until <see cref="HealAsync"/> is called or the node restarts. Clients are not affected. The call replaces any previous
+    /// isolation.
     /// </summary>
-    /// <param name="node">Base address of the node's client API. The node takes this only from its own machine.</param>
-    /// <param name="peers">Ids of the other nodes; null for all of them.</param>
-    /// <param name="cancellationToken">Gives up.</param>
-    /// <exception cref="WiberApiException">Refused, or it did not answer in time.</exception>
+    /// <param name="node">
+    /// The base address of the node's client API. The node accepts this request only from its own machine.
+    /// </param>
+    /// <param name="peers">The IDs of the nodes to isolate it from, or null for all.</param>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
+    /// <exception cref="WiberApiException">The request was rejected, or the node did not respond in time.</exception>
     public Task<NodeIsolation> IsolateAsync(
         Uri node, IReadOnlyList<string>? peers = null, CancellationToken cancellationToken = default)
     {
@@ -247,10 +249,12 @@ public sealed partial class WiberClient
             cancellationToken);
     }
 
-    /// <summary>Lets a node reach all others again.</summary>
-    /// <param name="node">Base address of the node's client API. The node takes this only from its own machine.</param>
-    /// <param name="cancellationToken">Gives up.</param>
-    /// <exception cref="WiberApiException">Refused, or it did not answer in time.</exception>
+    /// <summary>Ends the isolation of a node.</summary>
+    /// <param name="node">
+    /// The base address of the node's client API. The node accepts this request only from its own machine.
+    /// </param>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
+    /// <exception cref="WiberApiException">The request was rejected, or the node did not respond in time.</exception>
     public Task<NodeIsolation> HealAsync(Uri node, CancellationToken cancellationToken = default) =>
         ChangeIsolationAsync(node, HttpMethod.Delete, default, cancellationToken);
 
@@ -265,14 +269,14 @@ public sealed partial class WiberClient
 public sealed partial class WiberClient
 {
     /// <summary>
-    /// Asks one node for the last messages between it and others. It records them for a minute after each such request, and not
-    /// else: ask at least that often, each time with the <see cref="PeerMessageList.Next"/> of the answer before.
+    /// Gets the recent Raft messages between one node and its peers. The node records them only for one minute after each such
+    /// request, so poll at least that often and pass the <see cref="PeerMessageList.Next"/> of the previous response.
     /// </summary>
-    /// <param name="node">Base address of its client API.</param>
-    /// <param name="after">Where to go on; null for the oldest there is.</param>
-    /// <param name="limit">The most to give, up to 2,048.</param>
-    /// <param name="cancellationToken">Gives up.</param>
-    /// <exception cref="WiberApiException">It did not answer in time.</exception>
+    /// <param name="node">The base address of the node's client API.</param>
+    /// <param name="after">The sequence number to continue after, or null to start with the oldest message.</param>
+    /// <param name="limit">The maximum number of messages to return, up to 2,048.</param>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
+    /// <exception cref="WiberApiException">The node did not respond in time.</exception>
     public Task<PeerMessageList> GetPeerMessagesAsync(
         Uri node, long? after = null, int limit = 500, CancellationToken cancellationToken = default)
     {
@@ -285,31 +289,33 @@ public sealed partial class WiberClient
 
 public sealed partial class WiberClient
 {
-    /// <summary>Asks one node what its reads in the order of timestamps hold and did.</summary>
-    /// <param name="node">Base address of its client API.</param>
-    /// <param name="cancellationToken">Gives up.</param>
-    /// <exception cref="WiberApiException">It did not answer in time.</exception>
+    /// <summary>Gets the buffer state and counters of one node's timestamp-ordered reads.</summary>
+    /// <param name="node">The base address of the node's client API.</param>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
+    /// <exception cref="WiberApiException">The node did not respond in time.</exception>
     public Task<OrderingStatus> GetOrderingAsync(Uri node, CancellationToken cancellationToken = default) => AskOneAsync(
         node,
         Get("/v1/ordering", TimeSpan.Zero) with { AttemptTimeout = _options.StatusTimeout },
         WiberJsonContext.Default.OrderingStatus,
         cancellationToken);
 
-    /// <summary>Who is connected to one node.</summary>
-    /// <param name="node">Base address of its client API.</param>
-    /// <param name="cancellationToken">Gives up.</param>
-    /// <exception cref="WiberApiException">It did not answer in time, or is older than this and answers <c>unknown_path</c>.</exception>
+    /// <summary>Gets the clients that are connected to one node.</summary>
+    /// <param name="node">The base address of the node's client API.</param>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
+    /// <exception cref="WiberApiException">
+    /// The node did not respond in time, or runs an older release and returned <c>unknown_path</c>.
+    /// </exception>
     public Task<ClientList> GetClientsAsync(Uri node, CancellationToken cancellationToken = default) => AskOneAsync(
         node,
         Get("/v1/clients", TimeSpan.Zero) with { AttemptTimeout = _options.StatusTimeout },
         WiberJsonContext.Default.ClientList,
         cancellationToken);
 
-    /// <summary>Lets everything go out that one node's reads in the order of timestamps hold.</summary>
-    /// <param name="node">Base address of its client API.</param>
-    /// <param name="topic">Only what is of this topic; null for all.</param>
-    /// <param name="cancellationToken">Gives up.</param>
-    /// <exception cref="WiberApiException">It did not answer in time.</exception>
+    /// <summary>Releases all messages that one node's timestamp-ordered reads are holding back.</summary>
+    /// <param name="node">The base address of the node's client API.</param>
+    /// <param name="topic">The topic to release, or null for all topics.</param>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
+    /// <exception cref="WiberApiException">The node did not respond in time.</exception>
     public Task<ForcedMessages> ForceOrderingAsync(
         Uri node, string? topic = null, CancellationToken cancellationToken = default)
     {

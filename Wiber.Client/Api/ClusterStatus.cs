@@ -3,30 +3,38 @@ using System.Text.Json.Serialization;
 
 namespace Wiber.Client.Api;
 
-/// <summary>The whole cluster as its nodes see it: the document of <c>wiber status --json</c>.</summary>
+/// <summary>
+/// Represents the status of a cluster as its nodes report it. This is the output of <c>wiber status --json</c>.
+/// </summary>
 public sealed record ClusterStatus
 {
-    /// <summary>The cluster's name; null if the client does not know it and no node answered.</summary>
+    /// <summary>Gets the cluster name, or null if the client does not know it and no node responded.</summary>
     public string? Cluster { get; init; }
 
-    /// <summary>Id of the node that calls itself leader, of the highest term if several do; null if none does.</summary>
+    /// <summary>
+    /// Gets the ID of the node that reports itself as leader, the one with the highest term if several do, or null if none
+    /// does.
+    /// </summary>
     public string? Leader { get; init; }
 
-    /// <summary>The leader's term; without a leader the highest term of any node. Null if no node answered.</summary>
+    /// <summary>
+    /// Gets the leader's term, or the highest term of any node if there is no leader, or null if no node responded.
+    /// </summary>
     public long? Term { get; init; }
 
     /// <summary>
-    /// Where Kafka clients begin, <c>host:port,host:port</c>, as cluster.toml has it; null if no node serves them, or the client
-    /// does not know the file.
+    /// Gets the Kafka bootstrap servers from cluster.toml as <c>host:port,host:port</c>, or null if no node has a Kafka port or
+    /// the client was not created from the file.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Kafka { get; init; }
 
-    /// <summary>The nodes in the order of the configuration, then the members that it does not name.</summary>
+    /// <summary>Gets the nodes in configuration order, followed by members that are not in the configuration.</summary>
     public required IReadOnlyList<ClusterNodeStatus> Nodes { get; init; }
 
     /// <summary>
-    /// Every <see cref="ClusterNodeStatus.Problem"/> with the nodes that have it, as a line for users of this machine.
+    /// Returns one line for each distinct <see cref="ClusterNodeStatus.Problem"/>, with the affected nodes. The lines are
+    /// intended for local users.
     /// </summary>
     public IEnumerable<string> FindProblems() => Nodes
         .Where(node => node.Problem is not null)
@@ -34,49 +42,51 @@ public sealed record ClusterStatus
         .Select(nodes => $"{string.Join(", ", nodes)}: {nodes.Key}");
 }
 
-/// <summary>A node within <see cref="ClusterStatus"/>. What only the node itself knows is null if it did not answer.</summary>
+/// <summary>
+/// Represents one node in a <see cref="ClusterStatus"/>. Values that only the node can report are null if it did not respond.
+/// </summary>
 public sealed record ClusterNodeStatus
 {
-    /// <summary>The node's id; null if the client knows only its address and it did not answer.</summary>
+    /// <summary>Gets the node ID, or null if the client knows only the address and the node did not respond.</summary>
     public string? Id { get; init; }
 
-    /// <summary>Base address of its client API, without a slash at the end.</summary>
+    /// <summary>Gets the base address of the client API, without a trailing slash.</summary>
     public required string Url { get; init; }
 
-    /// <summary>Its process id; null if it is down or runs on another machine.</summary>
+    /// <summary>Gets the process ID, or null if the node is down or runs on another machine.</summary>
     public int? Pid { get; init; }
 
-    /// <summary><c>up</c>, <c>down</c> or <c>suspended</c>.</summary>
+    /// <summary>Gets the process state: <c>up</c>, <c>down</c> or <c>suspended</c>.</summary>
     public required string State { get; init; }
 
     /// <summary>The version of the node's program; null if the node did not respond or does not report one.</summary>
     public string? Version { get; init; }
 
-    /// <summary>As in <see cref="NodeStatus.Role"/>.</summary>
+    /// <summary>Gets the Raft role. See <see cref="NodeStatus.Role"/>.</summary>
     public string? Role { get; init; }
 
-    /// <summary>Its current term.</summary>
+    /// <summary>Gets the node's current term.</summary>
     public long? Term { get; init; }
 
-    /// <summary>Last log index known to be committed.</summary>
+    /// <summary>Gets the last log index known to be committed.</summary>
     public long? CommitIndex { get; init; }
 
-    /// <summary>Last log index applied to the broker.</summary>
+    /// <summary>Gets the last log index applied to the broker.</summary>
     public long? AppliedIndex { get; init; }
 
-    /// <summary>Last log index it holds.</summary>
+    /// <summary>Gets the last index in the node's log.</summary>
     public long? LastLogIndex { get; init; }
 
-    /// <summary>Its synchronized clock.</summary>
+    /// <summary>Gets the state of the node's synchronized clock.</summary>
     public ClockSummary? Clock { get; init; }
 
-    /// <summary>As in <see cref="NodeStatus.CommitLatency"/>.</summary>
+    /// <summary>Gets the commit latency. See <see cref="NodeStatus.CommitLatency"/>.</summary>
     public CommitLatency? CommitLatency { get; init; }
 
-    /// <summary>As in <see cref="NodeStatus.IsolatedFrom"/>.</summary>
+    /// <summary>Gets the peers that the node is isolated from. See <see cref="NodeStatus.IsolatedFrom"/>.</summary>
     public IReadOnlyList<string>? IsolatedFrom { get; init; }
 
-    /// <summary>As in <see cref="NodeStatus.DiskFull"/>.</summary>
+    /// <summary>Gets a value indicating whether the node's disk is full. See <see cref="NodeStatus.DiskFull"/>.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public bool? DiskFull { get; init; }
 
@@ -84,72 +94,74 @@ public sealed record ClusterNodeStatus
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public DiskStatus? Disk { get; init; }
 
-    /// <summary>Whether it is a member of the cluster; null if no node answered that knows the members.</summary>
+    /// <summary>
+    /// Gets a value indicating whether the node is a cluster member, or null if no responding node knows the membership.
+    /// </summary>
     public bool? Member { get; init; }
 
-    /// <summary>False for a member of the cluster that the configuration does not name.</summary>
+    /// <summary>Gets a value indicating whether the node is listed in the configuration.</summary>
     public bool Configured { get; init; } = true;
 
-    /// <summary>Where the configuration has it, if it has moved from there to <see cref="Url"/>; else null.</summary>
+    /// <summary>Gets the configured address if the node has moved from there to <see cref="Url"/>; otherwise, null.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? ConfiguredUrl { get; init; }
 
     /// <summary>
-    /// Why it did not answer, where there is more to say than that it did not: another cluster has its address, say. For users of
-    /// this machine, whose folders it may name; null if there is nothing.
+    /// Gets the reason why the node did not respond, such as another cluster using its address, or null if none is known. The
+    /// text can contain local paths, so it is intended for local users.
     /// </summary>
     public string? Problem { get; init; }
 }
 
-/// <summary>What a node says of itself.</summary>
+/// <summary>Represents the status that a node reports about itself.</summary>
 public sealed record NodeStatus
 {
-    /// <summary>The cluster's name.</summary>
+    /// <summary>Gets the cluster name.</summary>
     public string? Cluster { get; init; }
 
-    /// <summary>The node's id.</summary>
+    /// <summary>Gets the node ID.</summary>
     public required string Node { get; init; }
 
     /// <summary>
-    /// <c>leader</c>, <c>follower</c> or <c>candidate</c>; <c>joining</c> or <c>learner</c> for a member that does not vote;
-    /// <c>waiting</c> for a node that is not a member, or not yet.
+    /// Gets the role: <c>leader</c>, <c>follower</c> or <c>candidate</c>; <c>joining</c> or <c>learner</c> for a non-voting
+    /// member; <c>waiting</c> for a node that is not a member.
     /// </summary>
     public required string Role { get; init; }
 
-    /// <summary>The node's current term.</summary>
+    /// <summary>Gets the node's current term.</summary>
     public required long Term { get; init; }
 
-    /// <summary>Id of the leader, as far as the node knows.</summary>
+    /// <summary>Gets the ID of the leader, if the node knows it.</summary>
     public string? Leader { get; init; }
 
-    /// <summary>Base address of the leader, as far as the node knows.</summary>
+    /// <summary>Gets the base address of the leader, if the node knows it.</summary>
     public Uri? LeaderUrl { get; init; }
 
-    /// <summary>Last log index known to be committed.</summary>
+    /// <summary>Gets the last log index known to be committed.</summary>
     public long CommitIndex { get; init; }
 
-    /// <summary>Last log index applied to the broker.</summary>
+    /// <summary>Gets the last log index applied to the broker.</summary>
     public long AppliedIndex { get; init; }
 
-    /// <summary>Last log index the node holds.</summary>
+    /// <summary>Gets the last index in the node's log.</summary>
     public long LastLogIndex { get; init; }
 
-    /// <summary>Hash over what was applied.</summary>
+    /// <summary>Gets the hash of the applied log entries.</summary>
     public LogHash? LogHash { get; init; }
 
-    /// <summary>Its synchronized clock; null from a node that is older than that.</summary>
+    /// <summary>Gets the state of the synchronized clock, or null from an older node.</summary>
     public ClockSummary? Clock { get; init; }
 
     /// <summary>
-    /// How long commits took; null from a node that does not lead, if nothing was committed in that time, and from a node that is
-    /// older than that.
+    /// Gets the recent commit latency, or null if the node is not the leader, committed nothing recently, or runs an older
+    /// release.
     /// </summary>
     public CommitLatency? CommitLatency { get; init; }
 
-    /// <summary>Ids of the nodes that it is cut off from by request; null from a node that is older than that.</summary>
+    /// <summary>Gets the IDs of the peers that the node was isolated from on request, or null from an older node.</summary>
     public IReadOnlyList<string>? IsolatedFrom { get; init; }
 
-    /// <summary>True while the node stores nothing because its disk is full; else null.</summary>
+    /// <summary>Gets true while the node cannot store anything because its disk is full; otherwise, null.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public bool? DiskFull { get; init; }
 
@@ -157,117 +169,117 @@ public sealed record NodeStatus
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public DiskStatus? Disk { get; init; }
 
-    /// <summary>What the node knows of its peers, as it wrote it.</summary>
+    /// <summary>Gets the node's view of its peers, as raw JSON.</summary>
     public JsonElement? Peers { get; init; }
 
-    /// <summary>The members of the cluster, as far as the node knows them.</summary>
+    /// <summary>Gets the cluster members, as far as the node knows them.</summary>
     public IReadOnlyList<ClusterMember>? Members { get; init; }
 
-    /// <summary>The version of the node's program; null from a node that is older than that.</summary>
+    /// <summary>Gets the version of the node executable, or null from an older node.</summary>
     public string? Version { get; init; }
 
-    /// <summary>
-    /// The newest version of messages between nodes that all members know, as far as they are connected to this one; null from a node
-    /// that is older than that.
-    /// </summary>
+    /// <summary>Gets the highest peer protocol version that all connected members support, or null from an older node.</summary>
     public int? MessageVersion { get; init; }
 
     /// <summary>
-    /// What may be in the cluster's log: it is raised when all nodes are upgraded, and nodes that do not know it cannot belong to the
-    /// cluster from then on. Null from a node that is older than that.
+    /// Gets the cluster version, which determines what the log may contain, or null from an older node. It is raised once all
+    /// nodes are upgraded; after that, nodes that do not support it cannot be members.
     /// </summary>
     public int? ClusterVersion { get; init; }
 
-    /// <summary>How long the node runs.</summary>
+    /// <summary>Gets the node's uptime in milliseconds.</summary>
     public long UptimeMs { get; init; }
 }
 
-/// <summary>A node's synchronized clock in short: part of <see cref="NodeStatus"/>.</summary>
+/// <summary>Summarizes a node's synchronized clock in a <see cref="NodeStatus"/>.</summary>
 public sealed record ClockSummary
 {
     /// <summary>
-    /// <c>leading</c>: this node's clock is cluster time; <c>following</c>: it is kept to the leader's; <c>holdover</c>: it runs
-    /// on alone, for the leader's was not measured in the latest round; <c>unsynchronized</c>: it is the wall clock.
+    /// Gets the state: <c>leading</c> (this clock defines cluster time), <c>following</c> (it tracks the leader's clock),
+    /// <c>holdover</c> (it runs freely because the leader's clock was not measured in the last round) or <c>unsynchronized</c>
+    /// (it is the wall clock).
     /// </summary>
     public required string State { get; init; }
 
-    /// <summary>Synchronized minus wall clock, in microseconds.</summary>
+    /// <summary>Gets the synchronized clock minus the wall clock, in microseconds.</summary>
     public long OffsetUs { get; init; }
 
     /// <summary>
-    /// How far the synchronized clock can be from cluster time, in microseconds: 0 on the leader; null while it is not
-    /// synchronized.
+    /// Gets the maximum error of the synchronized clock relative to cluster time, in microseconds. It is 0 on the leader, and
+    /// null while unsynchronized.
     /// </summary>
     public long? BoundUs { get; init; }
 
     /// <summary>
-    /// False if the wall clock is further from cluster time than <c>max_skew_ms</c>, or the clock outside what a majority agrees
-    /// on; null while it is not synchronized.
+    /// Gets a value indicating whether the wall clock is within <c>max_skew_ms</c> of cluster time and the clock is within the
+    /// range that a majority agrees on, or null while unsynchronized.
     /// </summary>
     public bool? InBound { get; init; }
 
     /// <summary>
-    /// How far the timestamps of new messages are ahead of the synchronized clock; 0 if they are not. They are for so long after a
-    /// clock that was ahead was set right, because they never go back.
+    /// Gets how far the timestamps of new messages are ahead of the synchronized clock, or 0. Because timestamps never
+    /// decrease, they stay ahead for this long after a fast clock is corrected.
     /// </summary>
     public long TimestampsAheadUs { get; init; }
 }
 
 /// <summary>
-/// How long entries took from their arrival at the leader to their commit, the last seconds: those of a request are one entry for
-/// each partition, however many messages they are.
+/// Represents the recent latency of log entries, from arrival at the leader to commit. A request produces one entry per
+/// partition, regardless of its number of messages.
 /// </summary>
 public sealed record CommitLatency
 {
-    /// <summary>Half of them took no longer, in milliseconds.</summary>
+    /// <summary>Gets the median latency in milliseconds.</summary>
     public required double P50Ms { get; init; }
 
-    /// <summary>99 of 100 took no longer, in milliseconds.</summary>
+    /// <summary>Gets the 99th percentile latency in milliseconds.</summary>
     public required double P99Ms { get; init; }
 
-    /// <summary>How many there were.</summary>
+    /// <summary>Gets the number of entries measured.</summary>
     public required long Count { get; init; }
 
-    /// <summary>How far back that reaches, in milliseconds.</summary>
+    /// <summary>Gets the length of the measurement window in milliseconds.</summary>
     public required int WindowMs { get; init; }
 }
 
-/// <summary>A rolling hash over all applied entries: equal index, equal hash, on every node.</summary>
+/// <summary>Represents a rolling hash of all applied log entries. All nodes have the same hash at the same index.</summary>
 public sealed record LogHash
 {
-    /// <summary>Index of the last entry it covers.</summary>
+    /// <summary>Gets the index of the last entry that the hash covers.</summary>
     public required long Index { get; init; }
 
-    /// <summary>The hash, 16 hexadecimal digits.</summary>
+    /// <summary>Gets the hash as 16 hexadecimal digits.</summary>
     public required string Hash { get; init; }
 }
 
-/// <summary>From whom a node is cut off.</summary>
+/// <summary>Represents the isolation state of a node.</summary>
 public sealed record NodeIsolation
 {
-    /// <summary>The node's id.</summary>
+    /// <summary>Gets the node ID.</summary>
     public required string Node { get; init; }
 
-    /// <summary>Ids of the nodes that nothing goes to and nothing is taken from; empty for a node that is not cut off.</summary>
+    /// <summary>
+    /// Gets the IDs of the peers whose traffic is dropped in both directions. The list is empty if the node is not isolated.
+    /// </summary>
     public required IReadOnlyList<string> IsolatedFrom { get; init; }
 }
 
-/// <summary>What came of it that a node read cluster.toml again.</summary>
+/// <summary>Represents the result of reloading cluster.toml on a node.</summary>
 public sealed record ReloadAnswer
 {
-    /// <summary>The node's id.</summary>
+    /// <summary>Gets the node ID.</summary>
     public required string Node { get; init; }
 
-    /// <summary>Settings that were taken over, such as <c>log.retention_bytes</c>.</summary>
+    /// <summary>Gets the settings that were applied, such as <c>log.retention_bytes</c>.</summary>
     public required IReadOnlyList<string> Applied { get; init; }
 
-    /// <summary>Settings that differ from what the node started with, and are taken over by a restart only.</summary>
+    /// <summary>Gets the settings that have changed since the node started and take effect only after a restart.</summary>
     public required IReadOnlyList<string> NeedsRestart { get; init; }
 
-    /// <summary>The same in words.</summary>
+    /// <summary>Returns a human-readable summary of the result.</summary>
     public override string ToString()
     {
-        string applied = Applied.Count == 0 ? "nothing to take over" : $"took over {string.Join(", ", Applied)}";
+        string applied = Applied.Count == 0 ? "no changes applied" : $"applied {string.Join(", ", Applied)}";
         return NeedsRestart.Count == 0 ? applied : $"{applied}; needs a restart: {string.Join(", ", NeedsRestart)}";
     }
 }

@@ -45,7 +45,7 @@ public sealed class ReloadTests
         }
 
         await TestCluster.WaitUntilAsync(
-            () => Task.FromResult(cluster.LogLines("n1", "RELOAD -> took over topics.auto_create").Any()),
+            () => Task.FromResult(cluster.LogLines("n1", "RELOAD -> applied topics.auto_create").Any()),
             "the node to read its file");
         await Assert.ThrowsAsync<WiberApiException>(
             () => cluster.Client.PublishAsync("after", OutgoingMessage.Text("no topic")));

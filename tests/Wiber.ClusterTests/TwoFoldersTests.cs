@@ -58,7 +58,7 @@ public sealed class TwoFoldersTests : IAsyncLifetime
         ProgramRun status = await RunAsync("status");
         Assert.Contains("no leader", status.Output, StringComparison.Ordinal);
         Assert.Contains(
-            $"n1, n2, n3: another cluster answers there, configured by {_first.Config.FilePath}",
+            $"n1, n2, n3: another cluster is using the address, configured by {_first.Config.FilePath}",
             status.Output,
             StringComparison.Ordinal);
         Assert.Contains($"configured by {_first.Config.FilePath}", (await RunAsync("doctor")).Output, StringComparison.Ordinal);

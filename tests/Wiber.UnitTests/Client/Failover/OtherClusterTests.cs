@@ -51,7 +51,7 @@ public sealed class OtherClusterTests : IDisposable
 
         Assert.Equal((null, "down", "down"), (status.Leader, status.Nodes[0].State, status.Nodes[1].State));
         Assert.Null(status.Nodes[1].Problem);
-        Assert.StartsWith("n1: another cluster answers there", Assert.Single(status.FindProblems()), StringComparison.Ordinal);
+        Assert.StartsWith("n1: another cluster is using the address", Assert.Single(status.FindProblems()), StringComparison.Ordinal);
     }
 
     [Theory]
