@@ -85,7 +85,7 @@ internal sealed class PlaceCheck(ClusterConfig config, NodeConfig node)
         return free < Needed
             ? ClusterFinding.Error(
                 "Space", node.Id, $"{left}; a node needs at least {Needed / Mebibyte} MiB", MakeRoom)
-            : free < Math.Max(BytesFreeWanted, needed)
+            : free < BytesFreeWanted
                 ? ClusterFinding.Warning("Space", node.Id, left, MakeRoom)
                 : ClusterFinding.Ok("Space", node.Id, left);
     }
