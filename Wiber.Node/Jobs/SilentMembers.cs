@@ -101,8 +101,7 @@ internal sealed class GroupSessionWatch : IAsyncDisposable
             if (result.Outcome?.Group?.Status == GroupStatus.Left)
             {
                 _logger.LogInformation(
-                    "GROUP -> removed member {Member} from group {Group}: "
-                    + "its session expired, or it did not release reassigned partitions in time",
+                    "GROUP -> removed member {Member} from group {Group}: its session expired",
                     leave.Member, leave.Group);
             }
         }

@@ -166,7 +166,7 @@ internal enum LeaveReason : byte
     /// <summary>It said so.</summary>
     Left = 1,
 
-    /// <summary>Within its session timeout it was not heard of, or did not let go of what it was asked for.</summary>
+    /// <summary>It sent no heartbeat within its session timeout.</summary>
     Expired = 2,
 }
 

@@ -102,7 +102,8 @@ internal sealed class GroupSessions(ConsumerGroups groups, Func<long> nowMs, lon
             _sessions[key] = session;
         }
 
-        return session.IsExpired(member, now);
+        // A member that sends heartbeats keeps a revoked partition until its message in flight has finished, however long that takes.
+        return now - session.HeardMs > member.SessionTimeoutMs;
     }
 
     private void LeaveOut(long pauseMs, long now)
@@ -128,9 +129,6 @@ internal sealed class GroupSessions(ConsumerGroups groups, Func<long> nowMs, lon
 /// <param name="heardMs">When it was first seen.</param>
 internal sealed class MemberSession(LogIndex joinedAt, long heardMs)
 {
-    private long _revokedGeneration;
-    private long _revocationSeenMs;
-
     public LogIndex JoinedAt { get; } = joinedAt;
 
     /// <summary>When it was last heard of.</summary>
@@ -141,21 +139,6 @@ internal sealed class MemberSession(LogIndex joinedAt, long heardMs)
     {
         // It may have been heard since.
         HeardMs = Math.Min(nowMs, HeardMs + pauseMs);
-        _revocationSeenMs += pauseMs;
-    }
-
-    /// <summary>Whether it was silent for too long, or has had a partition for too long that it was asked for.</summary>
-    public bool IsExpired(SessionMember member, long nowMs)
-    {
-        if (member.RevokedGeneration != _revokedGeneration)
-        {
-            _revokedGeneration = member.RevokedGeneration;
-            _revocationSeenMs = nowMs;
-        }
-
-        bool isSilent = nowMs - HeardMs > member.SessionTimeoutMs;
-        bool isHolding = member.RevokedGeneration > 0 && nowMs - _revocationSeenMs > member.SessionTimeoutMs;
-        return isSilent || isHolding;
     }
 }
 
@@ -163,12 +146,8 @@ internal sealed class MemberSession(LogIndex joinedAt, long heardMs)
 /// <param name="Group">The group's name.</param>
 /// <param name="Member">The member's name.</param>
 /// <param name="JoinedAt">Which member of that name.</param>
-/// <param name="SessionTimeoutMs">How long it may be silent, and how long it may take to let go of a partition.</param>
-/// <param name="RevokedGeneration">
-/// The oldest generation in which something was asked back from it that it still has; 0 if there is nothing.
-/// </param>
-internal readonly record struct SessionMember(
-    string Group, string Member, LogIndex JoinedAt, int SessionTimeoutMs, long RevokedGeneration)
+/// <param name="SessionTimeoutMs">How long it may be silent.</param>
+internal readonly record struct SessionMember(string Group, string Member, LogIndex JoinedAt, int SessionTimeoutMs)
 {
     /// <summary>All members of all groups, by group and name.</summary>
     public static IReadOnlyList<SessionMember> List(GroupTable table)
@@ -176,14 +155,9 @@ internal readonly record struct SessionMember(
         var members = new List<SessionMember>(table.MemberCount);
         foreach (ConsumerGroup group in table.Groups.OrderBy(group => group.Name, StringComparer.Ordinal))
         {
-            Dictionary<string, long> revoked = group.Ownerships.Values
-                .Where(ownership => ownership.IsRevoking)
-                .GroupBy(ownership => ownership.Owner, ownership => ownership.RevokedGeneration)
-                .ToDictionary(ofOwner => ofOwner.Key, ofOwner => ofOwner.Min());
             members.AddRange(group.Members.Values
                 .OrderBy(member => member.Name, StringComparer.Ordinal)
-                .Select(member => new SessionMember(
-                    group.Name, member.Name, member.JoinedAt, member.SessionTimeoutMs, revoked.GetValueOrDefault(member.Name))));
+                .Select(member => new SessionMember(group.Name, member.Name, member.JoinedAt, member.SessionTimeoutMs)));
         }
 
         return members;

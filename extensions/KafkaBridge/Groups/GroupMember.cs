@@ -265,7 +265,7 @@ internal sealed class GroupMember
         }
     }
 
-    /// <summary>Keeps the group waiting until the consumer has let go of partitions, or has had time enough.</summary>
+    /// <summary>Keeps the group waiting until the consumer has released the partitions, or its heartbeats stop.</summary>
     private void GiveBack(List<TopicPartitionOffset> partitions)
     {
         if (_isLeaving || partitions.Count == 0)
@@ -284,9 +284,9 @@ internal sealed class GroupMember
                 _partitions[each] = _partitions[each] with { Revoking = true };
             }
         });
-        if (!_isLeaving)
+        while (!_isLeaving && !IsSilent && !released.IsCompleted)
         {
-            released.Wait(_sessionTimeoutMs);
+            released.Wait(PollTime);
         }
 
         Drop(revoked);

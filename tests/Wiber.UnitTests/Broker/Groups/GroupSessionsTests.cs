@@ -4,7 +4,7 @@ using Wiber.Node.Raft;
 namespace Wiber.UnitTests.Broker.Groups;
 
 /// <summary>
-/// Goal: the leader removes who is silent or does not let go, and nobody else; a leader that does not know gives everybody time.
+/// Goal: the leader removes who is silent, and nobody else; a leader that does not know gives everybody time.
 /// Method: a clock of the test's own, looks every 200 ms.
 /// </summary>
 public sealed class GroupSessionsTests
@@ -48,40 +48,22 @@ public sealed class GroupSessionsTests
     }
 
     [Fact]
-    public void A_member_that_does_not_let_go_is_given_up_though_it_is_heard()
+    public void A_member_keeps_a_revoked_partition_for_as_long_as_it_sends_heartbeats()
     {
         Join("a", 1_000);
-        Pass(600);
-        Join("b", 60_000);
-        for (int beat = 0; beat < 5; beat++)
-        {
-            Assert.Empty(Pass(StepMs));
-            _sessions.NoteHeard("g", "a");
-        }
-
-        // Something it was asked for later does not give it more time for the first.
-        Join("c", 60_000);
         Pass(StepMs);
-        _sessions.NoteHeard("g", "a");
-        Assert.Equal(["a"], Pass(StepMs).Select(leave => leave.Member));
-    }
-
-    [Fact]
-    public void A_member_that_lets_go_in_time_stays()
-    {
-        Join("a", 1_000);
-        for (int other = 0; other < 3; other++)
+        Join("b", 1_000);
+        Assert.Contains(_bench.Groups.FindAssignment("g", "a")!.Partitions, partition => partition.IsRevoking);
+        for (int passedMs = 0; passedMs < 3_600_000; passedMs += 800)
         {
-            Join($"b{other}", 60_000);
-            for (int beat = 0; beat < 4; beat++)
-            {
-                Assert.Empty(Pass(StepMs));
-                _sessions.NoteHeard("g", "a");
-            }
-
-            _bench.Release("a", [.. _bench.Groups.FindAssignment("g", "a")!.Partitions
-                .Where(partition => partition.IsRevoking).Select(partition => partition.Partition)]);
+            Assert.Empty(Pass(800));
+            _sessions.NoteHeard("g", "a");
+            _sessions.NoteHeard("g", "b");
         }
+
+        Pass(800);
+        _sessions.NoteHeard("g", "b");
+        Assert.Equal(["a"], Pass(400).Select(leave => leave.Member));
     }
 
     [Fact]
@@ -122,23 +104,6 @@ public sealed class GroupSessionsTests
         while (Pass(400).Count == 0)
         {
             _nowMs += 1_500;
-            Assert.InRange(++pauses, 1, 3);
-        }
-
-        Assert.Equal(2, pauses);
-    }
-
-    [Fact]
-    public void A_member_that_does_not_let_go_is_given_up_though_the_leader_stands_still_again_and_again()
-    {
-        Join("a", 1_000);
-        Pass(StepMs);
-        Join("b", 60_000);
-        int pauses = 0;
-        while (Pass(400).Count == 0)
-        {
-            _nowMs += 1_500;
-            _sessions.NoteHeard("g", "a");
             Assert.InRange(++pauses, 1, 3);
         }
 
