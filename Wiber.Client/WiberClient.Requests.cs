@@ -1,4 +1,6 @@
 using System.Globalization;
+using System.Security.Cryptography;
+using System.Text;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
 
@@ -84,9 +86,14 @@ public sealed partial class WiberClient
             $"{request.Topic}[{request.Partition}]@{request.Offset} asks for no answer: it has no headers "
             + $"{ReplyHeaders.ReplyTo} and {ReplyHeaders.CorrelationId}",
             nameof(request));
-        OutgoingMessage sent = answer.WithHeaders(new MessageHeader(ReplyHeaders.CorrelationId, address.CorrelationId)) with
+
+        // The id deduplicates the replies to one stored request. The correlation id cannot, because requesters may reuse it.
+        string identity = string.Create(
+            CultureInfo.InvariantCulture,
+            $"{request.Topic}:{request.Partition}:{request.Offset}:{request.Timestamp?.UtcTicks}:{address.CorrelationId}");
+        OutgoingMessage sent = answer.WithHeaders(ReplyAddress.FindCorrelation(request)!.Value) with
         {
-            Id = $"reply:{address.CorrelationId}",
+            Id = $"reply:{Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(identity)), 0, 16)}",
         };
         return PublishAsync(address.Topic, sent, Acks.Quorum, address.Partition, cancellationToken);
     }

@@ -73,11 +73,16 @@ public sealed record DeadLetter
         // One that became a dead letter several times has several of these sets, the last one at the end.
         IReadOnlyList<MessageHeader> headers = Message.GetHeaders();
         IEnumerable<MessageHeader> before = headers.Take(headers.Count - OwnOf(headers).Count())
-            .Where(header => header.Name != DeadLetterHeaders.SentBackTo);
+            .Where(header => header.Name is not (DeadLetterHeaders.SentBackTo or DeadLetterHeaders.SentBackTopic));
         return OutgoingMessage.Copy(Message) with
         {
             Headers = null,
-            HeaderList = [.. before, new MessageHeader(DeadLetterHeaders.SentBackTo, Group)],
+            HeaderList =
+            [
+                .. before,
+                new MessageHeader(DeadLetterHeaders.SentBackTopic, Topic),
+                new MessageHeader(DeadLetterHeaders.SentBackTo, Group),
+            ],
         };
     }
 
@@ -102,6 +107,11 @@ public static class DeadLetterHeaders
     /// before.
     /// </summary>
     public const string SentBackTo = "wiber-sent-back-to";
+
+    /// <summary>
+    /// The topic in which <see cref="SentBackTo"/> applies. A copy of the message in another topic is new to every group there.
+    /// </summary>
+    public const string SentBackTopic = "wiber-sent-back-topic";
 
     /// <summary>The id that its sender gave it, if it had one.</summary>
     public const string Id = "wiber-dead-id";

@@ -158,7 +158,9 @@ public sealed record OutgoingMessage
         RequireOneOfEach();
         IEnumerable<MessageHeader> own = HeaderList ?? Headers?.Select(header => new MessageHeader(header.Key, header.Value)) ?? [];
         MessageHeader[] all = [.. own.Where(header => !added.Any(each => each.Name == header.Name)), .. added];
-        return HeaderList is null ? this with { Headers = MessageHeader.ToTexts(all) } : this with { HeaderList = all };
+        return HeaderList is null && added.All(header => header.FindText() is not null)
+            ? this with { Headers = MessageHeader.ToTexts(all) }
+            : this with { Headers = null, HeaderList = all };
     }
 
     /// <summary>Whether it says when it is to be delivered.</summary>

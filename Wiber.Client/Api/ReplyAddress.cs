@@ -31,7 +31,7 @@ public sealed record ReplyAddress
         IReadOnlyDictionary<string, string> headers = MessageHeader.ToTexts(message.GetHeaders());
         if (!headers.TryGetValue(ReplyHeaders.ReplyTo, out string? topic)
             || !TopicName.TryValidate(topic, out _)
-            || !headers.TryGetValue(ReplyHeaders.CorrelationId, out string? correlationId))
+            || FindCorrelation(message) is not { } correlation)
         {
             return null;
         }
@@ -40,12 +40,16 @@ public sealed record ReplyAddress
         {
             Topic = topic,
             Partition = (int?)ReadNumber(headers, ReplyHeaders.Partition, int.MaxValue),
-            CorrelationId = correlationId,
+            CorrelationId = correlation.FindText() ?? Convert.ToBase64String(correlation.Bytes!.Value.Span),
             Deadline = ReadNumber(headers, ReplyHeaders.TimeoutMs, (long)RequestOptions.TimeoutMax.TotalMilliseconds) is { } ms
                 ? message.Timestamp?.AddMilliseconds(ms)
                 : null,
         };
     }
+
+    /// <summary>The last correlation header that has a value, which can be binary.</summary>
+    internal static MessageHeader? FindCorrelation(Message message) => message.GetHeaders()
+        .Where(header => header is { Name: ReplyHeaders.CorrelationId, IsNull: false }).Cast<MessageHeader?>().LastOrDefault();
 
     private static long? ReadNumber(IReadOnlyDictionary<string, string> headers, string name, long max) =>
         long.TryParse(headers.GetValueOrDefault(name), NumberStyles.None, CultureInfo.InvariantCulture, out long number) && number <= max

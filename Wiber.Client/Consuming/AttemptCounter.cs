@@ -11,6 +11,11 @@ namespace Wiber.Client.Consuming;
 /// begun before it is handed out. Who finds such a note of another consumer does the same with the messages behind it, one by one:
 /// the one that ends consumers is then known by the second time.
 /// </para>
+/// <para>
+/// A first attempt that was left open proves nothing: the message may have run beside the one that crashed the consumer, or finished
+/// without being committed. It only makes the message a suspect. Later attempts that are noted run alone and are committed before
+/// anything else starts, so only the message that causes the crashes uses up its attempts.
+/// </para>
 /// </summary>
 internal sealed class AttemptCounter(
     MemberRequests requests,
@@ -22,13 +27,53 @@ internal sealed class AttemptCounter(
 {
     private const string Abandoned = "the consumer stopped while processing this message";
 
+    /// <summary>A crash dead-letters a message only after an attempt that ran alone, even if the limit is one attempt.</summary>
+    private const int CrashAttemptsMin = 2;
+
     private readonly object _reporting = new();
     private readonly RetryOptions _retry = options.Retry ?? new RetryOptions { Attempts = null };
+
+    // The partition of the last attempt that ran alone, until its result is committed.
+    private volatile OwnedPartition? _suspect;
+
+    /// <summary>Whether the cluster counts attempts, and therefore crashes.</summary>
+    public bool IsCounting => _retry.Attempts is not null;
 
     /// <summary>
     /// Whether messages of a partition are noted as begun one by one, so that none may begin before those in front of it are done.
     /// </summary>
     public bool NotesBegins(OwnedPartition owner) => _retry.Attempts is not null && owner.NotesBegins;
+
+    /// <summary>Whether a crash during an attempt would count against its message, which must therefore run alone.</summary>
+    public bool MustRunAlone(FetchedMessage next, int attempt)
+    {
+        lock (partitions.Gate)
+        {
+            return IsCounting && attempt > 1 && (next.Owner.NotesBegins || next.Owner.Begun?.Offset == next.Message.Offset);
+        }
+    }
+
+    /// <summary>Commits a suspect that ran alone and finished, so that the next crash is not counted against it.</summary>
+    /// <exception cref="WiberApiException">The commit was rejected.</exception>
+    public async ValueTask CommitClearedSuspectAsync(CancellationToken cancellationToken)
+    {
+        while (_suspect is { IsEnding: false } owner)
+        {
+            try
+            {
+                await committer.CommitAsync(owner, cancellationToken).ConfigureAwait(false);
+                _suspect = null;
+            }
+            catch (WiberApiException error) when (error.IsTransient)
+            {
+                await Task.Delay(RequestLimits.RetryPause, cancellationToken).ConfigureAwait(false);
+            }
+            catch (WiberApiException error) when (GroupErrors.IsOfEndedSession(error))
+            {
+                _suspect = null;
+            }
+        }
+    }
 
     /// <summary>Notes that a message is about to be handed out, if that is called for; says whether it may be.</summary>
     /// <param name="next">The message.</param>
@@ -65,15 +110,20 @@ internal sealed class AttemptCounter(
             return false;
         }
 
+        if (attempt > 1)
+        {
+            _suspect = next.Owner;
+        }
+
         return true;
     }
 
     /// <summary>Lets a message that failed come again after a pause, or the group go on behind it.</summary>
     /// <exception cref="WiberApiException">The cluster refuses to count.</exception>
-    public async Task<MessageFailure> FailAsync(FetchedMessage failed, string reason, CancellationToken cancellationToken)
+    public async Task<MessageFailure> FailAsync(FetchedMessage failed, AttemptError error, CancellationToken cancellationToken)
     {
         MessageFailure failure = await CountFailureAsync(
-            failed, failed.Owner.AttemptAt(failed.Message.Offset), reason, cancellationToken).ConfigureAwait(false);
+            failed, failed.Owner.AttemptAt(failed.Message.Offset), error, cancellationToken).ConfigureAwait(false);
         if (failure.Pause is { } pause)
         {
             Wait(failed, failure.Attempt, pause);
@@ -93,19 +143,20 @@ internal sealed class AttemptCounter(
     /// </summary>
     /// <exception cref="WiberApiException">The cluster refuses to count.</exception>
     public async Task<MessageFailure> CountFailureAsync(
-        FetchedMessage failed, int attempt, string reason, CancellationToken cancellationToken)
+        FetchedMessage failed, int attempt, AttemptError error, CancellationToken cancellationToken)
     {
         if (_retry.Attempts is null)
         {
-            return FailureAhead(failed, attempt, reason)!;
+            return FailureAhead(failed, attempt, error)!;
         }
 
-        AttemptAnswer? answer = await CountAsync(failed, attempt, reason, cancellationToken).ConfigureAwait(false);
-        return new MessageFailure(failed.Message, reason, answer?.Attempt ?? attempt)
+        AttemptAnswer? answer = await CountAsync(failed, attempt, error.Reason, cancellationToken).ConfigureAwait(false);
+        return new MessageFailure(failed.Message, error.Reason, answer?.Attempt ?? attempt)
         {
             // Without an answer the partition is another member's, who tries it next.
             Pause = answer is null ? TimeSpan.Zero : answer.PauseMs is { } pauseMs ? TimeSpan.FromMilliseconds(pauseMs) : null,
             DeadLetter = answer?.Dead,
+            Exception = error.Exception,
         };
     }
 
@@ -113,9 +164,9 @@ internal sealed class AttemptCounter(
     /// What becomes of a message that failed before those in front of it were done, which only the consumer counts; null if that was its
     /// last attempt, of which the cluster must hear.
     /// </summary>
-    public MessageFailure? FailureAhead(FetchedMessage failed, int attempt, string reason) => attempt >= _retry.Attempts
+    public MessageFailure? FailureAhead(FetchedMessage failed, int attempt, AttemptError error) => attempt >= _retry.Attempts
         ? null
-        : new MessageFailure(failed.Message, reason, attempt) { Pause = _retry.PauseAfter(attempt) };
+        : new MessageFailure(failed.Message, error.Reason, attempt) { Pause = _retry.PauseAfter(attempt), Exception = error.Exception };
 
     /// <summary>Tells of a failure, one after the other.</summary>
     public void Report(MessageFailure failure)
@@ -172,7 +223,7 @@ internal sealed class AttemptCounter(
                 await Task.Delay(RequestLimits.RetryPause, cancellationToken).ConfigureAwait(false);
             }
             catch (WiberApiException error) when (
-                GroupErrors.IsGivenUp(error) || GroupErrors.IsNotThereYet(error) || error.Code == "not_owner")
+                GroupErrors.IsOfEndedSession(error) || GroupErrors.IsNotThereYet(error) || error.Code == "not_owner")
             {
                 // If it is this consumer's all the same, the next heartbeat gives it anew, from where the group is.
                 partitions.Drop(each => each == tried.Owner);
@@ -190,7 +241,7 @@ internal sealed class AttemptCounter(
         Offset = offset,
         Attempt = attempt,
         Reason = reason,
-        Attempts = _retry.Attempts,
+        Attempts = reason is null && _retry.Attempts < CrashAttemptsMin ? CrashAttemptsMin : _retry.Attempts,
         PauseMs = (int)_retry.FirstPause.TotalMilliseconds,
         PauseMsMax = (int)_retry.LongestPause.TotalMilliseconds,
         DeadTopic = _retry.DeadLetterTopic,

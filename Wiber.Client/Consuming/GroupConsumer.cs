@@ -25,6 +25,7 @@ public sealed class GroupConsumer : IAsyncDisposable
     private readonly AttemptCounter _attempts;
     private readonly ParallelHandler? _parallel;
     private readonly MembershipKeeper _keeper;
+    private readonly TimeSpan? _timeLimit;
     private Task _keeping = Task.CompletedTask;
     private int _isClosed;
 
@@ -32,6 +33,7 @@ public sealed class GroupConsumer : IAsyncDisposable
     {
         Group = requests.Group;
         Member = requests.Member;
+        _timeLimit = options.TimeLimit;
         bool isParallel = options.Parallel > 1;
         _partitions = new OwnedPartitions(isParallel);
         _committer = new OffsetCommitter(requests, options, _partitions);
@@ -153,21 +155,19 @@ public sealed class GroupConsumer : IAsyncDisposable
         Func<Message, CancellationToken, Task> handle, CancellationToken ending, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(handle);
+        var handler = new HandlerInvoker(handle, _timeLimit);
         if (_parallel is not null)
         {
-            await _parallel.HandleAsync(handle, ending, cancellationToken).ConfigureAwait(false);
+            await _parallel.HandleAsync(handler, ending, cancellationToken).ConfigureAwait(false);
             return;
         }
 
-        await foreach (Message message in ReceiveAsync(ending).ConfigureAwait(false))
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(ending, cancellationToken);
+        await foreach (Message message in ReceiveAsync(stop.Token).ConfigureAwait(false))
         {
-            try
+            if (await handler.InvokeAsync(message, cancellationToken).ConfigureAwait(false) is { } error)
             {
-                await handle(message, cancellationToken).ConfigureAwait(false);
-            }
-            catch (Exception error) when (!cancellationToken.IsCancellationRequested)
-            {
-                await FailAsync(MessageFailedException.ReasonOf(error), cancellationToken).ConfigureAwait(false);
+                await _handout.FailAsync(error, cancellationToken).ConfigureAwait(false);
             }
         }
     }
@@ -188,7 +188,7 @@ public sealed class GroupConsumer : IAsyncDisposable
     public Task<MessageFailure> FailAsync(string reason, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(reason);
-        return _handout.FailAsync(reason, cancellationToken);
+        return _handout.FailAsync(new AttemptError(reason), cancellationToken);
     }
 
     /// <summary>Marks the most recently delivered message as processed, without requesting the next one.</summary>
@@ -284,6 +284,9 @@ public sealed record GroupConsumerOptions
 {
     private const int ParallelMax = 256;
 
+    /// <summary>The largest value of <see cref="TimeLimit"/>: seven days.</summary>
+    public static readonly TimeSpan TimeLimitMax = TimeSpan.FromDays(7);
+
     /// <summary>Gets the topics to consume. They do not have to exist yet.</summary>
     public required IReadOnlyList<string> Topics { get; init; }
 
@@ -312,6 +315,13 @@ public sealed record GroupConsumerOptions
     /// be redelivered.
     /// </summary>
     public int Parallel { get; init; } = 1;
+
+    /// <summary>
+    /// Gets how long the handler of <see cref="GroupConsumer.HandleAsync"/> may take for one attempt, or null for no limit. At the
+    /// limit, the handler's token is canceled, and the attempt fails when the handler throws. The consumer waits for a handler that
+    /// ignores its token, so that a message never runs twice at once.
+    /// </summary>
+    public TimeSpan? TimeLimit { get; init; }
 
     /// <summary>
     /// Gets the delivery guarantee, which determines whether messages in flight are redelivered after a consumer fails.
@@ -352,6 +362,8 @@ public sealed record GroupConsumerOptions
             ? $"the number of messages processed in parallel must be between 1 and {ParallelMax}, but is {Parallel}"
             : Parallel > 1 && Delivery == Delivery.AtMostOnce
             ? $"at-most-once delivery processes one message at a time, not {Parallel}; use at-least-once delivery instead"
+            : TimeLimit < TimeSpan.FromMilliseconds(1) || TimeLimit > TimeLimitMax
+            ? $"the time limit must be between 1 ms and 7 days, but is {TimeLimit}"
             : Retry?.FindFault(this);
         if (fault is not null)
         {

@@ -89,54 +89,48 @@ internal sealed class MembershipKeeper(
         }
     }
 
-    private static async Task<bool> IsCompletedAsync(Task task, TimeSpan timeout, CancellationToken stopping)
-    {
-        try
-        {
-            await task.WaitAsync(timeout, stopping).ConfigureAwait(false);
-            return true;
-        }
-        catch (TimeoutException)
-        {
-            return false;
-        }
-    }
-
     private async Task BeatAsync(CancellationToken stopping)
     {
         TimeSpan wait = committer.Interval is { } interval && interval < RequestLimits.WaitMax ? interval : RequestLimits.WaitMax;
         wait = TimeSpan.FromMilliseconds(Math.Min(wait.TotalMilliseconds, sessionTimeout.TotalMilliseconds / BeatsPerSession));
-        AssignedPartition[] revoking = [.. _assignment.Partitions.Where(each => each.Revoking).Take(RequestLimits.PartitionsMax)];
-        if (revoking.Length > 0)
+        AssignedPartition[] revoking = [.. _assignment.Partitions.Where(each => each.Revoking)];
+        (OwnedPartition Owner, Task Idle)[] ending = partitions.End(revoking.Select(PartitionId.Of).ToHashSet());
+
+        // A message in flight holds back only its own partition, for as long as it takes. Heartbeats and commits continue meanwhile.
+        OwnedPartition[] idle = [.. ending.Where(each => each.Idle.IsCompleted).Select(each => each.Owner)];
+        Dictionary<PartitionId, Task> busy =
+            ending.ExceptBy(idle, each => each.Owner).ToDictionary(each => each.Owner.Id, each => each.Idle);
+        PartitionRef[] released =
+        [
+            .. revoking.Where(each => !busy.ContainsKey(PartitionId.Of(each))).Take(RequestLimits.PartitionsMax).Select(each => each.Ref),
+        ];
+        if (idle.Length > 0)
         {
-            await GiveBackAsync([.. revoking.Select(PartitionId.Of)], stopping).ConfigureAwait(false);
-            wait = TimeSpan.Zero;
+            await GiveBackAsync(idle, stopping).ConfigureAwait(false);
+        }
+        else if (busy.Count > 0 && released.Length == 0)
+        {
+            using var pause = CancellationTokenSource.CreateLinkedTokenSource(stopping);
+            await Task.WhenAny(busy.Values.Append(Task.Delay(wait, pause.Token))).ConfigureAwait(false);
+            await pause.CancelAsync().ConfigureAwait(false);
         }
 
         var heartbeat = new GroupHeartbeat
         {
             JoinedAt = _assignment.JoinedAt,
             Generation = _assignment.Generation,
-            Released = revoking.Length > 0 ? [.. revoking.Select(each => each.Ref)] : null,
+            Released = released.Length > 0 ? released : null,
         };
+        wait = ending.Length + released.Length > 0 ? TimeSpan.Zero : wait;
         Take(await requests.HeartbeatAsync(heartbeat, wait, stopping).ConfigureAwait(false), stopping);
     }
 
-    /// <summary>Finishes with partitions that are asked for: waits for what the caller has in hand, and commits.</summary>
-    private async Task GiveBackAsync(PartitionId[] revoking, CancellationToken stopping)
+    /// <summary>Commits and drops partitions that have no message in flight.</summary>
+    private async Task GiveBackAsync(OwnedPartition[] idle, CancellationToken stopping)
     {
-        (OwnedPartition[] ending, Task handedBack) = partitions.End(revoking);
-
-        // Who holds on for too long is given up by the group; then all of this is void anyway. Until then it is there.
-        while (!await IsCompletedAsync(handedBack, sessionTimeout / BeatsPerSession, stopping).ConfigureAwait(false))
-        {
-            var heartbeat = new GroupHeartbeat { JoinedAt = _assignment.JoinedAt, Generation = _assignment.Generation };
-            await requests.HeartbeatAsync(heartbeat, TimeSpan.Zero, stopping).ConfigureAwait(false);
-        }
-
-        await committer.CommitLastAsync(ending, stopping).ConfigureAwait(false);
-        await attempts.TakeBackAsync(ending, stopping).ConfigureAwait(false);
-        partitions.Drop(each => revoking.Contains(each.Id));
+        await committer.CommitLastAsync(idle, stopping).ConfigureAwait(false);
+        await attempts.TakeBackAsync(idle, stopping).ConfigureAwait(false);
+        partitions.Drop(idle.ToHashSet().Contains);
     }
 }
 
@@ -199,6 +193,12 @@ internal static class GroupErrors
     /// <summary>Whether the group has no such member; and it is forgotten with its last one if nothing was committed.</summary>
     public static bool IsGivenUp(WiberApiException error) =>
         error.Code is WiberErrorCodes.UnknownMember or WiberErrorCodes.UnknownGroup;
+
+    /// <summary>
+    /// Whether a request belongs to a session that has ended. A slow message can outlast a rejoin of its own consumer, so only a
+    /// heartbeat can tell that another consumer has taken the name.
+    /// </summary>
+    public static bool IsOfEndedSession(WiberApiException error) => IsGivenUp(error) || error.Code == WiberErrorCodes.MemberReplaced;
 
     /// <summary>A node that is behind may not know what the group's assignment knows already.</summary>
     public static bool IsNotThereYet(WiberApiException error) =>

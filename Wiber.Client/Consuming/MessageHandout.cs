@@ -26,6 +26,7 @@ internal sealed class MessageHandout(
             return unfinished;
         }
 
+        await attempts.CommitClearedSuspectAsync(cancellationToken).ConfigureAwait(false);
         while (await fetched.WaitToReadAsync(cancellationToken).ConfigureAwait(false))
         {
             // It stays where it is until it is decided, so that whoever is cancelled meanwhile finds it again.
@@ -68,7 +69,7 @@ internal sealed class MessageHandout(
     /// <summary>The message handed out last failed; says what becomes of it.</summary>
     /// <exception cref="InvalidOperationException">None is in the caller's hands.</exception>
     /// <exception cref="WiberApiException">The cluster refuses to count.</exception>
-    public async Task<MessageFailure> FailAsync(string reason, CancellationToken cancellationToken)
+    public async Task<MessageFailure> FailAsync(AttemptError error, CancellationToken cancellationToken)
     {
         FetchedMessage failed;
         lock (partitions.Gate)
@@ -78,7 +79,7 @@ internal sealed class MessageHandout(
             _hasFailed = true;
         }
 
-        MessageFailure failure = await attempts.FailAsync(failed, reason, cancellationToken).ConfigureAwait(false);
+        MessageFailure failure = await attempts.FailAsync(failed, error, cancellationToken).ConfigureAwait(false);
         lock (partitions.Gate)
         {
             _unfinished = null;
@@ -245,5 +246,7 @@ internal readonly record struct FetchedMessage(OwnedPartition Owner, Message Mes
     /// Whether a group is to have it; not if another one gave it up, and it was sent back to that: this one had it before.
     /// </summary>
     public bool IsFor(string group) =>
-        Message.FindHeader(DeadLetterHeaders.SentBackTo) is not { } addressee || addressee == group;
+        Message.FindHeader(DeadLetterHeaders.SentBackTo) is not { } addressee
+        || addressee == group
+        || (Message.FindHeader(DeadLetterHeaders.SentBackTopic) is { } topic && topic != Message.Topic);
 }

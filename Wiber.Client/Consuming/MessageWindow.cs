@@ -124,7 +124,7 @@ internal sealed class PendingMessage(FetchedMessage fetched)
     public int Attempt { get; set; } = fetched.Owner.AttemptAt(fetched.Message.Offset);
 
     /// <summary>Why its last attempt failed, if the cluster is still to hear of it.</summary>
-    public string? LastReason { get; set; }
+    public AttemptError? LastError { get; set; }
 
     /// <summary>A key that is bytes gets a line break in front, which no key has that is text.</summary>
     private static string? KeyOf(Message message) =>

@@ -20,6 +20,10 @@ internal sealed class OffsetCommitter(MemberRequests requests, GroupConsumerOpti
     /// <exception cref="WiberApiException">Refused as a whole, or not confirmed in time; it may be said again.</exception>
     public Task CommitAsync(CancellationToken cancellationToken) => CommitAsync(partitions.ToArray(), cancellationToken);
 
+    /// <summary>Commits the finished messages of one partition.</summary>
+    /// <exception cref="WiberApiException">The commit was rejected, or was not confirmed in time.</exception>
+    public Task CommitAsync(OwnedPartition owner, CancellationToken cancellationToken) => CommitAsync([owner], cancellationToken);
+
     /// <summary>Commits partitions that the consumer is to let go of, unless commits are left to the caller.</summary>
     /// <exception cref="WiberApiException">Refused as a whole, or not confirmed in time; it may be said again.</exception>
     public Task CommitLastAsync(OwnedPartition[] ending, CancellationToken cancellationToken) =>

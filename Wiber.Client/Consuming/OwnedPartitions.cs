@@ -81,14 +81,17 @@ internal sealed class OwnedPartitions(bool isParallel = false)
         }
     }
 
-    /// <summary>Lets no more be handed out of partitions that are asked for.</summary>
-    /// <returns>Those of them that are the consumer's, and what completes when the caller has nothing of them in hand.</returns>
-    public (OwnedPartition[] Ending, Task HandedBack) End(PartitionId[] revoking)
+    /// <summary>Stops delivering from revoked partitions.</summary>
+    /// <returns>
+    /// Every partition that is being released, including any whose revocation was withdrawn meanwhile, each with a task that completes
+    /// when none of its messages is in flight.
+    /// </returns>
+    public (OwnedPartition Owner, Task Idle)[] End(IReadOnlySet<PartitionId> revoking)
     {
         lock (Gate)
         {
-            OwnedPartition[] ending = [.. revoking.Where(_partitions.ContainsKey).Select(each => _partitions[each])];
-            return (ending, Task.WhenAll(ending.Select(each => each.EndAsync())));
+            OwnedPartition[] ending = [.. _partitions.Values.Where(each => each.IsEnding || revoking.Contains(each.Id))];
+            return [.. ending.Select(each => (each, each.EndAsync()))];
         }
     }
 

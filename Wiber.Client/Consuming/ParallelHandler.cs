@@ -18,18 +18,18 @@ internal sealed class ParallelHandler(
     private readonly Channel<PendingMessage> _ready = Channel.CreateUnbounded<PendingMessage>();
 
     /// <summary>Works on messages until it is to end or the consumer has ended, and then until those in hand have ended.</summary>
-    /// <param name="handle">Works on one message.</param>
+    /// <param name="handler">Works on one message.</param>
     /// <param name="ending">Lets no more messages begin.</param>
-    /// <param name="cancellationToken">Does so too, and is given to <paramref name="handle"/>.</param>
-    public async Task HandleAsync(
-        Func<Message, CancellationToken, Task> handle, CancellationToken ending, CancellationToken cancellationToken)
+    /// <param name="cancellationToken">Does so too, and is given to <paramref name="handler"/>.</param>
+    public async Task HandleAsync(HandlerInvoker handler, CancellationToken ending, CancellationToken cancellationToken)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ending, cancellationToken);
+        using AttemptSlots? slots = attempts.IsCounting ? new AttemptSlots(parallel) : null;
         Task[] working =
         [
             Task.Run(() => SortAsync(stop.Token), CancellationToken.None),
             .. Enumerable.Range(0, parallel).Select(
-                _ => Task.Run(() => WorkAsync(handle, stop.Token, cancellationToken), CancellationToken.None)),
+                _ => Task.Run(() => WorkAsync(handler, slots, stop.Token, cancellationToken), CancellationToken.None)),
         ];
         await Task.WhenAny(working).ConfigureAwait(false);
         await stop.CancelAsync().ConfigureAwait(false);
@@ -51,32 +51,60 @@ internal sealed class ParallelHandler(
     }
 
     private async Task WorkAsync(
-        Func<Message, CancellationToken, Task> handle, CancellationToken stopping, CancellationToken cancellationToken)
+        HandlerInvoker handler, AttemptSlots? slots, CancellationToken stopping, CancellationToken cancellationToken)
     {
         while (await NextOfAsync(_ready.Reader, stopping).ConfigureAwait(false) is (true, { } next))
         {
-            if (!TryHandOut(next))
-            {
-                continue;
-            }
-
-            bool isCutShort = true;
+            bool isAlone = slots is not null && next.LastError is null && attempts.MustRunAlone(next.Fetched, next.Attempt);
+            int held;
             try
             {
-                await WorkOnAsync(next, handle, cancellationToken).ConfigureAwait(false);
-                isCutShort = false;
+                held = slots is null ? 0 : await slots.AcquireAsync(isAlone, stopping).ConfigureAwait(false);
+            }
+            catch (OperationCanceledException)
+            {
+                _ready.Writer.TryWrite(next);
+                return;
+            }
+
+            try
+            {
+                await RunAsync(next, handler, cancellationToken).ConfigureAwait(false);
+                if (isAlone)
+                {
+                    await attempts.CommitClearedSuspectAsync(cancellationToken).ConfigureAwait(false);
+                }
             }
             finally
             {
-                lock (partitions.Gate)
-                {
-                    next.Owner.TakeBack();
-                }
+                slots?.Release(held);
+            }
+        }
+    }
 
-                if (isCutShort)
-                {
-                    _ready.Writer.TryWrite(next);
-                }
+    private async Task RunAsync(PendingMessage next, HandlerInvoker handler, CancellationToken cancellationToken)
+    {
+        if (!TryHandOut(next))
+        {
+            return;
+        }
+
+        bool isCutShort = true;
+        try
+        {
+            await WorkOnAsync(next, handler, cancellationToken).ConfigureAwait(false);
+            isCutShort = false;
+        }
+        finally
+        {
+            lock (partitions.Gate)
+            {
+                next.Owner.TakeBack();
+            }
+
+            if (isCutShort)
+            {
+                _ready.Writer.TryWrite(next);
             }
         }
     }
@@ -98,7 +126,7 @@ internal sealed class ParallelHandler(
                 return false;
             }
 
-            if ((next.LastReason is not null || !window.IsOpen) && !window.IsFirst(next))
+            if ((next.LastError is not null || !window.IsOpen) && !window.IsFirst(next))
             {
                 window.WaitUntilFirst(next);
                 return false;
@@ -109,11 +137,10 @@ internal sealed class ParallelHandler(
         }
     }
 
-    private async Task WorkOnAsync(
-        PendingMessage next, Func<Message, CancellationToken, Task> handle, CancellationToken cancellationToken)
+    private async Task WorkOnAsync(PendingMessage next, HandlerInvoker handler, CancellationToken cancellationToken)
     {
-        string? reason = next.LastReason;
-        if (reason is null)
+        AttemptError? error = next.LastError;
+        if (error is null)
         {
             if (!await attempts.TryBeginAsync(next.Fetched, next.Attempt, cancellationToken).ConfigureAwait(false))
             {
@@ -127,23 +154,19 @@ internal sealed class ParallelHandler(
             }
 
             OpenWindow(next.Owner);
-            try
+            error = await handler.InvokeAsync(next.Fetched.Message, cancellationToken).ConfigureAwait(false);
+            if (error is null)
             {
-                await handle(next.Fetched.Message, cancellationToken).ConfigureAwait(false);
                 Finish(next);
                 return;
             }
-            catch (Exception error) when (!cancellationToken.IsCancellationRequested)
-            {
-                reason = MessageFailedException.ReasonOf(error);
-            }
         }
 
-        await FailAsync(next, reason, cancellationToken).ConfigureAwait(false);
+        await FailAsync(next, error, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Lets a message that failed come again after a pause, or the group go on behind it.</summary>
-    private async Task FailAsync(PendingMessage failed, string reason, CancellationToken cancellationToken)
+    private async Task FailAsync(PendingMessage failed, AttemptError error, CancellationToken cancellationToken)
     {
         bool isFirst;
         lock (partitions.Gate)
@@ -152,16 +175,16 @@ internal sealed class ParallelHandler(
         }
 
         MessageFailure? failure = isFirst
-            ? await attempts.CountFailureAsync(failed.Fetched, failed.Attempt, reason, cancellationToken).ConfigureAwait(false)
-            : attempts.FailureAhead(failed.Fetched, failed.Attempt, reason);
+            ? await attempts.CountFailureAsync(failed.Fetched, failed.Attempt, error, cancellationToken).ConfigureAwait(false)
+            : attempts.FailureAhead(failed.Fetched, failed.Attempt, error);
         if (failure is null)
         {
-            failed.LastReason = reason;
+            failed.LastError = error;
             _ready.Writer.TryWrite(failed);
             return;
         }
 
-        failed.LastReason = null;
+        failed.LastError = null;
         attempts.Report(failure);
         if (failure.Pause is { } pause)
         {

@@ -59,6 +59,12 @@ public sealed record MessageFailure(Message Message, string Reason, int Attempt)
 
     /// <summary>Gets the location of the dead letter, or null if the message was not dead-lettered.</summary>
     public DeadLetterPlace? DeadLetter { get; init; }
+
+    /// <summary>
+    /// Gets the exception that the handler threw, or null if the failure was reported with <see cref="GroupConsumer.FailAsync"/> or
+    /// the message crashed its consumers.
+    /// </summary>
+    public Exception? Exception { get; init; }
 }
 
 /// <summary>

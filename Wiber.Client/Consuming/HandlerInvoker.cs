@@ -1,0 +1,36 @@
+using Wiber.Client.Api;
+using Wiber.Client.Text;
+
+namespace Wiber.Client.Consuming;
+
+/// <summary>
+/// Runs one attempt of a handler and decides its outcome. Every front end reaches its handler through this class, so the rule is the
+/// same for programs, script blocks and delegates: only a handler that returns has succeeded.
+/// </summary>
+internal sealed class HandlerInvoker(Func<Message, CancellationToken, Task> handle, TimeSpan? timeLimit)
+{
+    /// <summary>
+    /// Returns null if the handler succeeded, and the error if it failed. If <paramref name="abort"/> interrupted the handler, its
+    /// exception propagates: the attempt is neither committed nor counted.
+    /// </summary>
+    public async ValueTask<AttemptError?> InvokeAsync(Message message, CancellationToken abort)
+    {
+        using CancellationTokenSource? limit = timeLimit is null ? null : CancellationTokenSource.CreateLinkedTokenSource(abort);
+        limit?.CancelAfter(timeLimit!.Value);
+        try
+        {
+            await handle(message, limit?.Token ?? abort).ConfigureAwait(false);
+            return null;
+        }
+        catch (Exception error) when (!abort.IsCancellationRequested)
+        {
+            string reason = limit is { IsCancellationRequested: true }
+                ? $"time limit of {Quantity.Time((long)timeLimit!.Value.TotalMilliseconds)} exceeded"
+                : MessageFailedException.ReasonOf(error);
+            return new AttemptError(reason, error);
+        }
+    }
+}
+
+/// <summary>Why an attempt failed, and the exception if the handler threw one.</summary>
+internal sealed record AttemptError(string Reason, Exception? Exception = null);

@@ -1,0 +1,45 @@
+using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
+
+namespace Wiber.Client;
+
+public sealed partial class WiberClient
+{
+    /// <summary>The number of concurrent reads of <see cref="FindOldestUnfinishedAsync"/>.</summary>
+    private const int OldestReadsMax = 16;
+
+    /// <summary>
+    /// Finds the oldest message that a group has not committed, by reading one message from each partition that has lag. Its age shows
+    /// whether the group is stuck.
+    /// </summary>
+    /// <returns>The message, or null if the group has no lag.</returns>
+    /// <exception cref="WiberApiException">A read was rejected, or no node responded in time.</exception>
+    public async Task<Message?> FindOldestUnfinishedAsync(GroupDescription group, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(group);
+        Message? oldest = null;
+        foreach (GroupPartition[] partitions in group.Partitions.Where(each => each.Lag > 0).Chunk(OldestReadsMax))
+        {
+            Message?[] firsts = await Task.WhenAll(partitions.Select(ReadFirstAsync)).ConfigureAwait(false);
+            oldest = firsts.Prepend(oldest).OfType<Message>().MinBy(each => each.Timestamp);
+        }
+
+        return oldest;
+
+        async Task<Message?> ReadFirstAsync(GroupPartition partition)
+        {
+            FetchStart start = FetchStart.At(partition.EndOffset - partition.Lag);
+            try
+            {
+                FetchAnswer page = await FetchAsync(
+                    partition.Topic, start, limit: 1, partition: partition.Partition, cancellationToken: cancellationToken)
+                    .ConfigureAwait(false);
+                return page.Messages is [var first, ..] ? first : null;
+            }
+            catch (WiberApiException error) when (error.Code == WiberErrorCodes.UnknownTopic)
+            {
+                return null;
+            }
+        }
+    }
+}
