@@ -18,14 +18,18 @@ namespace Wiber.Tui.Handlers;
 /// <param name="takesJson">Whether it gets the whole message, as a line of JSON.</param>
 /// <param name="error">Gets what the program writes to its standard error.</param>
 /// <param name="answers">Whether what it writes to its standard output is kept, and not shown.</param>
+/// <param name="interrupt">Signals Ctrl+C, which gives the program time to finish. Any other cancellation kills it at once.</param>
 internal sealed class MessageProgram(
-    IReadOnlyList<string> command, string group, bool takesJson, TextWriter error, bool answers = false)
+    IReadOnlyList<string> command, string group, bool takesJson, TextWriter error, bool answers, CancellationToken interrupt)
 {
     /// <summary>How long it may go on with its message when it is to end. Ctrl+C reaches it too, by the terminal.</summary>
     private static readonly TimeSpan EndPatience = TimeSpan.FromSeconds(10);
 
     /// <summary>How long to wait for what it wrote last; what it started may hold its standard error open.</summary>
     private static readonly TimeSpan ErrorPatience = TimeSpan.FromSeconds(1);
+
+    /// <summary>How long a signal that ended the program may take to reach this process too.</summary>
+    private static readonly TimeSpan SignalDelay = TimeSpan.FromMilliseconds(500);
 
     /// <summary>Handles a message; gives what the program wrote to its standard output, if that is kept.</summary>
     /// <exception cref="MessageFailedException">It failed.</exception>
@@ -36,7 +40,6 @@ internal sealed class MessageProgram(
         cancellationToken.ThrowIfCancellationRequested();
         using Process process = Start(message);
         var lastWords = new LastText();
-        Task feeding = FeedAsync(process, takesJson ? Encoding.UTF8.GetBytes(JsonLine.Of(message) + "\n") : message.GetBytes());
         Task listening = ListenAsync(process.StandardError, lastWords);
         Task<byte[]> answering = answers ? ReadAsync(process.StandardOutput.BaseStream) : Task.FromResult<byte[]>([]);
         try
@@ -48,7 +51,6 @@ internal sealed class MessageProgram(
             await EndAsync(process);
         }
 
-        await feeding;
         await Task.WhenAny(Task.WhenAll(listening, answering), Task.Delay(ErrorPatience, CancellationToken.None));
         if (process.ExitCode == 0)
         {
@@ -60,23 +62,19 @@ internal sealed class MessageProgram(
                 : answering.Result;
         }
 
+        if (IsInterrupted(process.ExitCode))
+        {
+            // Ctrl+C and service managers signal both processes. A shutdown must not count as a failed attempt.
+            await Task.Delay(SignalDelay, cancellationToken);
+        }
+
         cancellationToken.ThrowIfCancellationRequested();
         string words = lastWords.ToString().Trim();
         throw new MessageFailedException(words.Length > 0 ? $"exit code {process.ExitCode}: {words}" : $"exit code {process.ExitCode}");
     }
 
-    private static async Task FeedAsync(Process process, byte[] input)
-    {
-        try
-        {
-            await process.StandardInput.BaseStream.WriteAsync(input, CancellationToken.None);
-            process.StandardInput.Close();
-        }
-        catch (IOException)
-        {
-            // It ended, or closed its input, without reading all of it; its exit code says what that means.
-        }
-    }
+    /// <summary>SIGHUP, SIGINT, SIGTERM, or STATUS_CONTROL_C_EXIT.</summary>
+    private static bool IsInterrupted(int exitCode) => exitCode is 129 or 130 or 143 or unchecked((int)0xC000013A);
 
     /// <summary>Reads to the end, and keeps a little more than a message may have.</summary>
     private static async Task<byte[]> ReadAsync(Stream output)
@@ -94,9 +92,9 @@ internal sealed class MessageProgram(
         return kept.ToArray();
     }
 
-    private static async Task EndAsync(Process process)
+    private async Task EndAsync(Process process)
     {
-        using var patience = new CancellationTokenSource(EndPatience);
+        using var patience = new CancellationTokenSource(interrupt.IsCancellationRequested ? EndPatience : TimeSpan.Zero);
         try
         {
             await process.WaitForExitAsync(patience.Token);
@@ -112,16 +110,16 @@ internal sealed class MessageProgram(
     {
         var start = new ProcessStartInfo(command[0], command.Skip(1))
         {
-            RedirectStandardInput = true,
             RedirectStandardError = true,
             RedirectStandardOutput = answers,
         };
         MessageEnvironment.Set(start.Environment, message, group);
+        byte[] input = takesJson ? Encoding.UTF8.GetBytes(JsonLine.Of(message) + "\n") : message.GetBytes();
         try
         {
-            return Process.Start(start)!;
+            return ProgramStarter.Start(start, input);
         }
-        catch (Win32Exception fault)
+        catch (Exception fault) when (fault is Win32Exception or IOException or UnauthorizedAccessException)
         {
             throw new CommandException(ExitCode.Usage, $"cannot start {command[0]}: {fault.Message}");
         }

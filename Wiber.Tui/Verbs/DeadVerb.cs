@@ -202,13 +202,21 @@ internal static class DeadVerb
         WiberClient client, CommandContext context, string topic, int? partition)
     {
         var reader = new TopicReader(new ClusterSource(client, topic, partition), context.Error.WriteLine);
+        bool isFound = false;
         await foreach (Message message in reader.ReadAsync(FetchStart.Earliest, context.CancellationToken))
         {
             // Others may publish there too.
             if (DeadLetter.Find(message) is { } letter)
             {
+                isFound = true;
                 yield return letter;
             }
+        }
+
+        string deadTopic = topic + DeadLetter.TopicSuffix;
+        if (!isFound && (await client.GetTopicsAsync(context.CancellationToken)).Any(each => each.Topic == deadTopic))
+        {
+            context.Error.WriteLine($"wiber: the messages that failed in topic {topic} are in another topic; specify {deadTopic}");
         }
     }
 

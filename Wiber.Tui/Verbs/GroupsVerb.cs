@@ -20,6 +20,7 @@ internal static class GroupsVerb
     public static Verb Create(CommandRunner runner)
     {
         var verbs = new NamedVerbs<GroupDescription>(runner, "group", JsonLine.Of, GroupsText.Of);
+        var reports = new NamedVerbs<GroupReport>(runner, "group", report => report.ToJson(), (report, palette) => report.ToLines(palette));
         return verbs.CreateList(
             "groups",
             "List, describe, reset and delete consumer groups.",
@@ -40,16 +41,18 @@ internal static class GroupsVerb
                     ? [JsonLine.Of(new GroupList { Groups = groups })]
                     : GroupsText.Of(groups, context.Palette);
             },
-            verbs.CreateDescribe(
+            reports.CreateDescribe(
                 "Show a group's members, and its offset and lag in each partition.",
                 $"""
-                LAG is the number of messages that the group has not consumed yet.
+                LAG is the number of messages that the group has not consumed yet. The last line names the oldest of them: if it stays
+                the same, a worker is stuck.
                 {ResultNote}
+                The field "oldestUnfinished" has its topic, partition, offset and timestamp, or is null.
 
                 Examples:
                   wiber groups describe billing
                 """,
-                (client, group, cancellationToken) => client.GetGroupAsync(group, cancellationToken)),
+                GroupReport.ReadAsync),
             CreateReset(runner, verbs),
             verbs.CreateDelete(
                 "Delete a group and its committed offsets.",

@@ -24,6 +24,9 @@ internal static class RunVerb
             blocks its partition. By default, retries continue until the program succeeds. With --attempts N, a message that fails N
             times is moved to the dead-letter topic TOPIC.dead, with the end of standard error as the reason. See wiber dead.
 
+            A program may take as long as it needs, even while other workers join. With --time-limit, a program that takes longer is
+            killed together with its child processes, and the attempt fails.
+
             Messages are processed one at a time, or up to N at a time with --parallel. In parallel mode, messages with the same key
             are processed in order, messages without a key in any order, and a failed message blocks only its own key.
 
@@ -33,7 +36,7 @@ internal static class RunVerb
             Examples:
               wiber run orders --group billing -- python3 charge.py
               wiber run orders --group billing --attempts 5 --pause 2s -- ./charge --verbose
-              wiber run orders --group billing --parallel 8 -- ./charge
+              wiber run orders --group billing --parallel 8 --time-limit 5m -- ./charge
               wiber run prices --group clerks --reply -- ./price    reply to: wiber request prices tea
               wiber run orders --group audit --json -- sh -c 'cat >> orders.jsonl'
             """);
@@ -66,6 +69,12 @@ internal static class RunVerb
             HelpName = "N",
             CustomParser = NumberRule.Whole("--parallel", 1, 256),
         };
+        var timeLimit = new Option<long?>("--time-limit")
+        {
+            Description = "Kill the program and fail the attempt after this time, up to 7d. Default: 0, no limit.",
+            HelpName = "TIME",
+            CustomParser = QuantityRule.Time("--time-limit", (long)GroupConsumerOptions.TimeLimitMax.TotalMilliseconds),
+        };
         var reply = new Option<bool>("--reply")
         {
             Description = "Reply to each request with the program's standard output. Requests that have already timed out are skipped.",
@@ -73,7 +82,7 @@ internal static class RunVerb
         var retries = new RetryArguments();
         verb.Arguments.Add(topic);
         verb.Arguments.Add(program);
-        foreach (Option option in (Option[])[group, member, latest, max, parallel, reply, .. retries.All])
+        foreach (Option option in (Option[])[group, member, latest, max, parallel, timeLimit, reply, .. retries.All])
         {
             verb.Options.Add(option);
         }
@@ -85,7 +94,12 @@ internal static class RunVerb
             ParseResult arguments = context.Arguments;
             string groupName = arguments.GetRequiredValue(group);
             var handler = new MessageProgram(
-                arguments.GetRequiredValue(program), groupName, context.IsJson, context.Error, arguments.GetValue(reply));
+                arguments.GetRequiredValue(program),
+                groupName,
+                context.IsJson,
+                context.Error,
+                arguments.GetValue(reply),
+                context.CancellationToken);
             using var work = new ProgramWork(arguments.GetValue(max) ?? long.MaxValue, context.CancellationToken);
             var options = new GroupConsumerOptions
             {
@@ -93,6 +107,7 @@ internal static class RunVerb
                 Member = arguments.GetValue(member),
                 Start = arguments.GetValue(latest) ? FetchStart.Latest : FetchStart.Earliest,
                 Parallel = (int)(arguments.GetValue(parallel) ?? 1),
+                TimeLimit = arguments.GetValue(timeLimit) is > 0 and var limitMs ? TimeSpan.FromMilliseconds((double)limitMs) : null,
                 Retry = retries.Read(arguments),
                 OnFailure = failure =>
                 {
@@ -104,7 +119,7 @@ internal static class RunVerb
             await using GroupConsumer consumer = await GroupConsumer.JoinAsync(
                 client, groupName, options, context.CancellationToken);
             context.Error.WriteLine($"wiber: member {consumer.Member} of group {groupName}; press Ctrl+C to stop");
-            ReplySender? replies = arguments.GetValue(reply) ? new ReplySender(client, handler) : null;
+            ReplySender? replies = arguments.GetValue(reply) ? new ReplySender(client, handler, context.Error) : null;
             await work.RunAsync(consumer, replies is null ? handler.RunAsync : replies.HandleAsync);
             return ExitCode.Done;
         });

@@ -1,3 +1,5 @@
+using System.Diagnostics;
+using System.Security.Cryptography;
 using System.Text.Json;
 using Wiber.Client;
 using Wiber.Client.Api;
@@ -81,6 +83,8 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
         Assert.Contains("attempt 1, exit code 3: no price; retrying in 10ms", run.Error, StringComparison.Ordinal);
         Assert.Contains("attempt 2, exit code 3: no price; dead-lettered to given.dead[0]@0", run.Error, StringComparison.Ordinal);
         Assert.Contains("given[0]@0  g             2  exit code 3: no price", (await SucceedAsync("dead", "list", "given.dead")), StringComparison.Ordinal);
+        ConsoleRun ofSource = await ConsoleRun.OfAsync(["dead", "list", "given", "--config", _config]);
+        Assert.Contains("specify given.dead", ofSource.Error, StringComparison.Ordinal);
         Assert.Contains("payload   bad", await SucceedAsync("dead", "show", "given.dead", "0"), StringComparison.Ordinal);
         Assert.StartsWith("given[0]@1", await SucceedAsync("dead", "send-back", "given.dead", "--all"), StringComparison.Ordinal);
         Assert.DoesNotContain("given[0]@0", await SucceedAsync("dead", "list", "given.dead"), StringComparison.Ordinal);
@@ -120,6 +124,90 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
         Assert.Equal(ExitCode.Interrupted, (await running).ExitCode);
         Assert.Equal("begun\n", await File.ReadAllTextAsync(Out));
         Assert.Equal(1, (await _client.GetGroupAsync("g")).Partitions.Single(each => each.Topic == "ended").Offset);
+    }
+
+    [Fact]
+    public async Task A_program_is_killed_with_its_children_at_the_time_limit()
+    {
+        await _client.PublishAsync("hanging", OutgoingMessage.Text("x"));
+
+        ConsoleRun run = await RunAsync(
+            "hanging", "--max", "1", "--attempts", "1", "--time-limit", "2s", "--", "sh", "-c", "sleep 600 & echo $! > $0; wait", Out);
+
+        Assert.Contains("attempt 1, time limit of 2s exceeded; dead-lettered", run.Error, StringComparison.Ordinal);
+        string child = $"/proc/{(await File.ReadAllTextAsync(Out)).Trim()}/cwd";
+        await ScriptedGroupNode.WaitAsync(() => !Directory.Exists(child), "the child to exit");
+    }
+
+    [Fact]
+    public async Task A_program_that_a_signal_kills_has_failed()
+    {
+        await _client.PublishAsync("signaled", OutgoingMessage.Text("x"));
+
+        ConsoleRun run = await RunAsync("signaled", "--max", "1", "--attempts", "1", "--", "sh", "-c", "kill $$");
+
+        Assert.Contains("exit code 143; dead-lettered", run.Error, StringComparison.Ordinal);
+    }
+
+    /// <summary>No writer is left whose death could truncate the input, so a read that does not wait gets all of it.</summary>
+    [Theory]
+    [InlineData(0)]
+    [InlineData(MessageBatchLimits.PayloadBytesMax)]
+    [InlineData(3 * MessageBatchLimits.PayloadBytesMax)]
+    public async Task The_whole_input_is_there_before_a_program_starts(int length)
+    {
+        byte[] input = RandomNumberGenerator.GetBytes(length);
+        var start = new ProcessStartInfo("dd", [$"of={Out}", "bs=4M", "count=1", "status=none"]);
+
+        using Process program = ProgramStarter.Start(start, input);
+        await program.WaitForExitAsync();
+
+        Assert.Equal(input, await File.ReadAllBytesAsync(Out));
+    }
+
+    [Fact]
+    public async Task A_group_shows_its_oldest_unfinished_message()
+    {
+        await _client.CreateTopicAsync(new NewTopic { Topic = "stuck", Partitions = 2 });
+        foreach (int partition in (int[])[1, 1, 0])
+        {
+            await _client.PublishAsync("stuck", OutgoingMessage.Text("x"), partition: partition);
+        }
+
+        await _client.ResetGroupAsync("stuck", new() { Topic = "stuck", To = "earliest" });
+        await _client.ResetGroupAsync("stuck", new() { Topic = "stuck", Partition = 1, Offset = 1 });
+        Assert.Contains(
+            "oldest unfinished message: stuck[1]@1,", await SucceedAsync("groups", "describe", "stuck"), StringComparison.Ordinal);
+        using JsonDocument group = JsonDocument.Parse(await SucceedAsync("groups", "describe", "stuck", "--json"));
+        Assert.Equal(1, group.RootElement.GetProperty("oldestUnfinished").GetProperty("partition").GetInt32());
+    }
+
+    [Fact]
+    public async Task Every_request_gets_a_reply_or_a_report_and_runs_once()
+    {
+        await _client.CreateTopicAsync(new NewTopic { Topic = "replies", Partitions = 1 });
+        byte[] binary = [0xF1, 0x9C, 0xFF];
+        (string Text, byte[] Correlation, string Partition)[] requests =
+            [("lost", [49], "7"), ("first", [49], "0"), ("again", [49], "0"), ("bytes", binary, "0")];
+        foreach ((string text, byte[] correlation, string partition) in requests)
+        {
+            MessageHeader[] headers =
+            [
+                new(ReplyHeaders.ReplyTo, "replies"),
+                new(ReplyHeaders.Partition, partition),
+                MessageHeader.OfBytes(ReplyHeaders.CorrelationId, correlation),
+            ];
+            await _client.PublishAsync("foreign", OutgoingMessage.Text(text) with { HeaderList = headers }, partition: 0);
+        }
+
+        using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(30));
+        ConsoleRun run = await RunAsync(deadline.Token, "foreign", "--reply", "--max", "4", "--", "tee", "-a", Out);
+
+        Assert.Equal("lostfirstagainbytes", await File.ReadAllTextAsync(Out));
+        Assert.Contains("request foreign[0]@0 was processed, but its reply was rejected", run.Error, StringComparison.Ordinal);
+        IReadOnlyList<Message> replies = (await _client.FetchAsync("replies", FetchStart.Earliest)).Messages;
+        Assert.Equal(["first", "again", "bytes"], replies.Select(reply => reply.GetText()));
+        Assert.Equal(binary, Assert.Single(replies[2].GetHeaders()).Bytes?.ToArray());
     }
 
     [Fact]
@@ -172,13 +260,38 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
         ConsoleRun run = await RunAsync("late", "--reply", "--max", "2", "--", "sh", "-c", "cat >> $0; echo answer", Out);
 
         Assert.True(run.ExitCode == 0, run.Error);
+        Assert.Contains("request late[0]@0 was skipped, because it has timed out", run.Error, StringComparison.Ordinal);
         Assert.Equal("no request", await File.ReadAllTextAsync(Out));
         Assert.Equal(0, (await _client.GetGroupAsync("g")).Partitions.Single(each => each.Topic == "late").Lag);
     }
 
+    [Fact]
+    public async Task A_worker_whose_clock_is_ahead_of_the_cluster_replies()
+    {
+        var node = new SingleNode { ClockOffsetMs = -3_600_000 };
+        await node.InitializeAsync();
+        try
+        {
+            using var client = new WiberClient([node.Http.BaseAddress!]);
+            ClusterConfig cluster = node.Context.Cluster;
+            File.Delete(_config);
+            new ClusterConfig(cluster.Name, _config, "data", cluster.Raft, cluster.Nodes).Save();
+            Task<Message> reply = client.RequestAsync("early", "tea", new RequestOptions { Timeout = TimeSpan.FromMinutes(1) });
+
+            ConsoleRun run = await RunAsync("early", "--reply", "--max", "1", "--", "cat");
+
+            Assert.DoesNotContain("skipped", run.Error, StringComparison.Ordinal);
+            Assert.Equal("tea", (await reply).GetText());
+        }
+        finally
+        {
+            await node.DisposeAsync();
+        }
+    }
+
     [Theory]
     [InlineData("50ms", ExitCode.NoLeader, "nobody answered the request to \"unasked\" within 0.05 s")]
-    [InlineData("2h", ExitCode.Usage, "--within must be 1h at most")]
+    [InlineData("2h", ExitCode.Usage, "--within must be at most 1h")]
     [InlineData("0", ExitCode.Usage, "--within must be greater than 0")]
     [InlineData("soon", ExitCode.Usage, "--within must be a duration")]
     public async Task A_request_without_an_answer_says_so(string within, int exitCode, string said)

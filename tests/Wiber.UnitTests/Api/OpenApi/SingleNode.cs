@@ -37,6 +37,9 @@ public class SingleNode : IAsyncLifetime
     /// <summary>The setting <c>reserve_bytes</c> that the next reload reads.</summary>
     internal long? ReserveBytes { get; set; }
 
+    /// <summary>How far the clock of the node is ahead of this machine.</summary>
+    internal int ClockOffsetMs { get; init; }
+
     internal NodeContext Context => (_services ?? throw new InvalidOperationException("not started")).Context;
 
     internal OpenApiDocument Document => _document ?? throw new InvalidOperationException("not started");
@@ -82,7 +85,7 @@ public class SingleNode : IAsyncLifetime
                 Log = new LogOptions { ReserveBytes = ReserveBytes },
             }),
             _security,
-            new SystemClockSource(),
+            new ShiftedClockSource(new SystemClockSource(), new ClockShift(ClockOffsetMs, DriftPpm: 0)),
             loggers,
             exception => _failure = exception,
             _stopping.Token);

@@ -1,0 +1,41 @@
+using System.Text.Json.Nodes;
+using Wiber.Client;
+using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
+using Wiber.Client.Text;
+
+namespace Wiber.Tui.Formatting;
+
+/// <summary>The output of <c>wiber groups describe</c>: a group and its oldest unfinished message.</summary>
+internal sealed record GroupReport(GroupDescription Group, Message? Oldest)
+{
+    public static async Task<GroupReport> ReadAsync(WiberClient client, string name, CancellationToken cancellationToken)
+    {
+        GroupDescription group = await client.GetGroupAsync(name, cancellationToken);
+        return new GroupReport(group, await client.FindOldestUnfinishedAsync(group, cancellationToken));
+    }
+
+    public string ToJson()
+    {
+        JsonNode? oldest = Oldest is null ? null : new JsonObject
+        {
+            ["topic"] = Oldest.Topic,
+            ["partition"] = Oldest.Partition,
+            ["offset"] = Oldest.Offset,
+            ["timestamp"] = Oldest.Timestamp is { } time ? TimestampConverter.ToText(time) : null,
+        };
+        return $"{JsonLine.Of(Group)[..^1]},\"oldestUnfinished\":{oldest?.ToJsonString() ?? "null"}}}";
+    }
+
+    public IEnumerable<string> ToLines(Palette palette)
+    {
+        IEnumerable<string> lines = GroupsText.Of(Group, palette);
+        if (Oldest is not { Timestamp: { } time })
+        {
+            return lines;
+        }
+
+        string age = Quantity.RoughTime(Math.Max(0, (long)(DateTimeOffset.UtcNow - time).TotalMilliseconds));
+        return lines.Concat(["", $"oldest unfinished message: {Oldest.Topic}[{Oldest.Partition}]@{Oldest.Offset}, {age} old"]);
+    }
+}

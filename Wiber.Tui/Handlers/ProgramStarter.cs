@@ -1,0 +1,135 @@
+using System.ComponentModel;
+using System.Diagnostics;
+using System.IO.Pipes;
+using System.Runtime.InteropServices;
+using Wiber.Tui.Terminal;
+
+namespace Wiber.Tui.Handlers;
+
+/// <summary>
+/// Starts a program whose standard input is complete before it runs. If the input were streamed and this process were killed halfway,
+/// the program would see an ordinary end of file and process a truncated payload.
+/// <para>
+/// <see cref="Process"/> cannot redirect from a handle, so the program inherits one: this process replaces its own standard input for
+/// the duration of the start.
+/// </para>
+/// </summary>
+internal static partial class ProgramStarter
+{
+    private const int StandardInputWindows = -10;
+
+    /// <summary>Every system's pipes hold this much.</summary>
+    private const int PipeBytesMin = 4_096;
+
+    /// <summary>The default of fs.pipe-max-size.</summary>
+    private const int PipeBytesMaxLinux = 1 << 20;
+
+    private static readonly Lock Gate = new();
+
+    /// <summary>The original standard input. Null if the process was started without one: descriptor 0 is then the runtime's.</summary>
+    private static readonly nint? Original =
+        OperatingSystem.IsWindows() ? GetStdHandle(StandardInputWindows)
+        : StandardDescriptor.IsGiven(StandardDescriptor.Input) ? Dup(StandardDescriptor.Input)
+        : null;
+
+    /// <exception cref="Win32Exception">The program cannot be started.</exception>
+    /// <exception cref="IOException">The input cannot be stored.</exception>
+    /// <exception cref="UnauthorizedAccessException">The input needs a temporary file, which cannot be created.</exception>
+    public static Process Start(ProcessStartInfo start, byte[] input)
+    {
+        if (Original is not { } original)
+        {
+            start.RedirectStandardInput = true;
+            Process process = Process.Start(start)!;
+            _ = StreamAsync(process.StandardInput.BaseStream, input);
+            return process;
+        }
+
+        lock (Gate)
+        {
+            using SafeHandle filled = FillPipe(input) ?? FillFile(input);
+            SetStandardInput(filled.DangerousGetHandle());
+            try
+            {
+                return Process.Start(start)!;
+            }
+            finally
+            {
+                SetStandardInput(original);
+            }
+        }
+    }
+
+    /// <summary>Returns the read end of a pipe that holds the whole input, or null if no pipe is large enough.</summary>
+    private static SafeHandle? FillPipe(byte[] input)
+    {
+        if (input.Length > (OperatingSystem.IsLinux() ? PipeBytesMaxLinux : PipeBytesMin))
+        {
+            return null;
+        }
+
+        // On Unix, dup2 makes the descriptor inheritable.
+        HandleInheritability inheritability = OperatingSystem.IsWindows() ? HandleInheritability.Inheritable : HandleInheritability.None;
+        using var pipe = new AnonymousPipeServerStream(PipeDirection.Out, inheritability, Math.Max(input.Length, PipeBytesMin));
+        if (OperatingSystem.IsLinux() && pipe.OutBufferSize < input.Length)
+        {
+            pipe.DisposeLocalCopyOfClientHandle();
+            return null;
+        }
+
+        pipe.Write(input);
+        return pipe.ClientSafePipeHandle;
+    }
+
+    /// <summary>Returns a temporary file that holds the input, and disappears when its last handle is closed.</summary>
+    private static SafeHandle FillFile(byte[] input)
+    {
+        string path = Path.GetTempFileName();
+        try
+        {
+            File.WriteAllBytes(path, input);
+            FileShare share = FileShare.Read | FileShare.Delete | (OperatingSystem.IsWindows() ? FileShare.Inheritable : 0);
+            return File.OpenHandle(path, FileMode.Open, FileAccess.Read, share);
+        }
+        finally
+        {
+            File.Delete(path);
+        }
+    }
+
+    private static async Task StreamAsync(Stream pipe, byte[] input)
+    {
+        try
+        {
+            await using (pipe)
+            {
+                await pipe.WriteAsync(input);
+            }
+        }
+        catch (IOException)
+        {
+            // The program closed its input without reading all of it. Its exit code decides the outcome.
+        }
+    }
+
+    private static void SetStandardInput(nint handle)
+    {
+        if (OperatingSystem.IsWindows() ? !SetStdHandle(StandardInputWindows, handle) : Dup2((int)handle, StandardDescriptor.Input) < 0)
+        {
+            throw new Win32Exception(Marshal.GetLastPInvokeError());
+        }
+    }
+
+    [LibraryImport("libc", EntryPoint = "dup")]
+    private static partial int Dup(int descriptor);
+
+    [LibraryImport("libc", EntryPoint = "dup2", SetLastError = true)]
+    private static partial int Dup2(int from, int to);
+
+    [LibraryImport("kernel32")]
+    private static partial nint GetStdHandle(int stream);
+
+    [LibraryImport("kernel32", SetLastError = true)]
+    [return: MarshalAs(UnmanagedType.Bool)]
+    private static partial bool SetStdHandle(int stream, nint handle);
+}
