@@ -4,6 +4,7 @@ using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
+using Wiber.PowerShell.Messages;
 using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell.Groups;
@@ -58,7 +59,12 @@ public sealed class GetWiberConsumerGroupCommand : ClusterCommand
             return;
         }
 
-        WriteObject(new WiberConsumerGroup(group, connection.ConfigOrAddresses));
+        string config = connection.ConfigOrAddresses;
+        Message? oldest = Await(token => connection.Client.FindOldestUnfinishedAsync(group, token));
+        WriteObject(new WiberConsumerGroup(group, config)
+        {
+            OldestUnfinished = oldest is null ? null : new WiberMessage(oldest, PayloadReader.Read(oldest, asJson: false), config),
+        });
     }
 }
 

@@ -1,4 +1,5 @@
 using Wiber.Client.Api.Groups;
+using Wiber.PowerShell.Messages;
 
 namespace Wiber.PowerShell.Groups;
 
@@ -24,6 +25,9 @@ public sealed class WiberConsumerGroup
 
     /// <summary>Messages that are not done, in all partitions.</summary>
     public long Lag => _group.Lag;
+
+    /// <summary>The oldest message that the group has not committed, or null. If it stays the same, a worker is stuck.</summary>
+    public WiberMessage? OldestUnfinished { get; internal init; }
 
     /// <summary>How many members it has.</summary>
     public int MemberCount => _group.Members.Count;

@@ -16,9 +16,10 @@ namespace Wiber.PowerShell.Handlers;
 /// The script block runs once for each message, which is available as $_. It runs in a separate runspace, with this module imported and in
 /// the current directory. Use $using:name to access variables of the session. Its output is discarded.
 ///
-/// A message succeeds if the script block completes without an error. A non-zero exit code from a native command counts as an error. A
-/// failed message is retried after a backoff, which blocks its partition. With -Attempts, a message that fails that many times is moved to
-/// the dead-letter topic. See Get-WiberDeadLetter.
+/// A message succeeds if the script block completes without an error, or runs exit 0. It fails after an error, exit with another code, a
+/// non-zero exit code from a native command or from a script that is called last, or -TimeLimit. A failed message is retried after a
+/// backoff, which blocks its partition. With -Attempts, a message that fails that many times is moved to the dead-letter topic. See
+/// Get-WiberDeadLetter.
 ///
 /// A handler processes one message at a time. Register it several times to share the partitions. It survives node failures, and runs until
 /// you call Unregister-WiberHandler or the session ends.
@@ -54,7 +55,7 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     [NoScriptBlock]
     public string Group { get; set; } = "";
 
-    /// <summary>Specifies where the group starts if it has no committed offset: Earliest or Latest.</summary>
+    /// <summary>Specifies where the group starts if it has no committed offset: Earliest or Latest. Default: Earliest.</summary>
     [Parameter]
     [FetchStartTransformation]
     [ArgumentCompleter(typeof(StartCompleter))]
@@ -82,6 +83,16 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     [ArgumentCompleter(typeof(WaitCompleter))]
     public TimeSpan LongestPause { get; set; } = TimeSpan.FromMinutes(1);
 
+    /// <summary>
+    /// Specifies how long one attempt may take, in seconds or as a duration such as 90s or 5m. At the limit, the script block and the
+    /// programs that it runs are stopped, and the attempt fails. Default: no limit.
+    /// </summary>
+    [Parameter]
+    [DurationTransformation]
+    [ValidateDuration(1, 604_800_000)]
+    [ArgumentCompleter(typeof(WaitCompleter))]
+    public TimeSpan? TimeLimit { get; set; }
+
     /// <summary>Specifies the dead-letter topic. Default: the topic name followed by .dead.</summary>
     [Parameter]
     [ArgumentCompleter(typeof(TopicCompleter))]
@@ -96,10 +107,13 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
             return;
         }
 
+        var failures = new HandlerFailures();
         var options = new GroupConsumerOptions
         {
             Topics = [Topic],
             Start = From,
+            TimeLimit = TimeLimit,
+            OnFailure = failures.Add,
             Retry = new RetryOptions
             {
                 Attempts = Attempts,
@@ -114,7 +128,7 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
         try
         {
             GroupConsumer consumer = Await(token => GroupConsumer.JoinAsync(client, Group, options, token));
-            run = HandlerList.Add(id => new HandlerRun(id, Topic, Target, client, consumer, script));
+            run = HandlerList.Add(id => new HandlerRun(id, Topic, Target, client, consumer, script, failures));
         }
         catch
         {

@@ -12,8 +12,8 @@ internal sealed class HandlerRun
     /// <summary>How long the script block may go on with its message when the handler is to end.</summary>
     private static readonly TimeSpan EndPatience = TimeSpan.FromSeconds(10);
 
-    /// <summary>How long a script block that was stopped may take to end; one within a call of .NET cannot be stopped.</summary>
-    private static readonly TimeSpan StopPatience = TimeSpan.FromSeconds(2);
+    /// <summary>How long to wait for the handler to end after its script block was stopped.</summary>
+    private static readonly TimeSpan StopPatience = TimeSpan.FromSeconds(3);
 
     /// <summary>How long to wait for the cluster to confirm the last commit.</summary>
     private static readonly TimeSpan ClosePatience = TimeSpan.FromSeconds(2);
@@ -25,10 +25,8 @@ internal sealed class HandlerRun
     private readonly WiberClient _client;
     private readonly GroupConsumer _consumer;
     private readonly HandlerScript _script;
+    private readonly HandlerFailures _failures;
     private readonly Task _handling;
-    private long _failures;
-    private long _deadLetters;
-    private string? _lastError;
 
     /// <summary>Begins to handle messages.</summary>
     /// <param name="id">Its number.</param>
@@ -37,8 +35,15 @@ internal sealed class HandlerRun
     /// <param name="client">Its client; it is this one's now, as the others.</param>
     /// <param name="consumer">The member.</param>
     /// <param name="script">What to run.</param>
+    /// <param name="failures">The failures that the consumer reports.</param>
     public HandlerRun(
-        int id, string topic, ClusterTarget cluster, WiberClient client, GroupConsumer consumer, HandlerScript script)
+        int id,
+        string topic,
+        ClusterTarget cluster,
+        WiberClient client,
+        GroupConsumer consumer,
+        HandlerScript script,
+        HandlerFailures failures)
     {
         Id = id;
         Topic = topic;
@@ -46,6 +51,7 @@ internal sealed class HandlerRun
         _client = client;
         _consumer = consumer;
         _script = script;
+        _failures = failures;
         _handling = Task.Run(HandleAsync);
     }
 
@@ -78,10 +84,10 @@ internal sealed class HandlerRun
             State = !_handling.IsCompleted ? HandlerState.Running : _handling.IsFaulted ? HandlerState.Failed : HandlerState.Stopped,
             Handled = _rate.Total,
             Rate = _rate.PerSecond,
-            Failures = Interlocked.Read(ref _failures),
-            DeadLetters = Interlocked.Read(ref _deadLetters),
+            Failures = _failures.Count,
+            DeadLetters = _failures.DeadLetters,
             Lag = lag,
-            LastError = _handling.Exception?.InnerException?.Message ?? Volatile.Read(ref _lastError),
+            LastError = _handling.Exception?.InnerException?.Message ?? _failures.LastReason,
             Config = _cluster.ToString(),
         };
     }
@@ -106,32 +112,43 @@ internal sealed class HandlerRun
 
     private async Task HandleAsync()
     {
-        // For the cmdlets in the script block, whose threads begin here.
-        Session.Inherit(_cluster);
         try
         {
-            await foreach (Message message in _consumer.ReceiveAsync(_ending.Token).ConfigureAwait(false))
-            {
-                var given = new WiberGroupMessage(
-                    message, PayloadReader.Read(message, asJson: false), _cluster.ToString(), _consumer.Group, _consumer.Member, commits: null);
-                if (_script.Run(given, _stopping.Token) is { } reason)
-                {
-                    Volatile.Write(ref _lastError, reason);
-                    Interlocked.Increment(ref _failures);
-                    MessageFailure failure = await _consumer.FailAsync(reason, _ending.Token).ConfigureAwait(false);
-                    Interlocked.Add(ref _deadLetters, failure.DeadLetter is null ? 0 : 1);
-                }
-                else
-                {
-                    _consumer.MarkDone();
-                    _rate.Count();
-                }
-            }
+            await _consumer.HandleUntilAsync(RunScriptAsync, _ending.Token, _stopping.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (_ending.IsCancellationRequested)
         {
             // What was not done comes again, to whoever is in the group then.
         }
+    }
+
+    private async Task RunScriptAsync(Message message, CancellationToken cancellationToken)
+    {
+        var given = new WiberGroupMessage(
+            message, PayloadReader.Read(message, asJson: false), _cluster.ToString(), _consumer.Group, _consumer.Member, commit: null);
+        await _script.RunAsync(given, _cluster, cancellationToken).ConfigureAwait(false);
+        _rate.Count();
+    }
+}
+
+/// <summary>Counts the failed attempts of a handler. Thread-safe.</summary>
+internal sealed class HandlerFailures
+{
+    private long _count;
+    private long _deadLetters;
+    private volatile string? _lastReason;
+
+    public long Count => Interlocked.Read(ref _count);
+
+    public long DeadLetters => Interlocked.Read(ref _deadLetters);
+
+    public string? LastReason => _lastReason;
+
+    public void Add(MessageFailure failure)
+    {
+        _lastReason = failure.Reason;
+        Interlocked.Increment(ref _count);
+        Interlocked.Add(ref _deadLetters, failure.DeadLetter is null ? 0 : 1);
     }
 }
 

@@ -4,6 +4,7 @@ using System.Management.Automation.Language;
 using System.Management.Automation.Runspaces;
 using System.Security;
 using System.Text;
+using Wiber.Client.Consuming;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Messages;
 
@@ -15,13 +16,22 @@ namespace Wiber.PowerShell.Handlers;
 /// </summary>
 internal sealed class HandlerScript : IDisposable
 {
-    private readonly Runspace _runspace;
-    private readonly string _text;
+    /// <summary>How many runspaces may be stuck in a .NET call before the handler waits for one of them.</summary>
+    private const int AbandonedMax = 16;
 
-    private HandlerScript(Runspace runspace, string text)
+    /// <summary>How long a stopped script block may take to end. PowerShell cannot interrupt a .NET call.</summary>
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(2);
+
+    private readonly Func<Runspace> _open;
+    private readonly ScriptBlock _block;
+    private readonly List<Task> _abandoned = [];
+    private Runspace? _runspace;
+
+    private HandlerScript(Func<Runspace> open, ScriptBlock block)
     {
-        _runspace = runspace;
-        _text = text;
+        _open = open;
+        _block = block;
+        _runspace = open();
     }
 
     /// <summary>Makes ready what a script block needs.</summary>
@@ -44,6 +54,71 @@ internal sealed class HandlerScript : IDisposable
             initial.Variables.Add(new SessionStateVariableEntry(NameOf(i), values[i], "of the session"));
         }
 
+        return new HandlerScript(() => OpenRunspace(initial, folder, token), Compile(text, block.File));
+    }
+
+    /// <summary>Runs the block for a message, which is <c>$_</c> and the first argument. Returns only if it succeeded.</summary>
+    /// <param name="message">The message.</param>
+    /// <param name="cluster">The cluster of cmdlets in the block that specify none.</param>
+    /// <param name="cancellationToken">Stops the block and the programs that it started.</param>
+    /// <exception cref="MessageFailedException">The block failed.</exception>
+    /// <exception cref="OperationCanceledException">The block was stopped.</exception>
+    public async Task RunAsync(WiberMessage message, ClusterTarget cluster, CancellationToken cancellationToken)
+    {
+        if (_runspace?.RunspaceStateInfo.State != RunspaceState.Opened)
+        {
+            _runspace?.Dispose();
+            _runspace = _open();
+        }
+
+        Runspace runspace = _runspace;
+        var attempt = new ScriptAttempt(_block, message, cluster, cancellationToken);
+        Task<string?> running = Task.Run(() => attempt.Run(runspace), CancellationToken.None);
+        await ((Task)running).WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!running.IsCompleted)
+        {
+            await ((Task)running).WaitAsync(StopTimeout, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        if (!running.IsCompleted)
+        {
+            await AbandonAsync(runspace, running).ConfigureAwait(false);
+            throw new OperationCanceledException(cancellationToken);
+        }
+
+        if (await running.ConfigureAwait(false) is { } reason)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            throw new MessageFailedException(reason);
+        }
+    }
+
+    public void Dispose() => _runspace?.Dispose();
+
+    /// <summary>Leaves a stuck runspace behind. Its stop is pending, so the block ends as soon as the call returns.</summary>
+    private async Task AbandonAsync(Runspace runspace, Task running)
+    {
+        _runspace = null;
+        _abandoned.RemoveAll(each => each.IsCompleted);
+        _abandoned.Add(running.ContinueWith(_ => runspace.Dispose(), TaskScheduler.Default));
+        if (_abandoned.Count >= AbandonedMax)
+        {
+            await Task.WhenAny(_abandoned).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Parses the text again, because the original block is bound to the session's runspace.</summary>
+    private static ScriptBlock Compile(string text, string? file)
+    {
+        ScriptBlockAst ast = Parser.ParseInput(text, file, out _, out _);
+
+        // InvokeWithContext rejects begin, process and end blocks.
+        return (ast.EndBlock is { Unnamed: true } ? ast : Parser.ParseInput($"& {{{text}\n}} $args[0]", file, out _, out _))
+            .GetScriptBlock();
+    }
+
+    private static Runspace OpenRunspace(InitialSessionState initial, string folder, SecureString? token)
+    {
         Runspace runspace = RunspaceFactory.CreateRunspace(initial);
 
         // By default each message would have a new thread.
@@ -58,34 +133,8 @@ internal sealed class HandlerScript : IDisposable
                 "PSDefaultParameterValues", new DefaultParameterDictionary { [ClusterCommand.TokenDefault] = token });
         }
 
-        return new HandlerScript(runspace, $"param($message) $message | ForEach-Object {{ & {{{text}\n}} $_ }}");
+        return runspace;
     }
-
-    /// <summary>Runs it for a message, which is <c>$_</c> and the first argument; says why that failed, or nothing.</summary>
-    /// <exception cref="OperationCanceledException">It was stopped.</exception>
-    public string? Run(WiberMessage message, CancellationToken cancellationToken)
-    {
-        using var shell = System.Management.Automation.PowerShell.Create();
-        shell.Runspace = _runspace;
-        LastReceived.Note(message, _runspace);
-        shell.AddScript(_text).AddArgument(message);
-        using CancellationTokenRegistration stopping = cancellationToken.Register(() => shell.BeginStop(null, null));
-        try
-        {
-            shell.Invoke();
-            return null;
-        }
-        catch (Exception) when (cancellationToken.IsCancellationRequested)
-        {
-            throw new OperationCanceledException(cancellationToken);
-        }
-        catch (RuntimeException error)
-        {
-            return error.ErrorRecord is { } record ? $"{record}" : error.Message;
-        }
-    }
-
-    public void Dispose() => _runspace.Dispose();
 
     private static string NameOf(int value) => string.Create(CultureInfo.InvariantCulture, $"wiberUsing{value}");
 
@@ -105,13 +154,12 @@ internal sealed class HandlerScript : IDisposable
         foreach (Ast each in ast.FindAll(found => found is UsingExpressionAst, searchNestedScriptBlocks: true)
             .OrderBy(found => found.Extent.StartOffset))
         {
-            if (((UsingExpressionAst)each).SubExpression is VariableExpressionAst variable)
-            {
-                text.Append(whole, done, each.Extent.StartOffset - start - done);
-                string name = replace(variable.VariablePath.UserPath);
-                text.Append(variable.Splatted ? $"@{name}" : $"${{{name}}}");
-                done = each.Extent.EndOffset - start;
-            }
+            // The expression can include members and indexes, as in $using:table.Name.
+            VariableExpressionAst variable = UsingExpressionAst.ExtractUsingVariable((UsingExpressionAst)each);
+            text.Append(whole, done, variable.Extent.StartOffset - start - done);
+            string name = replace(variable.VariablePath.UserPath);
+            text.Append(variable.Splatted ? $"@{name}" : $"${{{name}}}");
+            done = variable.Extent.EndOffset - start;
         }
 
         text.Append(whole, done, whole.Length - done);

@@ -27,13 +27,21 @@ public sealed class GetWiberDeadLetterCommand : MessageReadCommand
     internal override void ProcessInput() => Guard(Topic, () =>
     {
         ClusterConnection connection = ConnectToLeader();
+        bool isFound = false;
         foreach (Message message in Enumerate(token => OpenReader(connection).ReadAsync(Start(FetchStart.Earliest), token)))
         {
             // Others may publish there too.
             if (DeadLetter.Find(message) is { } letter)
             {
+                isFound = true;
                 WriteObject(new WiberDeadLetter(letter, PayloadReader.Read(message, AsJson), connection.ConfigOrAddresses));
             }
+        }
+
+        string deadTopic = Topic + DeadLetter.TopicSuffix;
+        if (!isFound && Await(connection.Client.GetTopicsAsync).Any(each => each.Topic == deadTopic))
+        {
+            WriteWarning($"The messages that failed in topic {Topic} are in another topic. Run Get-WiberDeadLetter {deadTopic}.");
         }
     });
 }

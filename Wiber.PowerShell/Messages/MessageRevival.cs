@@ -36,7 +36,7 @@ public sealed class MessageRevival : PSTypeConverter
 
         string config = Read(nameof(WiberMessage.Config)) ?? "";
         return Read(nameof(WiberGroupMessage.Group)) is { } group
-            ? new WiberGroupMessage(stored, payload, config, group, Read(nameof(WiberGroupMessage.Member)) ?? "", commits: null)
+            ? new WiberGroupMessage(stored, payload, config, group, Read(nameof(WiberGroupMessage.Member)) ?? "", commit: null)
             : new WiberMessage(stored, payload, config);
     }
 

@@ -26,6 +26,9 @@ namespace Wiber.PowerShell.Messages;
 ///
 /// If the same pipeline publishes to another topic, those messages are acknowledged before the source message is committed. If one is
 /// rejected, the consumer stops. With -ManualCommit, messages are committed only when you call $_.Commit().
+///
+/// ForEach-Object -Parallel requests messages before it has processed them. Use -ManualCommit with it, and call $_.Commit() as the last
+/// statement of its script block.
 /// </remarks>
 /// <example>
 /// <code>Receive-WiberMessage chat</code>
@@ -60,6 +63,9 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
     private static readonly TimeSpan StopPatience = TimeSpan.FromSeconds(2);
 
     private readonly Guid _session = Runspace.DefaultRunspace?.InstanceId ?? Guid.Empty;
+
+    // Of a consumer that stays in its group until the parallel script blocks downstream have finished.
+    private ManualCommits? _lingering;
 
     /// <summary>Specifies the maximum number of messages to receive. Default: unlimited.</summary>
     [Parameter]
@@ -138,6 +144,22 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
         }
     });
 
+    internal override void DisposeConnections()
+    {
+        LeaveLingering();
+        base.DisposeConnections();
+    }
+
+    private TimeSpan FindCloseTimeout() => StopToken.IsCancellationRequested ? StopPatience : System.Threading.Timeout.InfiniteTimeSpan;
+
+    private void LeaveLingering()
+    {
+        if (Interlocked.Exchange(ref _lingering, null) is { } commits)
+        {
+            Task.Run(() => commits.LeaveAsync(FindCloseTimeout())).GetAwaiter().GetResult();
+        }
+    }
+
     private void ReceiveAlone()
     {
         bool isByTime = Order == MessageOrder.Timestamp;
@@ -169,6 +191,15 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
 
     private void ReceiveInGroup()
     {
+        LeaveLingering();
+        bool isParallel = DownstreamCommands.RunInParallel(CommandRuntime);
+        if (isParallel && !ManualCommit && !AtMostOnce)
+        {
+            WriteWarning(
+                "ForEach-Object -Parallel takes messages before it processes them, so they are committed too early and are lost if the "
+                + "pipeline stops or fails. Add -ManualCommit, and call $_.Commit() as the last statement of the script block.");
+        }
+
         ClusterConnection connection = Connect();
         var options = new GroupConsumerOptions
         {
@@ -181,7 +212,7 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
         };
         GroupConsumer consumer = Await(token => GroupConsumer.JoinAsync(connection.Client, Group!, options, token));
         Detail($"member {consumer.Member} of group {consumer.Group}");
-        ManualCommits? commits = ManualCommit ? new ManualCommits(consumer, connection.Reopen) : null;
+        ManualCommits? commits = ManualCommit ? new ManualCommits(consumer, connection.Reopen, isParallel) : null;
         try
         {
             Write(
@@ -196,15 +227,19 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
                     connection.ConfigOrAddresses,
                     consumer.Group,
                     consumer.Member,
-                    commits),
+                    commits?.Track(message)),
                 consumer.MarkDone);
         }
         finally
         {
-            commits?.Leave();
-
-            // Who stops a pipeline does not wait for a cluster that does not answer.
-            Await(_ => (StopToken.IsCancellationRequested ? consumer.CloseAsync(StopPatience) : consumer.DisposeAsync()).AsTask());
+            if (commits is not null && isParallel)
+            {
+                _lingering = commits;
+            }
+            else
+            {
+                Await(_ => commits?.LeaveAsync(FindCloseTimeout()) ?? consumer.CloseAsync(FindCloseTimeout()).AsTask());
+            }
         }
     }
 
@@ -258,51 +293,6 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
                     "Remove the parameter, and filter with Where-Object instead.",
                     EndsPipeline: true),
                 $"-{name} cannot be used with -Group, because a consumer group receives every message of the topic");
-        }
-    }
-}
-
-/// <summary>
-/// Commits single messages of a group for who decides that itself. While their consumer receives, it commits as the member;
-/// after that, as nobody, which counts as long as the group has no members.
-/// </summary>
-/// <param name="consumer">The consumer.</param>
-/// <param name="open">Opens a client of the cluster.</param>
-internal sealed class ManualCommits(GroupConsumer consumer, Func<WiberClient> open)
-{
-    private readonly string _group = consumer.Group;
-
-    /// <summary>
-    /// One for all later commits. Nobody can say which of them is the last; its connections close when nothing is sent.
-    /// </summary>
-    private readonly Lazy<WiberClient> _client = new(open);
-    private volatile GroupConsumer? _consumer = consumer;
-
-    /// <summary>The consumer ends.</summary>
-    public void Leave() => _consumer = null;
-
-    /// <summary>Commits a message and those before it in its partition.</summary>
-    /// <exception cref="WiberApiException">It does not count, or was not confirmed in time.</exception>
-    public void Commit(Message message) => Task.Run(() => CommitAsync(message)).GetAwaiter().GetResult();
-
-    private async Task CommitAsync(Message message)
-    {
-        if (_consumer is { } receiving)
-        {
-            await receiving.CommitAsync(message).ConfigureAwait(false);
-            return;
-        }
-
-        var offset = new CommitOffset { Topic = message.Topic, Partition = message.Partition, Offset = message.Offset + 1 };
-        CommitAnswer answer = await _client.Value.CommitAsync(
-            _group, new GroupCommit { Offsets = [offset] }).ConfigureAwait(false);
-        if (answer.Refused is [var refused, ..])
-        {
-            throw new WiberApiException(
-                refused.Code,
-                null,
-                $"the commit of {message.Topic}[{message.Partition}]@{message.Offset} for group {_group} was rejected ({refused.Code}); "
-                + "commit while Receive-WiberMessage is still running, or when the group has no members");
         }
     }
 }

@@ -106,15 +106,15 @@ public class WiberMessage
 /// <summary>A message that was received as a member of a consumer group.</summary>
 public sealed class WiberGroupMessage : WiberMessage
 {
-    private readonly ManualCommits? _commits;
+    private readonly Action? _commit;
 
     internal WiberGroupMessage(
-        Message message, object? payload, string config, string group, string member, ManualCommits? commits)
+        Message message, object? payload, string config, string group, string member, Action? commit)
         : base(message, payload, config)
     {
         Group = group;
         Member = member;
-        _commits = commits;
+        _commit = commit;
     }
 
     /// <summary>The group.</summary>
@@ -124,20 +124,20 @@ public sealed class WiberGroupMessage : WiberMessage
     public string Member { get; }
 
     /// <summary>
-    /// Commits this message and those before it in its partition: the group does not get them again. For Receive-WiberMessage
-    /// -ManualCommit; without that, the cmdlet commits by itself.
+    /// Commits this message and the earlier ones of its partition. Requires Receive-WiberMessage -ManualCommit. In ForEach-Object
+    /// -Parallel or a thread job, it marks only this message as finished, and the group advances to the first unfinished message.
     /// </summary>
     /// <exception cref="InvalidOperationException">The cmdlet commits by itself.</exception>
     /// <exception cref="WiberApiException">Refused, or not confirmed in time; it may be said again.</exception>
     public void Commit()
     {
-        if (_commits is null)
+        if (_commit is null)
         {
             throw new InvalidOperationException(
                 "Commit() requires Receive-WiberMessage -ManualCommit; otherwise messages are committed automatically");
         }
 
-        _commits.Commit(Stored);
+        _commit();
     }
 }
 

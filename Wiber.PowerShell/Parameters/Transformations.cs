@@ -119,11 +119,22 @@ public sealed class InstantTransformationAttribute : ArgumentTransformationAttri
                 time = now - TimeSpan.FromMilliseconds(ms);
                 return true;
             case string text:
-                return Instant.TryParseTyped(text, DateTimeStyles.AssumeLocal, out time);
+                return (IsLocalDate(text)
+                        && DateTimeOffset.TryParse(text, CultureInfo.CurrentCulture, DateTimeStyles.AssumeLocal, out time))
+                    || Instant.TryParseTyped(text, DateTimeStyles.AssumeLocal, out time);
             default:
                 time = default;
                 return false;
         }
+    }
+
+    /// <summary>Whether a text starts with a day or month and the session's date separator, as Export-Csv writes dates.</summary>
+    private static bool IsLocalDate(string text)
+    {
+        string date = text.TrimStart();
+        int digits = date.TakeWhile(char.IsAsciiDigit).Count();
+        return digits is 1 or 2
+            && date[digits..].StartsWith(CultureInfo.CurrentCulture.DateTimeFormat.DateSeparator.Trim(), StringComparison.Ordinal);
     }
 }
 

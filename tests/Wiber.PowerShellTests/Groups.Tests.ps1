@@ -116,6 +116,27 @@ Describe 'A member' {
         (Receive-WiberMessage manual -Group deciding).Payload | Should -Be 4
     }
 
+    It 'warns if ForEach-Object -Parallel follows, unless it commits manually' {
+        function Get-Work { Receive-WiberMessage ahead @args -WarningVariable +script:warnings -WarningAction SilentlyContinue }
+        $script:warnings = @()
+        1..2 | Send-WiberMessage ahead
+        Get-Work -Group sequential | ForEach-Object { }
+        Get-Work -Group manual -ManualCommit | ForEach-Object -Parallel { }
+        $script:warnings | Should -BeNullOrEmpty
+        Get-Work -Group early | Where-Object Payload | ForEach-Object -Parallel { }
+        "$script:warnings" | Should -BeLike '*-ManualCommit*'
+    }
+
+    It 'commits up to the first unfinished message with -ManualCommit in ForEach-Object -Parallel' {
+        0..11 | Send-WiberMessage unordered
+        Receive-WiberMessage unordered -Group unordered -ManualCommit | ForEach-Object -ThrottleLimit 4 -Parallel {
+            Start-Sleep -Milliseconds (300 - 100 * ($_.Offset % 4))
+            if ($_.Offset -ne 7) { $_.Commit() }
+        } 2>&1 | Should -BeNullOrEmpty
+        $group = Get-WiberConsumerGroup unordered
+        $group.Partitions[0].Offset, $group.MemberCount | Should -Be 7, 0
+    }
+
     It 'is not done with a message before it is stored where the pipeline sends it' {
         1..500 | Send-WiberMessage source
         Receive-WiberMessage source -Group movers | Send-WiberMessage sink

@@ -73,6 +73,91 @@ Describe 'A handler' {
         Unregister-WiberHandler strict
     }
 
+    It 'commits a message only if the script block succeeds, however it ends' {
+        $failing = Join-Path $TestDrive 'failing.ps1'
+        Set-Content $failing 'try { throw 1 } catch { exit 4 }'
+        $succeeding = 'end', 'return', 'exit', 'break', 'continue', 'caught', 'ignored'
+        $reasons = [ordered]@{
+            exit3 = 'exit code 3'; nested = 'exit code 5'; script = 'exit code 4'; throw = 'no'; error = 'bad'; stop = '*stopped*'
+        }
+        $succeeding + $reasons.Keys | Send-WiberMessage endings
+        Register-WiberHandler endings {
+            $ending = $_.Payload
+            if ($ending -eq 'return') { return }
+            elseif ($ending -eq 'exit') { exit }
+            elseif ($ending -eq 'break') { break }
+            elseif ($ending -eq 'continue') { continue }
+            elseif ($ending -eq 'caught') { try { throw 'no' } catch { } }
+            elseif ($ending -eq 'ignored') { Write-Error bad -ErrorAction Continue }
+            elseif ($ending -eq 'exit3') { exit 3 }
+            elseif ($ending -eq 'nested') { 1 | ForEach-Object { exit 5 } }
+            elseif ($ending -eq 'script') { & $using:failing }
+            elseif ($ending -eq 'throw') { throw 'no' }
+            elseif ($ending -eq 'error') { Write-Error bad }
+            elseif ($ending -eq 'stop') { throw [Management.Automation.PipelineStoppedException]::new() }
+        } -Group endings -Attempts 1 | Out-Null
+        Wait-Until { (Get-WiberHandler endings).Lag -eq 0 } -For 'all messages'
+        Unregister-WiberHandler endings
+
+        $letters = Get-WiberDeadLetter endings.dead
+        $letters.Payload | Should -Be @($reasons.Keys)
+        $letters | ForEach-Object { $_.Reason | Should -BeLike $reasons[$_.Payload] }
+    }
+
+    It 'leaves a message that Unregister-WiberHandler interrupts to the group, without counting an attempt' {
+        $state = [hashtable]::Synchronized(@{})
+        'long' | Send-WiberMessage interrupted
+        Register-WiberHandler interrupted { ($using:state).Started = $true; Start-Sleep 600 } -Group interrupted -Attempts 1 | Out-Null
+        Wait-Until { $state.Started } -For 'the script block to start'
+        Unregister-WiberHandler interrupted
+
+        (Get-WiberConsumerGroup interrupted).OldestUnfinished.Payload | Should -Be 'long'
+        (Receive-WiberMessage interrupted -Group interrupted).Payload | Should -Be 'long'
+    }
+
+    It 'fails an attempt at -TimeLimit, even in a .NET call, and continues' {
+        $never = [Threading.ManualResetEventSlim]::new()
+        'sleep', 'call', 'next' | Send-WiberMessage limited
+        Register-WiberHandler limited {
+            if ($_.Payload -eq 'sleep') { Start-Sleep 600 }
+            if ($_.Payload -eq 'call') { ($using:never).Wait() }
+        } -Group limited -Attempts 1 -TimeLimit 1s | Out-Null
+        Wait-Until { (Get-WiberHandler limited).Lag -eq 0 } -For 'all messages'
+        $never.Set()
+        Unregister-WiberHandler limited
+
+        $letters = Get-WiberDeadLetter limited.dead | Where-Object Payload -NE 'next'
+        $letters.Payload | Should -Be 'sleep', 'call'
+        $letters.Reason | Should -Be (@('time limit of 1s exceeded') * 2)
+    }
+
+    It 'kills the process tree of a program at -TimeLimit' -Skip:(-not $IsLinux) {
+        $file = Join-Path $TestDrive 'child'
+        'x' | Send-WiberMessage tree
+        Register-WiberHandler tree { sh -c 'sleep 600 & echo $! > $0; wait' $using:file } -Group tree -Attempts 1 -TimeLimit 2s | Out-Null
+        Wait-Until { (Get-WiberHandler tree).DeadLetters } -For 'the dead letter'
+        Unregister-WiberHandler tree
+        $child = Get-Content $file -ErrorAction Stop
+        Wait-Until { -not [IO.Directory]::Exists("/proc/$child/cwd") } -For 'the child to exit'
+    }
+
+    It 'reads members and elements of $using: variables, in named blocks too' {
+        $table = @{ Name = 'a' }
+        $list = 'b', 'c'
+        'x' | Send-WiberMessage members
+        Register-WiberHandler members {
+            param($Message)
+            begin { $text = $using:table.Name }
+            end { throw "$text$($using:list[1])$Message" }
+        } -Group members -Attempts 1 | Out-Null
+        Wait-Until { (Get-WiberHandler members).DeadLetters } -For 'the dead letter'
+        (Get-WiberHandler members).LastError | Should -Be 'acx'
+        Unregister-WiberHandler members
+
+        Get-WiberDeadLetter members -WarningVariable warnings -WarningAction SilentlyContinue | Should -BeNullOrEmpty
+        "$warnings" | Should -BeLike '*Get-WiberDeadLetter members.dead*'
+    }
+
     It 'ends with its session' {
         'x' | Send-WiberMessage left
         $pipeline = Start-Pipeline -Config $cluster.Config -Script 'Register-WiberHandler left { } -Group leavers'

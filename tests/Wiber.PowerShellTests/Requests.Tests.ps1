@@ -54,6 +54,22 @@ Describe 'A delayed message' {
         $delivered.Timestamp | Should -Not -BeLessThan $sent.DeliverAt
     }
 
+    It 'reads a date as Export-Csv wrote it in <_>' -ForEach 'en-GB', 'de-DE', 'en-US' {
+        $due = 1..90 | ForEach-Object { (Get-Date).Date.AddDays($_).AddHours(9) } |
+            Where-Object { $_.Day -le 12 -and $_.Day -ne $_.Month } | Select-Object -First 1
+        $original = [cultureinfo]::CurrentCulture
+        try {
+            [cultureinfo]::CurrentCulture = $_
+            $sent = [pscustomobject]@{ Due = $due } | ConvertTo-Csv | ConvertFrom-Csv | Send-WiberMessage dated -At { $_.Due } -PassThru
+        }
+        finally {
+            [cultureinfo]::CurrentCulture = $original
+        }
+
+        $sent.DeliverAt.LocalDateTime | Should -Be $due
+        $sent | Remove-WiberMessage -Confirm:$false
+    }
+
     It 'has a time of its own in a pipeline, and can be listed and cancelled' {
         $due = (Get-Date).AddDays(1)
         $plan = 1..3 | ForEach-Object { [pscustomobject]@{ Text = "job $_"; Due = $due.AddHours($_) } }

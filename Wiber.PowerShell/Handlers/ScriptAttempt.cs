@@ -1,0 +1,110 @@
+using System.Management.Automation;
+using System.Management.Automation.Language;
+using System.Management.Automation.Runspaces;
+using Wiber.PowerShell.Connection;
+using Wiber.PowerShell.Messages;
+
+namespace Wiber.PowerShell.Handlers;
+
+/// <summary>
+/// One run of a handler's script block. PowerShell returns normally from a pipeline that was stopped or left with <c>exit 1</c>, so the
+/// block is invoked from within the pipeline, where each way to end is visible. The attempt has failed unless success was observed.
+/// </summary>
+internal sealed class ScriptAttempt(ScriptBlock block, WiberMessage message, ClusterTarget cluster, CancellationToken cancellationToken)
+{
+    private const string Stopped = "the script block was stopped before it finished";
+    private const string LastExitCode = "LASTEXITCODE";
+
+    // PowerShell catches the exit of a called script itself, and leaves no trace that tells it from a native error that the block caught.
+    [ThreadStatic]
+    private static int _lastExit;
+
+    private string? _failure = Stopped;
+
+    static ScriptAttempt() => AppDomain.CurrentDomain.FirstChanceException += (_, thrown) =>
+    {
+        if (thrown.Exception is ExitException { Argument: int code })
+        {
+            _lastExit = code;
+        }
+    };
+
+    /// <summary>Runs the block and blocks until it has ended.</summary>
+    /// <returns>Null if it succeeded, otherwise the reason.</returns>
+    public string? Run(Runspace runspace)
+    {
+        using var shell = System.Management.Automation.PowerShell.Create();
+        shell.Runspace = runspace;
+        shell.AddScript("$args[0].Invoke($ExecutionContext)").AddArgument((Action<EngineIntrinsics>)(engine => Invoke(shell, engine)));
+        LastReceived.Note(message, runspace);
+        try
+        {
+            shell.Invoke();
+        }
+        catch (RuntimeException error)
+        {
+            return Describe(error);
+        }
+
+        return _failure;
+    }
+
+    private static string Describe(RuntimeException error) => error.ErrorRecord is { } record ? $"{record}" : error.Message;
+
+    private static string? DescribeExit(object code) => code is 0 ? null : $"exit code {code}";
+
+    private static bool IsExitStatus(Ast ast) => ast is VariableExpressionAst { VariablePath.UserPath: var name }
+        && (name == "?" || name.EndsWith(LastExitCode, StringComparison.OrdinalIgnoreCase));
+
+    /// <summary>Runs on the pipeline's thread.</summary>
+    private void Invoke(System.Management.Automation.PowerShell shell, EngineIntrinsics engine)
+    {
+        Session.Inherit(cluster);
+        var children = ChildProcesses.OfCurrentThread();
+        using CancellationTokenRegistration stopping = cancellationToken.Register(() =>
+        {
+            children?.KillNew();
+            shell.BeginStop(null, null);
+        });
+        if (!cancellationToken.IsCancellationRequested)
+        {
+            string? failure = InvokeBlock(engine.SessionState.PSVariable);
+
+            // A command that was interrupted can return as if it had finished.
+            _failure = cancellationToken.IsCancellationRequested ? Stopped : failure;
+        }
+    }
+
+    private string? InvokeBlock(PSVariableIntrinsics variables)
+    {
+        _lastExit = 0;
+        try
+        {
+            block.InvokeWithContext(null, [new PSVariable("_", message)], message);
+        }
+        catch (ExitException exit)
+        {
+            return DescribeExit(exit.Argument);
+        }
+        catch (LoopFlowException)
+        {
+            // Outside a loop, break and continue end a script successfully.
+            return null;
+        }
+        catch (PipelineStoppedException)
+        {
+            return Stopped;
+        }
+        catch (RuntimeException error)
+        {
+            return Describe(error);
+        }
+
+        // As with pwsh -Command, a script that is called last decides the outcome, unless the block checks its status itself.
+        bool endsWithFailedScript = _lastExit != 0
+            && variables.GetValue("?") is false
+            && Equals(variables.GetValue($"global:{LastExitCode}"), _lastExit)
+            && block.Ast.Find(IsExitStatus, searchNestedScriptBlocks: true) is null;
+        return endsWithFailedScript ? DescribeExit(_lastExit) : null;
+    }
+}
