@@ -10,7 +10,7 @@ using Wiber.Client.Consuming;
 namespace Wiber.Client.Hosting;
 
 /// <summary>Consumes a topic for as long as the host runs.</summary>
-internal sealed class ConsumerService<T> : IHostedService
+internal sealed class ConsumerService<T> : IHostedLifecycleService
 {
     private static readonly TimeSpan PauseMin = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan PauseMax = TimeSpan.FromSeconds(30);
@@ -43,6 +43,19 @@ internal sealed class ConsumerService<T> : IHostedService
         _scopes = scopes;
         _states = states;
         _logger = loggers.CreateLogger($"{typeof(ConsumerService<>).Namespace}.{consumer.Topic}.{consumer.Group}");
+    }
+
+    public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    /// <summary>The host stops its services one after another, but calls this on all of them first.</summary>
+    public Task StoppingAsync(CancellationToken cancellationToken)
+    {
+        cancellationToken.Register(() => _ = _handling.CancelAsync());
+        return _receiving.CancelAsync();
     }
 
     public Task StartAsync(CancellationToken cancellationToken)
@@ -97,8 +110,7 @@ internal sealed class ConsumerService<T> : IHostedService
         try
         {
             // When the host stops, what is being handled may still end, or fail and count.
-            await consumer.HandleUntilAsync(
-                (message, _) => HandleAsync(message), _receiving.Token, _handling.Token).ConfigureAwait(false);
+            await consumer.HandleUntilAsync(HandleAsync, _receiving.Token, _handling.Token).ConfigureAwait(false);
         }
         finally
         {
@@ -106,17 +118,25 @@ internal sealed class ConsumerService<T> : IHostedService
         }
     }
 
-    private async Task HandleAsync(Message message)
+    private async Task HandleAsync(Message message, CancellationToken cancellationToken)
     {
         using Activity? activity = MessageTrace.StartProcess(message, _consumer.Group);
         try
         {
-            T value = JsonSerializer.Deserialize(message.GetBytes(), _json)
-                ?? throw new JsonException($"the payload is JSON null, which cannot be handled as {typeof(T).Name}");
+            T? value = message.IsPayloadNull ? default : JsonSerializer.Deserialize(message.GetBytes(), _json);
+            if ((message.IsPayloadNull || value is null) && !_consumer.ReceivesNull)
+            {
+                _logger.LogWarning(
+                    "Skipped message {Place}, whose payload is null. Set WiberConsumerOptions.ReceiveNull to handle such messages",
+                    PlaceOf(message));
+                return;
+            }
+
             AsyncServiceScope scope = _scopes.CreateAsyncScope();
             await using (scope.ConfigureAwait(false))
             {
-                await _consumer.Handle(value, new MessageContext(message, scope.ServiceProvider), _handling.Token).ConfigureAwait(false);
+                var context = new MessageContext(message, scope.ServiceProvider);
+                await _consumer.Handle(value!, context, cancellationToken).ConfigureAwait(false);
             }
         }
         catch (Exception error)
@@ -126,12 +146,15 @@ internal sealed class ConsumerService<T> : IHostedService
         }
     }
 
+    private static string PlaceOf(Message message) => $"{message.Topic}[{message.Partition}]@{message.Offset}";
+
     private void Report(MessageFailure failure)
     {
-        string place = $"{failure.Message.Topic}[{failure.Message.Partition}]@{failure.Message.Offset}";
+        string place = PlaceOf(failure.Message);
         if (failure.DeadLetter is { } dead)
         {
             _logger.LogError(
+                failure.Exception,
                 "Message {Place} failed {Attempts} times and was dead-lettered to {DeadLetterTopic}: {Reason}",
                 place,
                 failure.Attempt,
@@ -140,7 +163,8 @@ internal sealed class ConsumerService<T> : IHostedService
         }
         else
         {
-            _logger.LogWarning("Message {Place} failed, attempt {Attempt}: {Reason}", place, failure.Attempt, failure.Reason);
+            _logger.LogWarning(
+                failure.Exception, "Message {Place} failed, attempt {Attempt}: {Reason}", place, failure.Attempt, failure.Reason);
         }
     }
 }

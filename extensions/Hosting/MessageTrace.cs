@@ -25,8 +25,22 @@ public static class MessageTrace
     {
         DistributedContextPropagator.Current.ExtractTraceIdAndState(message.Headers, Find, out string? parent, out string? state);
         ActivityContext.TryParse(parent, state, isRemote: true, out ActivityContext context);
-        Activity? activity = Describe(
-            Source.StartActivity($"process {message.Topic}", ActivityKind.Consumer, context), "process", message.Topic);
+        KeyValuePair<string, string?>[] baggage = [.. DistributedContextPropagator.Current.ExtractBaggage(message.Headers, Find) ?? []];
+        string name = $"process {message.Topic}";
+        Activity? activity = Source.StartActivity(name, ActivityKind.Consumer, context);
+        if (activity is null && (parent is not null || baggage.Length > 0))
+        {
+            // As in ASP.NET Core, the context reaches the handler and its logs even if nothing collects spans.
+            activity = new Activity(name) { TraceStateString = state };
+            activity = (parent is null ? activity : activity.SetParentId(parent)).Start();
+        }
+
+        foreach ((string key, string? value) in baggage)
+        {
+            activity?.AddBaggage(key, value);
+        }
+
+        Describe(activity, "process", message.Topic);
         activity?.SetTag("messaging.consumer.group.name", group);
         NotePlace(activity, message.Partition, message.Offset, message.Id);
         return activity;

@@ -50,4 +50,8 @@ public static class WiberConsumerExtensions
 
 /// <summary>What a consumer of a service does.</summary>
 internal sealed record ConsumerDescription<T>(
-    string Topic, string Group, Func<T, MessageContext, CancellationToken, Task> Handle, WiberConsumerOptions Options);
+    string Topic, string Group, Func<T, MessageContext, CancellationToken, Task> Handle, WiberConsumerOptions Options)
+{
+    /// <summary>Nullable reference types are erased at run time, so only a nullable value type shows that it accepts null.</summary>
+    public bool ReceivesNull { get; } = Options.ReceiveNull || Nullable.GetUnderlyingType(typeof(T)) is not null;
+}

@@ -36,6 +36,18 @@ public sealed record WiberConsumerOptions
     /// <summary>Gets how long the service can go without a heartbeat before its partitions are reassigned.</summary>
     public TimeSpan SessionTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
+    /// <summary>
+    /// Gets how long one attempt may take, or null for no limit. At the limit, the handler's token is canceled, and the attempt fails
+    /// when the handler throws.
+    /// </summary>
+    public TimeSpan? TimeLimit { get; init; }
+
+    /// <summary>
+    /// Gets whether the handler receives a null payload, such as a Kafka tombstone, or JSON null, as the default value of its type. If
+    /// false, such messages are logged and skipped, unless the type is a nullable value type.
+    /// </summary>
+    public bool ReceiveNull { get; init; }
+
     /// <exception cref="ArgumentException">No consumer can do so.</exception>
     internal void Require()
     {
@@ -45,6 +57,8 @@ public sealed record WiberConsumerOptions
             ? $"Attempts must be between 1 and {AttemptsMax}, or 0 to retry indefinitely, but is {Attempts}"
             : FirstPause < TimeSpan.Zero || FirstPause > TimeSpan.FromDays(1) || LongestPause > TimeSpan.FromDays(1)
             ? $"FirstPause ({FirstPause}) and LongestPause ({LongestPause}) must be between 0 and 1 day"
+            : TimeLimit < TimeSpan.FromMilliseconds(1) || TimeLimit > GroupConsumerOptions.TimeLimitMax
+            ? $"TimeLimit must be between 1 ms and 7 days, but is {TimeLimit}"
             : SessionTimeout < TimeSpan.FromSeconds(1) || SessionTimeout > TimeSpan.FromMinutes(5)
             ? $"SessionTimeout must be between 1 second and 5 minutes, but is {SessionTimeout}" : null;
         if (fault is not null)
@@ -59,6 +73,7 @@ public sealed record WiberConsumerOptions
         Start = Start,
         SessionTimeout = SessionTimeout,
         Parallel = Parallel,
+        TimeLimit = TimeLimit,
         Retry = new RetryOptions
         {
             Attempts = Attempts == 0 ? null : Attempts,

@@ -1,0 +1,149 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using System.Text.Json;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Wiber.Client;
+using Wiber.Client.Api;
+using Wiber.Client.Hosting;
+using Wiber.UnitTests.Api.OpenApi;
+using Wiber.UnitTests.Client.Consuming;
+
+namespace Wiber.UnitTests.Client.Hosting;
+
+/// <summary>Hosted consumers of an in-process node.</summary>
+public sealed class HostedConsumerTests(SingleNode node) : IClassFixture<SingleNode>, IDisposable
+{
+    private readonly WiberClient _client = new([node.Http.BaseAddress!]);
+    private readonly RecordedLog _log = new();
+    private readonly ConcurrentQueue<string?> _handled = new();
+
+    public void Dispose()
+    {
+        _client.Dispose();
+        _log.Dispose();
+    }
+
+    [Theory]
+    [InlineData(false, "a,b")]
+    [InlineData(true, "a,,,b")]
+    public async Task A_null_payload_is_skipped_or_passed_to_the_handler(bool receiveNull, string expected)
+    {
+        string topic = $"nulls-{receiveNull}";
+        await SendAsync(topic, "\"a\"", null, "null", "\"b\"");
+        using IHost host = await StartAsync(services => services.AddWiberConsumer<string?>(
+            topic, topic, (value, _, _) => RecordAsync(value), new() { ReceiveNull = receiveNull }));
+
+        await WaitAsync(() => _handled.Contains("b"), "the message after the nulls");
+        await host.StopAsync();
+
+        Assert.Equal(expected, string.Join(",", _handled));
+        Assert.Equal(receiveNull ? 0 : 2, _log.Entries.Count(entry => entry.Text.Contains("ReceiveNull", StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public async Task Failures_are_logged_with_their_exception_and_include_the_time_limit()
+    {
+        await SendAsync("logged", "\"throw\"", "\"hang\"");
+        var thrown = new InvalidOperationException("no price");
+        using IHost host = await StartAsync(services => services.AddWiberConsumer<string>(
+            "logged",
+            "logged",
+            (value, _, stop) => value == "throw" ? throw thrown : Task.Delay(Timeout.Infinite, stop),
+            new() { Attempts = 2, FirstPause = TimeSpan.Zero, TimeLimit = TimeSpan.FromMilliseconds(50) }));
+
+        await WaitAsync(() => _log.Entries.Count(entry => entry.Error is OperationCanceledException) == 2, "two timeouts");
+        await host.StopAsync();
+
+        Assert.Equal(2, _log.Entries.Count(entry => entry.Error == thrown));
+    }
+
+    [Fact]
+    public async Task Baggage_reaches_the_handler()
+    {
+        using (Activity sending = new Activity("send").AddBaggage("tenant", "ana").Start())
+        {
+            await _client.PublishAsync("traced", OutgoingMessage.Text("1") with { Headers = MessageTrace.HeadersOf(sending) });
+        }
+
+        using IHost host = await StartAsync(services => services.AddWiberConsumer<int>(
+            "traced", "traced", (_, _, _) => RecordAsync(Activity.Current?.GetBaggageItem("tenant"))));
+        await WaitAsync(() => !_handled.IsEmpty, "the message");
+        await host.StopAsync();
+
+        Assert.Equal("ana", Assert.Single(_handled));
+    }
+
+    [Fact]
+    public async Task A_consumer_stops_receiving_while_the_host_waits_for_another_one()
+    {
+        await SendAsync("idle", "\"idle\"");
+        await SendAsync("busy", "\"busy\"");
+        var finish = new TaskCompletionSource();
+
+        // The host stops its services in reverse order.
+        using IHost host = await StartAsync(services => services
+            .AddWiberConsumer<string>("idle", "idle", (value, _, _) => RecordAsync(value))
+            .AddWiberConsumer<string>("busy", "busy", (value, _, _) => Task.WhenAll(RecordAsync(value), finish.Task)));
+        await WaitAsync(() => _handled.Count == 2, "both consumers");
+
+        Task stopping = host.StopAsync();
+        using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(20));
+        while ((await _client.GetGroupAsync("idle", deadline.Token)).Members.Count > 0)
+        {
+            await Task.Delay(10, deadline.Token);
+        }
+
+        finish.SetResult();
+        await stopping;
+        Assert.Equal(0, (await _client.GetGroupAsync("busy")).Lag);
+    }
+
+    private static Task WaitAsync(Func<bool> condition, string what) => ScriptedGroupNode.WaitAsync(condition, what);
+
+    private Task RecordAsync(string? value)
+    {
+        _handled.Enqueue(value);
+        return Task.CompletedTask;
+    }
+
+    private async Task SendAsync(string topic, params string?[] payloads)
+    {
+        foreach (string? payload in payloads)
+        {
+            OutgoingMessage message = OutgoingMessage.Text(payload ?? "") with { IsPayloadNull = payload is null };
+            await _client.PublishAsync(topic, message, partition: 0);
+        }
+    }
+
+    private async Task<IHost> StartAsync(Action<IServiceCollection> addConsumers)
+    {
+        var builder = new HostApplicationBuilder(new HostApplicationBuilderSettings { DisableDefaults = true });
+        builder.Configuration["ConnectionStrings:wiber"] = node.Http.BaseAddress!.ToString();
+        builder.Logging.AddProvider(_log);
+        builder.AddWiber().UseJson(JsonSerializerOptions.Web);
+        addConsumers(builder.Services);
+        IHost host = builder.Build();
+        await host.StartAsync();
+        return host;
+    }
+
+    private sealed class RecordedLog : ILoggerProvider, ILogger
+    {
+        public ConcurrentQueue<(string Text, Exception? Error)> Entries { get; } = new();
+
+        public ILogger CreateLogger(string categoryName) => this;
+
+        public IDisposable? BeginScope<TState>(TState state)
+            where TState : notnull => null;
+
+        public bool IsEnabled(LogLevel logLevel) => true;
+
+        public void Log<TState>(
+            LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
+            Entries.Enqueue((formatter(state, exception), exception));
+
+        public void Dispose() => Entries.Clear();
+    }
+}
