@@ -12,16 +12,16 @@ public sealed partial class WiberClient
     private int _replyPartitions;
 
     /// <summary>
-    /// Sends a request to a topic and returns the first answer of whoever works on that topic. The request is a message like any other:
-    /// it waits for a worker, and is acknowledged before it is answered.
+    /// Publishes a request to a topic and returns the first reply from a worker. The request is an ordinary message: it is
+    /// acknowledged first, and then waits for a worker.
     /// </summary>
-    /// <param name="topic">The topic, made if it does not exist.</param>
+    /// <param name="topic">The topic, which is created if it does not exist.</param>
     /// <param name="request">The request.</param>
-    /// <param name="options">How long to wait; null for the defaults.</param>
-    /// <param name="cancellationToken">Gives up. The request stays.</param>
+    /// <param name="options">The request options, or null to use the defaults.</param>
+    /// <param name="cancellationToken">The token to stop waiting. The request is not withdrawn.</param>
     /// <exception cref="WiberApiException">
-    /// Refused; or <see cref="WiberErrorCodes.NoAnswer"/>: no answer came in time. The request may still be worked on; an answer that
-    /// comes too late is nobody's.
+    /// The request was rejected, or no reply arrived in time (<see cref="WiberErrorCodes.NoAnswer"/>). The request might still
+    /// be processed; a late reply is ignored.
     /// </exception>
     public async Task<Message> RequestAsync(
         string topic, OutgoingMessage request, RequestOptions? options = null, CancellationToken cancellationToken = default)
@@ -62,7 +62,10 @@ public sealed partial class WiberClient
             throw new WiberApiException(
                 WiberErrorCodes.NoAnswer,
                 null,
-                string.Create(CultureInfo.InvariantCulture, $"nobody answered the request to \"{topic}\" within {timeout.TotalSeconds} s"),
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"no reply to the request on topic \"{topic}\" arrived within {timeout.TotalSeconds} s; "
+                    + $"check that a worker is running"),
                 error);
         }
 
@@ -70,21 +73,23 @@ public sealed partial class WiberClient
     }
 
     /// <summary>
-    /// Answers a request. The first answer counts: a worker that gets a request again, because it fell before it committed, may answer
-    /// it again.
+    /// Replies to a request. Only the first reply counts, so a worker can safely reply again to a request that is redelivered
+    /// after a crash.
     /// </summary>
-    /// <param name="request">The request, as it was read.</param>
-    /// <param name="answer">The answer.</param>
-    /// <param name="cancellationToken">Gives up. The answer may have been stored.</param>
-    /// <exception cref="ArgumentException">The message asks for no answer: <see cref="ReplyAddress.Find"/> gives null.</exception>
-    /// <exception cref="WiberApiException">Refused, or not acknowledged in time.</exception>
+    /// <param name="request">The request, as received.</param>
+    /// <param name="answer">The reply.</param>
+    /// <param name="cancellationToken">The token to cancel the operation. The reply might still be stored.</param>
+    /// <exception cref="ArgumentException">
+    /// The message is not a request: <see cref="ReplyAddress.Find"/> returns null.
+    /// </exception>
+    /// <exception cref="WiberApiException">The reply was rejected or was not acknowledged in time.</exception>
     public Task<PublishAnswer> ReplyAsync(Message request, OutgoingMessage answer, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(request);
         ArgumentNullException.ThrowIfNull(answer);
         ReplyAddress address = ReplyAddress.Find(request) ?? throw new ArgumentException(
-            $"{request.Topic}[{request.Partition}]@{request.Offset} asks for no answer: it has no headers "
-            + $"{ReplyHeaders.ReplyTo} and {ReplyHeaders.CorrelationId}",
+            $"cannot reply to {request.Topic}[{request.Partition}]@{request.Offset}: it is not a request, because it lacks a "
+                + $"valid {ReplyHeaders.ReplyTo} or {ReplyHeaders.CorrelationId} header",
             nameof(request));
 
         // The id deduplicates the replies to one stored request. The correlation id cannot, because requesters may reuse it.

@@ -5,42 +5,45 @@ using Wiber.Client.Text;
 namespace Wiber.Client.Api;
 
 /// <summary>
-/// A message that a consumer group gave up after its last attempt: why, and where it came from. It is a message like any other, with
-/// key, payload and headers as they were; what is here stands in further headers, whose names begin with <c>wiber-dead-</c>.
+/// Represents a message that a consumer group dead-lettered after its last attempt, with the reason and origin. It is an
+/// ordinary message with the original key, payload and headers; these properties are stored in additional <c>wiber-dead-</c>
+/// headers.
 /// </summary>
 public sealed record DeadLetter
 {
-    /// <summary>What the topic for dead letters has behind the name of the topic that they came from, unless a group names another.</summary>
+    /// <summary>
+    /// The suffix appended to a topic name to form its dead-letter topic, unless the group specifies another topic.
+    /// </summary>
     public const string TopicSuffix = ".dead";
 
-    /// <summary>The message as it is stored now.</summary>
+    /// <summary>Gets the message as stored in the dead-letter topic.</summary>
     public required Message Message { get; init; }
 
-    /// <summary>Why the last attempt failed.</summary>
+    /// <summary>Gets the reason why the last attempt failed.</summary>
     public required string Reason { get; init; }
 
-    /// <summary>How many attempts there were.</summary>
+    /// <summary>Gets the number of attempts.</summary>
     public required int Attempts { get; init; }
 
-    /// <summary>The group that gave it up.</summary>
+    /// <summary>Gets the group that dead-lettered the message.</summary>
     public required string Group { get; init; }
 
-    /// <summary>The topic that it came from.</summary>
+    /// <summary>Gets the original topic.</summary>
     public required string Topic { get; init; }
 
-    /// <summary>The partition that it came from.</summary>
+    /// <summary>Gets the original partition.</summary>
     public required int Partition { get; init; }
 
-    /// <summary>Its offset there.</summary>
+    /// <summary>Gets the original offset.</summary>
     public required long Offset { get; init; }
 
-    /// <summary>When it was stored there.</summary>
+    /// <summary>Gets the time at which the original message was stored.</summary>
     public DateTimeOffset? Time { get; init; }
 
-    /// <summary>The id that its sender gave it; null if it had none.</summary>
+    /// <summary>Gets the ID that the sender assigned, or null.</summary>
     public string? Id { get; init; }
 
-    /// <summary>What a message says of itself as a dead letter; null if it is none.</summary>
+    /// <summary>Reads the dead-letter headers of a message. Returns null if it is not a dead letter.</summary>
     public static DeadLetter? Find(Message message)
     {
         ArgumentNullException.ThrowIfNull(message);
@@ -65,8 +68,8 @@ public sealed record DeadLetter
     }
 
     /// <summary>
-    /// The message as it was, to be sent back to its topic. Its id is that of the dead letter: under its own one it would be taken for
-    /// the message that is there already, and under this one it is stored once, however often it is sent back.
+    /// Returns the original message for republishing. It carries the dead letter's ID: the original ID would be deduplicated
+    /// against the original message, while this one makes repeated republishing store it only once.
     /// </summary>
     public OutgoingMessage ToOriginal()
     {
@@ -99,12 +102,12 @@ public sealed record DeadLetter
     }
 }
 
-/// <summary>The names of the headers that make a message a dead letter. They stand behind those of its sender.</summary>
+/// <summary>Defines the names of the dead-letter headers, which follow the sender's headers.</summary>
 public static class DeadLetterHeaders
 {
     /// <summary>
-    /// Of a message that was sent back: the group that had given it up. Consumers of other groups pass over it, because they had it
-    /// before.
+    /// On a republished message, the group that dead-lettered it. Other groups skip the message, because they have already
+    /// received it.
     /// </summary>
     public const string SentBackTo = "wiber-sent-back-to";
 
@@ -113,27 +116,27 @@ public static class DeadLetterHeaders
     /// </summary>
     public const string SentBackTopic = "wiber-sent-back-topic";
 
-    /// <summary>The id that its sender gave it, if it had one.</summary>
+    /// <summary>The ID that the sender assigned, if any.</summary>
     public const string Id = "wiber-dead-id";
 
-    /// <summary>Why the last attempt failed.</summary>
+    /// <summary>The reason why the last attempt failed.</summary>
     public const string Reason = "wiber-dead-reason";
 
-    /// <summary>The topic that it came from.</summary>
+    /// <summary>The original topic.</summary>
     public const string Topic = "wiber-dead-topic";
 
-    /// <summary>The partition that it came from.</summary>
+    /// <summary>The original partition.</summary>
     public const string Partition = "wiber-dead-partition";
 
-    /// <summary>Its offset there.</summary>
+    /// <summary>The original offset.</summary>
     public const string Offset = "wiber-dead-offset";
 
-    /// <summary>How many attempts there were.</summary>
+    /// <summary>The number of attempts.</summary>
     public const string Attempts = "wiber-dead-attempts";
 
-    /// <summary>The group that gave it up.</summary>
+    /// <summary>The group that dead-lettered the message.</summary>
     public const string Group = "wiber-dead-group";
 
-    /// <summary>When it was stored where it came from.</summary>
+    /// <summary>The time at which the original message was stored.</summary>
     public const string Time = "wiber-dead-time";
 }

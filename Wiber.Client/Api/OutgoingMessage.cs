@@ -6,87 +6,89 @@ using Wiber.Client.Text;
 
 namespace Wiber.Client.Api;
 
-/// <summary>A message to publish.</summary>
+/// <summary>Represents a message to publish.</summary>
 public sealed record OutgoingMessage
 {
     private readonly ReadOnlyMemory<byte>? _keyBytes;
 
     /// <summary>
-    /// The payload. UTF-8 if <see cref="ContentType"/> is null or <c>text/*</c>, one JSON value if it is <c>application/json</c>,
-    /// any bytes otherwise.
+    /// Gets the payload. It must be UTF-8 if <see cref="ContentType"/> is null or <c>text/*</c>, and a single JSON value if it
+    /// is <c>application/json</c>. Other types allow any bytes.
     /// </summary>
     public required ReadOnlyMemory<byte> Payload { get; init; }
 
-    /// <summary>Media type of the payload; null means text.</summary>
+    /// <summary>Gets the media type of the payload. Null means text.</summary>
     public string? ContentType { get; init; }
 
-    /// <summary>An id by which the message is stored once however often it is sent; null lets the node give one.</summary>
+    /// <summary>Gets the deduplication ID: messages with the same ID are stored once. If null, the node assigns one.</summary>
     public string? Id { get; init; }
 
     /// <summary>
-    /// True for a payload that is null, and not just empty: <see cref="Payload"/> is empty then. Programs of Kafka read it as a
-    /// sign that what the key names is deleted.
+    /// Gets a value indicating whether the payload is null rather than empty, in which case <see cref="Payload"/> must be
+    /// empty. Kafka clients read this as a tombstone for the key.
     /// </summary>
     public bool IsPayloadNull { get; init; }
 
-    /// <summary>A key: messages with the same one keep their order. Null for none.</summary>
+    /// <summary>Gets the message key, or null. Messages with the same key keep their order.</summary>
     public string? Key { get; init; }
 
-    /// <summary>A key of any bytes, in place of <see cref="Key"/>. Null for none.</summary>
+    /// <summary>Gets a binary key to use instead of <see cref="Key"/>, or null.</summary>
     public ReadOnlyMemory<byte>? KeyBytes
     {
         get => _keyBytes;
         init => _keyBytes = GivenBytes.Of(value);
     }
 
-    /// <summary>Who sends it, or null.</summary>
+    /// <summary>Gets the sender, or null.</summary>
     public string? Sender { get; init; }
 
-    /// <summary>Whom it is for, or null.</summary>
+    /// <summary>Gets the recipient, or null.</summary>
     public string? Recipient { get; init; }
 
-    /// <summary>Headers, or null for none.</summary>
+    /// <summary>Gets the headers, or null.</summary>
     public IReadOnlyDictionary<string, string>? Headers { get; init; }
 
     /// <summary>
-    /// Headers in place of <see cref="Headers"/>, for what a table of texts cannot hold: names that repeat, and values that are
-    /// null or any bytes, see <see cref="MessageHeader.OfBytes(string, ReadOnlyMemory{byte}?)"/>. Null for none.
+    /// Gets the headers to use instead of <see cref="Headers"/>, or null. The list supports repeated names and null or binary
+    /// values; see <see cref="MessageHeader.OfBytes(string, ReadOnlyMemory{byte}?)"/>.
     /// </summary>
     public IReadOnlyList<MessageHeader>? HeaderList { get; init; }
 
-    /// <summary>The sender's own time, or null.</summary>
+    /// <summary>Gets the sender's timestamp, or null.</summary>
     public DateTimeOffset? Timestamp { get; init; }
 
     /// <summary>
-    /// How the clock that <see cref="Timestamp"/> was read from stands to the cluster's, or null; see
+    /// Gets the offset from cluster time of the clock that produced <see cref="Timestamp"/>, or null. See
     /// <see cref="WiberClient.MeasureClockAsync"/>.
     /// </summary>
     public ClockOffset? Clock { get; init; }
 
     /// <summary>
-    /// How long the message waits before it is delivered, <see cref="PlannedDelivery.DelayMax"/> at most; null or 0 delivers it at once.
-    /// It is acknowledged when it is stored for that.
+    /// Gets the delay before delivery, at most <see cref="PlannedDelivery.DelayMax"/>. Null or 0 delivers immediately. A
+    /// delayed message is acknowledged when it is stored, not when it is delivered.
     /// </summary>
     public TimeSpan? Delay { get; init; }
 
-    /// <summary>When the message is delivered, in place of <see cref="Delay"/>; null, or a time that is past, delivers it at once.</summary>
+    /// <summary>
+    /// Gets the delivery time to use instead of <see cref="Delay"/>. Null or a time in the past delivers immediately.
+    /// </summary>
     public DateTimeOffset? DeliverAt { get; init; }
 
     /// <summary>
-    /// How the first try to publish this message was numbered, if it may be stored already: nodes then tell the next one from a new
-    /// message. <see cref="WiberApiException.Unacknowledged"/> has it. It can be kept, such as in a file, and be sent by another
-    /// process. Null for a message that was not sent before.
+    /// Gets the identity of an earlier publish with an unknown outcome, which lets nodes deduplicate the resend, or null for a
+    /// new message. The messages in <see cref="WiberApiException.Unacknowledged"/> carry it. It can be persisted and resent by
+    /// another process.
     /// </summary>
     public PublishIdentity? FirstTry { get; init; }
 
     /// <summary>
-    /// True for a copy of a stored message: its payload is taken as it is, even where it is not what <see cref="ContentType"/>
-    /// says.
+    /// Gets a value indicating whether this is a copy of a stored message, whose payload is accepted even if it does not match
+    /// <see cref="ContentType"/>.
     /// </summary>
     public bool IsCopy { get; init; }
 
-    /// <summary>A copy of a message that was read, with everything that its sender gave it, its id too.</summary>
-    /// <exception cref="FormatException">The payload is said to be base64 and is not.</exception>
+    /// <summary>Creates a copy of a stored message with all the values that its sender set, including the ID.</summary>
+    /// <exception cref="FormatException">The payload is marked as base64 but is not valid base64.</exception>
     public static OutgoingMessage Copy(Message message)
     {
         ArgumentNullException.ThrowIfNull(message);
@@ -108,31 +110,32 @@ public sealed record OutgoingMessage
         };
     }
 
-    /// <summary>A message of text.</summary>
-    /// <exception cref="ArgumentException">The text has half a surrogate pair, which cannot be stored as it is.</exception>
+    /// <summary>Creates a text message.</summary>
+    /// <exception cref="ArgumentException">The text contains an unpaired surrogate, which cannot be stored.</exception>
     public static OutgoingMessage Text(string text) =>
         new() { Payload = Encoding.UTF8.GetBytes(WholeText.Require(text, "text")) };
 
-    /// <summary>A message of text, as <see cref="Text"/> makes it.</summary>
+    /// <summary>Converts a string to a text message, like <see cref="Text"/>.</summary>
     public static implicit operator OutgoingMessage(string text) => Text(text);
 
-    /// <summary>A message of one JSON value.</summary>
+    /// <summary>Creates a message that contains a single JSON value.</summary>
     public static OutgoingMessage Json(ReadOnlyMemory<byte> utf8Json) =>
         new() { Payload = utf8Json, ContentType = "application/json" };
 
-    /// <summary>A message of any bytes.</summary>
+    /// <summary>Creates a binary message.</summary>
     public static OutgoingMessage Binary(ReadOnlyMemory<byte> bytes, string contentType = "application/octet-stream") =>
         new() { Payload = bytes, ContentType = contentType };
 
-    /// <summary>The message as it goes into an encoded batch; it refers to what this one holds.</summary>
-    /// <exception cref="ArgumentException">It says two things of the same, such as <see cref="Key"/> and
-    /// <see cref="KeyBytes"/>, or is to be delivered later.</exception>
+    /// <summary>Returns the content to add to an encoded batch. It refers to this message's memory.</summary>
+    /// <exception cref="ArgumentException">
+    /// The message has conflicting properties, such as <see cref="Key"/> and <see cref="KeyBytes"/>, or is delayed.
+    /// </exception>
     public MessageContent ToContent()
     {
         RequireOneOfEach();
         if (IsDelayed)
         {
-            throw new ArgumentException("encoded batches have no messages that are delivered later; use PublishAsync");
+            throw new ArgumentException("encoded batches do not support delayed messages; use PublishAsync");
         }
 
         return new MessageContent
@@ -168,10 +171,10 @@ public sealed record OutgoingMessage
 
     /// <summary>What the message says twice, as a sentence for its sender; null if nothing.</summary>
     internal string? FindContradiction() =>
-        Key is not null && KeyBytes is not null ? "a message has one key: Key or KeyBytes"
-        : Headers is not null && HeaderList is not null ? "the headers of a message are in Headers or in HeaderList, not in both"
-        : Delay is not null && DeliverAt is not null ? "a message is delivered once: give Delay or DeliverAt"
-        : IsPayloadNull && !Payload.IsEmpty ? "a message whose payload is null has an empty Payload"
+        Key is not null && KeyBytes is not null ? "set either Key or KeyBytes, not both"
+        : Headers is not null && HeaderList is not null ? "set either Headers or HeaderList, not both"
+        : Delay is not null && DeliverAt is not null ? "set either Delay or DeliverAt, not both"
+        : IsPayloadNull && !Payload.IsEmpty ? "Payload must be empty if IsPayloadNull is true"
         : null;
 
     /// <exception cref="ArgumentException">It says two things of the same.</exception>
@@ -192,80 +195,88 @@ public sealed record OutgoingMessage
                 : null);
 }
 
-/// <summary>When a publish is acknowledged.</summary>
+/// <summary>Specifies when a publish is acknowledged.</summary>
 public enum Acks
 {
-    /// <summary>On the disks of a majority.</summary>
+    /// <summary>After the message is on disk on a majority of nodes.</summary>
     Quorum,
 
-    /// <summary>On the leader's disk: lost if the leader is lost before it replicated.</summary>
+    /// <summary>After the message is on the leader's disk. It is lost if the leader fails before replicating it.</summary>
     Leader,
 
-    /// <summary>Accepted by the leader, on no disk yet.</summary>
+    /// <summary>After the leader accepts the message, before it is on any disk.</summary>
     None,
 }
 
-/// <summary>Where a published message is stored.</summary>
+/// <summary>Represents the result of publishing a message.</summary>
 public sealed record PublishAnswer
 {
-    /// <summary>The topic.</summary>
+    /// <summary>Gets the topic.</summary>
     public required string Topic { get; init; }
 
-    /// <summary>The partition within the topic.</summary>
+    /// <summary>Gets the partition.</summary>
     public required int Partition { get; init; }
 
-    /// <summary>The place within the partition; null if it was acknowledged before it had one, as the acks asked.</summary>
+    /// <summary>Gets the offset, or null if the acknowledgement level did not wait for one to be assigned.</summary>
     public long? Offset { get; init; }
 
-    /// <summary>The message's id: its sender's, or one the node gave it.</summary>
+    /// <summary>Gets the message ID, assigned by the sender or else by the node.</summary>
     public string? Id { get; init; }
 
-    /// <summary>True if a message with this id was there before; the place is that one's, and nothing new is stored.</summary>
+    /// <summary>
+    /// Gets a value indicating whether a message with this ID already existed. If so, nothing was stored, and the position is
+    /// that of the existing message.
+    /// </summary>
     public bool Duplicate { get; init; }
 
-    /// <summary>When the leader accepted it, in UTC.</summary>
+    /// <summary>Gets the time at which the leader accepted the message, in UTC.</summary>
     public DateTimeOffset? Timestamp { get; init; }
 
     /// <summary>
-    /// When it is delivered, in UTC; null if it is there already. Until then the place is where it waits:
-    /// <see cref="WiberClient.DeleteMessageAsync"/> cancels it there.
+    /// Gets the delivery time of a delayed message in UTC, or null if it has been delivered. Until then, the position is where
+    /// the message waits; pass it to <see cref="WiberClient.DeleteMessageAsync"/> to cancel the delivery.
     /// </summary>
     public DateTimeOffset? DeliverAt { get; init; }
 }
 
-/// <summary>Where a published batch is stored.</summary>
+/// <summary>Represents the result of publishing a batch.</summary>
 public sealed record BatchPublishAnswer
 {
-    /// <summary>The topic.</summary>
+    /// <summary>Gets the topic.</summary>
     public required string Topic { get; init; }
 
-    /// <summary>The partition within the topic.</summary>
+    /// <summary>Gets the partition.</summary>
     public required int Partition { get; init; }
 
     /// <summary>
-    /// <c>stored</c>; <c>duplicate</c> if the whole batch was there before; <c>accepted</c> if the acks asked for no more.
+    /// Gets the status: <c>stored</c>, <c>duplicate</c> if the whole batch already existed, or <c>accepted</c> if the
+    /// acknowledgement level did not wait for more.
     /// </summary>
     public required string Status { get; init; }
 
-    /// <summary>The place of the first message; null if it was acknowledged before it had one, as the acks asked.</summary>
+    /// <summary>
+    /// Gets the offset of the first message, or null if the acknowledgement level did not wait for one to be assigned.
+    /// </summary>
     public long? BaseOffset { get; init; }
 
-    /// <summary>Messages of the batch.</summary>
+    /// <summary>Gets the number of messages in the batch.</summary>
     public int Count { get; init; }
 
-    /// <summary>Those of them that were not there before, by their ids; null if it was acknowledged before that was known.</summary>
+    /// <summary>
+    /// Gets the number of messages that were not duplicates by ID, or null if the batch was acknowledged before that was known.
+    /// </summary>
     public int? StoredCount { get; init; }
 
-    /// <summary>When the leader accepted it, in UTC.</summary>
+    /// <summary>Gets the time at which the leader accepted the batch, in UTC.</summary>
     public DateTimeOffset? Timestamp { get; init; }
 }
 
-/// <summary>How a payload stands in JSON, by its content type.</summary>
+/// <summary>Determines how a payload is represented in JSON, based on its content type.</summary>
 public static class PayloadForm
 {
     /// <summary>
-    /// How deep the JSON of a payload may be nested. Nodes give what is deeper as bytes: many readers of JSON end at about this
-    /// depth, and with the answer around it.
+    /// The maximum nesting depth of a JSON payload. Nodes return deeper payloads as bytes, because many JSON parsers have a
+    /// limit near this depth, which includes the enclosing response.
     /// </summary>
     public const int JsonDepthMax = 64;
 
@@ -276,10 +287,16 @@ public static class PayloadForm
     internal static bool Fits(string? contentType, ReadOnlySpan<byte> payload) =>
         IsText(contentType) ? Utf8.IsValid(payload) : !IsJson(contentType) || (Utf8.IsValid(payload) && IsValue(payload));
 
-    /// <summary>True if the payload is a JSON value of its own: <c>application/json</c> or a type that ends with <c>+json</c>.</summary>
+    /// <summary>
+    /// Determines whether the payload is embedded as a JSON value: <c>application/json</c> or a type that ends with
+    /// <c>+json</c>.
+    /// </summary>
     public static bool IsJson(string? contentType) => IsJson(contentType.AsSpan());
 
-    /// <summary>True if the payload is a JSON value of its own: <c>application/json</c> or a type that ends with <c>+json</c>.</summary>
+    /// <summary>
+    /// Determines whether the payload is embedded as a JSON value: <c>application/json</c> or a type that ends with
+    /// <c>+json</c>.
+    /// </summary>
     public static bool IsJson(ReadOnlySpan<char> contentType)
     {
         ReadOnlySpan<char> mediaType = MediaType(contentType);
@@ -287,10 +304,10 @@ public static class PayloadForm
             || mediaType.EndsWith(JsonSuffix, StringComparison.OrdinalIgnoreCase);
     }
 
-    /// <summary>True if the payload is a JSON string; no content type means text.</summary>
+    /// <summary>Determines whether the payload is represented as a JSON string. A missing content type means text.</summary>
     public static bool IsText(string? contentType) => IsText(contentType.AsSpan());
 
-    /// <summary>True if the payload is a JSON string; no content type means text.</summary>
+    /// <summary>Determines whether the payload is represented as a JSON string. A missing content type means text.</summary>
     public static bool IsText(ReadOnlySpan<char> contentType)
     {
         ReadOnlySpan<char> mediaType = MediaType(contentType);

@@ -4,27 +4,31 @@ using Wiber.Client.Messages;
 namespace Wiber.Client.Api;
 
 /// <summary>
-/// Where the answer to a request goes, and until when somebody waits for it. A request says it in its headers
-/// (<see cref="ReplyHeaders"/>), so any program can send requests and answers.
+/// Represents the destination and deadline for the reply to a request. They are stored in the request's headers
+/// (<see cref="ReplyHeaders"/>), so any client can send requests and replies.
 /// </summary>
 public sealed record ReplyAddress
 {
-    /// <summary>The topic that <see cref="WiberClient.RequestAsync"/> names. What is in it is kept for ten minutes.</summary>
+    /// <summary>
+    /// The reply topic that <see cref="WiberClient.RequestAsync"/> uses. Its messages are retained for ten minutes.
+    /// </summary>
     public const string RepliesTopic = "wiber.replies";
 
-    /// <summary>The topic for the answer.</summary>
+    /// <summary>Gets the reply topic.</summary>
     public required string Topic { get; init; }
 
-    /// <summary>The partition for the answer; null lets the node choose.</summary>
+    /// <summary>Gets the reply partition, or null to let the node choose.</summary>
     public int? Partition { get; init; }
 
-    /// <summary>What the answer carries, so that the requester knows it.</summary>
+    /// <summary>Gets the correlation ID that matches the reply to its request.</summary>
     public required string CorrelationId { get; init; }
 
-    /// <summary>When nobody waits any more, by the cluster's clock; null if the request does not say.</summary>
+    /// <summary>
+    /// Gets the cluster time at which the requester stops waiting, or null if the request does not specify one.
+    /// </summary>
     public DateTimeOffset? Deadline { get; init; }
 
-    /// <summary>What a message says of its answer; null if it asks for none.</summary>
+    /// <summary>Reads the reply address of a message. Returns null if the message is not a request.</summary>
     public static ReplyAddress? Find(Message message)
     {
         ArgumentNullException.ThrowIfNull(message);
@@ -57,28 +61,28 @@ public sealed record ReplyAddress
             : null;
 }
 
-/// <summary>The names of the headers of requests and answers.</summary>
+/// <summary>Defines the names of the request-reply headers.</summary>
 public static class ReplyHeaders
 {
-    /// <summary>Of a request: the topic for the answer.</summary>
+    /// <summary>On a request, the reply topic.</summary>
     public const string ReplyTo = "reply-to";
 
-    /// <summary>Of a request: the partition for the answer.</summary>
+    /// <summary>On a request, the reply partition.</summary>
     public const string Partition = "reply-partition";
 
-    /// <summary>Of a request: for how many milliseconds somebody waits for the answer, from the time at which it was stored.</summary>
+    /// <summary>On a request, how many milliseconds the requester waits, counted from when the request was stored.</summary>
     public const string TimeoutMs = "reply-timeout-ms";
 
-    /// <summary>Of a request and its answer: what tells it from others.</summary>
+    /// <summary>On a request and its reply, the ID that matches them.</summary>
     public const string CorrelationId = "correlation-id";
 }
 
-/// <summary>How a request is sent.</summary>
+/// <summary>Specifies the options of a request-reply call.</summary>
 public sealed record RequestOptions
 {
-    /// <summary>The longest time to wait for an answer: an hour.</summary>
+    /// <summary>The maximum reply timeout, one hour.</summary>
     public static readonly TimeSpan TimeoutMax = TimeSpan.FromHours(1);
 
-    /// <summary>How long to wait for the answer. Default 10 s.</summary>
+    /// <summary>Gets how long to wait for the reply. The default is 10 seconds.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(10);
 }

@@ -60,7 +60,7 @@ public sealed class RequestTests(SingleNode node) : IClassFixture<SingleNode>, I
 
         ArgumentException refused = await Assert.ThrowsAsync<ArgumentException>(() => _client.ReplyAsync(plain, OutgoingMessage.Text("y")));
 
-        Assert.Contains("plain[0]@0 asks for no answer", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("plain[0]@0: it is not a request", refused.Message, StringComparison.Ordinal);
     }
 
     private async Task AnswerAsync(string topic, CancellationToken stop)

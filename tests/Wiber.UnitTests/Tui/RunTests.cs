@@ -290,7 +290,7 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
     }
 
     [Theory]
-    [InlineData("50ms", ExitCode.NoLeader, "nobody answered the request to \"unasked\" within 0.05 s")]
+    [InlineData("50ms", ExitCode.NoLeader, "no reply to the request on topic \"unasked\" arrived within 0.05 s")]
     [InlineData("2h", ExitCode.Usage, "--within must be at most 1h")]
     [InlineData("0", ExitCode.Usage, "--within must be greater than 0")]
     [InlineData("soon", ExitCode.Usage, "--within must be a duration")]
