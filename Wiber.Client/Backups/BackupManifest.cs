@@ -38,14 +38,22 @@ public sealed record BackupManifest
     /// <summary>Gets the hash of all entries applied up to that index, as 16 hexadecimal digits.</summary>
     public required string StateHash { get; init; }
 
-    /// <summary>Gets the size of the state store in bytes.</summary>
+    /// <summary>Gets the size in bytes of the state frames, which contain the state store and then the archive.</summary>
     public required long StateBytes { get; init; }
+
+    /// <summary>Gets the number of bytes in <see cref="StateBytes"/> that belong to the archive.</summary>
+    public long ArchiveBytes { get; init; }
+
+    /// <summary>Gets the number of archive files.</summary>
+    public int ArchiveFileCount { get; init; }
 
     /// <summary>Whether its numbers can belong to one log.</summary>
     internal bool IsPlausible =>
         Cluster.Length > 0
         && Node.Length > 0
-        && StateBytes > 0
+        && StateBytes > ArchiveBytes
+        && ArchiveBytes >= 0
+        && ArchiveFileCount >= 0
         && PreviousIndex <= StateIndex
         && StateIndex <= LastIndex
         && PreviousTerm <= LastTerm

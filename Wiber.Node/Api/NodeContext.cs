@@ -7,6 +7,7 @@ using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Jobs;
+using Wiber.Node.Jobs.Archiving;
 using Wiber.Node.Jobs.Delays;
 using Wiber.Node.Metrics;
 using Wiber.Node.Peers;
@@ -45,6 +46,9 @@ internal sealed record NodeContext(
 
     /// <summary>Tracks the free space of the voters' disks.</summary>
     public required DiskWatch Disk { get; init; }
+
+    /// <summary>Reports the state of the archive.</summary>
+    public required Archiver Archiver { get; init; }
 
     /// <summary>Signals that the node receives no new messages.</summary>
     public required StallWatch Stall { get; init; }

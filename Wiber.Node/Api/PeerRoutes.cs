@@ -23,6 +23,7 @@ internal static class PeerRoutes
         var join = new JoinEndpoint(node, changes);
         var time = new PeerTimeEndpoint(node.Self, node.Clocks);
         var producerIds = new ProducerIdsEndpoint(node.ProducerIds);
+        var archive = new PeerArchiveEndpoint(node);
         branch.UseMiddleware<ProblemMiddleware>(node);
         branch.Use(RejectWebPages);
 
@@ -55,6 +56,7 @@ internal static class PeerRoutes
                 node.Disk.Report(), PeerJsonContext.Default.PeerDisk, cancellationToken: context.RequestAborted),
             ("POST", PeerProtocol.JoinPath) => join.HandleAsync(context),
             ("POST", PeerProtocol.ProducerIdsPath) => producerIds.HandleAsync(context),
+            ("POST", PeerProtocol.ArchivePath) => archive.HandleAsync(context),
             _ => RefuseClientAsync(context),
         });
     }

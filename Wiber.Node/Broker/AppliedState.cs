@@ -20,7 +20,8 @@ internal sealed class AppliedState
     private LogHash _frozen;
     private LogTrim _trim;
     private BrokerChanges? _writing;
-    private int _clusterVersion;
+    private volatile int _clusterVersion;
+    private ulong _reclaimRequestedAt;
     private ProducerHorizon _horizon;
 
     /// <summary>Goes on from a stored state.</summary>
@@ -99,6 +100,16 @@ internal sealed class AppliedState
                 return _clusterVersion;
             }
         }
+    }
+
+    /// <summary>Whether the cluster has at least <see cref="Broker.ClusterVersion.Archive"/>. For any thread.</summary>
+    public bool HasArchive => _clusterVersion >= Broker.ClusterVersion.Archive;
+
+    /// <summary>The last <see cref="Archiving.Reclaim"/>. It is not stored. For any thread.</summary>
+    public LogIndex ReclaimRequestedAt
+    {
+        get => new(Volatile.Read(ref _reclaimRequestedAt));
+        set => Volatile.Write(ref _reclaimRequestedAt, value.Value);
     }
 
     /// <summary>What may not be known of producers that number their messages.</summary>

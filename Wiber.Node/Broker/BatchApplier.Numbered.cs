@@ -21,7 +21,7 @@ internal sealed partial class BatchApplier
         switch (Judge(partition, producer, sent, numbers, out NumberedBatch original))
         {
             case SequenceVerdict.Duplicate:
-                partition.Append(step.Entry, 0, SkippedPositions.All, state.LogBytes, state.Changes);
+                partition.Append(step.Entry, 0, SkippedPositions.All, state);
                 return ApplyOutcome.Duplicate(step.Entry, partition, batch.Count, original.BaseOffset);
 
             case SequenceVerdict.ForgottenDuplicate:

@@ -130,7 +130,7 @@ internal sealed partial class BatchApplier(AppliedState state)
         int storedCount = batch.Count;
         MessageOutcome[]? messages = summary.HasIds ? FindDuplicates(partition, batch, baseOffset, out storedCount) : null;
         SkippedPositions? skipped = messages is null ? null : SkippedPositions.Of(messages);
-        partition.Append(step.Entry, storedCount, skipped, state.LogBytes, state.Changes);
+        partition.Append(step.Entry, storedCount, skipped, state);
         if (storedCount > 0)
         {
             var stored = new StoredMessages(baseOffset, storedCount, step.Entry.Header.TimestampUs);
@@ -248,13 +248,13 @@ internal sealed partial class BatchApplier(AppliedState state)
             }
         }
 
-        partition.Append(step.Entry, 0, SkippedPositions.All, state.LogBytes, state.Changes);
+        partition.Append(step.Entry, 0, SkippedPositions.All, state);
         return ApplyOutcome.Duplicate(step.Entry, partition, original.Index, messages);
     }
 
     private ApplyOutcome Refuse(ApplyStep step, ApplyStatus status, int count)
     {
-        step.Partition.Append(step.Entry, 0, SkippedPositions.All, state.LogBytes, state.Changes);
+        step.Partition.Append(step.Entry, 0, SkippedPositions.All, state);
         return ApplyOutcome.Refused(step.Entry, status, step.Partition, count);
     }
 

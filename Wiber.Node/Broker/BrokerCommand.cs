@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
+using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.Classic;
 using Wiber.Node.Broker.Retention;
@@ -55,6 +56,7 @@ internal abstract record BrokerCommand
                 BrokerCommandType.DeleteGroup => DeleteGroup.Read(body[PrefixBytes..]),
                 BrokerCommandType.RaiseVersion => RaiseVersion.Read(body[PrefixBytes..]),
                 BrokerCommandType.ReserveProducerIds => ReserveProducerIds.Read(body[PrefixBytes..]),
+                BrokerCommandType.Reclaim => Reclaim.Read(body[PrefixBytes..]),
                 BrokerCommandType.CompleteRebalance => CompleteRebalance.Read(body[PrefixBytes..]),
                 BrokerCommandType.RemoveClassicMembers => RemoveClassicMembers.Read(body[PrefixBytes..]),
                 BrokerCommandType.ReplaceClassicMember => ReplaceClassicMember.Read(body[PrefixBytes..]),
@@ -87,6 +89,7 @@ internal enum BrokerCommandType : byte
     DeleteGroup = 12,
     RaiseVersion = 13,
     ReserveProducerIds = 14,
+    Reclaim = 15,
     CompleteRebalance = 20,
     RemoveClassicMembers = 21,
     ReplaceClassicMember = 22,
@@ -122,8 +125,15 @@ internal sealed class CommandApplier(AppliedState state)
                 entry, state.Groups.Apply(group, entry.Index, state.Changes.Groups, entry.Header.TimestampUs)),
             RaiseVersion raise => Apply(entry, raise),
             ReserveProducerIds => ApplyOutcome.OfCommand(entry, ApplyStatus.ProducerIdsReserved, ""),
+            Reclaim => ApplyReclaim(entry),
             _ => throw new InvariantException($"internal error: no handler applies the command {command.GetType().Name}"),
         };
+    }
+
+    private ApplyOutcome ApplyReclaim(LogEntry entry)
+    {
+        state.ReclaimRequestedAt = entry.Index;
+        return ApplyOutcome.Advanced(entry);
     }
 
     private ApplyOutcome Apply(LogEntry entry, RaiseVersion raise)

@@ -48,6 +48,12 @@ internal static class BrokerLimits
     public const long LogBytesPerIndexItem = 256 * 1024;
 
     /// <summary>
+    /// With an archive, <see cref="LogBytesPerIndexItem"/> applies only after this time. Reads skip other partitions by themselves,
+    /// so such items serve only retention; replicated.
+    /// </summary>
+    public const long SparseIndexItemUs = 60_000_000;
+
+    /// <summary>
     /// Offsets that share a field filter; replicated. A match costs the reading of its block: with 1,024 a page of 100 scattered
     /// messages of 256 bytes read 43 MB of log.
     /// </summary>

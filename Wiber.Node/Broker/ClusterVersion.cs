@@ -15,8 +15,11 @@ internal static class ClusterVersion
     /// <summary>Allows message batches of version 2 and the commands for Kafka clients.</summary>
     public const int Kafka = 2;
 
+    /// <summary>Entries leave the log through the archive, and no longer by <see cref="Retention.TrimLog"/>.</summary>
+    public const int Archive = 3;
+
     /// <summary>The newest that this build knows.</summary>
-    public const int Newest = Kafka;
+    public const int Newest = Archive;
 }
 
 /// <summary>

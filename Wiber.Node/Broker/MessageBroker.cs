@@ -42,7 +42,7 @@ internal sealed partial class MessageBroker
     {
         _store = store;
         _log = log;
-        _reader = new MessageLogReader(log, store, () => AppliedIndex);
+        _reader = new MessageLogReader(log, store, () => AppliedIndex, FindUnavailable);
         Restore(store.Load());
     }
 

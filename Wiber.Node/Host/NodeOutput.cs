@@ -7,6 +7,7 @@ using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 using Wiber.Node.Storage;
+using Wiber.Node.Storage.Archive;
 
 namespace Wiber.Node.Host;
 
@@ -146,14 +147,16 @@ internal sealed class SnapshotInstaller(LogStore log, MessageBroker broker, ILog
     }
 }
 
-/// <summary>Lets the broker read messages back from the log.</summary>
-internal sealed class StoreLogReader(LogStore store) : ILogReader
+/// <summary>Lets the broker read messages from the log and the archive.</summary>
+internal sealed class StoreLogReader(LogStore store, ArchiveStore archive) : ILogReader
 {
     public LogIndex PreviousIndex => store.PreviousIndex;
 
-    public IReadOnlyList<LogEntry> Read(LogIndex from, LogIndex to, int bytesMax, Func<int, byte[]>? allocate = null)
+    public ArchiveView Archive => archive.View;
+
+    public SelectedEntries? Read(LogIndex from, LogIndex to, TagRange tags, int bytesMax, Func<int, byte[]>? allocate = null)
     {
         store.NoteReader();
-        return store.Read(from, to, bytesMax, allocate);
+        return store.Read(from, to, tags, bytesMax, allocate);
     }
 }

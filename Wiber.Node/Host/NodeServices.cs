@@ -4,6 +4,7 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Retention;
@@ -11,12 +12,14 @@ using Wiber.Node.Broker.Snapshots;
 using Wiber.Node.Clock;
 using Wiber.Node.Host.Figures;
 using Wiber.Node.Jobs;
+using Wiber.Node.Jobs.Archiving;
 using Wiber.Node.Jobs.Delays;
 using Wiber.Node.Metrics;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 using Wiber.Node.Storage;
+using Wiber.Node.Storage.Archive;
 
 namespace Wiber.Node.Host;
 
@@ -37,13 +40,15 @@ internal sealed class NodeServices : IAsyncDisposable
     };
 
     private readonly LogStore _log;
+    private readonly ArchiveStore _archive;
+    private readonly ArchiveJob _archiving;
     private readonly SqliteBrokerStore _brokerStore;
     private readonly BrokerCheckpointer _checkpointer;
     private readonly StorageThread _storage;
     private readonly RoleLog _roles;
     private readonly Founder _founder;
     private readonly SnapshotSource _snapshots;
-    private readonly LogCompactor _compactor;
+    private readonly RetentionJob _retention;
     private readonly GroupSessionWatch _groupSessionWatch;
     private readonly VersionRaiser _versionRaiser;
     private readonly DelayedDelivery _delays;
@@ -56,6 +61,7 @@ internal sealed class NodeServices : IAsyncDisposable
         PhysicalDisk disk,
         DiskSpace space,
         LogStore log,
+        ArchiveStore archive,
         NodeSecurity security,
         IClockSource clockSource,
         ILoggerFactory loggers,
@@ -69,6 +75,7 @@ internal sealed class NodeServices : IAsyncDisposable
         var member = new Member(self, MemberRole.Voter, node.Host, node.Port, node.PeerPort);
         _logger = loggers.CreateLogger(node.Id);
         _log = log;
+        _archive = archive;
         _roles = new RoleLog(addresses, self, _logger);
         var room = new DiskRoom(_roles, () => Loop!.TryBring(new ReplicaEvent.TransferRequested()));
         var identity = new BrokerStoreIdentity(cluster.Name, node.Id);
@@ -78,9 +85,15 @@ internal sealed class NodeServices : IAsyncDisposable
             log.LastIndex,
             _logger);
         _brokerStore.Space = space;
-        var reader = new StoreLogReader(log);
+        var reader = new StoreLogReader(log, archive);
         LogIndex restoredTo = RestoredMark.Read(disk);
         var broker = new MessageBroker(_brokerStore, reader) { RestoredTo = restoredTo };
+        var checkpoint = new StateCheckpoint(disk);
+        if (checkpoint.TryRestore(broker, log))
+        {
+            _logger.LogWarning("restored the state store from the checkpoint at entry {Index}", broker.AppliedIndex);
+        }
+
         _checkpointer = new BrokerCheckpointer(broker, _brokerStore, onDiskFull: room.Note);
         _snapshots = new SnapshotSource(reader, _brokerStore, () => unchecked((ulong)Random.Shared.NextInt64()));
         var installer = new SnapshotInstaller(log, broker, _logger, stopping);
@@ -97,7 +110,7 @@ internal sealed class NodeServices : IAsyncDisposable
         Clocks = CreateClocks(cluster, self, synchronized, clock, addresses, onFatal);
         PersistentState state = Recovery.TakeState(log, broker, restoredTo);
         var replica = new Node.Replica.Replica(
-            CreateCore(cluster, self, state, clock),
+            CreateCore(cluster, self, state, clock, through => _archiving!.TryCover(through)),
             output,
             clock,
             CreateReplicaOptions(cluster.Raft),
@@ -111,13 +124,18 @@ internal sealed class NodeServices : IAsyncDisposable
         Loop = new ReplicaLoop(replica, TimeSpan.FromMilliseconds(TickMs), EndRound, GoOn, onFatal);
         _storage = new StorageThread(log, WriteOptions, Loop.ReportDurable, onFatal, room.Note, Loop.ReportPrefixRemoved);
         output.Attach(Loop, _storage);
+        _archiving = new ArchiveJob(
+            new ArchiverParts(broker, _brokerStore, log, archive, checkpoint, _logger) { Space = space },
+            Loop,
+            new ArchivePeers(self, Loop, addresses, PeerClient, _logger),
+            onFatal);
         var groupSessions = new GroupSessions(
             broker.Groups, () => Environment.TickCount64, (long)GroupSessionWatch.PauseMax.TotalMilliseconds);
         var budget = new DiskBudget();
         var diskWatch = new DiskWatch(
             new DiskWatchParts(self, space, () => room.IsFull, broker, Loop, Peers, PeerClient, addresses), budget, _logger);
         _delays = new DelayedDelivery(broker, Loop, synchronized, budget, _logger, onFatal);
-        var backups = new BackupSource(log, _storage, _brokerStore, broker, identity);
+        var backups = new BackupSource(log, archive, _storage, _brokerStore, broker, identity);
         var leadership = new Leadership(Loop, addresses, cluster.Raft.ElectionTimeoutMsMax);
         var admission = new AdmissionControl(
             security.Tokens is not null, settings, broker, new ClusterLimits(cluster.Limits, broker), budget, _logger);
@@ -145,6 +163,7 @@ internal sealed class NodeServices : IAsyncDisposable
             RestoredTo = state.RestoredTo,
             IsDiskFull = () => room.IsFull,
             Disk = diskWatch,
+            Archiver = _archiving.Archiver,
             Stall = new StallWatch(() => Loop.Status, () => Applier.AppliedIndex, cluster.Raft.ElectionTimeoutMsMax),
             Delays = _delays,
             Admission = admission,
@@ -161,8 +180,8 @@ internal sealed class NodeServices : IAsyncDisposable
             .. ClockMetrics.Of(Clocks),
         ]);
         var ages = new EntryAgeWatch(disk, broker, log, clock, synchronized);
-        _compactor = new LogCompactor(
-            new LogCompactorParts(broker, _brokerStore, log, _storage, Loop, _snapshots, backups.Hold, ages),
+        _retention = new RetentionJob(
+            new RetentionJobParts(broker, _brokerStore, log, _storage, Loop, _snapshots, backups.Hold, ages, _archiving.Archiver, space),
             () => new RetentionLimits(settings.Log.RetentionBytes, settings.Log.RetentionMs),
             _logger,
             onFatal);
@@ -199,13 +218,16 @@ internal sealed class NodeServices : IAsyncDisposable
         var space = new DiskSpace(
             node.DataDirectory, () => FindNeighbors(node, settings.Nodes), () => settings.Log.ReserveBytes, Volume.Measure);
         LogStore log = LogStore.Open(disk, Recovery.LogOptionsOf(cluster, node, RandomNumber.Next()) with { Space = space });
+        ArchiveStore? archive = null;
         try
         {
+            archive = ArchiveStore.Open(disk);
             return new NodeServices(
-                cluster, node, settings, disk, space, log, security, clockSource, loggers, onFatal, stopping);
+                cluster, node, settings, disk, space, log, archive, security, clockSource, loggers, onFatal, stopping);
         }
         catch
         {
+            archive?.Dispose();
             log.Dispose();
             throw;
         }
@@ -221,7 +243,8 @@ internal sealed class NodeServices : IAsyncDisposable
         Clocks.Start();
         Context.Disk.Start();
         _founder.Start();
-        _compactor.Start();
+        _retention.Start();
+        _archiving.Start();
         _groupSessionWatch.Start();
         _versionRaiser.Start();
         _delays.Start();
@@ -237,10 +260,11 @@ internal sealed class NodeServices : IAsyncDisposable
         await _delays.DisposeAsync();
         await _versionRaiser.DisposeAsync();
         await _groupSessionWatch.DisposeAsync();
-        await _compactor.DisposeAsync();
+        await _retention.DisposeAsync();
         await _founder.DisposeAsync();
         await Context.Disk.DisposeAsync();
         await Loop.DisposeAsync();
+        await _archiving.DisposeAsync();
         await Clocks.DisposeAsync();
         PeerClient.Dispose();
         await Peers.DisposeAsync();
@@ -249,6 +273,7 @@ internal sealed class NodeServices : IAsyncDisposable
         _checkpointer.Dispose();
         _snapshots.Dispose();
         _brokerStore.Dispose();
+        _archive.Dispose();
         _log.Dispose();
     }
 
@@ -299,7 +324,8 @@ internal sealed class NodeServices : IAsyncDisposable
         .Where(other => other.Id != self.Id && (other.Host == self.Host || Directory.Exists(other.DataDirectory)))
         .Select(other => other.DataDirectory);
 
-    private static RaftCore CreateCore(ClusterConfig cluster, NodeId self, PersistentState state, HybridClock clock)
+    private static RaftCore CreateCore(
+        ClusterConfig cluster, NodeId self, PersistentState state, HybridClock clock, Func<LogIndex, bool> hasMessagesThrough)
     {
         var options = new Node.Raft.RaftOptions
         {
@@ -310,6 +336,7 @@ internal sealed class NodeServices : IAsyncDisposable
             HeartbeatTicks = Ticks(cluster.Raft.HeartbeatMs),
             Random = new Random(),
             Now = clock.NextTime,
+            HasMessagesThrough = hasMessagesThrough,
         };
         return new RaftCore(options, state);
     }

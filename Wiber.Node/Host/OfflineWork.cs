@@ -1,9 +1,11 @@
 using Wiber.Client.Backups;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
+using Wiber.Node.Broker;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Jobs;
 using Wiber.Node.Storage;
+using Wiber.Node.Storage.Archive;
 
 namespace Wiber.Node.Host;
 
@@ -29,11 +31,15 @@ internal sealed class OfflineWork(ClusterConfig cluster, NodeConfig node, ILogge
         }
 
         BackupFile target = BackupFile.ForNew(path, cluster.Name, DateTimeOffset.UtcNow);
-        using LogStore log = LogStore.Open(new PhysicalDisk(node.DataDirectory), Recovery.LogOptionsOf(cluster, node, 0));
+        var disk = new PhysicalDisk(node.DataDirectory);
+        using LogStore log = LogStore.Open(disk, Recovery.LogOptionsOf(cluster, node, 0));
+        using ArchiveStore archive = ArchiveStore.Open(disk);
         var identity = new BrokerStoreIdentity(cluster.Name, node.Id);
         using SqliteBrokerStore store = SqliteBrokerStore.Open(
             Path.Combine(node.DataDirectory, StorageLayout.Broker), identity, log.LastIndex, loggers.CreateLogger(node.Id));
-        using BackupContent content = BackupContent.Take(log, store, identity, () => log.LastIndex);
+        BrokerState state = store.Load();
+        using BackupContent content = BackupContent.Take(
+            log, archive, store, identity, () => log.LastIndex, state.ClusterVersion >= ClusterVersion.Archive ? state.Trim : null);
         return await target.WriteAsync(
             (file, token) => new BackupWriter((bytes, each) => file.WriteAsync(bytes, each).AsTask()).WriteAsync(content, token),
             cancellationToken);

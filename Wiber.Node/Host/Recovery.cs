@@ -1,5 +1,6 @@
 using Wiber.Client.Configuration;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Clock;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
@@ -21,6 +22,7 @@ internal static class Recovery
         NewDisk = newDisk,
         Group = PeerProtocol.Group,
         SegmentBytes = cluster.Log.SegmentBytes,
+        StartsSegment = Reclaim.IsIn,
     };
 
     /// <summary>

@@ -2,15 +2,17 @@ using System.Globalization;
 using Wiber.Client.Backups;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Lookups;
+using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Snapshots;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
+using Wiber.Node.Storage.Archive;
 
 namespace Wiber.Node.Jobs;
 
 /// <summary>Takes backups of a node that runs, which goes on meanwhile.</summary>
 internal sealed class BackupSource(
-    LogStore log, StorageThread storage, IBrokerStore store, MessageBroker broker, BrokerStoreIdentity identity)
+    LogStore log, ArchiveStore archive, StorageThread storage, IBrokerStore store, MessageBroker broker, BrokerStoreIdentity identity)
 {
     /// <summary>Held while a backup is taken.</summary>
     public BackupHold Hold { get; } = new();
@@ -22,18 +24,21 @@ internal sealed class BackupSource(
     {
         // What retention removes at this moment was asked for before the hold.
         storage.WaitForRemovals();
-        return BackupContent.Take(log, store, identity, () => broker.AppliedIndex);
+        return BackupContent.Take(log, archive, store, identity, () => broker.AppliedIndex, broker.HasArchive ? broker.Trim : null);
     }
 }
 
 /// <summary>
-/// What a backup is made of, as of one entry of the log: a copy of the broker's lookups and the log behind what retention has
-/// removed, up to that entry. What the lookups do not have yet is applied again from the log, as after any restart.
+/// The content of a backup as of one log entry: a copy of the state store, the pinned archive, and the log up to that entry. Entries
+/// that the state store lacks are applied again from the log, as after any restart.
 /// </summary>
 internal sealed class BackupContent : IDisposable
 {
-    private BackupContent(BackupManifest manifest, LogStore log, IBrokerSnapshot state)
+    private readonly ArchivePin _archive;
+
+    private BackupContent(BackupManifest manifest, LogStore log, ArchivePin archive, IBrokerSnapshot state)
     {
+        _archive = archive;
         Manifest = manifest;
         Log = log;
         State = state;
@@ -45,6 +50,8 @@ internal sealed class BackupContent : IDisposable
 
     public IBrokerSnapshot State { get; }
 
+    public ArchiveView Archive => _archive.View;
+
     public LogIndex First => new LogIndex(Manifest.PreviousIndex).Next;
 
     public LogIndex Last => new(Manifest.LastIndex);
@@ -53,18 +60,24 @@ internal sealed class BackupContent : IDisposable
     /// Copies the lookups, which takes its time; nothing may remove the log's front from before this until it was read.
     /// </summary>
     /// <param name="log">The log.</param>
+    /// <param name="archive">The archive.</param>
     /// <param name="store">The lookups.</param>
     /// <param name="identity">Whose they are.</param>
     /// <param name="findLast">The last entry to be in it, asked for behind the copy: the lookups are never ahead of it.</param>
+    /// <param name="trim">In a cluster with an archive, the last trim, after which the archive must cover the log; else null.</param>
     /// <exception cref="BackupException">The lookups do not reach up to the log's beginning.</exception>
     /// <exception cref="BrokerStoreFullException">There is no room for a copy now.</exception>
     /// <exception cref="BrokerStoreException">The lookups cannot be copied.</exception>
-    public static BackupContent Take(LogStore log, IBrokerStore store, BrokerStoreIdentity identity, Func<LogIndex> findLast)
+    public static BackupContent Take(
+        LogStore log, ArchiveStore archive, IBrokerStore store, BrokerStoreIdentity identity, Func<LogIndex> findLast, LogTrim? trim)
     {
+        // In this order, the archive reaches the log, and omits only messages that are dead at the last entry.
         LogLink previous = log.Previous;
-        IBrokerSnapshot state = store.CreateSnapshot();
+        ArchivePin pin = archive.Pin();
+        IBrokerSnapshot? state = null;
         try
         {
+            state = store.CreateSnapshot();
             LogIndex last = findLast();
             LogIndex stateIndex = state.Applied.Index;
             if (stateIndex < previous.Index)
@@ -74,16 +87,37 @@ internal sealed class BackupContent : IDisposable
                     + $"but its log starts after entry {previous.Index}; back up another node, or retry when this one has caught up");
             }
 
-            return new BackupContent(Describe(log, previous, last, state, identity), log, state);
+            LogIndex through = pin.View.Through;
+            bool lacksRange = trim?.LastRemoved < previous.Index && through < previous.Index;
+            if (lacksRange || through > last || pin.View.Files.Any(file => file.Corruption is not null))
+            {
+                throw new BackupException(
+                    $"node {identity.Node} cannot create a backup now: its archive is incomplete or corrupt; "
+                    + "back up another node, or retry when this one has fetched the missing messages");
+            }
+
+            return new BackupContent(WithArchive(Describe(log, previous, last, state, identity), pin.View), log, pin, state);
         }
         catch
         {
-            state.Dispose();
+            state?.Dispose();
+            pin.Dispose();
             throw;
         }
     }
 
-    public void Dispose() => State.Dispose();
+    public void Dispose()
+    {
+        State.Dispose();
+        _archive.Dispose();
+    }
+
+    /// <summary>The archive travels in the state frames, so that released clients can still take and verify a backup.</summary>
+    private static BackupManifest WithArchive(BackupManifest manifest, ArchiveView archive)
+    {
+        long bytes = archive.Through == LogIndex.Zero ? 0 : ArchiveManifest.MeasureBytes(archive.Files.Length) + archive.Bytes;
+        return manifest with { StateBytes = manifest.StateBytes + bytes, ArchiveBytes = bytes, ArchiveFileCount = archive.Files.Length };
+    }
 
     private static BackupManifest Describe(
         LogStore log, LogLink previous, LogIndex last, IBrokerSnapshot state, BrokerStoreIdentity identity) => new()

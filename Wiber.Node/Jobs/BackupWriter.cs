@@ -3,10 +3,11 @@ using System.Text.Json;
 using Wiber.Client;
 using Wiber.Client.Backups;
 using Wiber.Node.Raft;
+using Wiber.Node.Storage.Archive;
 
 namespace Wiber.Node.Jobs;
 
-/// <summary>Writes a backup, a frame at a time: manifest, lookups, log, end. Holds one frame in memory.</summary>
+/// <summary>Writes a backup, a frame at a time: manifest, state store, archive, log, end. Holds one frame in memory.</summary>
 /// <param name="write">Writes bytes behind those before.</param>
 internal sealed class BackupWriter(Func<ReadOnlyMemory<byte>, CancellationToken, Task> write)
 {
@@ -16,6 +17,7 @@ internal sealed class BackupWriter(Func<ReadOnlyMemory<byte>, CancellationToken,
     private byte[] _buffer = [];
     private uint _chain;
     private ulong _frameCount;
+    private ulong _stateBytes;
 
     /// <exception cref="BackupException">Entries were removed meanwhile.</exception>
     /// <exception cref="Node.Storage.StorageException">The log is damaged.</exception>
@@ -24,21 +26,57 @@ internal sealed class BackupWriter(Func<ReadOnlyMemory<byte>, CancellationToken,
     {
         byte[] manifest = JsonSerializer.SerializeToUtf8Bytes(content.Manifest, BackupJsonContext.Default.BackupManifest);
         await WriteFrameAsync(BackupFrameKind.Manifest, 0, manifest, cancellationToken);
-        await WriteStateAsync(content, cancellationToken);
+        await WriteStateAsync(content.State.Length, content.State.Read, cancellationToken);
+        if (content.Manifest.ArchiveBytes > 0)
+        {
+            await WriteArchiveAsync(content.Archive, cancellationToken);
+        }
+
         await WriteLogAsync(content, cancellationToken);
         await WriteFrameAsync(BackupFrameKind.End, _frameCount, ReadOnlyMemory<byte>.Empty, cancellationToken);
     }
 
-    private async Task WriteStateAsync(BackupContent content, CancellationToken cancellationToken)
+    private async Task WriteArchiveAsync(ArchiveView archive, CancellationToken cancellationToken)
+    {
+        await WriteStateAsync(archive.ToManifest().Encode(), cancellationToken);
+        try
+        {
+            foreach (ArchiveFile file in archive.Files)
+            {
+                for (int slot = 0; slot < file.Blocks.Length; slot++)
+                {
+                    file.Verify(slot);
+                }
+
+                await WriteStateAsync(file.Listed.Bytes, (position, buffer) => file.Read(buffer, position), cancellationToken);
+            }
+        }
+        catch (ArchiveCorruptException exception)
+        {
+            throw new BackupException($"{exception.Message}; back up another node, or retry when this one has repaired it", exception);
+        }
+        catch (ObjectDisposedException exception)
+        {
+            throw new BackupException("the node deleted an archive file because its disk is full; start the backup again", exception);
+        }
+    }
+
+    private async Task WriteStateAsync(long length, Func<long, Span<byte>, int> read, CancellationToken cancellationToken)
     {
         byte[] piece = Allocate(PieceBytes);
-        for (long offset = 0; offset < content.State.Length;)
+        for (long offset = 0; offset < length;)
         {
-            int read = content.State.Read(offset, piece.AsSpan(0, PieceBytes));
-            Invariant.Require(read > 0);
-            await WriteFrameAsync(BackupFrameKind.State, (ulong)offset, piece.AsMemory(0, read), cancellationToken);
-            offset += read;
+            int count = read(offset, piece.AsSpan(0, (int)Math.Min(PieceBytes, length - offset)));
+            Invariant.Require(count > 0);
+            await WriteStateAsync(piece.AsMemory(0, count), cancellationToken);
+            offset += count;
         }
+    }
+
+    private async Task WriteStateAsync(ReadOnlyMemory<byte> bytes, CancellationToken cancellationToken)
+    {
+        await WriteFrameAsync(BackupFrameKind.State, _stateBytes, bytes, cancellationToken);
+        _stateBytes += (ulong)bytes.Length;
     }
 
     private async Task WriteLogAsync(BackupContent content, CancellationToken cancellationToken)

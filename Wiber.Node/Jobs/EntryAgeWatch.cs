@@ -76,7 +76,9 @@ internal sealed class EntryAgeWatch
         _savedUs = _clock.Source.MonotonicUs;
         try
         {
-            _ages.Forget(TimeOf(_log.PreviousIndex.Next) ?? long.MinValue);
+            // Archived messages are older than the log, and retention may still need their ages.
+            bool hasArchived = _broker.FindDead() < _log.PreviousIndex;
+            _ages.Forget(hasArchived ? long.MinValue : TimeOf(_log.PreviousIndex.Next) ?? long.MinValue);
             EntryAgesFile.Save(_disk, _ages.Seen, _savedUs);
         }
         catch (StorageException)

@@ -1,6 +1,5 @@
 using System.Globalization;
 using Wiber.Client.Backups;
-using Wiber.Client.Files;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Snapshots;
@@ -25,7 +24,7 @@ internal sealed class Restoration(BackupFile backup, LogStoreOptions options, st
     // In the order in which they get their place.
     private static readonly string[] Names =
     [
-        StorageLayout.LogFolder, StorageLayout.SnapshotFolder, StorageLayout.Broker,
+        StorageLayout.LogFolder, StorageLayout.ArchiveFolder, StorageLayout.SnapshotFolder, StorageLayout.Broker,
         StorageLayout.Vote, StorageLayout.Members, StorageLayout.Restored, StorageLayout.Identity,
     ];
 
@@ -80,13 +79,13 @@ internal sealed class Restoration(BackupFile backup, LogStoreOptions options, st
         var disk = new PhysicalDisk(_work);
         using LogStore log = LogStore.Open(disk, options);
         var entries = new RestoredLog(log, manifest, backup.Path);
-        await using (var state = new FileStream(Path.Combine(_work, StorageLayout.Broker), FileMode.CreateNew))
+        using (var state = new RestoredState(disk, manifest, backup.Path))
         {
             while (await reader.ReadAsync(cancellationToken) is { } frame)
             {
                 if (frame.Kind == BackupFrameKind.State)
                 {
-                    await state.WriteAsync(frame.Body, cancellationToken);
+                    state.Append(frame.Body);
                 }
                 else
                 {
@@ -94,8 +93,7 @@ internal sealed class Restoration(BackupFile backup, LogStoreOptions options, st
                 }
             }
 
-            await state.FlushAsync(cancellationToken);
-            DurableFile.Sync(state.SafeFileHandle);
+            state.Complete();
         }
 
         entries.Complete();

@@ -18,8 +18,12 @@ internal sealed class VersionRaiser(
     private Task _run = Task.CompletedTask;
 
     /// <summary>What a cluster may have whose members all know a <see cref="MessageVersion"/>.</summary>
-    public static int AllowedBy(ushort messageVersion) =>
-        messageVersion >= MessageVersion.Kafka ? ClusterVersion.Kafka : ClusterVersion.First;
+    public static int AllowedBy(ushort messageVersion) => messageVersion switch
+    {
+        >= MessageVersion.Archive => ClusterVersion.Archive,
+        >= MessageVersion.Kafka => ClusterVersion.Kafka,
+        _ => ClusterVersion.First,
+    };
 
     public void Start() => _run = Task.Run(RunAsync);
 

@@ -1,3 +1,5 @@
+using System.Globalization;
+using System.Net;
 using System.Security.Authentication;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
@@ -18,6 +20,9 @@ internal sealed class PeerClient : IDisposable
 
     /// <summary>Covers a TLS handshake, which is slow in a process that has just started.</summary>
     private static readonly TimeSpan IdentityTimeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>A page of the archive has about 2 MiB.</summary>
+    private static readonly TimeSpan ArchiveTimeout = TimeSpan.FromSeconds(60);
 
     private static readonly TimeSpan TimeTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(5);
@@ -133,6 +138,33 @@ internal sealed class PeerClient : IDisposable
             return response.StatusCode == System.Net.HttpStatusCode.NotFound
                 ? null
                 : await ReadAsync(response, PeerJsonContext.Default.PeerDisk, cancellationToken);
+        }
+        catch (Exception exception) when (IsFailure(exception, cancellationToken))
+        {
+            throw Failed(peer, exception);
+        }
+    }
+
+    /// <summary>Requests a page of archived messages; returns null if the node's build has no archive.</summary>
+    /// <exception cref="PeerAnswerException">The node is unreachable, or cannot serve the request.</exception>
+    public async Task<byte[]?> FetchArchiveAsync(Uri peer, NodeId id, byte[] body, int bytesMax, CancellationToken cancellationToken)
+    {
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        timeout.CancelAfter(ArchiveTimeout);
+        using var request = new HttpRequestMessage(HttpMethod.Post, new Uri(peer, PeerProtocol.ArchivePath));
+        request.Content = new ByteArrayContent(body);
+        request.Headers.Add(PeerProtocol.ToDiskHeader, id.Disk.ToString(CultureInfo.InvariantCulture));
+        _secret?.WriteTo(request);
+        try
+        {
+            using HttpResponseMessage response = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, timeout.Token);
+            if (response.StatusCode == HttpStatusCode.NotFound)
+            {
+                return null;
+            }
+
+            await response.EnsureSuccessStatusCode().Content.LoadIntoBufferAsync(bytesMax, timeout.Token);
+            return await response.Content.ReadAsByteArrayAsync(timeout.Token);
         }
         catch (Exception exception) when (IsFailure(exception, cancellationToken))
         {

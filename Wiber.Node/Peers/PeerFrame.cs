@@ -20,8 +20,11 @@ internal static class MessageVersion
     /// </summary>
     public const ushort Kafka = 3;
 
+    /// <summary>With it a node can apply all that <see cref="Broker.ClusterVersion.Archive"/> allows.</summary>
+    public const ushort Archive = 4;
+
     /// <summary>The newest that this build knows.</summary>
-    public const ushort Newest = Kafka;
+    public const ushort Newest = Archive;
 
     /// <summary>What two nodes use of which one knows this.</summary>
     public static ushort With(ushort other) => Math.Min(other, Newest);

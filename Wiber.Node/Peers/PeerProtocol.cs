@@ -33,6 +33,9 @@ internal static class PeerProtocol
     /// <summary>GET: the node's free space, see <see cref="PeerDisk"/>. Releases without a reserve return 404.</summary>
     public const string DiskPath = "/raft/v1/disk";
 
+    /// <summary>POST: archived messages for a node that lacks them. Releases without an archive return 404.</summary>
+    public const string ArchivePath = "/raft/v1/archive";
+
     public const string ContentType = "application/vnd.wiber.raft";
     public const string ClusterHeader = "Wiber-Cluster";
     public const string GroupHeader = "Wiber-Group";

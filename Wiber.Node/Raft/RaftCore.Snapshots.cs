@@ -1,7 +1,7 @@
 namespace Wiber.Node.Raft;
 
-// Snapshots for followers that need entries which are gone: Raft §7. The log itself is where the messages are, so what is sent is
-// the state machine's lookups at an index, and the entries that are left follow as usual.
+// Snapshots for followers that need entries which are gone: Raft §7. A snapshot is the state store at an index. The follower fetches
+// older messages from the archive first, and the entries that are left follow as usual.
 public sealed partial class RaftCore
 {
     private ReceivedSnapshot? _received;
@@ -146,6 +146,13 @@ public sealed partial class RaftCore
             // Between this state and the log there would be a gap. The leader has a newer one soon: it applied what this node did
             // before it removed these entries.
             Send(from, new InstallSnapshotReply(CurrentTerm, chunk.SnapshotId, 0, PreviousIndex));
+            return;
+        }
+
+        if (!hasLog && !_options.HasMessagesThrough(link.Index))
+        {
+            // The leader repeats the chunk after a timeout, by which time the node may have fetched the messages.
+            Send(from, new InstallSnapshotReply(CurrentTerm, chunk.SnapshotId, 0, LogIndex.Zero));
             return;
         }
 

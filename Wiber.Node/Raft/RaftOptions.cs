@@ -24,6 +24,12 @@ public sealed record RaftOptions
     /// <summary>The time for the entry that a new leader appends; from outside for the same reason.</summary>
     public Func<EntryTime> Now { get; init; } = () => default;
 
+    /// <summary>
+    /// Whether the node has, outside its log, the messages up to an entry. A follower accepts a snapshot that would restart its log
+    /// after that entry only if it does.
+    /// </summary>
+    public Func<LogIndex, bool> HasMessagesThrough { get; init; } = _ => true;
+
     /// <summary>Bytes of entries in one AppendEntries; a single larger entry still goes alone.</summary>
     public int AppendBytesMax { get; init; } = 1024 * 1024;
 

@@ -34,6 +34,9 @@ internal sealed class DiskSpace(string folder, Func<IEnumerable<string>> neighbo
     /// <summary>Whether the reserve is so near that files which grow for speed alone must stay small.</summary>
     public bool IsTight => Measure() is { ReserveBytes: > 0, HeadroomBytes: < TightHeadroomBytes };
 
+    /// <summary>Whether producers are rejected, or about to be. Freeing space then takes priority over backups and followers.</summary>
+    public bool IsAtReserve => Measure() is { ReserveBytes: > 0 } usage && usage.HeadroomBytes < usage.ReserveBytes / usage.Nodes / 4;
+
     /// <summary>Whether more than half of the ballast that a running node may release is gone.</summary>
     public bool IsBallastLow => _ballast.Bytes < (Ballast.FullBytes + Ballast.StartBytes) / 2;
 

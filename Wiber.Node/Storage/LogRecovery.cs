@@ -46,7 +46,7 @@ internal sealed class LogRecovery(IDisk disk, LogStoreOptions options)
             }
 
             var header = new SegmentHeader(options.Group, LogLink.Start, FirstWrite);
-            using Segment first = Segment.Prepare(disk, header, options.NextSegmentBytes(), options.PositionIntervalBytes);
+            using Segment first = Segment.Prepare(disk, header, options.NextSegmentBytes());
             first.Install(disk);
             firsts.Add(first.First);
         }

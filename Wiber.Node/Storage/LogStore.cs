@@ -187,7 +187,12 @@ internal sealed class LogStore : IDisposable
     /// entry <paramref name="from"/> is not in the log: removed, truncated, or not yet durable.
     /// </returns>
     /// <exception cref="StorageException">Damage, or the store has failed.</exception>
-    public IReadOnlyList<LogEntry> Read(LogIndex from, LogIndex to, int bytesMax, Func<int, byte[]>? allocate = null)
+    public IReadOnlyList<LogEntry> Read(LogIndex from, LogIndex to, int bytesMax, Func<int, byte[]>? allocate = null) =>
+        Read(from, to, TagRange.All, bytesMax, allocate)?.Entries ?? [];
+
+    /// <summary>Reads only the selected entries; null if the entry <paramref name="from"/> is not in the log.</summary>
+    /// <exception cref="StorageException">An entry is corrupt, or the store has failed.</exception>
+    public SelectedEntries? Read(LogIndex from, LogIndex to, TagRange tags, int bytesMax, Func<int, byte[]>? allocate)
     {
         Invariant.Require(from <= to);
         while (true)
@@ -196,12 +201,12 @@ internal sealed class LogStore : IDisposable
             LogView view = _log.View;
             if (from <= view.PreviousIndex || from > view.LastIndex)
             {
-                return [];
+                return null;
             }
 
             try
             {
-                return LogReader.Read(view.Find(from), from, to, bytesMax, allocate ?? AllocateNew);
+                return LogReader.Read(view.Find(from), from, to, tags, bytesMax, allocate ?? AllocateNew);
             }
             catch (Exception e) when (e is StorageException or ObjectDisposedException && IsOutdated(view, from))
             {
@@ -467,8 +472,8 @@ internal sealed record LogStoreOptions
     /// <summary>Shrinks segments and releases the ballast as the disk fills; null to do neither.</summary>
     public DiskSpace? Space { get; init; }
 
-    /// <summary>How far apart, in bytes, the entries lie whose positions are kept in memory.</summary>
-    public int PositionIntervalBytes { get; init; } = 32 * 1024;
+    /// <summary>Whether an entry must be the first one of its segment.</summary>
+    public Func<LogEntry, bool> StartsSegment { get; init; } = _ => false;
 
     /// <summary>What is known from elsewhere to be committed: a log that ends before it has lost something.</summary>
     public LogIndex KnownCommitted { get; init; } = LogIndex.Zero;

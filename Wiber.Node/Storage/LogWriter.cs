@@ -153,7 +153,9 @@ internal sealed class LogWriter(IDisk disk, LogStoreOptions options, LogRecovery
                 long position = startsSegment ? SegmentHeader.Bytes : kept.End;
                 long capacity = startsSegment ? NewCapacity(entries, first) : kept.Segment.Capacity;
                 int count = 0;
-                while (first + count < entries.Count && position + entries[first + count].Record.Length <= capacity)
+                while (first + count < entries.Count
+                    && position + entries[first + count].Record.Length <= capacity
+                    && (position == SegmentHeader.Bytes || !options.StartsSegment(entries[first + count])))
                 {
                     position += entries[first + count].Record.Length;
                     count++;
@@ -168,8 +170,7 @@ internal sealed class LogWriter(IDisk disk, LogStoreOptions options, LogRecovery
                             disk,
                             new SegmentHeader(
                                 options.Group, previous, write, beginsLog, MembershipBefore(plan, first, last, memberships)),
-                            capacity,
-                            options.PositionIntervalBytes)
+                            capacity)
                         : null;
                     runs.Add(new WriteRun(segment, first, count));
                     write++;
@@ -221,7 +222,6 @@ internal sealed class LogWriter(IDisk disk, LogStoreOptions options, LogRecovery
         LogView before = _view;
         _view = new LogView(before.Sealed.RemoveAll(span => span.First >= kept.First), kept);
         Last = last;
-        kept.Segment.Positions.TruncateFrom(last.Index.Next);
         RemoveBehind(before, kept.First);
     }
 
@@ -322,7 +322,7 @@ internal sealed class LogWriter(IDisk disk, LogStoreOptions options, LogRecovery
         for (int i = 0; i < run.Count; i++)
         {
             LogEntry entry = entries[run.First + i];
-            active.Segment.Positions.Add(entry.Index, position);
+            active.Segment.Positions.Add(entry.Index, position, EntryTag.Of(entry.Kind, entry.Body.Span));
             position += entry.Record.Length;
         }
 

@@ -13,13 +13,13 @@ internal sealed class Segment : IDisposable
     private readonly Lock _checking = new();
     private volatile Action? _check;
 
-    private Segment(IDisk disk, SegmentHeader header, IDiskFile file, int positionIntervalBytes)
+    private Segment(IDisk disk, SegmentHeader header, IDiskFile file)
     {
         _root = disk.Root;
         Header = header;
         File = file;
         Capacity = file.Length;
-        Positions = new PositionTable(positionIntervalBytes);
+        Positions = new PositionTable(First);
     }
 
     public SegmentHeader Header { get; }
@@ -45,14 +45,14 @@ internal sealed class Segment : IDisposable
     public bool IsChecked => _check is null;
 
     /// <summary>A segment that is whole and on the disk, but under a temporary name until <see cref="Install"/>.</summary>
-    public static Segment Prepare(IDisk disk, SegmentHeader header, long bytes, int positionIntervalBytes)
+    public static Segment Prepare(IDisk disk, SegmentHeader header, long bytes)
     {
         IDiskFile file = disk.Create(TemporaryPath(header), bytes);
         try
         {
             file.Write([header.ToBytes()], 0);
             file.Sync();
-            return new Segment(disk, header, file, positionIntervalBytes);
+            return new Segment(disk, header, file);
         }
         catch (DiskFullException)
         {
@@ -89,7 +89,7 @@ internal sealed class Segment : IDisposable
                     $"{name}: corrupt: its header specifies first entry {header.Previous.Index.Next}, which does not match the file name");
             }
 
-            return new Segment(disk, header, file, options.PositionIntervalBytes);
+            return new Segment(disk, header, file);
         }
         catch
         {

@@ -93,7 +93,7 @@ internal sealed class SegmentWalk(Segment segment, FileWindow window)
             LastWritePosition = Position;
         }
 
-        segment.Positions.Add(header.Index, Position);
+        segment.Positions.Add(header.Index, Position, EntryTag.Of(header.Kind, record.Slice(LogRecordHeader.Bytes, header.BodyBytes)));
         Last = LogLink.To(header);
         LatestHybridTime = Math.Max(LatestHybridTime, header.HybridTime);
         Position += recordBytes;

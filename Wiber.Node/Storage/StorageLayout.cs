@@ -18,6 +18,10 @@ internal static class StorageLayout
     /// <summary>The broker's lookups, an SQLite file.</summary>
     public const string Broker = "broker.db";
 
+    /// <summary>A synced copy of the state store.</summary>
+    public const string Checkpoint = "checkpoint";
+
+    public const string ArchiveFolder = "archive";
     public const string LogFolder = "log";
     public const string SnapshotFolder = "snapshot";
     public const string ReceivedSnapshot = $"{SnapshotFolder}/received";

@@ -3,6 +3,7 @@ using Wiber.Node.Api.Kafka.Records;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Broker.Reading;
+using Wiber.Node.Storage.Archive;
 using PartitionAnswer = Wiber.Node.Api.Kafka.Protocol.FetchResponse.PartitionData;
 
 namespace Wiber.Node.Api.Kafka;
@@ -96,7 +97,12 @@ internal sealed class FetchAnswer(NodeContext node, KafkaCluster cluster)
         ReadOnlyMemory<byte> records = default;
         if (asked.FetchOffset < bounds.EndOffset && (bytesLeft > 0 || pass.Bytes == 0) && HasRoom(pass))
         {
-            using BatchReadResult read = node.Broker.ReadBatches(topic, asked.Partition, asked.FetchOffset, Math.Max(bytesLeft, 1));
+            using BatchReadResult? read = TryRead(topic, asked, Math.Max(bytesLeft, 1));
+            if (read is null)
+            {
+                return Refuse(asked.Partition, KafkaError.KafkaStorageError);
+            }
+
             if (read.Batches.Count > 0)
             {
                 var writer = new RecordBatchWriter(read.Batches.Sum(batch => batch.Bytes));
@@ -120,6 +126,19 @@ internal sealed class FetchAnswer(NodeContext node, KafkaCluster cluster)
             LogStartOffset = bounds.FirstOffset,
             Records = records,
         };
+    }
+
+    /// <summary>Returns null while the messages are being repaired.</summary>
+    private BatchReadResult? TryRead(string topic, FetchRequest.FetchPartition asked, int bytesMax)
+    {
+        try
+        {
+            return node.Broker.ReadBatches(topic, asked.Partition, asked.FetchOffset, bytesMax);
+        }
+        catch (ArchiveCorruptException)
+        {
+            return null;
+        }
     }
 
     /// <summary>While the node's responses are at their limit, a consumer gets what was read so far, or waits.</summary>

@@ -54,6 +54,15 @@ internal sealed record Problem(int Status, string Code, string Detail)
             RetryAfterSeconds = 1,
         };
 
+    public static Problem ArchiveUnavailable() => new(
+        StatusCodes.Status503ServiceUnavailable,
+        ProblemCode.ArchiveUnavailable,
+        "this node's copy of the requested messages is corrupt or missing, and the node is fetching them from another node; "
+        + "retry shortly or read from another node, and run `wiber doctor` if the error persists")
+    {
+        RetryAfterSeconds = 1,
+    };
+
     public static Problem NotReady(string detail) =>
         new(StatusCodes.Status503ServiceUnavailable, ProblemCode.NotReady, detail) { RetryAfterSeconds = 1 };
 
@@ -88,6 +97,9 @@ internal static class ProblemCode
 
     /// <summary>503: the node takes no more for now. Nothing was stored.</summary>
     public const string Overloaded = "overloaded";
+
+    /// <summary>503: archived messages are corrupt or missing on this node.</summary>
+    public const string ArchiveUnavailable = "archive_unavailable";
 
     /// <summary>400: the body is not a message or a batch of messages.</summary>
     public const string InvalidMessage = "invalid_message";

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.Json;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Json;
+using Wiber.Node.Storage.Archive;
 
 namespace Wiber.Node.Api.Problems;
 
@@ -21,6 +22,10 @@ internal sealed class ProblemMiddleware(RequestDelegate next, NodeContext node, 
         catch (ProblemException exception)
         {
             await AnswerAsync(context, exception.Problem);
+        }
+        catch (ArchiveCorruptException)
+        {
+            await AnswerAsync(context, Problem.ArchiveUnavailable());
         }
         catch (BadHttpRequestException exception)
         {

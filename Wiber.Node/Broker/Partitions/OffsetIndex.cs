@@ -13,6 +13,8 @@ internal sealed class OffsetIndex
 
     public OffsetIndexItem? First => IsEmpty ? null : _items[0];
 
+    public OffsetIndexItem Last => _items[^1];
+
     public void Add(OffsetIndexItem item)
     {
         Invariant.Require(IsEmpty || (_items[^1].Index < item.Index && _items[^1].BaseOffset <= item.BaseOffset));

@@ -29,10 +29,7 @@ internal sealed partial class PartitionState
                 first = Math.Max(first, _index.FindRecordBytes(_row.RecordBytes - config.RetentionBytes).BaseOffset);
             }
 
-            long expiredUs = config.RetentionMs > 0 ? findExpired(config.RetentionMs) : long.MinValue;
-            return _row.TimestampUsMax <= expiredUs
-                ? _row.EndOffset
-                : Math.Max(first, _index.FindTime(expiredUs + 1).BaseOffset);
+            return config.RetentionMs > 0 ? Math.Max(first, FindFirstUnexpired(findExpired(config.RetentionMs))) : first;
         }
     }
 
@@ -113,7 +110,7 @@ internal sealed partial class PartitionState
     }
 
     /// <summary>What can be read.</summary>
-    /// <param name="previous">The entry in front of the first one that the log still holds.</param>
+    /// <param name="previous">The last entry whose messages this node does not have.</param>
     public PartitionBounds BoundsBehind(LogIndex previous)
     {
         lock (_gate)
@@ -136,7 +133,7 @@ internal sealed partial class PartitionState
 
     /// <summary>Where to begin reading at an offset, or at the first message behind it that is there.</summary>
     /// <param name="offset">The offset wanted.</param>
-    /// <param name="previous">The entry in front of the first one that the log still holds.</param>
+    /// <param name="previous">The last entry whose messages this node does not have.</param>
     public PartitionStart StartAtOffset(long offset, LogIndex previous)
     {
         lock (_gate)
@@ -147,7 +144,7 @@ internal sealed partial class PartitionState
 
     /// <summary>Where to begin reading the last messages.</summary>
     /// <param name="count">How many.</param>
-    /// <param name="previous">The entry in front of the first one that the log still holds.</param>
+    /// <param name="previous">The last entry whose messages this node does not have.</param>
     public PartitionStart StartAtLast(int count, LogIndex previous)
     {
         lock (_gate)
@@ -158,7 +155,7 @@ internal sealed partial class PartitionState
 
     /// <summary>Where to begin looking for the first message of a time or later.</summary>
     /// <param name="timestampUs">Microseconds since 1970.</param>
-    /// <param name="previous">The entry in front of the first one that the log still holds.</param>
+    /// <param name="previous">The last entry whose messages this node does not have.</param>
     public PartitionStart StartAtTime(long timestampUs, LogIndex previous)
     {
         lock (_gate)
@@ -175,11 +172,21 @@ internal sealed partial class PartitionState
         }
     }
 
+    /// <inheritdoc cref="ReadHints.Add"/>
+    public void NoteReadEnd(LogIndex index, long baseOffset)
+    {
+        lock (_gate)
+        {
+            (_hints ??= new ReadHints()).Add(index, baseOffset);
+        }
+    }
+
     private PartitionStart StartAt(long offset, PartitionBounds bounds)
     {
         long from = Math.Max(offset, bounds.FirstOffset);
         from = from < bounds.EndOffset ? _holes.SkipFrom(from) : from;
-        return new PartitionStart(bounds, from, from < bounds.EndOffset ? _index.FindOffset(from) : default);
+        OffsetIndexItem item = from < bounds.EndOffset ? _index.FindOffset(from) : default;
+        return new PartitionStart(bounds, from, _hints?.Improve(item, from) ?? item);
     }
 
     /// <summary>

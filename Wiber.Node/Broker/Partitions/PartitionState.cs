@@ -18,6 +18,7 @@ internal sealed partial class PartitionState
     private readonly SkippedTable _skipped = new();
     private readonly HoleSet _holes = new();
     private PartitionRow _row;
+    private ReadHints? _hints;
 
     // Entries up to here are not the partition's, or not any more.
     private LogIndex _trimmedTo;
@@ -165,19 +166,19 @@ internal sealed partial class PartitionState
     /// <param name="entry">A messages entry for this partition.</param>
     /// <param name="storedCount">Its messages without the skipped ones.</param>
     /// <param name="skippedPositions">The messages that are not stored, if there are any.</param>
-    /// <param name="logBytes">Bytes of the whole log before this entry.</param>
-    /// <param name="changes">Where to note what must be stored.</param>
-    public void Append(LogEntry entry, int storedCount, SkippedPositions? skippedPositions, long logBytes, BrokerChanges changes)
+    /// <param name="state">The state before this entry.</param>
+    public void Append(LogEntry entry, int storedCount, SkippedPositions? skippedPositions, AppliedState state)
     {
+        BrokerChanges changes = state.Changes;
         changes.Note(this);
         lock (_gate)
         {
-            if (IsItemDue(logBytes))
+            if (IsItemDue(entry, state))
             {
                 var item = new OffsetIndexItem(_row.EndOffset, entry.Index, _row.TimestampUsMax, _row.RecordBytes);
                 _index.Add(item);
                 changes.Add(new OffsetIndexRow(Topic, Partition, item));
-                _row = _row with { EntriesSinceItem = 0, BytesSinceItem = 0, LogBytesAtItem = logBytes };
+                _row = _row with { EntriesSinceItem = 0, BytesSinceItem = 0, LogBytesAtItem = state.LogBytes };
             }
 
             if (skippedPositions is not null)
@@ -302,11 +303,12 @@ internal sealed partial class PartitionState
         return new RemovedMessages(count - holes, holes);
     }
 
-    private bool IsItemDue(long logBytes) =>
+    private bool IsItemDue(LogEntry entry, AppliedState state) =>
         _index.IsEmpty
         || _row.EntriesSinceItem >= BrokerLimits.EntriesPerIndexItem
         || _row.BytesSinceItem >= BrokerLimits.PartitionBytesPerIndexItem
-        || logBytes - _row.LogBytesAtItem >= BrokerLimits.LogBytesPerIndexItem;
+        || (state.LogBytes - _row.LogBytesAtItem >= BrokerLimits.LogBytesPerIndexItem
+            && (!state.HasArchive || _index.Last.TimestampUsBefore <= entry.Header.TimestampUs - BrokerLimits.SparseIndexItemUs));
 }
 
 /// <summary>What of a partition can be read at one moment.</summary>

@@ -144,6 +144,9 @@ internal sealed class HoleSet
         return count;
     }
 
+    /// <summary>The number of holes from an offset up to, but not including, another.</summary>
+    public int CountBetween(long from, long to) => CountBefore(to) - CountBefore(from);
+
     /// <summary>The holes from an offset up to, but without, another; empty if there are none.</summary>
     public long[] Between(long from, long to)
     {

@@ -34,13 +34,15 @@ internal sealed class BackwardRead
     /// <param name="partitions">Of what, at least one.</param>
     /// <param name="before">Messages from this place on are not wanted.</param>
     /// <param name="applied">The last entry to look at.</param>
+    /// <param name="previous">The last entry whose messages this node does not have.</param>
     public BackwardRead(
         ILogReader log,
         IBrokerStore store,
         TopicRead read,
         IReadOnlyList<PartitionState> partitions,
         LogPlace before,
-        LogIndex applied)
+        LogIndex applied,
+        LogIndex previous)
     {
         _log = log;
         _read = read;
@@ -49,7 +51,6 @@ internal sealed class BackwardRead
         _bytesLeft = read.BytesMax;
         _matcher = new EntryMatcher(read.Filter, _budget);
         _take = TryTake;
-        LogIndex previous = log.PreviousIndex;
         _windows = new BackwardWindows(partitions, previous, LogIndex.Min(before.Index, applied));
         _bounds = partitions.ToDictionary(partition => partition, partition => partition.BoundsBehind(previous));
         foreach ((PartitionState partition, PartitionBounds bounds) in _bounds)

@@ -2,6 +2,7 @@ using Wiber.Client;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Raft;
+using Wiber.Node.Storage.Archive;
 
 namespace Wiber.Node.Broker.Reading;
 
@@ -24,7 +25,21 @@ internal sealed class BatchRead(ILogReader log, PartitionCursor cursor, int byte
     public bool IsComplete { get; private set; }
 
     /// <summary>Runs; false if nothing was found because it was removed meanwhile.</summary>
+    /// <exception cref="ArchiveCorruptException">The first batch that is wanted is corrupt.</exception>
     public bool TryRun()
+    {
+        try
+        {
+            return Scan();
+        }
+        catch (ArchiveCorruptException) when (_batches.Count > 0)
+        {
+            // The next read starts at the corrupt block, and reports it.
+            return true;
+        }
+    }
+
+    private bool Scan()
     {
         long bytesLeft = bytesMax;
         long scanned = 0;

@@ -2,6 +2,7 @@ using Wiber.Node.Broker.Filters;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Raft;
+using Wiber.Node.Storage.Archive;
 
 namespace Wiber.Node.Broker.Reading;
 
@@ -34,6 +35,11 @@ internal sealed class ForwardRead
         _cursors = cursors;
         _bytesLeft = read.BytesMax;
 
+        if (read.Filter.IsNone && cursors is [var only])
+        {
+            only.Want(only.Next, until: only.Next + read.MessagesMax);
+        }
+
         BlockProbe probe = read.Filter.ToProbe();
         if (!probe.IsIdle)
         {
@@ -58,7 +64,21 @@ internal sealed class ForwardRead
     public static int PieceBytes(int bytesMax) => Math.Clamp(bytesMax, ReadBytesMin, ReadBytesMax);
 
     /// <summary>Runs; false if nothing was found because it was removed meanwhile.</summary>
+    /// <exception cref="ArchiveCorruptException">The first message that is wanted is corrupt.</exception>
     public bool TryRun()
+    {
+        try
+        {
+            return Scan();
+        }
+        catch (ArchiveCorruptException) when (_messages.Count > 0)
+        {
+            // The next read starts at the corrupt block, and reports it.
+            return true;
+        }
+    }
+
+    private bool Scan()
     {
         var matcher = new EntryMatcher(_read.Filter, _budget);
         Func<StoredMessage, bool> take = TryTake;
@@ -124,6 +144,7 @@ internal sealed class ForwardRead
 internal sealed class PartitionCursor
 {
     private long _wantedUntil = long.MaxValue;
+    private bool _hasPassed;
 
     /// <param name="partition">The partition.</param>
     /// <param name="start">Where it begins, and within which bounds.</param>
@@ -149,14 +170,42 @@ internal sealed class PartitionCursor
     /// <summary>The offset of the first message that is stored in that entry or behind it.</summary>
     public long ScanOffset { get; private set; }
 
+    /// <summary>Whether <see cref="ScanOffset"/> is exact. If not, it is a lower bound, and the scanner looks it up.</summary>
+    public bool IsAnchored { get; private set; } = true;
+
     /// <summary>Nothing more is wanted.</summary>
     public bool IsDone => Next >= Bounds.EndOffset;
 
     /// <summary>Goes over an entry of the partition.</summary>
     public void Pass(LogIndex index, PartitionEntry entry)
     {
-        ScanIndex = index.Next;
-        ScanOffset = entry.EndOffset;
+        (ScanIndex, ScanOffset, IsAnchored) = (index.Next, entry.EndOffset, true);
+        _hasPassed = true;
+    }
+
+    /// <summary>Wants nothing before an entry, whose offset is not known.</summary>
+    public void SkipTo(LogIndex index)
+    {
+        if (index > ScanIndex)
+        {
+            (ScanIndex, IsAnchored) = (index, false);
+        }
+    }
+
+    /// <summary>Sets the offset of the first message that is stored at or after <see cref="ScanIndex"/>.</summary>
+    public void Anchor(long offset)
+    {
+        (ScanOffset, IsAnchored) = (offset, true);
+        Want(offset);
+    }
+
+    /// <summary>Lets the next read of the partition start where this one ended.</summary>
+    public void LeaveHint()
+    {
+        if (_hasPassed && IsAnchored && ScanOffset <= Next)
+        {
+            Partition.NoteReadEnd(ScanIndex, ScanOffset);
+        }
     }
 
     /// <summary>Wants nothing before an offset.</summary>
@@ -190,8 +239,7 @@ internal sealed class PartitionCursor
             && item.BaseOffset >= ScanOffset
             && item.BaseOffset <= message)
         {
-            ScanIndex = item.Index;
-            ScanOffset = item.BaseOffset;
+            (ScanIndex, ScanOffset, IsAnchored) = (item.Index, item.BaseOffset, true);
         }
     }
 }

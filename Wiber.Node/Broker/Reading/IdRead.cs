@@ -11,7 +11,8 @@ namespace Wiber.Node.Broker.Reading;
 /// Reads the messages with one id without looking through the log: the one that its sender gave the id, and the one whose id is
 /// made from its place in the log, if it has none of its own.
 /// </summary>
-internal sealed class IdRead(ILogReader log, TopicRead read, IReadOnlyList<PartitionState> partitions, LogIndex last)
+internal sealed class IdRead(
+    ILogReader log, TopicRead read, IReadOnlyList<PartitionState> partitions, LogIndex last, LogIndex unavailable)
 {
     private const int ReadBytes = 64 * 1024;
 
@@ -27,39 +28,45 @@ internal sealed class IdRead(ILogReader log, TopicRead read, IReadOnlyList<Parti
     {
         if (known is { } place
             && partitions.FirstOrDefault(partition => partition.Partition == place.Partition) is { } itsPartition
-            && !TryTakeFrom(itsPartition, place.Offset, place.Offset, last))
+            && !TryTakeFrom(itsPartition, place.Offset, place.Offset, LogIndex.Zero, last))
         {
             return false;
         }
 
         return !LogPlace.TryParse(read.Filter.Id, out LogPlace made)
-            || FindPartition(made.Index) is not { } madePartition
-            || madePartition.FindAtOrBefore(made.Index) is not { } item
-            || TryTakeFrom(madePartition, item.BaseOffset, long.MaxValue, made.Index);
+            || FindPartitions(made.Index).All(partition => partition.FindAtOrBefore(made.Index) is not { } item
+                || TryTakeFrom(partition, item.BaseOffset, long.MaxValue, made.Index, made.Index));
     }
 
-    /// <summary>The partition of an entry, or nothing if it has no messages to read here.</summary>
-    private PartitionState? FindPartition(LogIndex index)
+    /// <summary>The partitions that an entry may belong to. The archive knows only which blocks span its index.</summary>
+    private IEnumerable<PartitionState> FindPartitions(LogIndex index)
     {
-        if (index > last
-            || index <= log.PreviousIndex
-            || log.Read(index, index, ReadBytes) is not [{ Kind: EntryKind.Messages } entry])
+        if (index > last || index <= unavailable)
         {
-            return null;
+            return [];
         }
 
-        bool opened = MessageBatchReader.TryOpen(entry.Body.Span, out MessageBatchReader batch, out _);
-        Invariant.Require(opened);
+        if (log.Read(index, index, ReadBytes) is not [var entry])
+        {
+            return partitions.Where(partition => partition.FirstEntry <= index);
+        }
+
+        if (entry.Kind != EntryKind.Messages
+            || !MessageBatchReader.TryOpen(entry.Body.Span, out MessageBatchReader batch, out _)
+            || Encoding.ASCII.GetString(batch.Topic) != read.Topic)
+        {
+            return [];
+        }
+
         int number = batch.Partition;
-        return Encoding.ASCII.GetString(batch.Topic) == read.Topic
-            ? partitions.FirstOrDefault(partition => partition.Partition == number)
-            : null;
+        return partitions.Where(partition => partition.Partition == number);
     }
 
-    /// <summary>Looks through the entries of a partition from the one with an offset on.</summary>
-    private bool TryTakeFrom(PartitionState partition, long offset, long lastOffset, LogIndex through)
+    /// <summary>Looks through the entries of a partition in a range of the log, from the one with an offset on.</summary>
+    private bool TryTakeFrom(PartitionState partition, long offset, long lastOffset, LogIndex from, LogIndex through)
     {
-        var cursor = new PartitionCursor(partition, partition.StartAtOffset(offset, log.PreviousIndex));
+        var cursor = new PartitionCursor(partition, partition.StartAtOffset(offset, unavailable));
+        cursor.SkipTo(from);
         var scanner = new LogScanner(log, [cursor], through, ReadBytes);
         var matcher = new EntryMatcher(read.Filter, new ReadBudget());
         while (cursor.Next <= lastOffset && scanner.MoveNext())

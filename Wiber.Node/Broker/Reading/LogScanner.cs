@@ -5,13 +5,14 @@ using Wiber.Node.Broker.Filters;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Raft;
+using Wiber.Node.Storage;
+using Wiber.Node.Storage.Archive;
 
 namespace Wiber.Node.Broker.Reading;
 
 /// <summary>
-/// Goes once through the log for one or several partitions of a topic and stops at each entry that holds messages which their
-/// cursors want, so in the order of the log. Other entries lie between; where they are many, the offset indexes have items behind
-/// them and the scanner jumps there. It takes no lock over its steps, so it ends early when what it was about to read is removed.
+/// Returns, in log order, the entries with messages that the cursors of one topic want: first those in the archive, then those in
+/// the log. It reads no entries of other partitions. It holds no lock, so it ends early if what it was about to read is removed.
 /// </summary>
 internal sealed class LogScanner
 {
@@ -24,6 +25,9 @@ internal sealed class LogScanner
     private readonly Func<int, byte[]>? _allocate;
     private IReadOnlyList<LogEntry> _entries = [];
     private int _nextEntry;
+    private ArchiveScanner? _archived;
+    private LogIndex _archivedThrough;
+    private bool _hasStarted;
     private LogIndex _next = new(1);
 
     /// <param name="log">Where the entries are.</param>
@@ -80,34 +84,16 @@ internal sealed class LogScanner
     /// <summary>
     /// Goes to the next entry with messages that a cursor wants; false behind the last one, or if something was removed.
     /// </summary>
+    /// <exception cref="ArchiveCorruptException">Archived messages are corrupt or missing.</exception>
     public bool MoveNext()
     {
-        while (_nextEntry < _entries.Count || ReadMore())
+        if (!_hasStarted)
         {
-            LogEntry entry = _entries[_nextEntry++];
-            Invariant.Require(entry.Index == _next);
-            _next = _next.Next;
-            BytesScanned += entry.Record.Length;
-            if (FindCursor(entry) is not { } cursor)
-            {
-                continue;
-            }
-
-            if (!TryPass(entry, cursor))
-            {
-                IsCutShort = true;
-                return false;
-            }
-
-            if (cursor.ScanOffset > cursor.Next && Messages.HasMessages)
-            {
-                return true;
-            }
-
-            cursor.Want(cursor.ScanOffset);
+            _hasStarted = true;
+            IsCutShort = !TryStart();
         }
 
-        return false;
+        return !IsCutShort && (MoveNextInArchive() || (!IsCutShort && MoveNextInLog()));
     }
 
     /// <summary>A batch of the entry, for reading its messages.</summary>
@@ -120,32 +106,163 @@ internal sealed class LogScanner
         return batch;
     }
 
-    /// <summary>Reads on where the first of the cursors that are not done needs it; false if none does.</summary>
-    private bool ReadMore()
+    /// <summary>Assigns the cursors that start before the log to the archive; false if their entries were removed.</summary>
+    private bool TryStart()
     {
+        _archivedThrough = _log.PreviousIndex;
+        ArchiveView archive = _log.Archive;
         foreach (PartitionCursor cursor in _cursors)
         {
             cursor.Jump();
+            if (cursor.IsDone || cursor.ScanIndex > _archivedThrough)
+            {
+                continue;
+            }
+
+            if (archive.Through == LogIndex.Zero || !cursor.Partition.TryFindSkipped(cursor.ScanIndex, out _))
+            {
+                return false;
+            }
+
+            _archived ??= new ArchiveScanner(archive, LogIndex.Min(_archivedThrough, _last), block => ReadBlock(archive, block), _skip);
+            _archived.Add(cursor);
         }
 
-        PartitionCursor? first = FindFirst();
-        while (first is not null && _skip?.Invoke(first) is true)
-        {
-            first.Jump();
-            first = FindFirst();
-        }
+        return true;
+    }
 
-        if (first is null || LogIndex.Max(first.ScanIndex, _next) > _last)
+    /// <summary>Several cursors have several blocks open at once, which the caller's single buffer cannot hold.</summary>
+    private IReadOnlyList<ArchivedEntry> ReadBlock(ArchiveView archive, BlockLocation block) =>
+        _cursors.Count == 1 && _allocate is not null ? block.File.ReadEntries(block.Slot, _allocate) : archive.Cache.Read(block);
+
+    private bool MoveNextInArchive()
+    {
+        if (_archived is null)
         {
             return false;
         }
 
-        _next = LogIndex.Max(first.ScanIndex, _next);
-        LogIndex to = LogIndex.Max(first.FindReadEnd(_last), _next);
-        _entries = _log.Read(_next, to, ReadBytes, _allocate);
-        _nextEntry = 0;
-        IsCutShort = _entries.Count == 0;
-        return !IsCutShort;
+        try
+        {
+            while (!IsCutShort && _archived.MoveNext())
+            {
+                ArchivedEntry archived = _archived.Entry;
+                BytesScanned += archived.Entry.Record.Length;
+                if (Pass(archived.Entry, _archived.Cursor, archived.BaseOffset, archived.Removed.IsEmpty ? null : archived.RemovedOffsets))
+                {
+                    return true;
+                }
+            }
+        }
+        catch (ObjectDisposedException)
+        {
+            // The file was merged or rewritten. The next attempt finds its replacement.
+            IsCutShort = true;
+        }
+
+        _archived = null;
+        if (!IsCutShort)
+        {
+            LeaveArchive();
+        }
+
+        return false;
+    }
+
+    /// <summary>Moves the cursors past the entries that the archive omits.</summary>
+    private void LeaveArchive()
+    {
+        LogIndex through = LogIndex.Min(_archivedThrough, _last);
+        foreach (PartitionCursor cursor in _cursors)
+        {
+            cursor.SkipTo(through.Next);
+            if (cursor.Bounds.LastIndex <= through)
+            {
+                cursor.Want(cursor.Bounds.EndOffset);
+            }
+        }
+    }
+
+    private bool MoveNextInLog()
+    {
+        while (!IsCutShort && (_nextEntry < _entries.Count || ReadMore()))
+        {
+            LogEntry entry = _entries[_nextEntry++];
+            BytesScanned += entry.Record.Length;
+            if (FindCursor(entry) is { } cursor && Pass(entry, cursor, cursor.ScanOffset, removed: null))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>Reads on where the first of the cursors that are not done needs it; false if none does.</summary>
+    private bool ReadMore()
+    {
+        do
+        {
+            foreach (PartitionCursor cursor in _cursors)
+            {
+                cursor.Jump();
+                IsCutShort |= !TryAnchor(cursor);
+            }
+
+            PartitionCursor? first = FindFirst();
+            while (first is not null && _skip?.Invoke(first) is true)
+            {
+                first.Jump();
+                first = FindFirst();
+            }
+
+            if (IsCutShort || first is null || LogIndex.Max(first.ScanIndex, _next) > _last)
+            {
+                return false;
+            }
+
+            LogIndex from = LogIndex.Max(first.ScanIndex, _next);
+            if (_log.Read(from, LogIndex.Max(first.FindReadEnd(_last), from), FindTags(), ReadBytes, _allocate) is not { } read)
+            {
+                IsCutShort = true;
+                return false;
+            }
+
+            (_entries, _nextEntry, _next) = (read.Entries, 0, read.Through.Next);
+        }
+        while (_entries.Count == 0);
+
+        return true;
+    }
+
+    /// <summary>Looks up the offset at which a cursor enters the log, if it is not known; false if entries were removed.</summary>
+    private bool TryAnchor(PartitionCursor cursor)
+    {
+        if (cursor.IsAnchored || cursor.IsDone || cursor.ScanIndex > _last)
+        {
+            return true;
+        }
+
+        if (LogOffsets.Find(_log, cursor.Partition, cursor.ScanIndex) is not { } offset)
+        {
+            return false;
+        }
+
+        cursor.Anchor(offset);
+        return true;
+    }
+
+    /// <summary>Selects the partitions from the lowest to the highest one whose cursor is not done.</summary>
+    private TagRange FindTags()
+    {
+        (int low, int high) = (int.MaxValue, 0);
+        foreach (PartitionCursor cursor in _cursors)
+        {
+            int partition = cursor.Partition.Partition;
+            (low, high) = cursor.IsDone ? (low, high) : (Math.Min(low, partition), Math.Max(high, partition));
+        }
+
+        return new TagRange(EntryTag.Of(_topic, low), EntryTag.Of(_topic, high));
     }
 
     /// <summary>The cursor that is not done and needs the earliest entry.</summary>
@@ -179,18 +296,30 @@ internal sealed class LogScanner
                 : null;
     }
 
-    private bool TryPass(LogEntry entry, PartitionCursor cursor)
+    /// <summary>Moves a cursor past an entry; returns whether the entry has a message that the cursor wants.</summary>
+    /// <param name="entry">The entry.</param>
+    /// <param name="cursor">The cursor of its partition.</param>
+    /// <param name="baseOffset">The offset of its first stored message.</param>
+    /// <param name="removed">The offsets that the archive has erased; null if there are none.</param>
+    private bool Pass(LogEntry entry, PartitionCursor cursor, long baseOffset, IEnumerable<long>? removed)
     {
-        if (!cursor.Partition.TryFindEntry(entry.Index, Open(entry).Count, cursor.ScanOffset, out PartitionEntry messages))
+        if (!cursor.Partition.TryFindEntry(entry.Index, Open(entry).Count, baseOffset, out PartitionEntry messages))
         {
+            IsCutShort = true;
             return false;
         }
 
         Entry = entry;
         Cursor = cursor;
-        Messages = messages;
+        Messages = removed is null ? messages : messages with { Holes = [.. messages.Holes.Union(removed).Order()] };
         cursor.Pass(entry.Index, messages);
-        return true;
+        if (cursor.ScanOffset > cursor.Next && Messages.HasMessages)
+        {
+            return true;
+        }
+
+        cursor.Want(cursor.ScanOffset);
+        return false;
     }
 }
 

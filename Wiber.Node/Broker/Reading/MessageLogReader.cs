@@ -12,7 +12,8 @@ namespace Wiber.Node.Broker.Reading;
 /// The last entry applied. A read looks no further than where that was when it began, so that its partitions are all of one
 /// moment.
 /// </param>
-internal sealed class MessageLogReader(ILogReader log, IBrokerStore store, Func<LogIndex> applied)
+/// <param name="unavailable">Returns the last entry whose messages this node does not have, and which count as removed.</param>
+internal sealed class MessageLogReader(ILogReader log, IBrokerStore store, Func<LogIndex> applied, Func<LogIndex> unavailable)
 {
     // A read begins again when what it was about to read is removed under it. That is rare; twice in a row is chance enough.
     private const int AttemptsMax = 5;
@@ -34,6 +35,7 @@ internal sealed class MessageLogReader(ILogReader log, IBrokerStore store, Func<
             var run = new ForwardRead(log, store, read, cursors, last);
             if (run.TryRun())
             {
+                Array.ForEach(cursors, cursor => cursor.LeaveHint());
                 return Found(cursors) with { Messages = run.Messages, IsComplete = run.IsComplete, Through = last };
             }
         }
@@ -56,6 +58,7 @@ internal sealed class MessageLogReader(ILogReader log, IBrokerStore store, Func<
             memory.ReturnLast();
             if (isDone)
             {
+                cursor.LeaveHint();
                 return Found(cursor, run.Batches, run.IsComplete) with { Memory = memory };
             }
         }
@@ -71,7 +74,7 @@ internal sealed class MessageLogReader(ILogReader log, IBrokerStore store, Func<
         for (int attempt = 0; attempt < AttemptsMax; attempt++)
         {
             LogIndex last = FindLast(partitions);
-            var run = new BackwardRead(log, store, read, partitions, before, last);
+            var run = new BackwardRead(log, store, read, partitions, before, last, unavailable());
             if (run.TryRun())
             {
                 TopicReadResult found = Found(FindCursors(partitions, partition => run.Next[partition]));
@@ -165,7 +168,7 @@ internal sealed class MessageLogReader(ILogReader log, IBrokerStore store, Func<
         {
             PartitionCursor[] ends = FindCursors(partitions, _ => long.MaxValue);
             LogIndex last = ends.Max(end => end.Bounds.LastIndex);
-            var run = new IdRead(log, read, partitions, last);
+            var run = new IdRead(log, read, partitions, last, unavailable());
             if (run.TryRun(findId()))
             {
                 return Found(ends) with { Messages = run.Messages, Through = last };
@@ -187,7 +190,7 @@ internal sealed class MessageLogReader(ILogReader log, IBrokerStore store, Func<
     }
 
     private PartitionCursor FindCursor(PartitionState partition, long from) =>
-        new(partition, partition.StartAtOffset(from, log.PreviousIndex));
+        new(partition, partition.StartAtOffset(from, unavailable()));
 
     private static BatchReadResult Found(PartitionCursor cursor, IReadOnlyList<StoredBatch> batches, bool isComplete) =>
         new(ReadStatus.Found, batches, cursor.Next, cursor.Bounds.EndOffset, isComplete);
@@ -206,7 +209,7 @@ internal sealed class MessageLogReader(ILogReader log, IBrokerStore store, Func<
     /// <summary>Nothing if what had to be looked at was removed meanwhile.</summary>
     private long? TryFindOffsetByTime(PartitionState partition, long timestampUs)
     {
-        PartitionStart start = partition.StartAtTime(timestampUs, log.PreviousIndex);
+        PartitionStart start = partition.StartAtTime(timestampUs, unavailable());
         PartitionBounds bounds = start.Bounds;
         if (bounds.FirstOffset == bounds.EndOffset)
         {
@@ -227,18 +230,4 @@ internal sealed class MessageLogReader(ILogReader log, IBrokerStore store, Func<
 
         return scanner.IsCutShort ? null : bounds.EndOffset;
     }
-}
-
-/// <summary>Reads applied entries back from the log. Called from many threads at once.</summary>
-internal interface ILogReader
-{
-    /// <summary>The entry in front of the first one that is there.</summary>
-    public LogIndex PreviousIndex { get; }
-
-    /// <summary>
-    /// Entries from <paramref name="from"/> on without a gap, not beyond <paramref name="to"/>: no more than fit into
-    /// <paramref name="bytesMax"/>, but one even if it is larger; none if the first is not there any more. They lie in what
-    /// <paramref name="allocate"/> gives for a number of bytes, which may be more; without it, in memory of their own.
-    /// </summary>
-    public IReadOnlyList<LogEntry> Read(LogIndex from, LogIndex to, int bytesMax, Func<int, byte[]>? allocate = null);
 }

@@ -85,6 +85,18 @@ internal sealed record TrimPartitions(IReadOnlyList<PartitionBeginning> Beginnin
         Beginnings.Count is >= 1 and <= BrokerLimits.PartitionsPerTrim
         && Beginnings.All(each => each.Topic >= 0 && each.Partition >= 0 && each.FirstOffset >= 0);
 
+    /// <summary>The command that moves partitions forward to first offsets, as many as fit; null if none would move.</summary>
+    public static TrimPartitions? Of(IEnumerable<(PartitionState Partition, long FirstOffset)> wanted)
+    {
+        PartitionBeginning[] beginnings =
+        [
+            .. wanted.Where(each => each.FirstOffset > each.Partition.Bounds.FirstOffset)
+                .Select(each => new PartitionBeginning(each.Partition.Topic, each.Partition.Partition, each.FirstOffset))
+                .Take(BrokerLimits.PartitionsPerTrim),
+        ];
+        return beginnings.Length == 0 ? null : new TrimPartitions(beginnings);
+    }
+
     /// <summary>Reads the fields, or nothing if they are not whole and valid.</summary>
     public static TrimPartitions? Read(ReadOnlySpan<byte> fields)
     {
@@ -140,7 +152,8 @@ internal sealed class TrimApplier(AppliedState state)
 {
     public ApplyOutcome Apply(LogEntry entry, TrimLog trim)
     {
-        if (trim.LastRemoved <= state.Trim.LastRemoved || trim.LastRemoved >= entry.Index)
+        // A trim that was planned before the version was raised relies on index items that are no longer created.
+        if (state.HasArchive || trim.LastRemoved <= state.Trim.LastRemoved || trim.LastRemoved >= entry.Index)
         {
             return ApplyOutcome.Advanced(entry);
         }

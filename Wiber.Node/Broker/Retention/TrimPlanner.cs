@@ -16,20 +16,9 @@ internal sealed class RetentionPlanner(TopicTable topics)
     /// <summary>The command for what may go, or nothing if nothing may.</summary>
     /// <param name="findExpired">Gives the latest time of entries that are so many milliseconds old.</param>
     /// <remarks>What is over <see cref="BrokerLimits.PartitionsPerTrim"/> is found the next time.</remarks>
-    public TrimPartitions? Plan(Func<long, long> findExpired)
-    {
-        PartitionBeginning[] beginnings =
-        [
-            .. topics.ToArray()
-                .Where(topic => topic.Config.HasRetention)
-                .SelectMany(topic => topic.Partitions.Select(partition => (topic.Config, Partition: partition)))
-                .Select(each => (each.Partition, First: each.Partition.FindRetained(each.Config, findExpired)))
-                .Where(each => each.First > each.Partition.Bounds.FirstOffset)
-                .Select(each => new PartitionBeginning(each.Partition.Topic, each.Partition.Partition, each.First))
-                .Take(BrokerLimits.PartitionsPerTrim),
-        ];
-        return beginnings.Length == 0 ? null : new TrimPartitions(beginnings);
-    }
+    public TrimPartitions? Plan(Func<long, long> findExpired) => TrimPartitions.Of(topics.ToArray()
+        .Where(topic => topic.Config.HasRetention)
+        .SelectMany(topic => topic.Partitions.Select(partition => (partition, partition.FindRetained(topic.Config, findExpired)))));
 
     /// <summary>The last entry in front of all that hold a message that is still there.</summary>
     /// <param name="applied">The last entry that was applied; found before this is asked.</param>

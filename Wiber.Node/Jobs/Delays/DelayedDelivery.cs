@@ -4,6 +4,7 @@ using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 using Wiber.Node.Storage;
+using Wiber.Node.Storage.Archive;
 
 namespace Wiber.Node.Jobs.Delays;
 
@@ -89,7 +90,7 @@ internal sealed class DelayedDelivery : IAsyncDisposable
         {
             while (true)
             {
-                TimeSpan pause = await WorkAsync();
+                TimeSpan pause = await WorkOrWaitForRepairAsync();
                 await _woken.WaitAsync(pause, _stop.Token);
                 Interlocked.Exchange(ref _isWoken, 0);
             }
@@ -102,6 +103,19 @@ internal sealed class DelayedDelivery : IAsyncDisposable
             when (exception is BrokerStoreException or StorageException or IOException or InvariantException)
         {
             _onFatal(exception);
+        }
+    }
+
+    private async Task<TimeSpan> WorkOrWaitForRepairAsync()
+    {
+        try
+        {
+            return await WorkAsync();
+        }
+        catch (ArchiveCorruptException exception)
+        {
+            _logger.LogWarning("DELAY -> waiting for the archive to be repaired: {Reason}", exception.Message);
+            return IdlePause;
         }
     }
 
@@ -159,7 +173,15 @@ internal sealed class DelayedDelivery : IAsyncDisposable
         var round = new DeliveryRound(_broker);
         while (!round.IsFull && _schedule.TryTakeDue(nowUs, out DuePlace place))
         {
-            round.Add(place);
+            try
+            {
+                round.Add(place);
+            }
+            catch (ArchiveCorruptException)
+            {
+                // The archiver reports and repairs the block. Other messages are delivered in the meantime.
+                _schedule.Put(place with { DueUs = nowUs + RemovalPauseUs });
+            }
         }
 
         DeliveryPart[] parts = [.. round.Parts.Where(part => part.Places.Count > 0)];

@@ -22,7 +22,7 @@ internal sealed class WaitingMessages(MessageBroker broker, ReplicaLoop loop, Ca
     private const int PageMessagesMax = 1_000;
     private const int PageBytesMax = 1024 * 1024;
 
-    /// <summary>After so long a message is stored anew, microseconds.</summary>
+    /// <summary>Without an archive, a message is stored again after this many microseconds, so that the log can go.</summary>
     private const long HeldUsMax = 24L * 60 * 60 * 1_000_000;
 
     /// <summary>From so many holes on, the messages in front of them are. Holes are counted for all topics together.</summary>
@@ -66,6 +66,11 @@ internal sealed class WaitingMessages(MessageBroker broker, ReplicaLoop loop, Ca
         }
 
         long holes = partition.EndOffset - partition.FirstOffset - partition.MessageCount;
+        if (broker.HasArchive && holes < HolesMax)
+        {
+            return false;
+        }
+
         ReadResult page = broker.Read(topic.Name, 0, partition.FirstOffset, PageMessagesMax, PageBytesMax);
         bool isDue = holes >= HolesMax || (page.Messages is [var oldest, ..] && nowUs - oldest.TimestampUs >= HeldUsMax);
         if (!isDue)

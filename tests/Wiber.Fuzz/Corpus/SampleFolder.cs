@@ -20,7 +20,6 @@ internal sealed class SampleFolder
         NewDisk = 0x90c1f2d83b5a6e47,
         Group = SampleLog.Group,
         SegmentBytes = SegmentBytes,
-        PositionIntervalBytes = 200,
     };
 
     private SampleFolder(SimulatedDisk disk, int lastWriteEntries)

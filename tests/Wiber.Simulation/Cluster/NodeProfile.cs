@@ -21,7 +21,6 @@ internal sealed class NodeProfile
         Number = number;
         Retention = retention;
         SegmentBytes = random.Next(1, random.Next(4) == 0 ? 40 : 6) * 1024;
-        PositionIntervalBytes = random.Next(100, 4_000);
         TickUs = World.TickUs + random.Next(-500, 501);
         DriftPpm = random.Next(-20_000, 20_001);
         CheckpointUs = random.Next(50, 800) * World.TickUs;
@@ -37,8 +36,6 @@ internal sealed class NodeProfile
     public string Name => NameOf(Number);
 
     public int SegmentBytes { get; }
-
-    public int PositionIntervalBytes { get; }
 
     public int TickUs { get; }
 

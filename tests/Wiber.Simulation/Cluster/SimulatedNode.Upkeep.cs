@@ -20,14 +20,14 @@ internal sealed partial class SimulatedNode
 
     private void LookAtVersion()
     {
-        if (_broker!.ClusterVersion == ClusterVersion.Newest)
+        if (_broker!.ClusterVersion == ClusterVersion.Kafka)
         {
             return;
         }
 
         if (_core!.Role == Role.Leader && _world.Events.NowUs >= _world.Load.UpgradedUs)
         {
-            Propose(new RaiseVersion(ClusterVersion.Newest, _broker.RestoredTo));
+            Propose(new RaiseVersion(ClusterVersion.Kafka, _broker.RestoredTo));
         }
 
         After(VersionLookUs, LookAtVersion);

@@ -9,6 +9,7 @@ using Wiber.Node.Jobs;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 using Wiber.Node.Storage;
+using Wiber.Node.Storage.Archive;
 using Wiber.Simulation.Checks;
 using Wiber.Simulation.Lookups;
 using Wiber.Simulation.Storage;
@@ -230,18 +231,18 @@ internal sealed partial class SimulatedNode
                 NewDisk = Id.Disk != 0 ? Id.Disk : (ulong)_world.Random.NextInt64(1, long.MaxValue),
                 Group = NodeProfile.Group,
                 SegmentBytes = _profile.SegmentBytes,
-                PositionIntervalBytes = _profile.PositionIntervalBytes,
             });
         IReadOnlyList<LogEntry> entries = ReadAll(_store);
         Identify(_store.Recovered.Disk);
         Record.Recover(_store.Recovered, entries);
         RecoveredLog recovered = StorageMutants.Change(_world.Mutant, _store.Recovered, entries);
-        _broker = new MessageBroker(_brokerStore, new StoreLogReader(_store));
+        var reader = new StoreLogReader(_store, ArchiveStore.Open(_disk));
+        _broker = new MessageBroker(_brokerStore, reader);
         _checker.Restored(Id, _broker);
         Check.That(
             _broker.AppliedIndex >= _store.PreviousIndex || Record.AwaitsState,
             $"{Name}: its log begins behind {_store.PreviousIndex}, but its broker's state is that of {_broker.AppliedIndex}");
-        _snapshots = new SnapshotSource(new StoreLogReader(_store), _brokerStore, () => (ulong)_world.Random.NextInt64());
+        _snapshots = new SnapshotSource(reader, _brokerStore, () => (ulong)_world.Random.NextInt64());
         _segmentTimes = new SegmentTimes(_store);
         _storage = new SimulatedStorage(_world, this, _disk, _store, Record);
         _applier = new Applier(

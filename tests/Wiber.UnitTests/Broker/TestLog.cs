@@ -4,6 +4,8 @@ using Wiber.Node.Broker;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
+using Wiber.Node.Storage;
+using Wiber.Node.Storage.Archive;
 
 namespace Wiber.UnitTests.Broker;
 
@@ -47,6 +49,8 @@ internal sealed class TestLog : ILogReader
     }
 
     public LogIndex PreviousIndex => new(Volatile.Read(ref _removed));
+
+    public ArchiveView Archive => ArchiveView.Empty;
 
     public LogIndex LastIndex => new((ulong)Count);
 
@@ -120,7 +124,7 @@ internal sealed class TestLog : ILogReader
         }
     }
 
-    public IReadOnlyList<LogEntry> Read(LogIndex from, LogIndex to, int bytesMax, Func<int, byte[]>? allocate = null)
+    public SelectedEntries? Read(LogIndex from, LogIndex to, TagRange tags, int bytesMax, Func<int, byte[]>? allocate = null)
     {
         lock (_gate)
         {
@@ -129,15 +133,21 @@ internal sealed class TestLog : ILogReader
             var read = new List<LogEntry>();
             if (from <= PreviousIndex)
             {
-                return read;
+                return null;
             }
 
             int bytes = 0;
             for (int position = (int)from.Value - 1; position < (int)to.Value; position++)
             {
+                if (!tags.Contains(EntryTag.Of(_entries[position].Kind, _entries[position].Body.Span)))
+                {
+                    continue;
+                }
+
                 bytes += _entries[position].Record.Length;
                 if (read.Count > 0 && bytes > bytesMax)
                 {
+                    to = _entries[position].Index.Previous;
                     break;
                 }
 
@@ -145,7 +155,7 @@ internal sealed class TestLog : ILogReader
             }
 
             EntriesRead += read.Count;
-            return read;
+            return new SelectedEntries(read, to);
         }
     }
 }

@@ -18,7 +18,6 @@ internal static class StoreFixture
         NewDisk = 0x90c1f2d83b5a6e47,
         Group = LogBuilder.DefaultGroup,
         SegmentBytes = SegmentBytes,
-        PositionIntervalBytes = 200,
     };
 
     /// <summary>Options with segments that hold everything a test writes.</summary>

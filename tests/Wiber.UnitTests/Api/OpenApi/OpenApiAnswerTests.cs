@@ -41,7 +41,7 @@ public sealed class OpenApiAnswerTests(SingleNode node) : IClassFixture<SingleNo
     {
         const string Route = "/v1/topics/{topic}/messages";
         await TestCluster.WaitUntilAsync(
-            () => Task.FromResult(node.Context.Broker.ClusterVersion == ClusterVersion.Kafka), "the node to take them");
+            () => Task.FromResult(node.Context.Broker.ClusterVersion >= ClusterVersion.Kafka), "the node to take them");
         await CheckAsync("POST " + Route, "/v1/topics/bytes/messages", 200, """
             {"payload":"","payloadIsNull":true,"keyBase64":"+/8=","headerList":[{"name":"a","value":null},{"name":"a","valueBase64":"AAH/"}]}
             """);

@@ -4,6 +4,8 @@ using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
+using Wiber.Node.Storage;
+using Wiber.Node.Storage.Archive;
 using Wiber.Simulation.Lookups;
 
 namespace Wiber.UnitTests.Broker.Reading;
@@ -385,7 +387,9 @@ public sealed class TopicReadTests
             }
         }
 
-        public IReadOnlyList<LogEntry> Read(LogIndex from, LogIndex to, int bytesMax, Func<int, byte[]>? allocate = null) =>
-            log.Read(from, to, bytesMax, allocate);
+        public ArchiveView Archive => log.Archive;
+
+        public SelectedEntries? Read(LogIndex from, LogIndex to, TagRange tags, int bytesMax, Func<int, byte[]>? allocate = null) =>
+            log.Read(from, to, tags, bytesMax, allocate);
     }
 }

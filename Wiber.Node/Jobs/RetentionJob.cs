@@ -4,6 +4,7 @@ using Wiber.Node.Broker.Groups.Classic;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Snapshots;
+using Wiber.Node.Jobs.Archiving;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 using Wiber.Node.Storage;
@@ -11,33 +12,26 @@ using Wiber.Node.Storage;
 namespace Wiber.Node.Jobs;
 
 /// <summary>
-/// Keeps topics and the log as short as retention wants them, and forgets groups that Kafka clients left behind. The leader
-/// decides what goes and puts it into the log, so that every node's partitions begin at the same offset; then each node removes
-/// its own segments, when nothing on its disk depends on them. Segments in which no message is left go too, whatever the log's own
-/// limits say. What stays and was not read when the node started is checked.
+/// Enforces retention, and deletes groups that Kafka clients abandoned. The leader decides which messages go and proposes that, so
+/// every node's partitions begin at the same offset. Each node then deletes the segments that it has archived or, in a cluster
+/// without an archive, that a <see cref="TrimLog"/> released. The job also verifies segments that were not read at startup.
 /// </summary>
-internal sealed class LogCompactor : IAsyncDisposable
+internal sealed class RetentionJob : IAsyncDisposable
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan SnapshotIdleTime = TimeSpan.FromMinutes(5);
 
-    /// <summary>A follower that still answers may hold the log at this many times its limit, but no longer.</summary>
-    private const int HeldFactorMax = 2;
-
-    /// <summary>Without a limit in bytes it may hold the log for so long.</summary>
-    private static readonly TimeSpan HeldTimeMax = TimeSpan.FromMinutes(10);
-
-    private readonly LogCompactorParts _parts;
+    private readonly RetentionJobParts _parts;
     private readonly Func<RetentionLimits> _limits;
     private readonly SegmentTimes _times;
     private readonly PendingTrims _trims = new();
-    private long? _heldSinceMs;
+    private readonly LogHold _hold = new();
     private readonly ILogger _logger;
     private readonly Action<Exception> _onFatal;
     private readonly CancellationTokenSource _stop = new();
     private Task _run = Task.CompletedTask;
 
-    public LogCompactor(LogCompactorParts parts, Func<RetentionLimits> limits, ILogger logger, Action<Exception> onFatal)
+    public RetentionJob(RetentionJobParts parts, Func<RetentionLimits> limits, ILogger logger, Action<Exception> onFatal)
     {
         _parts = parts;
         _limits = limits;
@@ -109,7 +103,26 @@ internal sealed class LogCompactor : IAsyncDisposable
             }
         }
 
-        RetentionLimits limits = _limits();
+        await (_parts.Broker.HasArchive ? EnforceLogLimitsAsync(_limits()) : TrimLogAsync(_limits()));
+    }
+
+    private async Task EnforceLogLimitsAsync(RetentionLimits limits)
+    {
+        LogIndex sealedThrough = _parts.Log.Segments[^1].First.Previous;
+        for (int left = BrokerLimits.PartitionsMax; left > 0; left -= BrokerLimits.PartitionsPerTrim)
+        {
+            if (_parts.Broker.PlanLogRetention(limits, _parts.Ages.FindExpired, sealedThrough) is not { } trim
+                || !await ProposeAsync(trim)
+                || trim.Beginnings.Count < BrokerLimits.PartitionsPerTrim)
+            {
+                return;
+            }
+        }
+    }
+
+    /// <summary>While a member runs a build without an archive, only the front of the log can be removed.</summary>
+    private async Task TrimLogAsync(RetentionLimits limits)
+    {
         RetainedSegment[] segments = _times.Of(_parts.Log.Segments, withTimes: limits.AgeMsMax > 0);
         if (RetentionPolicy.FindTrim(segments, limits, _parts.Ages.FindExpired, _parts.Broker.FindDead()) is { } due
             && _parts.Broker.PlanTrim(LogIndex.Min(due, FindFree())) is { } trim
@@ -155,8 +168,8 @@ internal sealed class LogCompactor : IAsyncDisposable
 
         lock (_parts.Backups.Gate)
         {
-            LogIndex upTo = HoldBack(_trims.Removable);
             IReadOnlyList<SegmentExtent> segments = _parts.Log.Segments;
+            LogIndex upTo = HoldBack(LogIndex.Max(_trims.Removable, _parts.Archiver.Removable), segments);
             if (segments.Count > 1 && segments[0].Last <= upTo)
             {
                 _parts.Storage.RequestRemovePrefix(upTo);
@@ -164,35 +177,16 @@ internal sealed class LogCompactor : IAsyncDisposable
         }
     }
 
-    /// <summary>
-    /// A follower that is there and only a little behind is not made to take a snapshot, and one that is taking a snapshot finds
-    /// the entries behind it, as long as the log is not far over its limit. So does a backup that is being taken.
-    /// </summary>
-    private LogIndex HoldBack(LogIndex removable)
+    private LogIndex HoldBack(LogIndex removable, IReadOnlyList<SegmentExtent> segments)
     {
-        LogIndex held = _parts.Loop.Status.Followers
-            .Where(follower => follower.IsActive && (follower.Match > LogIndex.Zero || follower.SnapshotBytesSent is not null))
-            .Select(follower => follower.SnapshotBytesSent is null ? follower.Match : LogIndex.Zero)
-            .Append(_parts.Backups.IsTaken ? LogIndex.Zero : removable)
-            .Append(removable)
-            .Min();
-        if (held >= removable)
-        {
-            _heldSinceMs = null;
-            return removable;
-        }
-
-        _heldSinceMs ??= Environment.TickCount64;
-        long bytesMax = _limits().BytesMax;
-        bool isTooMuch = bytesMax > 0
-            ? _parts.Log.Segments.Sum(segment => segment.Bytes) >= HeldFactorMax * bytesMax
-            : Environment.TickCount64 - _heldSinceMs >= HeldTimeMax.TotalMilliseconds;
-        return isTooMuch ? removable : held;
+        bool waitsForInactive = _parts.Broker.HasArchive && !_parts.Archiver.IsReclaiming;
+        var needs = new LogNeeds(segments, _parts.Loop.Status.Followers, _parts.Backups.IsTaken, _limits().BytesMax, waitsForInactive);
+        return _parts.Space.IsAtReserve ? removable : _hold.Limit(removable, needs, Environment.TickCount64);
     }
 }
 
-/// <summary>What the compactor works with.</summary>
-internal sealed record LogCompactorParts(
+/// <summary>What the retention job works with.</summary>
+internal sealed record RetentionJobParts(
     MessageBroker Broker,
     IBrokerStore Store,
     LogStore Log,
@@ -200,7 +194,9 @@ internal sealed record LogCompactorParts(
     ReplicaLoop Loop,
     SnapshotSource Snapshots,
     BackupHold Backups,
-    EntryAgeWatch Ages);
+    EntryAgeWatch Ages,
+    Archiver Archiver,
+    DiskSpace Space);
 
 /// <summary>
 /// Trims that were applied, in order, until the state that knows of them survives a power loss. Under load there is always a

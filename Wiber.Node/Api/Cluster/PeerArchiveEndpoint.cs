@@ -1,0 +1,33 @@
+using System.Globalization;
+using Wiber.Node.Jobs.Archiving;
+using Wiber.Node.Peers;
+
+namespace Wiber.Node.Api.Cluster;
+
+/// <summary><c>POST /raft/v1/archive</c>: returns an <see cref="ArchivePage"/> to a node that lacks archived messages.</summary>
+internal sealed class PeerArchiveEndpoint(NodeContext node)
+{
+    public async Task HandleAsync(HttpContext context)
+    {
+        byte[] body = new byte[ArchivePage.RequestBytes + 1];
+        int bytes = await context.Request.Body.ReadAtLeastAsync(body, body.Length, throwOnEndOfStream: false, context.RequestAborted);
+
+        // A node of another cluster may have taken over the address, and its log has the same indexes.
+        if (context.Request.Headers[PeerProtocol.ToDiskHeader] != node.Self.Disk.ToString(CultureInfo.InvariantCulture))
+        {
+            context.Response.StatusCode = StatusCodes.Status421MisdirectedRequest;
+        }
+        else if (ArchivePage.DecodeRequest(body.AsSpan(0, bytes)) is not { } request)
+        {
+            context.Response.StatusCode = StatusCodes.Status400BadRequest;
+        }
+        else if (ArchivePage.Serve(node.Broker, node.Archiver.Status.View, request, ArchivePage.TargetBytes) is { } page)
+        {
+            await context.Response.Body.WriteAsync(page, context.RequestAborted);
+        }
+        else
+        {
+            context.Response.StatusCode = StatusCodes.Status503ServiceUnavailable;
+        }
+    }
+}

@@ -1,0 +1,122 @@
+using Wiber.Node.Broker.Lookups;
+using Wiber.Node.Broker.Snapshots;
+using Wiber.Node.Raft;
+using Wiber.Node.Storage;
+
+namespace Wiber.Node.Broker.Archiving;
+
+/// <summary>
+/// A synced copy of the state store, in the format of a snapshot. The log is kept from the checkpoint on, so even a single node can
+/// rebuild a corrupt state store after older entries were archived. For one thread.
+/// </summary>
+internal sealed class StateCheckpoint
+{
+    private const string TemporaryPath = StorageLayout.Checkpoint + StorageLayout.TemporarySuffix;
+    private const int CopyBytes = 256 * 1024;
+
+    private readonly IDisk _disk;
+
+    /// <summary>Reads the header of the checkpoint. One whose header is corrupt counts as missing.</summary>
+    public StateCheckpoint(IDisk disk)
+    {
+        _disk = disk;
+        DeleteFile(TemporaryPath);
+        if (!disk.Exists(StorageLayout.Checkpoint))
+        {
+            return;
+        }
+
+        // The process may have been killed between renaming the file and syncing the folder.
+        disk.SyncFolder("");
+        using var stream = new DiskFileStream(disk.Open(StorageLayout.Checkpoint));
+        try
+        {
+            (Applied, Bytes) = (SnapshotHeader.Read(stream).Applied.Index, stream.Length);
+        }
+        catch (InvalidSnapshotException)
+        {
+            Applied = LogIndex.Zero;
+        }
+    }
+
+    /// <summary>The checkpoint is the state after this entry; 0 if there is none.</summary>
+    public LogIndex Applied { get; private set; }
+
+    /// <summary>The size of the last checkpoint.</summary>
+    public long Bytes { get; private set; }
+
+    /// <summary>Replaces the checkpoint with the state that was last written to the store.</summary>
+    /// <exception cref="DiskFullException">The disk is full; the previous checkpoint remains.</exception>
+    /// <exception cref="BrokerStoreFullException">The disk is full; the previous checkpoint remains.</exception>
+    public void Save(IBrokerStore store)
+    {
+        using IBrokerSnapshot state = store.CreateSnapshot();
+        try
+        {
+            Write(state);
+            _disk.Rename(TemporaryPath, StorageLayout.Checkpoint);
+        }
+        catch (DiskFullException)
+        {
+            DeleteFile(TemporaryPath);
+            throw;
+        }
+
+        _disk.SyncFolder("");
+        (Applied, Bytes) = (state.Applied.Index, SnapshotHeader.Bytes + state.Length);
+    }
+
+    public void Delete()
+    {
+        DeleteFile(StorageLayout.Checkpoint);
+        Applied = LogIndex.Zero;
+    }
+
+    /// <summary>
+    /// Installs the checkpoint if the broker's state is older than the start of the log, and the log continues the checkpoint.
+    /// </summary>
+    /// <returns>Whether it was installed. If it is corrupt, it is deleted, and the state must come from another node.</returns>
+    public bool TryRestore(MessageBroker broker, LogStore log)
+    {
+        if (broker.AppliedIndex >= log.PreviousIndex || Applied < log.PreviousIndex || Applied > log.LastIndex)
+        {
+            return false;
+        }
+
+        try
+        {
+            using var stream = new DiskFileStream(_disk.Open(StorageLayout.Checkpoint));
+            return broker.Install(stream);
+        }
+        catch (InvalidSnapshotException)
+        {
+            Delete();
+            return false;
+        }
+    }
+
+    private void Write(IBrokerSnapshot state)
+    {
+        byte[] buffer = new byte[CopyBytes];
+        using IDiskFile file = _disk.Create(TemporaryPath, SnapshotHeader.Bytes + state.Length);
+        SnapshotHeader.Of(state).Write(buffer);
+        file.Write([buffer.AsMemory(0, SnapshotHeader.Bytes)], 0);
+        for (long offset = 0; offset < state.Length;)
+        {
+            int read = state.Read(offset, buffer);
+            Invariant.Require(read > 0);
+            file.Write([buffer.AsMemory(0, read)], SnapshotHeader.Bytes + offset);
+            offset += read;
+        }
+
+        file.Sync();
+    }
+
+    private void DeleteFile(string path)
+    {
+        if (_disk.Exists(path))
+        {
+            _disk.Delete(path);
+        }
+    }
+}

@@ -1,0 +1,55 @@
+using Wiber.Node.Broker.Archiving;
+using Wiber.Node.Broker.Retention;
+using Wiber.Node.Raft;
+using Wiber.Node.Storage.Archive;
+
+namespace Wiber.Node.Broker;
+
+// What the archiver asks of the broker. All members are thread-safe.
+internal sealed partial class MessageBroker
+{
+    /// <summary>
+    /// Whether entries leave the log through the archive. Unlike <see cref="ClusterVersion"/>, this stays true after a restore.
+    /// </summary>
+    public bool HasArchive => _state.HasArchive;
+
+    /// <summary>The last <see cref="Reclaim"/> that this process applied; 0 if there was none.</summary>
+    public LogIndex ReclaimRequestedAt => _state.ReclaimRequestedAt;
+
+    /// <summary>Encodes live messages as archive blocks, and stops after <paramref name="bytesMax"/> uncompressed bytes.</summary>
+    public CopyResult Copy(CopyRequest request, BlockSink sink, long bytesMax = long.MaxValue)
+    {
+        AppliedState state = _state;
+        return state.Applied.Index < request.Through
+            ? new CopyResult(request.From, $"this node has not applied entry {request.Through}")
+            : new MessageCopier(_log, FindUnavailable, sink, bytesMax).Copy(state.Topics, request);
+    }
+
+    /// <summary>An upper bound of the size of the live records after one entry, up to and including another.</summary>
+    public long CountLiveBytes(LogIndex after, LogIndex through) =>
+        _state.Topics.ToArray().SelectMany(topic => topic.Partitions).Sum(partition => partition.CountBytes(after, through));
+
+    public ArchiveUsage MeasureArchive()
+    {
+        AppliedState state = _state;
+        LogIndex applied = state.Applied.Index;
+        return ArchiveUsage.Measure(_log.Archive, state.Topics, applied);
+    }
+
+    /// <summary>The messages that the limits of the whole log remove, as a command; null if there are none.</summary>
+    /// <param name="limits">The limits.</param>
+    /// <param name="findExpired">Returns the latest timestamp of entries that have an age in milliseconds.</param>
+    /// <param name="sealedThrough">The last entry before the active segment. Later messages always stay.</param>
+    public TrimPartitions? PlanLogRetention(RetentionLimits limits, Func<long, long> findExpired, LogIndex sealedThrough) =>
+        new LogRetentionPlanner(_state.Topics).Plan(limits, findExpired, sealedThrough);
+
+    /// <summary>
+    /// The last entry whose messages count as removed although the state still has them. Without an archive, a node that installed
+    /// a snapshot can have less of the log than the state refers to, until it applies the trim that removed it.
+    /// </summary>
+    private LogIndex FindUnavailable()
+    {
+        LogIndex previous = _log.PreviousIndex;
+        return HasArchive || _log.Archive.Through >= previous ? LogIndex.Zero : previous;
+    }
+}

@@ -1,0 +1,80 @@
+using Wiber.Node.Raft;
+using Wiber.Node.Storage.Archive;
+
+namespace Wiber.Node.Broker.Partitions;
+
+// What archiving and the limits of the whole log ask of a partition.
+internal sealed partial class PartitionState
+{
+    /// <summary>The partition's key in the archive.</summary>
+    public ArchivedPartition ArchiveKey => new(Topic, Partition);
+
+    /// <summary>
+    /// The last entry before the next item of the offset index at or after <paramref name="from"/>, and the offset that follows
+    /// it. Without such an item, the end of the partition.
+    /// </summary>
+    public (LogIndex Last, long EndOffset) FindSpanEnd(LogIndex from)
+    {
+        lock (_gate)
+        {
+            return _index.FindBehind(from.Previous) is { } item
+                ? (item.Index.Previous, item.BaseOffset)
+                : (_row.LastIndex, _row.EndOffset);
+        }
+    }
+
+    /// <summary>
+    /// The size of the retained records after one entry, up to and including another. It is rounded up to items of the offset index.
+    /// </summary>
+    public long CountBytes(LogIndex after, LogIndex through)
+    {
+        lock (_gate)
+        {
+            return FindItemFor(after) is { } first && first.Index <= through
+                ? (_index.FindBehind(through)?.RecordBytesBefore ?? _row.RecordBytes) - first.RecordBytesBefore
+                : 0;
+        }
+    }
+
+    /// <summary>The first offset to keep if the entries up to one may go. It is rounded down to an item of the offset index.</summary>
+    public long FindFirstOffsetAfter(LogIndex lastRemoved)
+    {
+        lock (_gate)
+        {
+            return FindItemFor(lastRemoved)?.BaseOffset ?? _row.EndOffset;
+        }
+    }
+
+    /// <summary>The first offset to keep if messages up to a time may go.</summary>
+    public long FindFirstUnexpired(long expiredUs)
+    {
+        lock (_gate)
+        {
+            return _row.FirstOffset == _row.EndOffset || _row.TimestampUsMax <= expiredUs
+                ? _row.EndOffset
+                : _index.FindTime(expiredUs + 1).BaseOffset;
+        }
+    }
+
+    /// <summary>The number of offsets in a range, without its end, that retention or a delete has not removed.</summary>
+    public long CountRetained(long from, long to)
+    {
+        lock (_gate)
+        {
+            from = Math.Max(from, _row.FirstOffset);
+            return from < to ? to - from - _holes.CountBetween(from, to) : 0;
+        }
+    }
+
+    /// <summary>The item from which the retained messages after an entry can be read; null if there are none.</summary>
+    private OffsetIndexItem? FindItemFor(LogIndex after)
+    {
+        if (_row.FirstOffset == _row.EndOffset || _row.LastIndex <= after)
+        {
+            return null;
+        }
+
+        OffsetIndexItem first = _index.FindOffset(_row.FirstOffset);
+        return _index.FindAtOrBefore(after.Next) is { } item && item.Index > first.Index ? item : first;
+    }
+}

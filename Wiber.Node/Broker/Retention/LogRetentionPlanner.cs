@@ -1,0 +1,47 @@
+using Wiber.Client.Api;
+using Wiber.Node.Broker.Partitions;
+using Wiber.Node.Broker.Topics;
+using Wiber.Node.Raft;
+
+namespace Wiber.Node.Broker.Retention;
+
+/// <summary>
+/// Applies the <c>[log]</c> limits, which bound all topics together, to a cluster with an archive. The oldest messages go first,
+/// whichever topic and tier they are in. Delayed messages were acknowledged but not delivered yet, so they stay and do not count.
+/// </summary>
+internal sealed class LogRetentionPlanner(TopicTable topics)
+{
+    /// <inheritdoc cref="MessageBroker.PlanLogRetention"/>
+    public TrimPartitions? Plan(RetentionLimits limits, Func<long, long> findExpired, LogIndex sealedThrough)
+    {
+        if (limits == default)
+        {
+            return null;
+        }
+
+        PartitionState[] partitions =
+            [.. topics.ToArray().Where(topic => topic.Name != PlannedDelivery.WaitingTopic).SelectMany(topic => topic.Partitions)];
+        LogIndex overLimit = limits.BytesMax > 0 ? FindOverLimit(partitions, limits.BytesMax, sealedThrough) : LogIndex.Zero;
+        long expiredUs = limits.AgeMsMax > 0 ? findExpired(limits.AgeMsMax) : long.MinValue;
+        return TrimPartitions.Of(partitions.Select(partition => (partition, Math.Max(
+            partition.FindFirstOffsetAfter(overLimit),
+            Math.Min(partition.FindFirstUnexpired(expiredUs), partition.FindFirstOffsetAfter(sealedThrough))))));
+    }
+
+    /// <summary>The last entry after which the partitions still hold at least the limit; 0 if there is none.</summary>
+    private static LogIndex FindOverLimit(PartitionState[] partitions, long bytesMax, LogIndex sealedThrough)
+    {
+        bool KeepsLimit(ulong after) =>
+            partitions.Sum(partition => partition.CountBytes(new LogIndex(after), partition.Bounds.LastIndex)) >= bytesMax;
+
+        ulong low = 0;
+        ulong high = KeepsLimit(low) ? sealedThrough.Value : low;
+        while (low < high)
+        {
+            ulong middle = high - ((high - low) / 2);
+            (low, high) = KeepsLimit(middle) ? (middle, high) : (low, middle - 1);
+        }
+
+        return new LogIndex(low);
+    }
+}

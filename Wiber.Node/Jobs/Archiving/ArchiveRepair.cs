@@ -1,0 +1,103 @@
+using Wiber.Node.Broker.Archiving;
+using Wiber.Node.Raft;
+using Wiber.Node.Storage.Archive;
+
+namespace Wiber.Node.Jobs.Archiving;
+
+/// <summary>Finds corrupt blocks, and fetches from other nodes what this node's archive lacks.</summary>
+internal sealed class ArchiveRepair(ArchiverParts parts, RangeRewriter rewriter)
+{
+    private readonly Backoff _catchUpBackoff = new(parts.Options.BackoffMs);
+    private readonly Backoff _repairBackoff = new(parts.Options.BackoffMs);
+    private readonly Queue<ArchiveFile> _unverified = new();
+    private int _nextSlot;
+    private long _scrubAtMs = long.MinValue;
+    private int _failures;
+
+    /// <summary>Extends the archive by one file towards an entry that this node's log does not cover; returns whether it did.</summary>
+    public bool CatchUp(LogIndex wanted, long nowMs)
+    {
+        LogIndex after = parts.Archive.View.Through;
+        if (after >= wanted || !_catchUpBackoff.IsDue(nowMs))
+        {
+            return false;
+        }
+
+        LogIndex through = parts.Broker.FindDead() >= wanted ? wanted : FindFileEnd(after, wanted);
+        if (!_catchUpBackoff.Note(rewriter.TryRewrite(after, through, isMissing: true), nowMs))
+        {
+            return false;
+        }
+
+        parts.Logger.LogInformation("ARCHIVE -> caught up to entry {Through} of {Wanted}", through, wanted);
+        return true;
+    }
+
+    /// <summary>Replaces one corrupt or lost file; returns whether it did.</summary>
+    public bool Repair(long nowMs)
+    {
+        ArchiveFile[] corrupt = [.. parts.Archive.View.Files.Where(file => file.Corruption is not null)];
+        if (corrupt.Length == 0 || !_repairBackoff.IsDue(nowMs))
+        {
+            return false;
+        }
+
+        // A file that no node can supply must not block the others.
+        ArchiveFile file = corrupt[_failures % corrupt.Length];
+        parts.Logger.LogWarning("ARCHIVE -> {Corruption}; repairing it", file.Corruption);
+        bool isRepaired = _repairBackoff.Note(rewriter.TryRewrite(file.Listed.After, file.Listed.Through, file.IsLost), nowMs);
+        _failures = isRepaired ? 0 : _failures + 1;
+        if (isRepaired)
+        {
+            parts.Logger.LogInformation("ARCHIVE -> repaired {File}", file.FullName);
+        }
+
+        return isRepaired;
+    }
+
+    /// <summary>Verifies the next few blocks, so that corruption is repaired while the other copies are still intact.</summary>
+    public void Scrub(long nowMs)
+    {
+        ArchiveView view = parts.Archive.View;
+        if (_unverified.Count == 0 && nowMs >= _scrubAtMs)
+        {
+            _scrubAtMs = nowMs + parts.Options.ScrubIntervalMs;
+            view.Files.ToList().ForEach(_unverified.Enqueue);
+        }
+
+        for (long bytes = 0; bytes < parts.Options.ScrubBytes && _unverified.TryPeek(out ArchiveFile? file);)
+        {
+            bool isCurrent = view.Files.ElementAtOrDefault(view.CountBefore(file.Listed.Through)) == file;
+            if (isCurrent && _nextSlot < file.Blocks.Length && IsIntact(file, _nextSlot))
+            {
+                bytes += file.Blocks[_nextSlot++].StoredBytes;
+            }
+            else
+            {
+                _unverified.Dequeue();
+                _nextSlot = 0;
+            }
+        }
+    }
+
+    private static bool IsIntact(ArchiveFile file, int slot)
+    {
+        try
+        {
+            file.Verify(slot);
+            return true;
+        }
+        catch (ArchiveCorruptException)
+        {
+            // The file has recorded it for Repair.
+            return false;
+        }
+    }
+
+    /// <summary>Asks for no partition, only for where the other node's file ends. Each file is a point from which to resume.</summary>
+    private LogIndex FindFileEnd(LogIndex after, LogIndex wanted)
+    {
+        var request = new CopyRequest(after, wanted) { From = new CopyPosition(ArchivedPartition.Last.Next, LogIndex.Zero) };
+        return parts.Fetch(request)?.FileEnd is { } end && end > after && end < wanted ? end : wanted;
+    }
+}

@@ -1,0 +1,98 @@
+using Wiber.Node.Raft;
+using Wiber.Node.Storage;
+
+namespace Wiber.Node.Jobs.Archiving;
+
+/// <summary>Decides when the live messages of sealed segments move to the archive.</summary>
+internal sealed class LogArchiver(ArchiverParts parts, RangeRewriter rewriter)
+{
+    /// <summary>A segment is archived without waiting if at most one part in this many is live.</summary>
+    private const int NearlyDeadDivisor = 8;
+
+    private readonly Backoff _backoff = new(parts.Options.BackoffMs);
+
+    // When each unarchived end of the sealed log was first seen, oldest first.
+    private readonly Queue<(LogIndex Last, long SeenMs)> _sealed = new();
+    private LogIndex _lastSeen;
+    private LogIndex _settled;
+
+    /// <summary>The size of the sealed segments that are not archived.</summary>
+    public long BacklogBytes => FindPending().Sum(segment => segment.Bytes);
+
+    /// <summary>Whether more than half of that is dead, so that waiting would waste space.</summary>
+    public bool IsMostlyDead => FindPending() is [.., var last] pending
+        && pending.Sum(segment => segment.Bytes) > 2 * parts.Broker.CountLiveBytes(parts.Archive.View.Through, last.Last);
+
+    /// <summary>Archives the oldest segments if they are due; returns whether it did.</summary>
+    /// <param name="nowMs">A monotonic clock.</param>
+    /// <param name="isForced">Whether to archive segments that could still wait.</param>
+    public bool Run(long nowMs, bool isForced)
+    {
+        SegmentExtent[] pending = FindPending();
+        if (pending.Length == 0)
+        {
+            return false;
+        }
+
+        NoteAges(pending[^1].Last, nowMs);
+        LogIndex after = parts.Archive.View.Through;
+        LogIndex through = FindEnd(pending, after, isForced);
+        if (through == after || !_backoff.IsDue(nowMs) || !_backoff.Note(rewriter.TryRewrite(after, through), nowMs))
+        {
+            return false;
+        }
+
+        parts.Logger.LogInformation("ARCHIVE -> archived the live messages of entries {First} to {Last}", after.Next, through);
+        return true;
+    }
+
+    private SegmentExtent[] FindPending()
+    {
+        LogIndex through = parts.Archive.View.Through;
+        LogIndex applied = parts.Broker.AppliedIndex;
+        return [.. parts.Log.Segments.SkipLast(1).Where(segment => segment.Last > through && segment.Last <= applied)];
+    }
+
+    private void NoteAges(LogIndex last, long nowMs)
+    {
+        if (last > _lastSeen)
+        {
+            _lastSeen = last;
+            _sealed.Enqueue((last, nowMs));
+        }
+
+        while (_sealed.TryPeek(out (LogIndex Last, long SeenMs) oldest) && nowMs - oldest.SeenMs >= parts.Options.SettleMs)
+        {
+            _settled = _sealed.Dequeue().Last;
+        }
+    }
+
+    private LogIndex FindEnd(SegmentExtent[] pending, LogIndex after, bool isForced)
+    {
+        LogIndex dead = parts.Broker.FindDead();
+        long writableBytes = parts.WritableBytes;
+        long stepBytes = Math.Min(parts.Options.StepBytes, parts.FileBytesMax);
+        bool mayWait = !isForced && !IsMostlyDead;
+
+        // While a backup or a follower holds archived segments in the log, archiving more would only store more data twice.
+        long heldBytes = parts.Log.Segments.Where(segment => segment.Last <= after).Sum(segment => segment.Bytes);
+        LogIndex settled = heldBytes > Math.Max(2 * stepBytes, parts.Checkpoint.Bytes) ? LogIndex.Zero : _settled;
+
+        LogIndex end = after;
+        long liveBytes = 0;
+        foreach (SegmentExtent segment in pending)
+        {
+            long live = segment.Last <= dead ? 0 : Math.Min(segment.Bytes, parts.Broker.CountLiveBytes(end, segment.Last));
+            bool isDue = live <= segment.Bytes / NearlyDeadDivisor || segment.Last <= settled || isForced || (!mayWait && liveBytes == 0);
+            if (!isDue || liveBytes + live > (liveBytes == 0 ? writableBytes : stepBytes))
+            {
+                break;
+            }
+
+            end = segment.Last;
+            liveBytes += live;
+        }
+
+        return end;
+    }
+}

@@ -1,0 +1,88 @@
+using Wiber.Node.Broker.Lookups;
+using Wiber.Node.Raft;
+using Wiber.Node.Storage;
+
+namespace Wiber.Node.Jobs.Archiving;
+
+/// <summary>
+/// Decides which archived segments may be deleted. The state at their end must first be durable in the state store, and in a
+/// checkpoint from which the state store can be rebuilt.
+/// </summary>
+internal sealed class LogRelease(ArchiverParts parts)
+{
+    /// <summary>A checkpoint is written only if it frees at least one part in this many of its own size.</summary>
+    private const int GainDivisor = 4;
+
+    private readonly Backoff _backoff = new(parts.Options.BackoffMs);
+    private LogIndex? _versionAppliedAt;
+    private ulong _removable;
+
+    /// <summary>The log may delete the entries up to this one. For any thread.</summary>
+    public LogIndex Removable => new(Volatile.Read(ref _removable));
+
+    /// <summary>Writes a checkpoint if one is due, and raises <see cref="Removable"/>. Call it only if the broker has an archive.</summary>
+    /// <param name="nowMs">A monotonic clock.</param>
+    /// <param name="isForced">Whether to free even a little space.</param>
+    public void Run(long nowMs, bool isForced)
+    {
+        // The stored state must have the archive's version before a segment goes, so that older builds reject the folder.
+        LogIndex versionAppliedAt = _versionAppliedAt ??= parts.Broker.AppliedIndex;
+        LogIndex through = parts.Archive.View.Through;
+        SegmentExtent[] waiting = [.. parts.Log.Segments.SkipLast(1).Where(each => each.Last > Removable && each.Last <= through)];
+        bool isCheckpointUseless = parts.Checkpoint.Applied < parts.Log.PreviousIndex;
+        if ((waiting.Length == 0 && !isCheckpointUseless) || !_backoff.IsDue(nowMs))
+        {
+            return;
+        }
+
+        bool isWorthCheckpoint =
+            isForced || isCheckpointUseless || waiting.Sum(each => each.Bytes) >= parts.Checkpoint.Bytes / GainDivisor;
+        LogIndex needed = waiting.Length > 0 ? waiting[0].Last : parts.Log.PreviousIndex;
+        if (parts.Checkpoint.Applied < needed && !isWorthCheckpoint)
+        {
+            return;
+        }
+
+        if (Flush() is { } durable && durable >= LogIndex.Max(needed, versionAppliedAt))
+        {
+            LogIndex rebuildable = parts.Checkpoint.Applied >= needed ? parts.Checkpoint.Applied : SaveCheckpoint(durable, nowMs);
+            LogIndex removable = LogIndex.Min(through, LogIndex.Min(durable, rebuildable));
+            Volatile.Write(ref _removable, LogIndex.Max(Removable, removable).Value);
+        }
+    }
+
+    private LogIndex? Flush()
+    {
+        try
+        {
+            return parts.Store.Flush();
+        }
+        catch (BrokerStoreFullException)
+        {
+            // The checkpointer of the state store reports the full disk.
+            return null;
+        }
+    }
+
+    /// <summary>Returns the entry up to which the log is not needed to rebuild the state store.</summary>
+    private LogIndex SaveCheckpoint(LogIndex durable, long nowMs)
+    {
+        try
+        {
+            // The state store is copied twice: into a file of its own, and from there into the checkpoint.
+            if (_backoff.Note(parts.Checkpoint.Bytes <= parts.WritableBytes / 2, nowMs))
+            {
+                parts.Checkpoint.Save(parts.Store);
+                return parts.Checkpoint.Applied;
+            }
+        }
+        catch (Exception exception) when (exception is DiskFullException or BrokerStoreFullException)
+        {
+            _backoff.Note(isSuccess: false, nowMs);
+        }
+
+        // A way out of a full disk matters more than a second copy of the state. The next round with space writes one again.
+        parts.Checkpoint.Delete();
+        return durable;
+    }
+}

@@ -1,0 +1,91 @@
+using Wiber.Node.Broker.Archiving;
+using Wiber.Node.Raft;
+using Wiber.Node.Storage;
+using Wiber.Node.Storage.Archive;
+
+namespace Wiber.Node.Jobs.Archiving;
+
+/// <summary>
+/// Replaces what the archive has for a range of the log with one new file of the range's live messages. They come from this node's
+/// log and archive, and from other nodes where those are corrupt or missing.
+/// </summary>
+internal sealed class RangeRewriter(ArchiverParts parts)
+{
+    /// <summary>Returns false, and changes nothing, if the disk is full or no node can supply some of the messages.</summary>
+    /// <param name="after">The range starts after this entry.</param>
+    /// <param name="through">The last entry of the range.</param>
+    /// <param name="isMissing">Whether this node lacks the whole range, and not just single blocks.</param>
+    public bool TryRewrite(LogIndex after, LogIndex through, bool isMissing = false)
+    {
+        try
+        {
+            using ArchiveWriter writer = parts.Archive.CreateWriter(after, through, parts.Pace);
+            if (!TryCopy(new CopyRequest(after, through), writer, isMissing))
+            {
+                return false;
+            }
+
+            parts.Archive.Publish(writer);
+            return true;
+        }
+        catch (DiskFullException exception)
+        {
+            parts.Logger.LogWarning("ARCHIVE -> waiting for free space: {Reason}", exception.Message);
+
+            // A range without live messages needs only a new manifest, for which the ballast is enough.
+            if (parts.WritableBytes == 0)
+            {
+                parts.Space?.TryReleaseBallast();
+            }
+
+            return false;
+        }
+    }
+
+    private bool TryCopy(CopyRequest request, ArchiveWriter writer, bool isMissing)
+    {
+        while (parts.Broker.Copy(request, writer.Add) is { Rest: { } rest } result)
+        {
+            ArchivedPartition last = isMissing ? request.Last : rest.Partition;
+            if (!TryFetch(request with { From = rest, Last = last }, writer))
+            {
+                parts.Logger.LogError("ARCHIVE -> {Reason}, and no other node can supply the messages now", result.Failure);
+                return false;
+            }
+
+            if (isMissing)
+            {
+                break;
+            }
+
+            request = request with { From = new CopyPosition(last.Next, LogIndex.Zero) };
+        }
+
+        return true;
+    }
+
+    private bool TryFetch(CopyRequest request, ArchiveWriter writer)
+    {
+        while (parts.Fetch(request) is { } page)
+        {
+            foreach ((ArchiveBlock block, ReadOnlyMemory<byte> stored) in page.Blocks)
+            {
+                if (!request.Includes(block.Partition) || !writer.Accepts(block))
+                {
+                    return false;
+                }
+
+                writer.Add(block, stored.Span);
+            }
+
+            if (page.Rest is not { } rest || page.Blocks.Count == 0)
+            {
+                return page.Rest is null;
+            }
+
+            request = request with { From = rest };
+        }
+
+        return false;
+    }
+}

@@ -1,0 +1,239 @@
+using System.Buffers;
+using System.Buffers.Binary;
+using Wiber.Client;
+using Wiber.Node.Raft;
+
+namespace Wiber.Node.Storage.Archive;
+
+/// <summary>
+/// An immutable file with the entries of a range of the log that were live when it was written. It contains the blocks, sorted by
+/// partition and index, then the <see cref="ArchiveBlock"/> of each, then a footer. Thread-safe.
+/// <code>
+/// footer  0 magic "WBRARCH1"   8 u32 version   12 i32 blocks   16 u64 after   24 u64 through   32 zeros   60 u32 checksum
+/// </code>
+/// </summary>
+internal sealed class ArchiveFile : IDisposable
+{
+    public const int FooterBytes = 64;
+
+    private const uint FormatVersion = 1;
+    private const int ChecksumOffset = 60;
+
+    private readonly IDiskFile? _file;
+    private readonly ArchiveBlock[] _blocks;
+
+    // One more than there are blocks, so that the size of any run of blocks is a difference.
+    private readonly long[] _positions;
+    private volatile string? _corruption;
+
+    private ArchiveFile(IDisk disk, ListedFile listed, IDiskFile? file, ArchiveBlock[] blocks)
+    {
+        Listed = listed;
+        FullName = $"{disk.Root}/{listed.Path}";
+        _file = file;
+        _blocks = blocks;
+        _positions = new long[blocks.Length + 1];
+        for (int slot = 0; slot < blocks.Length; slot++)
+        {
+            _positions[slot + 1] = _positions[slot] + blocks[slot].StoredBytes;
+        }
+    }
+
+    public ListedFile Listed { get; }
+
+    public string FullName { get; }
+
+    public ReadOnlySpan<ArchiveBlock> Blocks => _blocks;
+
+    /// <summary>The file is missing or its index is corrupt, so it is unknown which partitions it held.</summary>
+    public bool IsLost => _file is null;
+
+    /// <summary>The first corruption that was found; null if there is none.</summary>
+    public string? Corruption => _corruption;
+
+    private static ReadOnlySpan<byte> Magic => "WBRARCH1"u8;
+
+    /// <summary>Opens a file and reads its index. If that fails, the result <see cref="IsLost"/>.</summary>
+    public static ArchiveFile Open(IDisk disk, ListedFile listed)
+    {
+        if (!disk.Exists(listed.Path))
+        {
+            return Lost(disk, listed, "the file is missing");
+        }
+
+        IDiskFile file = disk.Open(listed.Path);
+        ArchiveFile? opened = ReadIndex(file, listed) is { } blocks ? new ArchiveFile(disk, listed, file, blocks) : null;
+        if (opened is not null && opened._positions[^1] + IndexBytes(opened._blocks.Length) == listed.Bytes)
+        {
+            return opened;
+        }
+
+        file.Dispose();
+        return Lost(disk, listed, "the index is corrupt");
+    }
+
+    /// <summary>The size of everything after the blocks.</summary>
+    public static long IndexBytes(int blockCount) => ((long)blockCount * ArchiveBlock.Bytes) + FooterBytes;
+
+    public static void WriteFooter(Span<byte> target, int blockCount, LogIndex after, LogIndex through)
+    {
+        target[..FooterBytes].Clear();
+        Magic.CopyTo(target);
+        BinaryPrimitives.WriteUInt32LittleEndian(target[8..], FormatVersion);
+        BinaryPrimitives.WriteInt32LittleEndian(target[12..], blockCount);
+        BinaryPrimitives.WriteUInt64LittleEndian(target[16..], after.Value);
+        BinaryPrimitives.WriteUInt64LittleEndian(target[24..], through.Value);
+        BinaryPrimitives.WriteUInt32LittleEndian(target[ChecksumOffset..], Crc32C.Compute(target[..ChecksumOffset]));
+    }
+
+    /// <summary>The space that the blocks from one slot up to, but not including, another take, with their index.</summary>
+    public long BytesBetween(int first, int end) => _positions[end] - _positions[first] + ((long)(end - first) * ArchiveBlock.Bytes);
+
+    /// <summary>
+    /// The slot of the first block of a partition that contains an entry at or after <paramref name="index"/> and an offset at or
+    /// after <paramref name="offset"/>. If there is none, the slot after the partition's blocks.
+    /// </summary>
+    public int Seek(ArchivedPartition partition, LogIndex index, long offset)
+    {
+        int low = 0;
+        int high = _blocks.Length;
+        while (low < high)
+        {
+            int middle = low + ((high - low) / 2);
+            ref readonly ArchiveBlock block = ref _blocks[middle];
+            bool isBefore = block.Partition == partition
+                ? block.LastIndex < index || block.EndOffset <= offset
+                : block.Partition.Order < partition.Order;
+            (low, high) = isBefore ? (middle + 1, high) : (low, middle);
+        }
+
+        return low;
+    }
+
+    /// <summary>Reads and decodes a block.</summary>
+    /// <param name="slot">The block.</param>
+    /// <param name="allocate">Returns a buffer of at least the given size, which the entries reference.</param>
+    /// <exception cref="ArchiveCorruptException">The block is corrupt.</exception>
+    /// <exception cref="ObjectDisposedException">The file was replaced.</exception>
+    public List<ArchivedEntry> ReadEntries(int slot, Func<int, byte[]> allocate)
+    {
+        ArchiveBlock block = _blocks[slot];
+        Memory<byte> raw = allocate(block.RawBytes).AsMemory(0, block.RawBytes);
+        if (block.IsCompressed)
+        {
+            using IMemoryOwner<byte> rented = MemoryPool<byte>.Shared.Rent(block.StoredBytes);
+            Span<byte> stored = ReadStored(slot, rented.Memory.Span);
+            Require(block.TryDecompress(stored, raw.Span), slot, "cannot be decompressed");
+        }
+        else
+        {
+            ReadStored(slot, raw.Span);
+        }
+
+        var entries = new List<ArchivedEntry>();
+        while (!raw.IsEmpty)
+        {
+            Require(ArchivedEntry.TryRead(raw, out ArchivedEntry entry), slot, "contains an invalid entry");
+            entries.Add(entry);
+            raw = raw[entry.Bytes..];
+        }
+
+        return entries;
+    }
+
+    /// <summary>Checks the checksum of a block.</summary>
+    /// <exception cref="ArchiveCorruptException">The block is corrupt.</exception>
+    public void Verify(int slot)
+    {
+        using IMemoryOwner<byte> rented = MemoryPool<byte>.Shared.Rent(_blocks[slot].StoredBytes);
+        ReadStored(slot, rented.Memory.Span);
+    }
+
+    /// <summary>Reads bytes of the file without checking them, and returns their number.</summary>
+    public int Read(Span<byte> buffer, long position) => _file!.Read(buffer, position);
+
+    /// <exception cref="ArchiveCorruptException">The file <see cref="IsLost"/>.</exception>
+    public void ThrowIfLost()
+    {
+        if (IsLost)
+        {
+            throw new ArchiveCorruptException(_corruption!);
+        }
+    }
+
+    public void Dispose() => _file?.Dispose();
+
+    private static ArchiveFile Lost(IDisk disk, ListedFile listed, string reason)
+    {
+        var lost = new ArchiveFile(disk, listed, null, []);
+        lost._corruption = $"{lost.FullName}: {reason}";
+        return lost;
+    }
+
+    private static ArchiveBlock[]? ReadIndex(IDiskFile file, ListedFile listed)
+    {
+        Span<byte> footer = stackalloc byte[FooterBytes];
+        if (listed.Bytes < FooterBytes || !TryFill(file, footer, listed.Bytes - FooterBytes))
+        {
+            return null;
+        }
+
+        int count = BinaryPrimitives.ReadInt32LittleEndian(footer[12..]);
+        Span<byte> expected = stackalloc byte[FooterBytes];
+        WriteFooter(expected, count, listed.After, listed.Through);
+        if (!footer.SequenceEqual(expected) || count < 1 || IndexBytes(count) > Math.Min(listed.Bytes, Array.MaxLength))
+        {
+            return null;
+        }
+
+        byte[] index = new byte[count * ArchiveBlock.Bytes];
+        var blocks = new ArchiveBlock[count];
+        bool isValid = TryFill(file, index, listed.Bytes - IndexBytes(count));
+        for (int slot = 0; isValid && slot < count; slot++)
+        {
+            isValid = ArchiveBlock.TryRead(index.AsSpan(slot * ArchiveBlock.Bytes), out blocks[slot])
+                && (slot == 0 || blocks[slot].Follows(blocks[slot - 1]));
+        }
+
+        return isValid ? blocks : null;
+    }
+
+    /// <summary>An unreadable sector counts as corruption, which another node can repair, and does not stop the node.</summary>
+    private static bool TryFill(IDiskFile file, Span<byte> buffer, long position)
+    {
+        try
+        {
+            return file.Read(buffer, position) == buffer.Length;
+        }
+        catch (StorageException)
+        {
+            return false;
+        }
+    }
+
+    private Span<byte> ReadStored(int slot, Span<byte> buffer)
+    {
+        Span<byte> stored = buffer[.._blocks[slot].StoredBytes];
+        Require(TryFill(_file!, stored, _positions[slot]), slot, "cannot be read");
+        Require(Crc32C.Compute(stored) == _blocks[slot].Checksum, slot, "has a wrong checksum");
+        return stored;
+    }
+
+    private void Require(bool condition, int slot, string problem)
+    {
+        if (!condition)
+        {
+            ArchiveBlock block = _blocks[slot];
+            string message = $"{FullName}: the block at byte {_positions[slot]} {problem} (topic number {block.Partition.Topic}, "
+                + $"partition {block.Partition.Partition}, offsets {block.FirstOffset} to {block.EndOffset - 1})";
+            _corruption ??= message;
+            throw new ArchiveCorruptException(message);
+        }
+    }
+}
+
+/// <summary>
+/// Archived messages are corrupt or missing on this node. Unlike a <see cref="StorageException"/>, this does not stop the node,
+/// which fetches them from another one.
+/// </summary>
+internal sealed class ArchiveCorruptException(string message) : Exception(message);

@@ -1,0 +1,121 @@
+using System.Buffers.Binary;
+using System.Globalization;
+using Wiber.Client;
+using Wiber.Node.Raft;
+
+namespace Wiber.Node.Storage.Archive;
+
+/// <summary>
+/// Lists the files of the archive. Replacing it is the atomic step of every change. The file contains the following twice, so that
+/// one corrupt sector does not lose it.
+/// <code>
+/// 0 magic "WBRARCM1"   8 u32 version   12 i32 files   16 u64 through
+/// 24 per file: u64 id, u64 after, u64 through, i64 bytes; then u32 checksum of all bytes before it
+/// </code>
+/// </summary>
+/// <param name="Through">The archive holds every live message up to this entry.</param>
+/// <param name="Files">The files in log order. A range without live messages has no file.</param>
+internal sealed record ArchiveManifest(LogIndex Through, IReadOnlyList<ListedFile> Files)
+{
+    public const string Path = $"{StorageLayout.ArchiveFolder}/manifest";
+
+    public static readonly ArchiveManifest Empty = new(LogIndex.Zero, []);
+
+    private const uint FormatVersion = 1;
+    private const int HeaderBytes = 24;
+    private const int FileBytes = 32;
+    private const int BytesMax = 64 * 1024 * 1024;
+
+    private static ReadOnlySpan<byte> Magic => "WBRARCM1"u8;
+
+    /// <exception cref="StorageException">Both copies are corrupt, or the format version is not supported.</exception>
+    public static ArchiveManifest Read(IDisk disk)
+    {
+        using IDiskFile file = disk.Open(Path);
+        byte[] content = new byte[Math.Min(file.Length, BytesMax)];
+        file.Read(content, 0);
+        string name = $"{disk.Root}/{Path}";
+        return Parse(name, content.AsSpan(0, content.Length / 2))
+            ?? Parse(name, content.AsSpan(content.Length / 2))
+            ?? throw Unusable(disk, "is corrupt");
+    }
+
+    /// <summary>The size of a manifest that lists a number of files.</summary>
+    public static long MeasureBytes(int fileCount) => 2 * (HeaderBytes + ((long)fileCount * FileBytes) + sizeof(uint));
+
+    /// <summary>The error for a manifest without which the files cannot be used.</summary>
+    public static StorageException Unusable(IDisk disk, string problem) => new(
+        $"{disk.Root}/{Path} {problem}. If other nodes have the data, move the folder {StorageLayout.ArchiveFolder} away, and "
+        + "the node fetches it again; otherwise restore a backup");
+
+    /// <summary>Replaces the manifest atomically and durably.</summary>
+    /// <exception cref="DiskFullException">The disk is full; the previous manifest remains.</exception>
+    public void Save(IDisk disk) => SmallFile.Create(disk, Path, Encode());
+
+    /// <summary>The content of the manifest file.</summary>
+    public byte[] Encode()
+    {
+        byte[] content = new byte[MeasureBytes(Files.Count)];
+        int copyBytes = content.Length / 2;
+        Span<byte> copy = content.AsSpan(0, copyBytes);
+        Magic.CopyTo(copy);
+        BinaryPrimitives.WriteUInt32LittleEndian(copy[8..], FormatVersion);
+        BinaryPrimitives.WriteInt32LittleEndian(copy[12..], Files.Count);
+        BinaryPrimitives.WriteUInt64LittleEndian(copy[16..], Through.Value);
+        for (int i = 0; i < Files.Count; i++)
+        {
+            Span<byte> row = copy[(HeaderBytes + (i * FileBytes))..];
+            BinaryPrimitives.WriteUInt64LittleEndian(row, Files[i].Id);
+            BinaryPrimitives.WriteUInt64LittleEndian(row[8..], Files[i].After.Value);
+            BinaryPrimitives.WriteUInt64LittleEndian(row[16..], Files[i].Through.Value);
+            BinaryPrimitives.WriteInt64LittleEndian(row[24..], Files[i].Bytes);
+        }
+
+        BinaryPrimitives.WriteUInt32LittleEndian(copy[^sizeof(uint)..], Crc32C.Compute(copy[..^sizeof(uint)]));
+        copy.CopyTo(content.AsSpan(copyBytes));
+        return content;
+    }
+
+    private static ArchiveManifest? Parse(string name, ReadOnlySpan<byte> copy)
+    {
+        if (copy.Length < HeaderBytes + sizeof(uint)
+            || !copy.StartsWith(Magic)
+            || BinaryPrimitives.ReadUInt32LittleEndian(copy[^sizeof(uint)..]) != Crc32C.Compute(copy[..^sizeof(uint)]))
+        {
+            return null;
+        }
+
+        uint version = BinaryPrimitives.ReadUInt32LittleEndian(copy[8..]);
+        if (version != FormatVersion)
+        {
+            throw new StorageException($"{name} has format version {version}, but this build supports version {FormatVersion}");
+        }
+
+        var files = new ListedFile[(copy.Length - HeaderBytes) / FileBytes];
+        for (int i = 0; i < files.Length; i++)
+        {
+            ReadOnlySpan<byte> row = copy[(HeaderBytes + (i * FileBytes))..];
+            files[i] = new ListedFile(
+                BinaryPrimitives.ReadUInt64LittleEndian(row),
+                new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(row[8..])),
+                new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(row[16..])),
+                BinaryPrimitives.ReadInt64LittleEndian(row[24..]));
+        }
+
+        return files.Length == BinaryPrimitives.ReadInt32LittleEndian(copy[12..])
+            ? new ArchiveManifest(new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(copy[16..])), files)
+            : null;
+    }
+}
+
+/// <summary>A file in the <see cref="ArchiveManifest"/>.</summary>
+/// <param name="Id">The number in its name.</param>
+/// <param name="After">It covers the entries after this one.</param>
+/// <param name="Through">The last entry that it covers.</param>
+/// <param name="Bytes">Its size.</param>
+internal readonly record struct ListedFile(ulong Id, LogIndex After, LogIndex Through, long Bytes)
+{
+    public const string Suffix = ".archive";
+
+    public string Path => string.Create(CultureInfo.InvariantCulture, $"{StorageLayout.ArchiveFolder}/{Id:D12}{Suffix}");
+}

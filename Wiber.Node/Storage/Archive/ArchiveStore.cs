@@ -1,0 +1,187 @@
+using Wiber.Node.Raft;
+
+namespace Wiber.Node.Storage.Archive;
+
+/// <summary>
+/// The files that hold the live messages of entries that the log no longer needs to keep. One thread changes the archive; any
+/// thread reads its <see cref="View"/>. The format and the recovery rules are in docs/internals/archive.md.
+/// </summary>
+internal sealed class ArchiveStore : IDisposable
+{
+    private readonly IDisk _disk;
+    private readonly Lock _gate = new();
+    private readonly List<ArchivePin> _pins = [];
+    private readonly List<ArchiveFile> _replaced = [];
+    private volatile ArchiveView _view;
+    private ulong _lastId;
+    private bool _hasManifest;
+    private long _writtenBytes;
+
+    private ArchiveStore(IDisk disk, ArchiveManifest? manifest)
+    {
+        _disk = disk;
+        _hasManifest = manifest is not null;
+        manifest ??= ArchiveManifest.Empty;
+        _lastId = manifest.Files.Select(file => file.Id).DefaultIfEmpty().Max();
+        _view = new ArchiveView(manifest.Through, [.. manifest.Files.Select(file => ArchiveFile.Open(disk, file))], new BlockCache());
+    }
+
+    public ArchiveView View => _view;
+
+    /// <summary>The total size of the files that this process has published.</summary>
+    public long WrittenBytes => Interlocked.Read(ref _writtenBytes);
+
+    /// <summary>The total size of replaced files that remain because they are pinned.</summary>
+    public long PinnedBytes
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _replaced.Sum(file => file.Listed.Bytes);
+            }
+        }
+    }
+
+    /// <summary>Opens the archive of a node's folder, and deletes the files that an interrupted change left behind.</summary>
+    /// <exception cref="StorageException">The manifest is corrupt or missing, or the disk failed.</exception>
+    public static ArchiveStore Open(IDisk disk)
+    {
+        disk.CreateFolder(StorageLayout.ArchiveFolder);
+        string[] found = [.. disk.List(StorageLayout.ArchiveFolder).Select(name => $"{StorageLayout.ArchiveFolder}/{name}")];
+        string[] dataFiles = [.. found.Where(path => path.EndsWith(ListedFile.Suffix, StringComparison.Ordinal))];
+        if (!found.Contains(ArchiveManifest.Path))
+        {
+            return dataFiles.Length == 0 ? new ArchiveStore(disk, null) : throw ArchiveManifest.Unusable(disk, "is missing");
+        }
+
+        // The process may have been killed between renaming the manifest and syncing the folder.
+        disk.SyncFolder(StorageLayout.ArchiveFolder);
+        ArchiveManifest manifest = ArchiveManifest.Read(disk);
+        foreach (string path in dataFiles
+            .Except(manifest.Files.Select(file => file.Path))
+            .Concat(found.Where(path => path == ArchiveManifest.Path + StorageLayout.TemporarySuffix)))
+        {
+            disk.Delete(path);
+        }
+
+        return new ArchiveStore(disk, manifest);
+    }
+
+    /// <summary>Starts a file for the entries after one entry, up to and including another.</summary>
+    /// <exception cref="DiskFullException">The disk is full.</exception>
+    public ArchiveWriter CreateWriter(LogIndex after, LogIndex through, Action pace)
+    {
+        Invariant.Require(after < through && after <= _view.Through);
+        if (!_hasManifest)
+        {
+            // Files without a manifest then always mean that it was lost, and are never mistaken for leftovers.
+            _disk.SyncFolder("");
+            ArchiveManifest.Empty.Save(_disk);
+            _hasManifest = true;
+        }
+
+        return new ArchiveWriter(_disk, new ListedFile(++_lastId, after, through, 0), pace);
+    }
+
+    /// <summary>Completes a file and publishes it. It replaces the files in its range, none of which may extend beyond it.</summary>
+    /// <exception cref="DiskFullException">The disk is full; the archive is unchanged.</exception>
+    public void Publish(ArchiveWriter writer)
+    {
+        ArchiveFile[] added = writer.Complete() is { } file ? [file] : [];
+        (_, LogIndex after, LogIndex through, long bytes) = writer.Listed;
+        ArchiveView view = _view;
+        int first = view.CountBefore(after.Next);
+        int end = view.CountBefore(through.Next);
+        Invariant.Require(first == end || view.Files[first].Listed.After >= after);
+        Invariant.Require(end == view.Files.Length || view.Files[end].Listed.After >= through);
+        ArchiveView next = view with
+        {
+            Through = LogIndex.Max(view.Through, through),
+            Files = [.. view.Files[..first], .. added, .. view.Files[end..]],
+        };
+        writer.Publish(() => next.ToManifest().Save(_disk));
+        Interlocked.Add(ref _writtenBytes, bytes);
+        Switch(next);
+    }
+
+    /// <summary>Removes files that hold no live message.</summary>
+    /// <exception cref="DiskFullException">The disk is full; the archive is unchanged.</exception>
+    public void Remove(IEnumerable<ArchiveFile> files)
+    {
+        ArchiveView next = _view with { Files = [.. _view.Files.Except(files)] };
+        next.ToManifest().Save(_disk);
+        Switch(next);
+    }
+
+    /// <summary>Keeps the current files on disk, even if they are replaced, until the result is disposed. For any thread.</summary>
+    public ArchivePin Pin()
+    {
+        lock (_gate)
+        {
+            var pin = new ArchivePin(_view, Unpin);
+            _pins.Add(pin);
+            return pin;
+        }
+    }
+
+    /// <summary>Deletes replaced files that are no longer pinned.</summary>
+    /// <param name="ignoresPins">Deletes pinned ones too; reading them then throws <see cref="ObjectDisposedException"/>.</param>
+    public void DeleteReplaced(bool ignoresPins = false)
+    {
+        List<ArchiveFile> unused;
+        lock (_gate)
+        {
+            unused = _replaced.FindAll(file => ignoresPins || !_pins.Exists(pin => pin.View.Files.Contains(file)));
+            _replaced.RemoveAll(unused.Contains);
+        }
+
+        // Not synced: a file that returns after a power loss is not in the manifest, so the next start deletes it.
+        foreach (ArchiveFile file in unused)
+        {
+            file.Dispose();
+            if (_disk.Exists(file.Listed.Path))
+            {
+                _disk.Delete(file.Listed.Path);
+            }
+        }
+    }
+
+    public void Dispose()
+    {
+        lock (_gate)
+        {
+            foreach (ArchiveFile file in _view.Files.Concat(_replaced))
+            {
+                file.Dispose();
+            }
+        }
+    }
+
+    private void Switch(ArchiveView next)
+    {
+        lock (_gate)
+        {
+            _replaced.AddRange(_view.Files.Except(next.Files));
+            _view = next;
+        }
+
+        DeleteReplaced();
+    }
+
+    private void Unpin(ArchivePin pin)
+    {
+        lock (_gate)
+        {
+            _pins.Remove(pin);
+        }
+    }
+}
+
+/// <summary>A view whose files stay readable until it is disposed.</summary>
+internal sealed class ArchivePin(ArchiveView view, Action<ArchivePin> release) : IDisposable
+{
+    public ArchiveView View => view;
+
+    public void Dispose() => release(this);
+}

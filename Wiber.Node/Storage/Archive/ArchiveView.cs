@@ -1,0 +1,66 @@
+using System.Collections.Immutable;
+using Wiber.Node.Raft;
+
+namespace Wiber.Node.Storage.Archive;
+
+/// <summary>The archive at one moment. It is immutable, so readers need no lock.</summary>
+/// <param name="Through">The archive holds every live message up to this entry.</param>
+/// <param name="Files">The files in log order.</param>
+/// <param name="Cache">The cache of decoded blocks.</param>
+internal sealed record ArchiveView(LogIndex Through, ImmutableArray<ArchiveFile> Files, BlockCache Cache)
+{
+    public static readonly ArchiveView Empty = new(LogIndex.Zero, [], new BlockCache());
+
+    /// <summary>The total size of the files.</summary>
+    public long Bytes => Files.Sum(file => file.Listed.Bytes);
+
+    public ArchiveManifest ToManifest() => new(Through, [.. Files.Select(file => file.Listed)]);
+
+    /// <summary>
+    /// Finds the first block of a partition that overlaps the entries from <paramref name="from"/> to <paramref name="to"/> and
+    /// ends after <paramref name="offset"/>; null if there is none.
+    /// </summary>
+    /// <exception cref="ArchiveCorruptException">A part of the archive that could contain the block is missing.</exception>
+    public BlockLocation? Find(ArchivedPartition partition, LogIndex from, LogIndex to, long offset)
+    {
+        if (from > to)
+        {
+            return null;
+        }
+
+        for (int position = CountBefore(from); position < Files.Length && Files[position].Listed.After < to; position++)
+        {
+            ArchiveFile file = Files[position];
+            file.ThrowIfLost();
+            int slot = file.Seek(partition, from, offset);
+            if (slot < file.Blocks.Length && file.Blocks[slot].Partition == partition)
+            {
+                return file.Blocks[slot].FirstIndex <= to ? new BlockLocation(file, slot) : null;
+            }
+        }
+
+        return to <= Through
+            ? null
+            : throw new ArchiveCorruptException($"log entries {Through.Next} to {to} are missing from the archive");
+    }
+
+    /// <summary>The number of files that end before an entry.</summary>
+    public int CountBefore(LogIndex index)
+    {
+        int low = 0;
+        int high = Files.Length;
+        while (low < high)
+        {
+            int middle = low + ((high - low) / 2);
+            (low, high) = Files[middle].Listed.Through < index ? (middle + 1, high) : (low, middle);
+        }
+
+        return low;
+    }
+}
+
+/// <summary>A block in a file.</summary>
+internal readonly record struct BlockLocation(ArchiveFile File, int Slot)
+{
+    public ArchiveBlock Block => File.Blocks[Slot];
+}

@@ -1,0 +1,133 @@
+using System.Buffers;
+
+namespace Wiber.Node.Storage.Archive;
+
+/// <summary>Writes one <see cref="ArchiveFile"/>. Disposing the writer deletes the file unless it was published.</summary>
+/// <param name="disk">The node's folder.</param>
+/// <param name="listed">The file's id and range.</param>
+/// <param name="pace">Called after each block that is written or verified. It may sleep, or throw to cancel.</param>
+internal sealed class ArchiveWriter(IDisk disk, ListedFile listed, Action pace) : IDisposable
+{
+    private const int WriteBytes = 512 * 1024;
+
+    /// <summary>Syncing a large file at once would delay the syncs of the log on the same disk.</summary>
+    private const long SyncBytes = 4 * 1024 * 1024;
+
+    private readonly ArrayBufferWriter<byte> _buffer = new();
+    private readonly List<ArchiveBlock> _blocks = [];
+    private IDiskFile? _output;
+    private ArchiveFile? _completed;
+    private long _syncedBytes;
+    private bool _isPublished;
+
+    /// <summary>The file's id and range, and the bytes written so far.</summary>
+    public ListedFile Listed { get; private set; } = listed;
+
+    /// <summary>Whether a block is in the file's range and in order.</summary>
+    public bool Accepts(in ArchiveBlock block) =>
+        block.FirstIndex > Listed.After && block.LastIndex <= Listed.Through && (_blocks.Count == 0 || block.Follows(_blocks[^1]));
+
+    /// <exception cref="DiskFullException">The disk is full.</exception>
+    public void Add(ArchiveBlock block, ReadOnlySpan<byte> stored)
+    {
+        Invariant.Require(Accepts(block), "an archive block is out of order");
+        _blocks.Add(block);
+        _buffer.Write(stored);
+        if (_buffer.WrittenCount >= WriteBytes)
+        {
+            Flush();
+        }
+
+        pace();
+    }
+
+    /// <summary>Makes the file durable and reads it back. Returns null if it would be empty.</summary>
+    /// <exception cref="DiskFullException">The disk is full.</exception>
+    /// <exception cref="StorageException">The disk failed, or returned other data than was written.</exception>
+    public ArchiveFile? Complete()
+    {
+        if (_blocks.Count == 0)
+        {
+            return null;
+        }
+
+        foreach (ArchiveBlock block in _blocks)
+        {
+            block.Write(_buffer.GetSpan(ArchiveBlock.Bytes));
+            _buffer.Advance(ArchiveBlock.Bytes);
+        }
+
+        ArchiveFile.WriteFooter(_buffer.GetSpan(ArchiveFile.FooterBytes), _blocks.Count, Listed.After, Listed.Through);
+        _buffer.Advance(ArchiveFile.FooterBytes);
+        Flush();
+        Sync();
+        disk.SyncFolder(StorageLayout.ArchiveFolder);
+        _output!.Dispose();
+        _completed = ArchiveFile.Open(disk, Listed);
+        Verify(_completed);
+        return _completed;
+    }
+
+    /// <summary>Passes ownership of the file to the store, before a manifest that lists it can become durable.</summary>
+    public void Publish(Action saveManifest)
+    {
+        _isPublished = true;
+        try
+        {
+            saveManifest();
+        }
+        catch (DiskFullException)
+        {
+            // After any other failure the new manifest may be in place, so the next start decides whether the file is needed.
+            _isPublished = false;
+            throw;
+        }
+    }
+
+    public void Dispose()
+    {
+        _output?.Dispose();
+        if (!_isPublished && _output is not null)
+        {
+            _completed?.Dispose();
+            disk.Delete(Listed.Path);
+        }
+    }
+
+    private void Flush()
+    {
+        _output ??= disk.Create(Listed.Path, 0);
+        _output.Write([_buffer.WrittenMemory], Listed.Bytes);
+        Listed = Listed with { Bytes = Listed.Bytes + _buffer.WrittenCount };
+        _buffer.ResetWrittenCount();
+        if (Listed.Bytes - _syncedBytes >= SyncBytes)
+        {
+            Sync();
+        }
+    }
+
+    /// <summary>Also evicts the pages, so that verification reads the disk and not the page cache.</summary>
+    private void Sync()
+    {
+        _output!.Sync();
+        _output.Forget(_syncedBytes, Listed.Bytes - _syncedBytes);
+        _syncedBytes = Listed.Bytes;
+    }
+
+    private void Verify(ArchiveFile file)
+    {
+        try
+        {
+            file.ThrowIfLost();
+            for (int slot = 0; slot < file.Blocks.Length; slot++)
+            {
+                file.Verify(slot);
+                pace();
+            }
+        }
+        catch (ArchiveCorruptException exception)
+        {
+            throw new StorageException($"the disk returned other data than was just written: {exception.Message}", exception);
+        }
+    }
+}
