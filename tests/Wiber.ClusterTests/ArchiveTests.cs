@@ -1,0 +1,104 @@
+using Wiber.Client.Api;
+using Wiber.Client.Backups;
+using Wiber.Client.Configuration;
+using Wiber.Testing;
+
+namespace Wiber.ClusterTests;
+
+/// <summary>
+/// Archived messages reach every node that needs them. Real processes with small segments store a few kept messages between many
+/// that expire, so that the kept ones exist only in the archive.
+/// </summary>
+public sealed class ArchiveTests : IDisposable
+{
+    private const string Kept = "kept";
+    private const string Expiring = "expiring";
+
+    private static readonly LogOptions Small = new() { SegmentBytes = LogOptions.SegmentBytesMin };
+
+    private readonly string _folder = Directory.CreateTempSubdirectory("wiber-archive-").FullName;
+
+    public void Dispose() => Directory.Delete(_folder, recursive: true);
+
+    [Fact]
+    public async Task Returning_wiped_and_corrupt_nodes_get_the_archive_from_the_others()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(log: Small);
+        await ArchiveAsync(cluster, cluster.NodeIds);
+        await cluster.Node("n1").KillAsync();
+        await ArchiveAsync(cluster, ["n2", "n3"]);
+        string[] expected = await ReadAsync(cluster, await cluster.WaitForLeaderAsync());
+
+        await cluster.Node("n1").StartAsync();
+        await cluster.WaitForEqualHashesAsync();
+        Assert.Equal(expected, await ReadAsync(cluster, "n1"));
+
+        await cluster.WipeAsync("n2");
+        await cluster.Node("n2").StartAsync();
+        await cluster.WaitForRoleAsync("n2", "voter");
+        await cluster.WaitForEqualHashesAsync();
+        Assert.Equal(expected, await ReadAsync(cluster, "n2"));
+
+        await cluster.Node("n3").KillAsync();
+        foreach (string path in Directory.GetFiles(Path.Combine(cluster.Address("n3").DataDirectory, "archive"), "*.archive"))
+        {
+            byte[] content = await File.ReadAllBytesAsync(path);
+            content[10] ^= 1;
+            await File.WriteAllBytesAsync(path, content);
+        }
+
+        await cluster.Node("n3").StartAsync();
+        await WaitForMessagesAsync(cluster, "n3", expected);
+        await TestCluster.WaitUntilAsync(
+            () => Task.FromResult(cluster.LogLines("n3", "ARCHIVE -> repaired").Any()), "n3 to report the repair");
+    }
+
+    [Fact]
+    public async Task A_single_node_rebuilds_its_state_store_and_its_backup_restores_a_cluster()
+    {
+        await using TestCluster saved = await TestCluster.StartAsync(nodes: 1, log: Small);
+        await ArchiveAsync(saved, saved.NodeIds);
+        string[] expected = await ReadAsync(saved, "n1");
+        await saved.Node("n1").KillAsync();
+        Array.ForEach(Directory.GetFiles(saved.Address("n1").DataDirectory, "broker.db*"), File.Delete);
+        await saved.Node("n1").StartAsync();
+        await WaitForMessagesAsync(saved, "n1", expected);
+
+        var backup = new BackupFile(Path.Combine(_folder, "backup"));
+        Assert.NotEqual(0, (await saved.Client.BackupAsync(backup)).Manifest.ArchiveFileCount);
+        await using TestCluster restored = await TestCluster.StartAsync(
+            log: Small, prepare: config => new OfflineBackups(config).RestoreAsync(backup));
+
+        foreach (string node in restored.NodeIds)
+        {
+            await WaitForMessagesAsync(restored, node, expected);
+        }
+    }
+
+    /// <summary>Publishes a few kept messages, and then others until the given nodes have removed the kept ones from their logs.</summary>
+    private static async Task ArchiveAsync(TestCluster cluster, IEnumerable<string> nodes)
+    {
+        await cluster.Client.CreateTopicAsync(new NewTopic { Topic = Expiring, RetentionMessages = 1 });
+        OutgoingMessage filler = OutgoingMessage.Text(new string('x', LogOptions.SegmentBytesMin / 2));
+        for (int round = 0; round < 5; round++)
+        {
+            await cluster.Client.PublishAsync(Kept, OutgoingMessage.Text($"{Guid.NewGuid()}"));
+            await cluster.Client.PublishAsync(Expiring, [filler, filler, filler]);
+        }
+
+        string[] segments = [.. nodes.SelectMany(node => Directory.GetFiles(Path.Combine(cluster.Address(node).DataDirectory, "log")))];
+        await TestCluster.WaitUntilAsync(
+            async () =>
+            {
+                await cluster.Client.PublishAsync(Expiring, [filler, filler, filler]);
+                return !segments.Any(File.Exists);
+            },
+            "the nodes to archive and delete their segments");
+    }
+
+    private static async Task<string[]> ReadAsync(TestCluster cluster, string node) =>
+        [.. (await cluster.ReadAllAsync(node, Kept)).Select(each => $"{each.Offset} {each.Id} {each.Timestamp:O} {each.GetText()}")];
+
+    private static Task WaitForMessagesAsync(TestCluster cluster, string node, string[] expected) => TestCluster.WaitUntilAsync(
+        async () => (await ReadAsync(cluster, node)).SequenceEqual(expected), $"{node} to return all {expected.Length} kept messages");
+}

@@ -1,0 +1,173 @@
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.Topics;
+using Wiber.Node.Raft;
+using Wiber.Node.Storage;
+using Wiber.Node.Storage.Archive;
+
+namespace Wiber.UnitTests.Broker.Archiving;
+
+/// <summary>Corrupt or missing archive data is never served or skipped, and comes back from another node.</summary>
+public sealed class ArchiveRepairTests
+{
+    private readonly TestLog _log = new();
+    private readonly ArchivingNode _node = new();
+    private readonly ArchivingNode _peer = new();
+    private readonly List<string> _expected;
+
+    public ArchiveRepairTests()
+    {
+        _log.AppendCommand(new RaiseVersion(ClusterVersion.Archive, LogIndex.Zero));
+        _log.AppendTopic("t", TopicConfig.Default with { Partitions = 3 });
+        var random = new Random(1);
+        for (int entry = 0; entry < 300; entry++)
+        {
+            _log.AppendBatch("t", entry % 3, 0, 0, new TestMessage(random.GetHexString(300)));
+        }
+
+        for (int position = 0; position < _log.Count; position++)
+        {
+            _node.Apply(_log[position]);
+            _peer.Apply(_log[position]);
+        }
+
+        _expected = EveryRead.Of(_peer.Broker, 0);
+        _node.Settle();
+    }
+
+    private ListedFile FirstFile => _node.Archive.View.Files[0].Listed;
+
+    [Theory]
+    [InlineData("block", false)]
+    [InlineData("block", true)]
+    [InlineData("index", true)]
+    [InlineData("file", true)]
+    public void A_read_fails_until_another_node_has_supplied_the_messages(string corrupt, bool hasPeerArchived)
+    {
+        Corrupt(corrupt);
+        Assert.Throws<ArchiveCorruptException>(() => EveryRead.Forward(_node.Broker, "t", 0));
+        _node.Settle();
+        Assert.False(_node.Archiver.Status.IsComplete);
+        if (hasPeerArchived)
+        {
+            _peer.Settle();
+        }
+
+        _node.Peers.Add(_peer);
+        _node.Settle();
+
+        Assert.True(_node.Archiver.Status.IsComplete);
+        Assert.Equal(_expected, EveryRead.Of(_node.Broker, 0));
+        Assert.Equal(_node.Archive.View.Files.Length + 1, _node.Disk.List(StorageLayout.ArchiveFolder).Count);
+    }
+
+    [Fact]
+    public void Corruption_that_no_client_reads_is_found_and_only_its_partition_is_fetched()
+    {
+        long fileBytes = FirstFile.Bytes;
+        Corrupt("block");
+        _node.Peers.Add(_peer);
+
+        _node.Settle();
+
+        Assert.InRange(_node.FetchedBytes, 1, fileBytes / 2);
+        Assert.Equal(_expected, EveryRead.Of(_node.Broker, 0));
+    }
+
+    [Fact]
+    public void Two_nodes_with_different_corrupt_blocks_repair_each_other()
+    {
+        _peer.Settle();
+        Corrupt("block");
+        ArchiveFile file = _peer.Archive.View.Files[0];
+        _peer.Disk.Flip(file.Listed.Path, file.Listed.Bytes - ArchiveFile.IndexBytes(file.Blocks.Length) - 1, 1);
+        _peer.Restart();
+        _node.Peers.Add(_peer);
+        _peer.Peers.Add(_node);
+
+        _node.Settle();
+        _peer.Settle();
+
+        Assert.Equal(_expected, EveryRead.Of(_node.Broker, 0));
+        Assert.Equal(_expected, EveryRead.Of(_peer.Broker, 0));
+    }
+
+    [Theory]
+    [InlineData("block")]
+    [InlineData("file")]
+    public void A_single_node_recovers_when_the_affected_topic_is_deleted(string corrupt)
+    {
+        Corrupt(corrupt);
+        _node.Settle();
+
+        _node.Apply(_log.AppendCommand(new DeleteTopic("t")));
+        _node.Settle();
+
+        Assert.True(_node.Archiver.Status.IsComplete);
+        Assert.Empty(_node.Archive.View.Files);
+    }
+
+    [Fact]
+    public void A_node_whose_archive_folder_was_deleted_fetches_it_again()
+    {
+        _node.Paths.Where(path => path.StartsWith(StorageLayout.ArchiveFolder, StringComparison.Ordinal)).ToList().ForEach(_node.Disk.Delete);
+        _node.Restart();
+        _node.Settle();
+        Assert.True(_node.Archiver.Status.LacksRange);
+        Assert.Equal(0, _node.Broker.FindBounds("t", 0)!.Value.FirstOffset);
+
+        _node.Peers.Add(_peer);
+        _node.Settle();
+
+        Assert.Equal(_expected, EveryRead.Of(_node.Broker, 0));
+    }
+
+    [Fact]
+    public void One_copy_of_the_manifest_is_enough_and_files_without_any_are_kept()
+    {
+        _node.Disk.Flip(ArchiveManifest.Path, 30, 1);
+        _node.Restart();
+        Assert.Equal(_expected, EveryRead.Of(_node.Broker, 0));
+        string path = FirstFile.Path;
+
+        _node.Disk.Delete(ArchiveManifest.Path);
+
+        Assert.Contains("manifest is missing", Assert.Throws<StorageException>(() => _node.Restart()).Message, StringComparison.Ordinal);
+        Assert.True(_node.Disk.Exists(path));
+    }
+
+    [Fact]
+    public void A_lagging_follower_fetches_only_what_it_lacks_before_it_accepts_a_snapshot()
+    {
+        var follower = new ArchivingNode { Peers = { _node } };
+        for (int position = 0; position < _log.Count * 2 / 3; position++)
+        {
+            follower.Apply(_log[position]);
+        }
+
+        follower.Settle();
+        Assert.False(follower.Archiver.TryCover(_node.Log.PreviousIndex));
+
+        follower.Work();
+
+        Assert.True(follower.Archiver.TryCover(_node.Log.PreviousIndex));
+        Assert.InRange(follower.FetchedBytes, 1, _node.Archive.View.Bytes / 2);
+        Assert.Equal(CountMessages(_node), CountMessages(follower));
+    }
+
+    private static int CountMessages(ArchivingNode node) =>
+        node.Archive.View.Files.SelectMany(file => file.Blocks.ToArray()).Sum(block => block.MessageCount);
+
+    private void Corrupt(string part)
+    {
+        if (part == "file")
+        {
+            _node.Disk.Delete(FirstFile.Path);
+        }
+        else
+        {
+            _node.Disk.Flip(FirstFile.Path, part == "block" ? 100 : FirstFile.Bytes - 100, 1);
+        }
+
+        _node.Restart();
+    }
+}

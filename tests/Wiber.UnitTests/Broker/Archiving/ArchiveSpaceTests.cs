@@ -1,0 +1,195 @@
+using System.Text;
+using Wiber.Client.Api;
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.Archiving;
+using Wiber.Node.Broker.Retention;
+using Wiber.Node.Broker.Topics;
+using Wiber.Node.Raft;
+using Wiber.Node.Storage.Archive;
+
+namespace Wiber.UnitTests.Broker.Archiving;
+
+/// <summary>Disk use follows the live messages, whatever other topics keep.</summary>
+public sealed class ArchiveSpaceTests
+{
+    private const int SegmentBytes = ArchivingNode.SegmentBytes;
+
+    private readonly TestLog _log = new();
+    private readonly ArchivingNode _node = new();
+    private readonly Random _random = new(1);
+
+    [Fact]
+    public void Nothing_is_archived_before_every_member_knows_the_archive()
+    {
+        Create("t", version: ClusterVersion.Kafka);
+        Publish("t", 100);
+
+        _node.Settle();
+
+        Assert.Equal((LogIndex.Zero, LogIndex.Zero), (_node.Log.PreviousIndex, _node.Archive.View.Through));
+    }
+
+    [Fact]
+    public void One_old_message_does_not_keep_the_expired_messages_of_another_topic()
+    {
+        Create("greeting");
+        Create("metrics", TopicConfig.Default with { RetentionMessages = 10 });
+        string greeting = Publish("greeting", 1)[0];
+        for (int round = 0; round < 30; round++)
+        {
+            Publish("metrics", 100);
+            Apply(_node.Broker.PlanRetention(_ => long.MinValue)!);
+            _node.Work();
+        }
+
+        _node.Settle();
+
+        Assert.Equal([greeting], Payloads("greeting"));
+        Assert.Equal(10, Payloads("metrics").Length);
+        Assert.InRange(_node.MessageBytes, 0, 3 * SegmentBytes);
+    }
+
+    [Fact]
+    public void Deleting_a_topic_frees_its_part_of_files_that_are_mostly_live()
+    {
+        Create("kept");
+        Create("deleted");
+        for (int round = 0; round < 100; round++)
+        {
+            Publish("kept", 3);
+            Publish("deleted", 1);
+        }
+
+        _node.Settle();
+        long before = _node.Archive.View.Bytes;
+        Apply(new DeleteTopic("deleted"));
+        _node.Settle();
+
+        Assert.InRange(_node.Archive.View.Bytes, before * 70 / 100, before * 80 / 100);
+        Assert.Equal(300, Payloads("kept").Length);
+    }
+
+    [Fact]
+    public void Repetitive_messages_are_compressed_and_small_files_are_merged()
+    {
+        Create("logs");
+        for (int round = 0; round < 60; round++)
+        {
+            for (int line = 0; line < 20; line++)
+            {
+                _node.Apply(_log.AppendMessages("logs", new TestMessage($"{round} {line} {new string('x', 1000)}")));
+            }
+
+            _node.Settle();
+        }
+
+        Assert.Equal(1200, Payloads("logs").Length);
+        Assert.InRange(_node.Archive.View.Bytes, 1, 1200 * 1000 / 8);
+        Assert.InRange(_node.Archive.View.Files.Length, 1, 10);
+        Assert.InRange(_node.Archive.WrittenBytes, 1, 6 * _node.Archive.View.Bytes);
+    }
+
+    [Fact]
+    public void After_a_reclaim_no_file_contains_a_deleted_payload()
+    {
+        Create("t");
+        string[] archived = Publish("t", 60);
+        _node.Settle();
+        string[] active = Publish("t", 2);
+        Apply(new TrimPartitions([new PartitionBeginning(0, 0, 1)]));
+        Apply(new DeleteMessage(0, 0, 30));
+        Apply(new DeleteMessage(0, 0, 61));
+        _node.Settle();
+        string[] deleted = [archived[0], archived[30], active[1]];
+        Assert.All(deleted, payload => Assert.True(IsOnDisk(payload)));
+
+        Apply(new Reclaim());
+        _node.Work();
+
+        Assert.Equal(_log.LastIndex, _node.Archiver.Status.ReclaimedAt);
+        Assert.All(deleted, payload => Assert.False(IsOnDisk(payload)));
+        Assert.Equal(archived.Concat(active).Except(deleted), Payloads("t"));
+    }
+
+    [Fact]
+    public void A_pinned_file_stays_until_it_is_released()
+    {
+        Create("t");
+        string payload = Publish("t", 60)[0];
+        _node.Settle();
+        using (ArchivePin pin = _node.Archive.Pin())
+        {
+            Apply(new DeleteTopic("t"));
+            Apply(new Reclaim());
+            _node.Settle();
+
+            pin.View.Files[0].Verify(0);
+            Assert.True(_node.Archiver.IsReclaiming);
+        }
+
+        _node.Work();
+
+        Assert.False(_node.Archiver.IsReclaiming);
+        Assert.False(IsOnDisk(payload));
+    }
+
+    [Theory]
+    [InlineData(300_000, 0)]
+    [InlineData(0, 1)]
+    public void The_limits_of_the_log_remove_the_oldest_messages_of_all_topics_but_delayed_ones(long bytesMax, long ageMsMax)
+    {
+        Create(PlannedDelivery.WaitingTopic);
+        Create("old");
+        Create("new");
+        Publish(PlannedDelivery.WaitingTopic, 1);
+        Publish("old", 10);
+        Publish("new", 300);
+        long expiredUs = _log.TimestampUs - 1;
+        Publish("new", 300);
+        _node.Settle();
+
+        Apply(_node.Broker.PlanLogRetention(new RetentionLimits(bytesMax, ageMsMax), _ => expiredUs, _log.LastIndex)!);
+
+        Assert.Single(Payloads(PlannedDelivery.WaitingTopic));
+        Assert.Empty(Payloads("old"));
+        Assert.InRange(Payloads("new").Length, 270, 370);
+        Assert.InRange(_node.Broker.CountBytes(2), 300_000, long.MaxValue);
+    }
+
+    [Fact]
+    public void A_trim_of_the_log_that_arrives_after_the_version_was_raised_removes_nothing()
+    {
+        Create("t", version: ClusterVersion.Kafka);
+        Publish("t", 5);
+        TrimLog late = _node.Broker.PlanTrim(_log.LastIndex)!;
+        Apply(new RaiseVersion(ClusterVersion.Archive, LogIndex.Zero));
+
+        Apply(late);
+
+        Assert.Equal(5, Payloads("t").Length);
+    }
+
+    private void Create(string topic, TopicConfig? config = null, int version = ClusterVersion.Archive)
+    {
+        Apply(new RaiseVersion(version, LogIndex.Zero));
+        _node.Apply(_log.AppendTopic(topic, config));
+    }
+
+    private void Apply(BrokerCommand command) => _node.Apply(_log.AppendCommand(command));
+
+    /// <summary>The payloads are random, so that they are stored uncompressed and can be searched for.</summary>
+    private string[] Publish(string topic, int count)
+    {
+        string[] payloads = [.. Enumerable.Range(0, count).Select(_ => new string(_random.GetItems<char>(Alphabet, 1000)))];
+        Array.ForEach(payloads, payload => _node.Apply(_log.AppendMessages(topic, new TestMessage(payload))));
+        return payloads;
+    }
+
+    private static ReadOnlySpan<char> Alphabet => "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
+
+    private string[] Payloads(string topic) =>
+        [.. EveryRead.Forward(_node.Broker, topic).Select(message => Encoding.UTF8.GetString(message.Open().Payload))];
+
+    private bool IsOnDisk(string payload) =>
+        _node.Paths.Any(path => _node.Disk.ReadAll(path).AsSpan().IndexOf(Encoding.UTF8.GetBytes(payload[100..140])) >= 0);
+}

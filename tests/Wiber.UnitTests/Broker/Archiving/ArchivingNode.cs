@@ -1,0 +1,120 @@
+using Microsoft.Extensions.Logging.Abstractions;
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.Archiving;
+using Wiber.Node.Host;
+using Wiber.Node.Jobs.Archiving;
+using Wiber.Node.Raft;
+using Wiber.Node.Storage;
+using Wiber.Node.Storage.Archive;
+using Wiber.Simulation.Lookups;
+using Wiber.Simulation.Storage;
+using Wiber.UnitTests.Storage;
+
+namespace Wiber.UnitTests.Broker.Archiving;
+
+/// <summary>A node without Raft: the real log, archive, broker and archiver on a simulated disk, driven by the test.</summary>
+internal sealed class ArchivingNode
+{
+    public const int SegmentBytes = 16 * 1024;
+
+    private const int PageBytes = 8 * 1024;
+
+    private static readonly ArchiveOptions Options = new() { StepBytes = 2 * SegmentBytes, FileBytesMax = 256 * 1024, MergeFilesMin = 3 };
+
+    private MemoryBrokerStore _store = new();
+    private long _nowMs;
+
+    public ArchivingNode() => Restart();
+
+    public SimulatedDisk Disk { get; } = new();
+
+    /// <summary>The nodes that this one fetches from.</summary>
+    public List<ArchivingNode> Peers { get; } = [];
+
+    public LogStore Log { get; private set; } = null!;
+
+    public ArchiveStore Archive { get; private set; } = null!;
+
+    public MessageBroker Broker { get; private set; } = null!;
+
+    public Archiver Archiver { get; private set; } = null!;
+
+    /// <summary>The bytes that this node has fetched from others.</summary>
+    public long FetchedBytes { get; private set; }
+
+    /// <summary>The size of the log and the archive.</summary>
+    public long MessageBytes => Paths.Sum(path => (long)Disk.ReadAll(path).Length);
+
+    public IEnumerable<string> Paths => new[] { StorageLayout.LogFolder, StorageLayout.ArchiveFolder }
+        .SelectMany(folder => Disk.List(folder).Select(name => $"{folder}/{name}"));
+
+    public void Restart(bool losesState = false)
+    {
+        Disk.RestartProcess();
+        _store = losesState ? new MemoryBrokerStore() : _store;
+        Log = LogStore.Open(Disk, StoreFixture.Options with { Group = 1, SegmentBytes = SegmentBytes, StartsSegment = Reclaim.IsIn });
+        Archive = ArchiveStore.Open(Disk);
+        Broker = new MessageBroker(_store, new StoreLogReader(Log, Archive));
+        var checkpoint = new StateCheckpoint(Disk);
+        checkpoint.TryRestore(Broker, Log);
+        while (Broker.AppliedIndex < Log.LastIndex)
+        {
+            Broker.Apply(Log.Read(Broker.AppliedIndex.Next, Log.LastIndex, 1)[0]);
+        }
+
+        Archiver = new Archiver(
+            new ArchiverParts(Broker, _store, Log, Archive, checkpoint, NullLogger.Instance) { Fetch = Fetch, Options = Options });
+    }
+
+    public void Apply(LogEntry entry)
+    {
+        Log.Persist([StoreFixture.InTerm(entry.Term.Value, entry)]);
+        Broker.Apply(entry);
+    }
+
+    /// <summary>Lets a minute pass, and runs the archiver until it has nothing left to do.</summary>
+    public void Settle()
+    {
+        for (int round = 0; round < 3; round++)
+        {
+            _nowMs += 20_000;
+            Work();
+        }
+    }
+
+    /// <summary>Does what is due without any time passing.</summary>
+    public void Work()
+    {
+        if (Broker.TryFreeze() is { } delta)
+        {
+            _store.Write(delta);
+            Broker.Written();
+        }
+
+        for (int steps = 0; Archiver.Run(_nowMs) | RemoveArchived(); steps++)
+        {
+            Assert.InRange(steps, 0, 10_000);
+        }
+    }
+
+    private bool RemoveArchived()
+    {
+        LogIndex before = Log.PreviousIndex;
+        return Log.RemovePrefix(Archiver.Removable).Index > before;
+    }
+
+    private ArchivePage? Fetch(CopyRequest request)
+    {
+        CopyRequest received = ArchivePage.DecodeRequest(ArchivePage.EncodeRequest(request))!;
+        foreach (ArchivingNode peer in Peers)
+        {
+            if (ArchivePage.Serve(peer.Broker, peer.Archive.View, received, PageBytes) is { } body)
+            {
+                FetchedBytes += body.Length;
+                return ArchivePage.Decode(body);
+            }
+        }
+
+        return null;
+    }
+}
