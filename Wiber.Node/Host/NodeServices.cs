@@ -181,7 +181,8 @@ internal sealed class NodeServices : IAsyncDisposable
         ]);
         var ages = new EntryAgeWatch(disk, broker, log, clock, synchronized);
         _retention = new RetentionJob(
-            new RetentionJobParts(broker, _brokerStore, log, _storage, Loop, _snapshots, backups.Hold, ages, _archiving.Archiver, space),
+            new RetentionJobParts(
+                broker, _brokerStore, log, _storage, Loop, _snapshots, backups.Hold, ages, _archiving.Archiver, space, budget),
             () => new RetentionLimits(settings.Log.RetentionBytes, settings.Log.RetentionMs),
             _logger,
             onFatal);

@@ -1,5 +1,6 @@
 using Wiber.Client.Api;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Broker.Groups.Classic;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Retention;
@@ -26,6 +27,7 @@ internal sealed class RetentionJob : IAsyncDisposable
     private readonly SegmentTimes _times;
     private readonly PendingTrims _trims = new();
     private readonly LogHold _hold = new();
+    private readonly FullDiskReclaim _reclaim = new();
     private readonly ILogger _logger;
     private readonly Action<Exception> _onFatal;
     private readonly CancellationTokenSource _stop = new();
@@ -103,8 +105,20 @@ internal sealed class RetentionJob : IAsyncDisposable
             }
         }
 
-        await (_parts.Broker.HasArchive ? EnforceLogLimitsAsync(_limits()) : TrimLogAsync(_limits()));
+        if (!_parts.Broker.HasArchive)
+        {
+            await TrimLogAsync(_limits());
+            return;
+        }
+
+        await EnforceLogLimitsAsync(_limits());
+        if (_reclaim.IsDue(_parts.Budget.FullDisk is not null, CountLiveBytes, Environment.TickCount64))
+        {
+            await ProposeAsync(new Reclaim());
+        }
     }
+
+    private long CountLiveBytes() => _parts.Broker.CountLiveBytes(LogIndex.Zero, _parts.Broker.AppliedIndex);
 
     private async Task EnforceLogLimitsAsync(RetentionLimits limits)
     {
@@ -196,7 +210,8 @@ internal sealed record RetentionJobParts(
     BackupHold Backups,
     EntryAgeWatch Ages,
     Archiver Archiver,
-    DiskSpace Space);
+    DiskSpace Space,
+    DiskBudget Budget);
 
 /// <summary>
 /// Trims that were applied, in order, until the state that knows of them survives a power loss. Under load there is always a

@@ -68,8 +68,10 @@ public sealed class DiskUseTests(ITestOutputHelper output) : IDisposable
             $"{Rounds * MessagesPerRound:N0} messages of {PayloadChars} bytes; log {logBytes:N0} bytes, at most {most:N0}; "
             + $"lookups {end:N0}, half way {halfWay:N0}; other files {other:N0}");
         Assert.InRange(other, 0, OtherBytesMax);
-        Assert.All(cluster.NodeIds, id => Assert.Empty(
-            Directory.GetFiles(Path.Combine(cluster.Address(id).DataDirectory, "snapshot"))));
+        await TestCluster.WaitUntilAsync(
+            () => Task.FromResult(cluster.NodeIds.All(id =>
+                Directory.GetFiles(Path.Combine(cluster.Address(id).DataDirectory, "snapshot")).Length == 0)),
+            "the temporary copies of the state store to be deleted");
     }
 
     private static Task PublishAsync(TestCluster cluster, int round)
@@ -85,7 +87,8 @@ public sealed class DiskUseTests(ITestOutputHelper output) : IDisposable
     private async Task<long> LookupBytesAsync(TestCluster cluster)
     {
         var file = new BackupFile(Path.Combine(_folder, Guid.NewGuid().ToString("N")));
-        return (await cluster.Client.BackupAsync(file)).Manifest.StateBytes;
+        BackupManifest manifest = (await cluster.Client.BackupAsync(file)).Manifest;
+        return manifest.StateBytes - manifest.ArchiveBytes;
     }
 
     /// <summary>The most bytes that any node has.</summary>
@@ -98,7 +101,7 @@ public sealed class DiskUseTests(ITestOutputHelper output) : IDisposable
     private static (long Log, long Other) Measure(string folder)
     {
         ILookup<bool, long> bytes = new DirectoryInfo(folder).GetFiles("*", SearchOption.AllDirectories)
-            .ToLookup(file => file.Directory!.Name == "log", LengthOf);
+            .ToLookup(file => file.Directory!.Name is "log" or "archive", LengthOf);
         return (bytes[true].Sum(), bytes[false].Sum());
     }
 

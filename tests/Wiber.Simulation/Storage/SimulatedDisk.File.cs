@@ -69,6 +69,7 @@ internal sealed partial class SimulatedDisk
                 ReadOnlySpan<byte> source = content.Seen.AsSpan((int)Math.Min(position, content.Seen.Length));
                 source = source[..Math.Min(source.Length, buffer.Length)];
                 source.CopyTo(buffer);
+                disk.ReadBytes += source.Length;
                 return source.Length;
             }
         }

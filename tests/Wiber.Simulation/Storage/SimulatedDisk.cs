@@ -29,6 +29,9 @@ internal sealed partial class SimulatedDisk : IDisk
     /// <summary>How often files were written.</summary>
     public int FileWrites { get; private set; }
 
+    /// <summary>The bytes that were read from files.</summary>
+    public long ReadBytes { get; private set; }
+
     /// <summary>How often files were synced.</summary>
     public int FileSyncs { get; private set; }
 

@@ -1,4 +1,5 @@
 using System.Text;
+using Wiber.Client.Text;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Filters;
 using Wiber.Node.Broker.Reading;
@@ -45,7 +46,7 @@ internal static class EveryRead
         List<StoredMessage> all = Forward(broker, topic.Name, pageSize: random.Next(1, 50));
         IEnumerable<string> lines = all.Select(message => $"{Text(message)} {message.HybridTime} {message.Term}")
             .Concat(Backward(broker, topic.Name, random.Next(1, 200)))
-            .Concat(Forward(broker, topic.Name, filter: new MessageFilter { Text = new TextPattern("77") }).Select(Text));
+            .Concat(Forward(broker, topic.Name, filter: new MessageFilter { Text = new TextPattern("77"u8.ToArray()) }).Select(Text));
         foreach (StoredMessage sample in all.Where(_ => random.Next(25) == 0))
         {
             byte[] id = Encoding.UTF8.GetBytes(sample.Place.ToString());
