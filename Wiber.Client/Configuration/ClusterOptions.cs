@@ -26,13 +26,13 @@ public sealed record LogOptions
     public int SegmentBytes { get; init; } = 64 * 1024 * 1024;
 
     /// <summary>
-    /// Gets the size limit: the oldest segments are deleted once the later ones hold this many bytes. The default, 0, is
+    /// Gets the size limit: the oldest messages are removed while all topics together have more bytes. The default, 0, is
     /// unlimited.
     /// </summary>
     public long RetentionBytes { get; init; }
 
     /// <summary>
-    /// Gets the age limit: a segment is deleted once its last entry is older than this. The default, 0, is unlimited.
+    /// Gets the age limit: messages of any topic are removed once they are older than this. The default, 0, is unlimited.
     /// </summary>
     public long RetentionMs { get; init; }
 

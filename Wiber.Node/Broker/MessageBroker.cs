@@ -12,8 +12,8 @@ namespace Wiber.Node.Broker;
 
 /// <summary>
 /// The replicated state machine: topics, offsets and duplicates. Its state is a function of the entries applied and nothing else,
-/// so every node that applied the same entries answers the same. It keeps no payloads: the log is the message store, and this is
-/// what finds messages in it.
+/// so every node that applied the same entries answers the same. It keeps no payloads: they are in the log and the archive, and
+/// this is what finds them there.
 /// <para>
 /// One thread applies; any number read at the same time. What an entry stores becomes visible as a whole. Changes gather in
 /// memory until <see cref="TryFreeze"/> hands them to be stored, see <see cref="BrokerCheckpointer"/>.
