@@ -25,6 +25,8 @@ return args switch
     ["test-clusters", .. var rest] => await TestClustersTrial.RunAsync(times: Number(rest, 20)),
     ["starts", .. { Length: > 0 } folders] => await StartsTrial.RunAsync(folders),
     ["upgrade", var before, var after] => await UpgradeTrial.RunAsync(before, after),
+    ["archive", .. var rest] => await ArchiveTrial.RunAsync(
+        megabytes: Number([.. rest.Take(1)], 20_000), nodes: rest is [_, "1"] ? 1 : 3),
     ["full-disk"] => await FullDiskTrial.RunAsync(),
     _ => Usage(),
 };
@@ -70,6 +72,9 @@ static int Usage()
           starts FOLDER ...      builds of the programs, in turns: a cluster's start, its memory, and how long commands take
           upgrade OLD NEW        500 messages/s; the nodes, which run program OLD, are replaced by NEW one by one;
                                  then Kafka clients write and read
+          archive [MEGABYTES] [1|3]
+                                 MEGABYTES (20,000) through a topic that keeps 100 MB, beside topics that are kept forever: each of
+                                 1 or 3 nodes (3) stays under twice the live data plus four segments (Linux)
           full-disk              a node whose disk is full: it says so, the others go on, and it comes back (root)
         """);
     return 2;
