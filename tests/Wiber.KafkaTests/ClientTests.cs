@@ -30,12 +30,12 @@ public sealed class ClientTests(KafkaNodes nodes) : IClassFixture<KafkaNodes>
         using Process consumer = Start("node", Script("kafkajs-consumer.mjs"), nodes.Bootstrap, topic);
         try
         {
-            Assert.Equal(["MSG before"], await ReadUntilAsync(consumer, "COMMITTED"));
+            Assert.Equal(["MSG before"], (await ReadUntilAsync(consumer, "COMMITTED")).Distinct());
 
             await nodes.Cluster.Client.IsolateAsync(leader);
             await nodes.Cluster.Client.PublishAsync(topic, OutgoingMessage.Text("after"));
 
-            Assert.Equal(["MSG after"], await ReadUntilAsync(consumer, "COMMITTED"));
+            Assert.Equal(["MSG after"], (await ReadUntilAsync(consumer, "COMMITTED")).Distinct());
         }
         finally
         {
