@@ -236,12 +236,13 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
 
     private T WriteWithBallast<T>(Func<T> write)
     {
-        Guard(() => Session.LimitWal(Space?.IsTight == true));
         while (true)
         {
             try
             {
-                return Guard(write);
+                T result = Guard(write);
+                LimitWal();
+                return result;
             }
             catch (BrokerStoreFullException)
             {
@@ -250,6 +251,18 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
                     throw;
                 }
             }
+        }
+    }
+
+    private void LimitWal()
+    {
+        try
+        {
+            Guard(() => Session.LimitWal(Space is { IsTight: true } space ? space.Measure()?.FreeBytes : null));
+        }
+        catch (BrokerStoreFullException)
+        {
+            // The transaction is committed. The checkpoint is retried after the next one.
         }
     }
 

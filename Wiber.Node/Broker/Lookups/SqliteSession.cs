@@ -12,12 +12,11 @@ namespace Wiber.Node.Broker.Lookups;
 /// </summary>
 internal sealed class SqliteSession : IDisposable
 {
-    // Pages of the write-ahead log after which it is moved into the file: 16 MiB, so that syncs are seconds apart under full
-    // load.
-    private const int WalPagesMax = 4096;
+    // The size at which the write-ahead log is checkpointed, so that syncs are seconds apart under full load.
+    private const long WalBytesMax = 16 * 1024 * 1024;
 
-    // The same on a disk that is almost full: 128 KiB, so that the file is reused and does not grow into the reserve.
-    private const int TightWalPagesMax = 32;
+    // The same on a disk that is almost full, so that the file is reused and does not grow into the reserve.
+    private const long TightWalBytesMax = 128 * 1024;
 
     private const int CacheKiB = 16 * 1024;
 
@@ -25,7 +24,8 @@ internal sealed class SqliteSession : IDisposable
     private readonly SqliteDeltaWriter _writer;
     private readonly SqliteApplierLookup _lookup;
     private readonly SqliteBlockLookup _blocks;
-    private bool _isDiskTight;
+    private readonly string _path;
+    private long _walBytesMax;
 
     // The ADO.NET layer looks for SQLite by the names of types, which native code does not have.
     static SqliteSession() => Batteries_V2.Init();
@@ -34,6 +34,7 @@ internal sealed class SqliteSession : IDisposable
     public SqliteSession(string path, BrokerStoreIdentity identity)
     {
         bool isNew = !File.Exists(path);
+        _path = path;
         _connection = Connect(path, SqliteOpenMode.ReadWriteCreate);
         try
         {
@@ -43,7 +44,7 @@ internal sealed class SqliteSession : IDisposable
                 _connection.Execute("PRAGMA journal_mode = MEMORY");
             }
 
-            _connection.Execute($"PRAGMA journal_mode = WAL; PRAGMA wal_autocheckpoint = {WalPagesMax}");
+            _connection.Execute("PRAGMA journal_mode = WAL; PRAGMA wal_autocheckpoint = 0");
             if (_connection.ExecuteScalar("SELECT count(*) FROM sqlite_master") is 0L)
             {
                 SqliteSchema.Create(_connection, identity.Cluster, identity.Node);
@@ -99,13 +100,29 @@ internal sealed class SqliteSession : IDisposable
     public void ExcludeBlocks(int topic, int partition, long firstBlock, BlockProbe probe, Span<bool> excluded) =>
         _blocks.Exclude(topic, partition, firstBlock, probe, excluded);
 
-    /// <summary>Sets the size at which the write-ahead log is checkpointed.</summary>
-    public void LimitWal(bool isDiskTight)
+    /// <summary>
+    /// Checkpoints the write-ahead log if it is over its limit, so that the next write starts it from the beginning. SQLite's
+    /// automatic checkpoint runs inside the commit, while a lookup may hold an older snapshot, and then never completes.
+    /// </summary>
+    /// <param name="tightFreeBytes">The free space of the disk if it is almost full; otherwise null.</param>
+    public void LimitWal(long? tightFreeBytes)
     {
-        if (isDiskTight != _isDiskTight)
+        long bytesMax = tightFreeBytes is null ? WalBytesMax : TightWalBytesMax;
+        if (bytesMax != _walBytesMax)
         {
-            _connection.Execute($"PRAGMA wal_autocheckpoint = {(isDiskTight ? TightWalPagesMax : WalPagesMax)}");
-            _isDiskTight = isDiskTight;
+            _connection.Execute(string.Create(CultureInfo.InvariantCulture, $"PRAGMA journal_size_limit = {bytesMax}"));
+            _walBytesMax = bytesMax;
+        }
+
+        // A checkpoint that does not fit would take the last free bytes and gain nothing.
+        if (new FileInfo(_path + "-wal") is { Exists: true } wal && wal.Length > bytesMax
+            && (tightFreeBytes is null || CheckpointGrowthBytes() <= tightFreeBytes))
+        {
+            _lookup.Refresh();
+            _connection.Execute("PRAGMA wal_checkpoint(PASSIVE)");
+
+            // A lookup that begins after a complete checkpoint does not use the log, so it does not prevent the restart.
+            _lookup.Refresh();
         }
     }
 
@@ -172,6 +189,10 @@ internal sealed class SqliteSession : IDisposable
             Invariant.Require(_connection.ExecuteScalar("PRAGMA journal_mode = DELETE") is "delete");
         }
     }
+
+    private long CheckpointGrowthBytes() =>
+        ((long)_connection.ExecuteScalar("PRAGMA page_count")! * (long)_connection.ExecuteScalar("PRAGMA page_size")!)
+        - new FileInfo(_path).Length;
 }
 
 /// <summary>Short forms for statements that run seldom; for the others there is <see cref="SqliteStatement"/>.</summary>
