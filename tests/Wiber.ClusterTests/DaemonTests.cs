@@ -52,7 +52,7 @@ public sealed class DaemonTests : IDisposable
 
     [Theory]
     [InlineData("--id is required")]
-    [InlineData("there is no node \"n9\"", "--id", "n9")]
+    [InlineData("node \"n9\" is not defined", "--id", "n9")]
     [InlineData("unknown argument", "--id", "n1", "--what")]
     public async Task Wrong_usage_exits_with_two(string expected, params string[] arguments)
     {

@@ -307,7 +307,7 @@ public sealed class MembershipTests
 
         using HttpResponseMessage answer = await http.SendAsync(request);
         Assert.Equal(HttpStatusCode.Forbidden, answer.StatusCode);
-        Assert.Contains("this is node n1 with another disk", await answer.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+        Assert.Contains("wrong disk id: the receiving node is n1", await answer.Content.ReadAsStringAsync(), StringComparison.Ordinal);
     }
 
     private static async Task<string?> DiskOfAsync(TestCluster cluster, string id) =>

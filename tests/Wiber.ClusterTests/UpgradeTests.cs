@@ -74,7 +74,8 @@ public sealed class UpgradeTests
             await File.WriteAllBytesAsync(path, newer);
             var refused = await Assert.ThrowsAsync<NodeStartException>(
                 () => new NodeProcess(config, config.Nodes[0]).StartAsync());
-            Assert.Contains($"{file}: format version 3; this build reads version 2", refused.Message, StringComparison.Ordinal);
+            Assert.Contains(
+                $"{file}: format version 3 is not supported (supported: version 2)", refused.Message, StringComparison.Ordinal);
             Assert.Equal(newer, await File.ReadAllBytesAsync(path));
             await File.WriteAllBytesAsync(path, before);
         });

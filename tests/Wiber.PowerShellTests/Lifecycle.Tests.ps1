@@ -192,7 +192,7 @@ Describe 'Nodes' {
     }
 
     It 'are not cut off from a node that does not exist' {
-        { Disconnect-WiberNode n1 -From n9 -ErrorAction Stop } | Should -Throw '*no member "n9"*'
+        { Disconnect-WiberNode n1 -From n9 -ErrorAction Stop } | Should -Throw '*"n9" is not a member*'
         Disconnect-WiberNode n1 -WhatIf
         (Get-WiberNode n1).IsolatedFrom | Should -BeNullOrEmpty
     }

@@ -142,7 +142,7 @@ public sealed class PeerLivenessTests(SingleNode node) : IClassFixture<SingleNod
                 await stream.WriteAsync(FakePeer.Frame(new AppendEntries(term, LogIndex.Zero, Term.Zero, [], LogIndex.Zero, 0)));
                 using HttpResponseMessage response = await node.Http.GetAsync("/readyz");
                 return response.StatusCode == HttpStatusCode.ServiceUnavailable
-                    && (await response.Content.ReadAsStringAsync()).Contains("does not deliver", StringComparison.Ordinal);
+                    && (await response.Content.ReadAsStringAsync()).Contains("no working connection", StringComparison.Ordinal);
             },
             "/readyz to report the link");
     }

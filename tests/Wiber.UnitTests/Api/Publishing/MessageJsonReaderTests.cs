@@ -107,7 +107,7 @@ public sealed class MessageJsonReaderTests
     [InlineData("{\"payload\":\"a\",\"delayMs\":31622400001}", "delayMs must be between 0 and 31622400000")]
     [InlineData("{\"payload\":\"a\",\"delayMs\":\"10m\"}", "delayMs must be a number of milliseconds")]
     [InlineData("{\"payload\":\"a\",\"deliverAt\":\"tomorrow\"}", "deliverAt \"tomorrow\" is not an RFC 3339 time")]
-    [InlineData("{\"payload\":\"a\",\"deliverAt\":\"1971-01-03T00:00:00Z\"}", "more than 366 days ahead")]
+    [InlineData("{\"payload\":\"a\",\"deliverAt\":\"1971-01-03T00:00:00Z\"}", "more than 366 days in the future")]
     [InlineData("{\"payload\":\"a\",\"delayMs\":1,\"deliverAt\":\"1970-01-02T00:00:00Z\"}", "specify one of them")]
     [InlineData("{\"payload\":\"a\",\"delayMs\":1,\"id\":\"\"}", "id is empty")]
     [InlineData("{\"payload\":NaN}", "not valid JSON")]

@@ -71,7 +71,7 @@ public sealed class UnknownPositionTests(SingleNode node) : IClassFixture<Single
             () => client.OpenWebSocketAsync(node.Http.BaseAddress!, $"/v1/topics/{topic}/stream?cursor={cursor}")).WaitAsync(Patience);
 
         Assert.Equal((WiberErrorCodes.UnknownPosition, false), (error.Code, error.IsTransient));
-        Assert.Contains("founded anew", error.Detail, StringComparison.Ordinal);
+        Assert.Contains("was recreated", error.Detail, StringComparison.Ordinal);
         Assert.Equal((int)HttpStatusCode.Gone, refused.Status);
     }
 

@@ -179,7 +179,7 @@ public sealed class GroupHandlerTests : IClassFixture<SingleNode>, IAsyncLifetim
         FindCoordinatorResponse refused = await _groups.FindCoordinatorAsync(
             new FindCoordinatorRequest { Key = "x", KeyType = 1 }, Call(2));
         Assert.Equal(KafkaError.TransactionalIdAuthorizationFailed, (KafkaError)refused.ErrorCode);
-        Assert.Contains("no transactions", refused.ErrorMessage, StringComparison.Ordinal);
+        Assert.Contains("does not support transactions", refused.ErrorMessage, StringComparison.Ordinal);
     }
 
     private KafkaCall Call(short version, CancellationToken ended = default) =>
