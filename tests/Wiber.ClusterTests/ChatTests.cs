@@ -103,7 +103,7 @@ public sealed class ChatTests(ThreeNodesWithChat nodes) : IClassFixture<ThreeNod
 
         // However much it sends before it reads, it hears why.
         await client.SendAsync("{\"type\":\"chat\",\"content\":\"" + new string('x', 50_000_000));
-        Assert.Contains("at most 65536 bytes", Assert.Single(await client.ReadToEndAsync()), StringComparison.Ordinal);
+        Assert.Contains("exceeds the limit of 65536 bytes", Assert.Single(await client.ReadToEndAsync()), StringComparison.Ordinal);
     }
 
     private static string Say(string content) => JsonSerializer.Serialize(new { type = "chat", sender = "bob", content });

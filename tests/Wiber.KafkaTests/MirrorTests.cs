@@ -131,7 +131,7 @@ public sealed class MirrorTests(KafkaNodes nodes) : IClassFixture<KafkaNodes>
             () => mirror.FollowAsync().WaitAsync(TimeSpan.FromMinutes(1)));
 
         Assert.Equal("too_large", error.Code);
-        Assert.Contains($"{Topic}[1] from offset {Refused} on", error.Detail, StringComparison.Ordinal);
+        Assert.Contains($"{Topic}[1] from offset {Refused}:", error.Detail, StringComparison.Ordinal);
         Assert.Equal(Refused, await CountAsync(Topic));
     }
 

@@ -99,7 +99,7 @@ public sealed class InputTextTests
         {
             File.WriteAllText(path, "12345");
             Assert.Equal("12345", InputText.ReadFile(path, 5));
-            Assert.Contains("larger than 4 bytes", Assert.Throws<IOException>(() => InputText.ReadFile(path, 4)).Message);
+            Assert.Contains("larger than the limit of 4 bytes", Assert.Throws<IOException>(() => InputText.ReadFile(path, 4)).Message);
             Assert.Throws<IOException>(() => InputText.ReadFile("/dev/zero", 1000));
         }
         finally

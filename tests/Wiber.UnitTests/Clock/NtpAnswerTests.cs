@@ -57,7 +57,7 @@ public sealed class NtpAnswerTests
         AssertRefused("not synchronized", packet => packet[0] |= 0xc0);
         AssertRefused("not synchronized", packet => packet.AsSpan(40, 8).Clear());
         AssertRefused("not an NTP server packet", packet => packet[0] = 0x23);
-        Assert.Contains("no answer", NtpAnswer.Read(new byte[47], Cookie).Problem, StringComparison.Ordinal);
+        Assert.Contains("not an NTP server packet", NtpAnswer.Read(new byte[47], Cookie).Problem, StringComparison.Ordinal);
     }
 
     [Fact]

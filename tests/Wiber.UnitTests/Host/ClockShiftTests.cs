@@ -45,7 +45,7 @@ public sealed class ClockShiftTests
 
         StartException refused = Assert.Throws<StartException>(
             () => new ClockShift(0, 5).RequireLoopback(Cluster("127.0.0.1", "10.0.0.1")));
-        Assert.Contains("n2 has 10.0.0.1", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("n2 has host 10.0.0.1", refused.Message, StringComparison.Ordinal);
     }
 
     private static ClusterConfig Cluster(params string[] hosts) => new(

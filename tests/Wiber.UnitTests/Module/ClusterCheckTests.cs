@@ -207,7 +207,7 @@ public sealed class ClusterCheckTests
         Assert.Null(FindMissing(nodes, allNodes: true));
         nodes[1] = nodes[1] with { Applied = 90 };
         Assert.Null(FindMissing(nodes, allNodes: false));
-        Assert.Equal("n2 is at 90 of 100", FindMissing(nodes, allNodes: true));
+        Assert.Equal("n2 has applied 90 of 100 log entries", FindMissing(nodes, allNodes: true));
         nodes[2] = nodes[2] with { IsThere = false };
         Assert.Contains("n3 does not respond", FindMissing(nodes, allNodes: true));
         nodes[0] = nodes[0] with { IsThere = false };

@@ -41,7 +41,7 @@ public sealed class IdentityTests
         string text = Encoding.UTF8.GetString(_disk.ReadAll("identity"));
         string other = text.Replace("wiber-identity 2 ", $"wiber-identity {version} ", StringComparison.Ordinal);
         _disk.WriteAll("identity", Encoding.UTF8.GetBytes(other));
-        AssertRefused(Options, "disk/identity", $"format version {version}", "reads version 2");
+        AssertRefused(Options, "disk/identity", $"format version {version}", "supported: version 2");
     }
 
     [Theory]
@@ -50,7 +50,7 @@ public sealed class IdentityTests
     public void A_segment_of_another_format_is_refused_with_both_versions(byte flipped, int version)
     {
         _disk.Flip(StorageLayout.SegmentPath(new LogIndex(1)), 8, flipped);
-        AssertRefused(Options, "00000000000000000001.log", $"format version {version}", "reads version 2");
+        AssertRefused(Options, "00000000000000000001.log", $"format version {version}", "supported: version 2");
     }
 
     [Theory]
@@ -67,7 +67,7 @@ public sealed class IdentityTests
         }
 
         _disk.WriteAll(path, content);
-        AssertRefused(Options, $"disk/{path}", "format version 1", "reads version 2");
+        AssertRefused(Options, $"disk/{path}", "format version 1", "supported: version 2");
     }
 
     [Fact]

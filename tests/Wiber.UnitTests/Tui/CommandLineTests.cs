@@ -83,7 +83,7 @@ public sealed class CommandLineTests : IDisposable
     [InlineData("node add n4 --peer-port http", "http")]
     [InlineData("node add n4 --host a/b --no-start", "host must be")]
     [InlineData("node add ../n4 --no-start", "id must be")]
-    [InlineData("node add n3 --host elsewhere --no-start", "n3 is in")]
+    [InlineData("node add n3 --host elsewhere --no-start", "n3 is already in")]
     [InlineData("node remove", "ID")]
     [InlineData("history chat 0", "N must be")]
     [InlineData("history chat many", "many")]

@@ -33,7 +33,7 @@ public sealed class AttemptReportTests
                 "n1:1 is away; 301 attempts failed in 3.0 s; trying n2:1",
                 "n1:1 is away; 701 attempts failed in 7.0 s; trying n2:1",
                 "n1:1 is away; 1501 attempts failed in 15.0 s; trying n2:1",
-                "n2:1 answers; 2000 attempts failed in 20.0 s",
+                "n2:1 is responding; 2000 attempts failed in 20.0 s",
             ],
             _told);
     }

@@ -115,8 +115,8 @@ public sealed class KafkaReaderTests
     }
 
     [Theory]
-    [InlineData("ffff", "a string is null")]
-    [InlineData("ffffffff", "an array is null")]
+    [InlineData("ffff", "a string must not be null")]
+    [InlineData("ffffffff", "an array must not be null")]
     [InlineData("ffffffffff01", "5 bytes")]
     [InlineData("00" + "01" + "0000", "tagged field extends past")]
     public void A_fault_says_what_is_wrong(string bytes, string expected)
