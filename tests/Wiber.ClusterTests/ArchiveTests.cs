@@ -59,6 +59,7 @@ public sealed class ArchiveTests : IDisposable
         await using TestCluster saved = await TestCluster.StartAsync(nodes: 1, log: Small);
         await ArchiveAsync(saved, saved.NodeIds);
         string[] expected = await ReadAsync(saved, "n1");
+        Assert.Equal(5, expected.Length);
         await saved.Node("n1").KillAsync();
         Array.ForEach(Directory.GetFiles(saved.Address("n1").DataDirectory, "broker.db*"), File.Delete);
         await saved.Node("n1").StartAsync();
@@ -99,6 +100,18 @@ public sealed class ArchiveTests : IDisposable
     private static async Task<string[]> ReadAsync(TestCluster cluster, string node) =>
         [.. (await cluster.ReadAllAsync(node, Kept)).Select(each => $"{each.Offset} {each.Id} {each.Timestamp:O} {each.GetText()}")];
 
+    /// <summary>A node does not know the topic until it has applied its log or installed a snapshot.</summary>
     private static Task WaitForMessagesAsync(TestCluster cluster, string node, string[] expected) => TestCluster.WaitUntilAsync(
-        async () => (await ReadAsync(cluster, node)).SequenceEqual(expected), $"{node} to return all {expected.Length} kept messages");
+        async () =>
+        {
+            try
+            {
+                return (await ReadAsync(cluster, node)).SequenceEqual(expected);
+            }
+            catch (WiberApiException error) when (error.Code == WiberErrorCodes.UnknownTopic || error.IsTransient)
+            {
+                return false;
+            }
+        },
+        $"{node} to return all {expected.Length} kept messages");
 }
