@@ -21,6 +21,9 @@ internal sealed class LogHold
     /// <summary>A backup sends the whole archive before the log.</summary>
     private const long BackupMsMax = 6 * 60 * 60 * 1000;
 
+    /// <summary>After a burst of writes the log exceeds its size limit for a moment, which must not abort a backup.</summary>
+    private const long BackupMsMin = 60 * 1000;
+
     private long? _sinceMs;
 
     /// <summary>Returns the last entry to remove now.</summary>
@@ -35,8 +38,10 @@ internal sealed class LogHold
             .Append(removable)
             .Min();
         _sinceMs = held < removable ? _sinceMs ?? nowMs : null;
-        bool isOverLimit = needs.RetentionBytes > 0 && needs.Segments.Sum(each => each.Bytes) >= SizeFactorMax * needs.RetentionBytes;
-        if (isOverLimit || nowMs - _sinceMs >= (needs.IsBackupRunning ? BackupMsMax : FollowerMsMax))
+        long heldMs = nowMs - (_sinceMs ?? nowMs);
+        bool isTooLarge = needs.RetentionBytes > 0 && needs.Segments.Sum(each => each.Bytes) >= SizeFactorMax * needs.RetentionBytes;
+        (long msMin, long msMax) = needs.IsBackupRunning ? (BackupMsMin, BackupMsMax) : (0, FollowerMsMax);
+        if (heldMs >= (isTooLarge ? msMin : msMax))
         {
             // The time starts again, so that a follower which was still fetching the archive gets another chance to finish.
             _sinceMs = null;
