@@ -78,7 +78,8 @@ public sealed class CompactionTests
         await PublishUntilTrimmedAsync(cluster, from: 0);
         string damaged = await FollowerAsync(cluster);
         await cluster.Node(damaged).KillAsync();
-        foreach (string file in Directory.GetFiles(cluster.Address(damaged).DataDirectory, "broker.db*"))
+        string folder = cluster.Address(damaged).DataDirectory;
+        foreach (string file in Directory.GetFiles(folder, "broker.db*").Append(Path.Combine(folder, "checkpoint")))
         {
             File.Delete(file);
         }

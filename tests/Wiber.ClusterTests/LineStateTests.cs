@@ -21,7 +21,7 @@ public sealed class LineStateTests
         NodeConfig node = cluster.Config.Nodes[0];
         await TestCluster.WaitUntilAsync(() => PublishAndLookAsync(cluster, node), "the node to remove its oldest segments");
         await cluster.KillAllAsync();
-        foreach (string file in Directory.GetFiles(node.DataDirectory, "broker.db*"))
+        foreach (string file in Directory.GetFiles(node.DataDirectory, "broker.db*").Append(Path.Combine(node.DataDirectory, "checkpoint")))
         {
             File.Delete(file);
         }
