@@ -1,15 +1,14 @@
 using System.Security.Cryptography;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
-using Wiber.Client.Configuration;
 using Wiber.Testing;
 using Wiber.Testing.Disks;
 
 namespace Wiber.ClusterTests;
 
 /// <summary>
-/// Goal: a cluster with a full disk rejects producers, keeps what it acknowledged, and can delete its way out. Method: nodes
-/// on a small file system, which concurrent producers fill with data that does not compress.
+/// Goal: a cluster with a full disk rejects producers, keeps what it acknowledged, and can delete its way out. Method: nodes with
+/// default settings on a small file system, which concurrent producers fill with data that does not compress.
 /// </summary>
 public sealed class DiskReserveTests : IAsyncLifetime
 {
@@ -56,8 +55,7 @@ public sealed class DiskReserveTests : IAsyncLifetime
     [SmallDiskFact]
     public async Task A_follower_with_a_small_disk_stops_producers_while_it_can_still_delete()
     {
-        var log = new LogOptions { SegmentBytes = 1024 * 1024 };
-        await StartAsync(nodes => nodes.Address("n3").DataDirectory, megabytes: 40, TestProfile.Production, log);
+        await StartAsync(nodes => nodes.Address("n3").DataDirectory, megabytes: 40, TestProfile.Production);
         await TestCluster.WaitUntilAsync(
             async () =>
             {
@@ -81,11 +79,27 @@ public sealed class DiskReserveTests : IAsyncLifetime
         await DeleteAndResumeAsync();
     }
 
-    private async Task StartAsync(Func<TestCluster, string> folder, int megabytes, TestProfile profile, LogOptions? log = null)
+    [SmallDiskFact]
+    public async Task A_delete_frees_the_active_segment_if_it_holds_all_the_data()
+    {
+        await StartAsync(nodes => nodes.Config.DataDirectory, megabytes: 120, TestProfile.Local, nodes: 1);
+        for (int i = 0; i < 50; i++)
+        {
+            Assert.Null(await TryPublishAsync(Topic, PayloadBytes));
+        }
+
+        // Another program leaves two thirds of the reserve.
+        await File.WriteAllBytesAsync(Path.Combine(_cluster.Config.DataDirectory, "other"), new byte[_disk.FreeBytes - (8 << 20)]);
+        await FillAsync();
+
+        await DeleteAndResumeAsync();
+    }
+
+    private async Task StartAsync(Func<TestCluster, string> folder, int megabytes, TestProfile profile, int nodes = 3)
     {
         _cluster = await TestCluster.StartAsync(
-            log: log,
-            surroundings: new NodeSurroundings { Prepare = nodes => _disk = SmallDisk.Mount(folder(nodes), megabytes) },
+            nodes,
+            surroundings: new NodeSurroundings { Prepare = cluster => _disk = SmallDisk.Mount(folder(cluster), megabytes) },
             profile: profile);
         await _cluster.Client.CreateTopicAsync(new NewTopic { Topic = Topic, Partitions = 1 });
     }
