@@ -134,10 +134,10 @@ Describe 'A handler' {
     It 'kills the process tree of a program at -TimeLimit' -Skip:(-not $IsLinux) {
         $file = Join-Path $TestDrive 'child'
         'x' | Send-WiberMessage tree
-        Register-WiberHandler tree { sh -c 'sleep 600 & echo $! > $0; wait' $using:file } -Group tree -Attempts 1 -TimeLimit 2s | Out-Null
-        Wait-Until { (Get-WiberHandler tree).DeadLetters } -For 'the dead letter'
+        Register-WiberHandler tree { sh -c 'sleep 60 & echo $! >> $0; wait' $using:file } -Group tree -TimeLimit 1s | Out-Null
+        Wait-Until { Get-Content $file -ErrorAction Ignore } -For 'the child to start'
         Unregister-WiberHandler tree
-        $child = Get-Content $file -ErrorAction Stop
+        $child = Get-Content $file -First 1
         Wait-Until { -not [IO.Directory]::Exists("/proc/$child/cwd") } -For 'the child to exit'
     }
 
