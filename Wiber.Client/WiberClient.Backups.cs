@@ -35,17 +35,20 @@ public sealed partial class WiberClient
         CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(target);
-        Uri source = await ChooseBackupSourceAsync(node, cancellationToken).ConfigureAwait(false);
+        ClusterNodeStatus chosen = await ChooseBackupSourceAsync(node, cancellationToken).ConfigureAwait(false);
+        var source = new Uri(chosen.Url);
+        void Report(long bytes) =>
+            target.Progress?.Invoke(ProgressReport.OfBytes("copying", bytes, chosen.Storage?.DiskBytes, true));
         return await target.WriteAsync(
             async (file, token) =>
             {
                 using HttpResponseMessage response = await OpenBackupAsync(source, consistency, token).ConfigureAwait(false);
-                await CopyAsync(response, file, source, token).ConfigureAwait(false);
+                await CopyAsync(response, file, source, Report, token).ConfigureAwait(false);
             },
             cancellationToken).ConfigureAwait(false);
     }
 
-    private async Task<Uri> ChooseBackupSourceAsync(string? node, CancellationToken cancellationToken)
+    private async Task<ClusterNodeStatus> ChooseBackupSourceAsync(string? node, CancellationToken cancellationToken)
     {
         ClusterStatus status = await GetClusterStatusAsync(cancellationToken).ConfigureAwait(false);
         ClusterNodeStatus? chosen = node is not null
@@ -53,7 +56,8 @@ public sealed partial class WiberClient
                 ?? throw new WiberApiException(WiberErrorCodes.UnknownNode, null, $"the cluster has no node {node}")
             : status.Nodes
                 .Where(each => each.Role is "follower" or "learner" or "leader" or "candidate")
-                .OrderByDescending(each => each.AppliedIndex / 1_000)
+                .OrderBy(each => each.Storage is { IsComplete: false })
+                .ThenByDescending(each => each.AppliedIndex / 1_000)
                 .ThenBy(each => each.Role == "leader")
                 .FirstOrDefault();
         if (chosen is not { Role: not null })
@@ -63,7 +67,7 @@ public sealed partial class WiberClient
             await GetStatusAsync(new Uri(chosen.Url), cancellationToken).ConfigureAwait(false);
         }
 
-        return new Uri(chosen.Url);
+        return chosen;
     }
 
     private async Task<HttpResponseMessage> OpenBackupAsync(
@@ -83,19 +87,21 @@ public sealed partial class WiberClient
 
     /// <summary>A node that sends nothing for long has stopped, whatever its connection says.</summary>
     private static async Task CopyAsync(
-        HttpResponseMessage response, Stream target, Uri source, CancellationToken cancellationToken)
+        HttpResponseMessage response, Stream target, Uri source, Action<long> report, CancellationToken cancellationToken)
     {
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         byte[] buffer = new byte[BackupBufferBytes];
         try
         {
             Stream body = await response.Content.ReadAsStreamAsync(cancellationToken).ConfigureAwait(false);
+            long copied = 0;
             int read;
             do
             {
                 patience.CancelAfter(BackupIdlePatience);
                 read = await ReadAsync(body, buffer, source, patience.Token).ConfigureAwait(false);
                 await target.WriteAsync(buffer.AsMemory(0, read), cancellationToken).ConfigureAwait(false);
+                report(copied += read);
             }
             while (read > 0);
         }

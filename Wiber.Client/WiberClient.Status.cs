@@ -220,6 +220,7 @@ public sealed partial class WiberClient
         IsolatedFrom = answer?.IsolatedFrom,
         DiskFull = answer?.DiskFull,
         Disk = answer?.Disk,
+        Storage = answer?.Storage,
     };
 }
 

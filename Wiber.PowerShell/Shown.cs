@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Management.Automation;
+using Wiber.Client.Text;
 using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell;
@@ -55,6 +56,9 @@ public static class Shown
         InstantTransformationAttribute.TryRead(Argument.Unwrap(value), default, out DateTimeOffset time)
             ? time.ToLocalTime().ToString(format, CultureInfo.InvariantCulture)
             : "";
+
+    /// <summary>A size with its unit; empty if it is unknown.</summary>
+    public static string Size(long? bytes) => bytes is { } known ? Quantity.RoughBytes(known) : "";
 
     /// <summary>A part of a message that may be text or bytes.</summary>
     public static string Part(object? value) =>

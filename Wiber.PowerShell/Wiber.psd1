@@ -32,6 +32,7 @@
         'Measure-WiberCluster'
         'Move-WiberLeader'
         'New-WiberTopic'
+        'Optimize-WiberCluster'
         'Receive-WiberMessage'
         'Register-WiberHandler'
         'Remove-WiberConsumerGroup'

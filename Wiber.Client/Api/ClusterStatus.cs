@@ -40,6 +40,26 @@ public sealed record ClusterStatus
         .Where(node => node.Problem is not null)
         .GroupBy(node => node.Problem, node => node.Id ?? node.Url)
         .Select(nodes => $"{string.Join(", ", nodes)}: {nodes.Key}");
+
+    /// <summary>Describes what a node's archive lacks and how far the node is in fetching it; null if it lacks nothing.</summary>
+    /// <param name="node">The node ID.</param>
+    public string? DescribeArchive(string? node)
+    {
+        if (Nodes.FirstOrDefault(each => each.Id == node)?.Storage is not { IsComplete: false } storage)
+        {
+            return null;
+        }
+
+        if (storage.MissingEntries == 0)
+        {
+            string files = storage.CorruptFiles == 1 ? "file" : "files";
+            return $"{node} is repairing {storage.CorruptFiles} corrupt or lost archive {files}";
+        }
+
+        long? total = Nodes.Where(each => each.Storage is { IsComplete: true }).Max(each => each.Storage?.ArchiveBytes);
+        return ProgressReport.OfBytes(
+            $"{node} is fetching the archive", storage.ArchiveBytes + storage.FetchedBytes, total, true).Message;
+    }
 }
 
 /// <summary>
@@ -93,6 +113,10 @@ public sealed record ClusterNodeStatus
     /// <summary>The node's <see cref="NodeStatus.Disk"/>.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public DiskStatus? Disk { get; init; }
+
+    /// <summary>Gets the node's disk use. See <see cref="NodeStatus.Storage"/>.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public StorageStatus? Storage { get; init; }
 
     /// <summary>
     /// Gets a value indicating whether the node is a cluster member, or null if no responding node knows the membership.
@@ -168,6 +192,10 @@ public sealed record NodeStatus
     /// <summary>The free space of the node's disk; null if the node does not report it.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public DiskStatus? Disk { get; init; }
+
+    /// <summary>Gets the space that messages take on the node and the state of its archive, or null from an older node.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public StorageStatus? Storage { get; init; }
 
     /// <summary>Gets the node's view of its peers, as raw JSON.</summary>
     public JsonElement? Peers { get; init; }

@@ -14,9 +14,25 @@ public sealed record TopicDescription
     /// <summary>Gets the number of readable messages across all partitions.</summary>
     public long MessageCount { get; init; }
 
-    /// <summary>Gets the size of those messages in each node's log in bytes, or null from an older node.</summary>
+    /// <summary>Gets the size of those messages before compression in bytes, or null from an older node.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public long? Bytes { get; init; }
+
+    /// <summary>
+    /// Gets the estimated part of <see cref="DiskBytes"/> that holds readable messages, or null from an older node.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public long? LiveBytes { get; init; }
+
+    /// <summary>
+    /// Gets the space that the topic takes in the responding node's log and archive, or null from an older node.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public long? DiskBytes { get; init; }
+
+    /// <summary>Gets the rest of <see cref="DiskBytes"/>, which a reclaim frees, or null from an older node.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public long? ReclaimableBytes { get; init; }
 
     /// <summary>Gets the age in milliseconds after which messages are removed, or 0 for no limit.</summary>
     public long RetentionMs { get; init; }

@@ -141,6 +141,9 @@ public static class WiberErrorCodes
     /// <summary>A node's disk is full, and nothing was stored. Writes resume when space is freed.</summary>
     public const string DiskFull = "disk_full";
 
+    /// <summary>The node's copy of the requested messages is corrupt or missing. The client tries the other nodes.</summary>
+    public const string ArchiveUnavailable = "archive_unavailable";
+
     /// <summary>The topic name is invalid.</summary>
     public const string InvalidTopic = "invalid_topic";
 

@@ -43,6 +43,7 @@ namespace Wiber.Client.Api;
 [JsonSerializable(typeof(OrderingStatus))]
 [JsonSerializable(typeof(ForcedMessages))]
 [JsonSerializable(typeof(ReloadAnswer))]
+[JsonSerializable(typeof(ReclaimResponse))]
 [JsonSerializable(typeof(Problem))]
 public sealed partial class WiberJsonContext : JsonSerializerContext
 {

@@ -23,6 +23,9 @@ public sealed class BackupFile(string path)
     /// <summary>Gets the path of the file.</summary>
     public string Path { get; } = path;
 
+    /// <summary>Receives the progress of operations on this file; null if there is no receiver.</summary>
+    internal Action<ProgressReport>? Progress { get; private init; }
+
     /// <summary>
     /// Returns the backup file for a path that the user specified: the file itself, or a new file in that directory.
     /// </summary>
@@ -45,6 +48,10 @@ public sealed class BackupFile(string path)
             ? throw new IOException($"{path} already exists, and a backup never overwrites a file; choose another name")
             : new BackupFile(System.IO.Path.GetFullPath(path));
     }
+
+    /// <summary>Returns the same file with a callback for the progress of writing, verifying and restoring it.</summary>
+    /// <param name="report">The callback. It is called frequently, and can run on any thread.</param>
+    public BackupFile WithProgress(Action<ProgressReport> report) => new(Path) { Progress = report };
 
     /// <summary>Writes a backup to a temporary file, verifies it on disk, and renames it.</summary>
     /// <param name="write">A function that writes the backup.</param>
@@ -81,7 +88,8 @@ public sealed class BackupFile(string path)
                 DurableFile.Sync(file.SafeFileHandle);
             }
 
-            BackupSummary summary = await new BackupFile(temporary).VerifyAsync(cancellationToken).ConfigureAwait(false);
+            BackupSummary summary = await new BackupFile(temporary) { Progress = Progress }
+                .VerifyAsync(cancellationToken).ConfigureAwait(false);
             DurableFile.Rename(temporary, Path);
             return summary with { Path = Path };
         }
@@ -107,6 +115,7 @@ public sealed class BackupFile(string path)
             await reader.ReadManifestAsync(cancellationToken).ConfigureAwait(false);
             while (await reader.ReadAsync(cancellationToken).ConfigureAwait(false) is not null)
             {
+                Progress?.Invoke(ProgressReport.OfBytes("verifying", reader.BytesRead, file.CanSeek ? file.Length : null, false));
             }
 
             return new BackupSummary(Path, reader.BytesRead, reader.Manifest);

@@ -2,6 +2,7 @@ using System.ComponentModel;
 using System.Diagnostics;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
+using Wiber.Client.Text;
 
 namespace Wiber.Client.Backups;
 
@@ -13,6 +14,8 @@ namespace Wiber.Client.Backups;
 /// <param name="executablePath">The path of the node executable, or null to locate it with <see cref="NodeExecutable"/>.</param>
 public sealed class OfflineBackups(ClusterConfig config, string? executablePath = null)
 {
+    private static readonly TimeSpan ReportInterval = TimeSpan.FromMilliseconds(250);
+
     /// <summary>Backs up a stopped node and verifies the result.</summary>
     /// <param name="node">The node, whose data directory must be on this machine.</param>
     /// <param name="target">The file to create.</param>
@@ -24,7 +27,7 @@ public sealed class OfflineBackups(ClusterConfig config, string? executablePath 
     {
         ArgumentNullException.ThrowIfNull(node);
         ArgumentNullException.ThrowIfNull(target);
-        await RunAsync(node, "--backup", target.Path, cancellationToken).ConfigureAwait(false);
+        await RunAsync(node, "--backup", target, () => DescribeBackup(target), cancellationToken).ConfigureAwait(false);
         return await target.VerifyAsync(cancellationToken).ConfigureAwait(false);
     }
 
@@ -50,11 +53,43 @@ public sealed class OfflineBackups(ClusterConfig config, string? executablePath 
         }
 
         NodeConfig first = config.Nodes[0];
-        await RunAsync(first, "--restore", backup.Path, cancellationToken).ConfigureAwait(false);
+        await RunAsync(first, "--restore", backup, () => DescribeRestore(backup, first), cancellationToken).ConfigureAwait(false);
         return first;
     }
 
-    private async Task RunAsync(NodeConfig node, string work, string path, CancellationToken cancellationToken)
+    private static ProgressReport DescribeBackup(BackupFile target) =>
+        ProgressReport.OfBytes("copying", new FileInfo(target.Path + BackupFile.TemporarySuffix).Length, null, false);
+
+    /// <summary>The node executable creates its work directory after it has verified the backup.</summary>
+    private static ProgressReport DescribeRestore(BackupFile backup, NodeConfig node)
+    {
+        long total = new FileInfo(backup.Path).Length;
+        long written = new DirectoryInfo(node.DataDirectory).EnumerateDirectories()
+            .SelectMany(folder => folder.EnumerateFiles("*", SearchOption.AllDirectories))
+            .Sum(file => file.Length);
+        return written == 0
+            ? new ProgressReport($"verifying {Quantity.RoughBytes(total)}")
+            : ProgressReport.OfBytes("restoring", Math.Min(written, total), total, true);
+    }
+
+    private static void Report(BackupFile file, Func<ProgressReport> describe)
+    {
+        ProgressReport report;
+        try
+        {
+            report = describe();
+        }
+        catch (Exception error) when (error is IOException or UnauthorizedAccessException)
+        {
+            // The files do not exist yet, or were just renamed.
+            return;
+        }
+
+        file.Progress?.Invoke(report);
+    }
+
+    private async Task RunAsync(
+        NodeConfig node, string work, BackupFile file, Func<ProgressReport> describe, CancellationToken cancellationToken)
     {
         string executable = executablePath ?? NodeExecutable.Locate();
         ProcessStartInfo start = NodeExecutable.StartOf(executable);
@@ -62,7 +97,10 @@ public sealed class OfflineBackups(ClusterConfig config, string? executablePath 
         start.RedirectStandardOutput = true;
         start.WorkingDirectory = Path.GetDirectoryName(config.FilePath) ?? "";
         string[] arguments =
-            ["--id", node.Id, "--config", config.FilePath, "--data-root", config.DataDirectory, work, Path.GetFullPath(path)];
+        [
+            "--id", node.Id, "--config", config.FilePath, "--data-root", config.DataDirectory,
+            work, Path.GetFullPath(file.Path),
+        ];
         foreach (string argument in arguments)
         {
             start.ArgumentList.Add(argument);
@@ -73,7 +111,13 @@ public sealed class OfflineBackups(ClusterConfig config, string? executablePath 
         Task<string> error = process.StandardError.ReadToEndAsync(CancellationToken.None);
         try
         {
-            await process.WaitForExitAsync(cancellationToken).ConfigureAwait(false);
+            Task exit = process.WaitForExitAsync(cancellationToken);
+            while (await Task.WhenAny(exit, Task.Delay(ReportInterval, CancellationToken.None)).ConfigureAwait(false) != exit)
+            {
+                Report(file, describe);
+            }
+
+            await exit.ConfigureAwait(false);
         }
         catch (OperationCanceledException)
         {

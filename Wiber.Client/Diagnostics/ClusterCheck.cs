@@ -26,7 +26,7 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
         ((IEnumerable<ClusterFinding>[])
         [
             CheckLeader(), CheckNodes(), CheckMargin(), CheckMembers(), CheckLag(), CheckAgreement(), CheckClocks(),
-            CheckVersions(), CheckReserve(),
+            CheckVersions(), CheckReserve(), CheckArchives(),
         ])
         .SelectMany(findings => findings);
 
@@ -136,6 +136,32 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
         }
     }
 
+    private IEnumerable<ClusterFinding> CheckArchives()
+    {
+        bool hasSource = answers.Any(node => node.Storage is { IsComplete: true } && node.Role is not ("waiting" or "joining"));
+        foreach (NodeStatus node in answers.Where(node => node.Storage is { IsComplete: false }))
+        {
+            string message = status.DescribeArchive(node.Node) ?? $"the archive of {node.Node} is incomplete";
+            yield return hasSource
+                ? ClusterFinding.Warning(
+                    "Archive",
+                    node.Node,
+                    message,
+                    $"Keep the other nodes running until it is done. If it makes no progress: {advice.ShowLog(node.Node)}")
+                : ClusterFinding.Error(
+                    "Archive",
+                    node.Node,
+                    $"{message}, but no running node has a complete archive",
+                    $"Start all nodes: {advice.StartCluster}. If no node has the messages, restore a backup or delete "
+                        + "the topics that cannot be read.");
+        }
+
+        if (answers.Any(node => node.Storage is not null) && answers.All(node => node.Storage is not { IsComplete: false }))
+        {
+            yield return ClusterFinding.Ok("Archive", _cluster, "no archive file is missing or known to be corrupt");
+        }
+    }
+
     private IEnumerable<ClusterFinding> CheckMargin()
     {
         ClusterMember[] voters = Members().Where(member => member.Role == "voter").ToArray();
@@ -148,10 +174,19 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
         int majority = (voters.Length / 2) + 1;
         NodeStatus[] up = [.. answers.Where(answer => voters.Any(voter => voter.Id == answer.Node))];
         NodeStatus[] usable = [.. up.Where(node => node.Role != "waiting" && node.DiskFull is not true && _links.IsInTouch(node))];
+        int copies = usable.Count(node => node.Storage is not { IsComplete: false });
         int spare = Math.Min(usable.Length - majority, Math.Max(0, ClusterLinks.CountTolerableFailures(usable, majority)));
         string action = up.Length == voters.Length
             ? "All voters are running; fix the problems reported for them."
             : $"Start the nodes that are down: {advice.StartCluster}";
+        if (spare >= 0 && copies < usable.Length && copies <= majority)
+        {
+            yield return ClusterFinding.Warning(
+                "Margin", _cluster, $"only {copies} of {voters.Length} voters are up and have all messages", action);
+            yield break;
+        }
+
+        spare = spare < 0 ? spare : Math.Min(spare, copies - majority);
         yield return spare switch
         {
             < 0 => ClusterFinding.Error(

@@ -136,6 +136,9 @@ public sealed class ClusterWait(WiberClient client, Action<string> tell)
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(500);
 
+    /// <summary>Whether the selected nodes must also have a complete archive.</summary>
+    internal bool RequiresArchives { get; init; }
+
     /// <summary>Waits until a leader is ready.</summary>
     /// <param name="timeout">The maximum time to wait.</param>
     /// <param name="cancellationToken">The token to cancel the operation.</param>
@@ -162,7 +165,7 @@ public sealed class ClusterWait(WiberClient client, Action<string> tell)
             ClusterStatus status = await ClusterControl.WaitForLeaderAsync(
                 client, left < Patience ? left : Patience, cancellationToken).ConfigureAwait(false);
             goal ??= status.Leader is null ? null : status.Nodes.Max(node => node.CommitIndex);
-            if (FindMissing(status, isWanted, goal) is not { } missing)
+            if ((FindMissing(status, isWanted, goal) ?? FindIncomplete(status, isWanted)) is not { } missing)
             {
                 return status;
             }
@@ -203,6 +206,10 @@ public sealed class ClusterWait(WiberClient client, Action<string> tell)
             .ToArray();
         return behind.Length == 0 ? null : string.Join(", ", behind);
     }
+
+    private string? FindIncomplete(ClusterStatus status, Func<ClusterNodeStatus, bool> isWanted) => RequiresArchives
+        ? status.Nodes.Where(isWanted).Select(node => status.DescribeArchive(node.Id)).FirstOrDefault(text => text is not null)
+        : null;
 
     private static string Name(ClusterNodeStatus node) => node.Id ?? node.Url;
 }

@@ -7,8 +7,8 @@ namespace Wiber.Client.Lifecycle;
 
 /// <summary>
 /// Restarts the nodes of a running cluster one at a time, so that it keeps accepting messages. Each restart waits until all
-/// members are up and have caught up, and the leader goes last, after transferring leadership. The procedure stops at the first
-/// node that does not come back, and leaves the others untouched.
+/// members are up, have caught up and have a complete archive. The leader goes last, after transferring leadership. The procedure
+/// stops at the first node that does not come back, and leaves the others untouched.
 /// </summary>
 /// <param name="config">The cluster configuration.</param>
 /// <param name="client">A client of the cluster.</param>
@@ -66,7 +66,7 @@ public sealed class RollingRestart(
     {
         try
         {
-            return await new ClusterWait(client, tell)
+            return await new ClusterWait(client, tell) { RequiresArchives = true }
                 .WaitAsync(_options.NodeTimeout, node => node.Member != false, cancellationToken).ConfigureAwait(false);
         }
         catch (TimeoutException error)

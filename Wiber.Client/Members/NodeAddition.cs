@@ -19,6 +19,7 @@ public sealed class NodeAddition(ClusterConfig config, WiberClientOptions option
     private static readonly TimeSpan StandstillMax = TimeSpan.FromSeconds(60);
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(2);
 
     private ClusterConfigEdit? _edit;
     private NodeProcess? _started;
@@ -173,8 +174,9 @@ public sealed class NodeAddition(ClusterConfig config, WiberClientOptions option
     {
         string role = request.IsLearner ? "learner" : "voter";
         long goal = (await client.GetMembersAsync(cancellationToken).ConfigureAwait(false)).CommitIndex;
-        (string? Role, long Last, long Applied) seen = default;
+        CatchUpPosition seen = default;
         long movedAt = Stopwatch.GetTimestamp();
+        long reportedAt = 0;
         while (true)
         {
             ClusterMember? member = (await client.GetMembersAsync(cancellationToken).ConfigureAwait(false)).Nodes
@@ -186,7 +188,15 @@ public sealed class NodeAddition(ClusterConfig config, WiberClientOptions option
                 return role;
             }
 
-            (string?, long, long) now = (member?.Role, status?.LastLogIndex ?? 0, status?.AppliedIndex ?? 0);
+            if (status?.Storage is { IsComplete: false } && Stopwatch.GetElapsedTime(reportedAt) >= ReportInterval
+                && (await client.GetClusterStatusAsync(cancellationToken).ConfigureAwait(false))
+                    .DescribeArchive(node.Id) is { } fetching)
+            {
+                tell(fetching);
+                reportedAt = Stopwatch.GetTimestamp();
+            }
+
+            CatchUpPosition now = seen.Next(member?.Role, status);
             movedAt = now == seen ? movedAt : Stopwatch.GetTimestamp();
             seen = now;
             if (Stopwatch.GetElapsedTime(movedAt) > StandstillMax)
@@ -213,6 +223,17 @@ public sealed class NodeAddition(ClusterConfig config, WiberClientOptions option
             return null;
         }
     }
+}
+
+/// <summary>How far a new node is. Any change counts as progress.</summary>
+internal readonly record struct CatchUpPosition(string? Role, long LastIndex, long AppliedIndex, long ArchiveBytesMax)
+{
+    /// <summary>A fetch that keeps failing and starting over is not progress, so only the highest size counts.</summary>
+    public CatchUpPosition Next(string? role, NodeStatus? status) => new(
+        role,
+        status?.LastLogIndex ?? 0,
+        status?.AppliedIndex ?? 0,
+        Math.Max(ArchiveBytesMax, status?.Storage is { } storage ? storage.ArchiveBytes + storage.FetchedBytes : 0));
 }
 
 /// <summary>Specifies the node for <see cref="NodeAddition"/> to add.</summary>

@@ -27,6 +27,15 @@ public static class Quantity
     /// <summary>Formats bytes in the largest unit that divides them evenly.</summary>
     public static string Bytes(long bytes) => Write(bytes, Sizes);
 
+    /// <summary>Formats bytes approximately, such as <c>512 B</c>, <c>1.5 MiB</c> or <c>120 GiB</c>.</summary>
+    public static string RoughBytes(long bytes)
+    {
+        (string unit, long size) = Sizes.Last(each => each.Value == 1 || bytes >= each.Value);
+        double value = (double)bytes / size;
+        string number = value.ToString(size > 1 && value < 9.95 ? "0.0" : "0", CultureInfo.InvariantCulture);
+        return size == 1 ? $"{number} B" : $"{number} {unit}iB";
+    }
+
     /// <summary>Tries to parse a duration as milliseconds. A unit is required, except for 0.</summary>
     public static bool TryParseTime(string text, out long ms) => TryParse(text, Times, out ms) || (text == "0" && ms == 0);
 

@@ -274,7 +274,7 @@ internal sealed class NodeExchange : IDisposable
         return new Attempt(OutcomeOf(response.StatusCode, problem.Code))
         {
             Error = new WiberApiException(problem.Code ?? CodeOf(status), status, $"{speaker ?? node.Authority}: {detail}"),
-            RetryAfter = problem.Code == WiberErrorCodes.NoLeader
+            RetryAfter = problem.Code is WiberErrorCodes.NoLeader or WiberErrorCodes.ArchiveUnavailable
                 ? TimeSpan.Zero
                 : response.Headers.RetryAfter?.Delta ?? TimeSpan.Zero,
         };

@@ -37,7 +37,7 @@ internal sealed class ClientRoutes(
 
     public void MapTopics(IEndpointRouteBuilder routes, TopicChanges changes)
     {
-        var topics = new TopicsEndpoint(node.Broker, gate, changes, node.Admission);
+        var topics = new TopicsEndpoint(node.Broker, gate, changes, node.Admission, node.Usage);
         routes.MapDelete("/v1/topics/{topic}/messages/{offset}", ToLeader(topics.HandleDeleteMessageAsync));
         routes.MapDelete("/v1/topics/{topic}/messages", ToLeader(WithoutQuery(topics.HandleEmptyAsync)));
         routes.MapGet("/v1/topics/{topic}", WithoutQuery(topics.HandleOneAsync));
@@ -72,7 +72,7 @@ internal sealed class ClientRoutes(
         var leader = new LeaderEndpoint(node, changes);
         var status = new StatusEndpoint(node);
         var time = new TimeEndpoint(node.Self, node.Clocks);
-        var health = new HealthEndpoints(node.Loop, node.Applier, node.Peers);
+        var health = new HealthEndpoints(node.Loop, node.Applier, node.Peers, node.Archiver);
         var messages = new PeerMessagesEndpoint(node.Self, node.Peers.Traffic.Messages);
         var isolation = new IsolationEndpoint(node, logger);
         var reload = new ReloadEndpoint(node.Self, node.Settings, logger);
@@ -81,6 +81,7 @@ internal sealed class ClientRoutes(
         routes.MapPost("/v1/nodes", ToLeader(WithoutQuery(nodes.HandleAddAsync)));
         routes.MapDelete("/v1/nodes/{id}", ToLeader(WithoutQuery(nodes.HandleRemoveAsync)));
         routes.MapPost("/v1/leader", ToLeader(WithoutQuery(leader.HandleMoveAsync)));
+        routes.MapPost("/v1/reclaim", ToLeader(WithoutQuery(new ReclaimEndpoint(node).HandleAsync)));
         routes.MapGet("/v1/clients", WithoutQuery(new ClientsEndpoint(node).HandleAsync));
         routes.MapGet("/v1/status", WithoutQuery(status.HandleAsync));
         routes.MapGet("/v1/time", WithoutQuery(time.HandleAsync));

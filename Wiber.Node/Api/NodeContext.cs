@@ -50,6 +50,9 @@ internal sealed record NodeContext(
     /// <summary>Reports the state of the archive.</summary>
     public required Archiver Archiver { get; init; }
 
+    /// <summary>Measures the space that messages take.</summary>
+    public required UsageMeter Usage { get; init; }
+
     /// <summary>Signals that the node receives no new messages.</summary>
     public required StallWatch Stall { get; init; }
 

@@ -53,7 +53,9 @@ internal static class PeerRoutes
             ("POST", PeerProtocol.TimePath) => time.HandleAsync(context),
             ("GET", PeerProtocol.IdentityPath) => identity.HandleAsync(context),
             ("GET", PeerProtocol.DiskPath) => context.Response.WriteAsJsonAsync(
-                node.Disk.Report(), PeerJsonContext.Default.PeerDisk, cancellationToken: context.RequestAborted),
+                node.Disk.Report() with { IsArchiveIncomplete = !node.Archiver.Status.IsComplete },
+                PeerJsonContext.Default.PeerDisk,
+                cancellationToken: context.RequestAborted),
             ("POST", PeerProtocol.JoinPath) => join.HandleAsync(context),
             ("POST", PeerProtocol.ProducerIdsPath) => producerIds.HandleAsync(context),
             ("POST", PeerProtocol.ArchivePath) => archive.HandleAsync(context),

@@ -1,6 +1,7 @@
 using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Raft;
+using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
 
 namespace Wiber.Node.Broker;
@@ -35,6 +36,9 @@ internal sealed partial class MessageBroker
         LogIndex applied = state.Applied.Index;
         return ArchiveUsage.Measure(_log.Archive, state.Topics, applied);
     }
+
+    public StorageUsage MeasureTopics(LogUsage log, ArchiveUsage archive) =>
+        StorageUsage.Measure(_state.Topics.ToArray(), log, archive);
 
     /// <summary>The messages that the limits of the whole log remove, as a command; null if there are none.</summary>
     /// <param name="limits">The limits.</param>

@@ -164,6 +164,7 @@ internal sealed class NodeServices : IAsyncDisposable
             IsDiskFull = () => room.IsFull,
             Disk = diskWatch,
             Archiver = _archiving.Archiver,
+            Usage = new UsageMeter(broker, log, _archiving.Archiver),
             Stall = new StallWatch(() => Loop.Status, () => Applier.AppliedIndex, cluster.Raft.ElectionTimeoutMsMax),
             Delays = _delays,
             Admission = admission,
@@ -176,6 +177,7 @@ internal sealed class NodeServices : IAsyncDisposable
             .. RaftMetrics.Of(Loop, Applier, Peers),
             .. StorageMetrics.Of(log, _storage, Context.IsDiskFull),
             .. DiskMetrics.Of(space, budget),
+            .. UsageMetrics.Of(Context.Usage, Context.Archiver, broker),
             .. BrokerMetrics.Of(broker, Applier),
             .. ClockMetrics.Of(Clocks),
         ]);
@@ -246,6 +248,7 @@ internal sealed class NodeServices : IAsyncDisposable
         _founder.Start();
         _retention.Start();
         _archiving.Start();
+        Context.Usage.Start();
         _groupSessionWatch.Start();
         _versionRaiser.Start();
         _delays.Start();
@@ -258,6 +261,7 @@ internal sealed class NodeServices : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await Context.Stall.DisposeAsync();
+        await Context.Usage.DisposeAsync();
         await _delays.DisposeAsync();
         await _versionRaiser.DisposeAsync();
         await _groupSessionWatch.DisposeAsync();

@@ -29,4 +29,7 @@ internal sealed record PeerDisk
 
     /// <summary>Whether the reserve is gone, or a write is waiting for space.</summary>
     public bool IsExhausted { get; init; }
+
+    /// <summary>Whether a part of the node's archive is missing or known to be corrupt.</summary>
+    public bool IsArchiveIncomplete { get; init; }
 }

@@ -23,6 +23,9 @@ internal static class EntryTag
 
     public static uint Of(ReadOnlySpan<byte> topic, int partition) =>
         ((Crc32C.Compute(topic) | 1) << PartitionBits) | (uint)Math.Min(partition, PartitionMax);
+
+    /// <summary>The part of a tag that all partitions of a topic share.</summary>
+    public static uint TopicOf(uint tag) => tag >> PartitionBits;
 }
 
 /// <summary>Selects the entries whose <see cref="EntryTag"/> is between two values, both included.</summary>

@@ -70,6 +70,9 @@ internal sealed class LogStore : IDisposable
     public IReadOnlyList<SegmentExtent> Segments =>
         [.. _log.View.Spans.Select(span => new SegmentExtent(span.First, span.Last, span.End))];
 
+    /// <summary>The segments with their position tables, oldest first. For any thread.</summary>
+    public IEnumerable<SegmentSpan> Spans => _log.View.Spans;
+
     /// <summary>
     /// Opens a node's folder, or sets a new one up. What a crash can leave behind is put in order. The disk stays the caller's to
     /// dispose.

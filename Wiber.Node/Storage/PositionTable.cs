@@ -30,6 +30,8 @@ internal sealed class PositionTable(LogIndex first)
 
     public long PositionOf(LogIndex index) => _positions[SlotOf(index)];
 
+    public uint TagOf(LogIndex index) => _tags[SlotOf(index)];
+
     /// <summary>The first selected entry between two entries, both included; null if there is none.</summary>
     public LogIndex? Find(LogIndex from, LogIndex to, TagRange tags)
     {

@@ -42,7 +42,8 @@ public sealed class BackupWiberClusterCommand : ClusterCommand
     {
         ClusterConnection connection = Connect();
         string name = connection.Config?.Name ?? "wiber";
-        BackupFile file = BackupFile.ForNew(ResolvePath(Path), name, DateTimeOffset.UtcNow);
+        BackupFile file = BackupFile.ForNew(ResolvePath(Path), name, DateTimeOffset.UtcNow)
+            .WithProgress(ProgressOf("Backing up"));
         if (ShouldProcess(file.Path, $"Back up the cluster of {connection.ConfigOrAddresses}"))
         {
             WriteObject(new WiberBackup(
@@ -79,7 +80,7 @@ public sealed class RestoreWiberClusterCommand : ClusterCommand
     internal override void ProcessInput()
     {
         ClusterConfig config = Connect().RequireConfig();
-        var file = new BackupFile(ResolvePath(Path));
+        BackupFile file = new BackupFile(ResolvePath(Path)).WithProgress(ProgressOf("Restoring"));
         if (ShouldProcess($"cluster of {config.FilePath}", $"Restore from {file.Path}"))
         {
             Await(token => new OfflineBackups(config).RestoreAsync(file, token));

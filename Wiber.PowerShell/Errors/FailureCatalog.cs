@@ -66,6 +66,11 @@ internal static class FailureCatalog
             ErrorCategory.QuotaExceeded,
             "Free space with Remove-WiberTopic, or lower a topic's retention with Set-WiberTopic.",
             EndsPipeline: true),
+        [WiberErrorCodes.ArchiveUnavailable] = new(
+            "ArchiveUnavailable",
+            ErrorCategory.ReadError,
+            "No running node has an intact copy of the messages. Start the nodes that are down, and run Test-WiberCluster.",
+            EndsPipeline: true),
         [WiberErrorCodes.InvalidAnswer] = new(
             "InvalidAnswer",
             ErrorCategory.ProtocolError,

@@ -44,6 +44,20 @@ public sealed class WiberNode
     /// <summary>The free space and the reserve of the node's disk; null if the node does not report them.</summary>
     public DiskStatus? Disk { get; init; }
 
+    /// <summary>
+    /// The sizes of the node's log and archive, and the state of the archive; null if the node does not report them.
+    /// </summary>
+    public StorageStatus? Storage { get; init; }
+
+    /// <summary>The part of <see cref="DiskBytes"/> that holds readable messages.</summary>
+    public long? LiveBytes => Storage?.LiveBytes;
+
+    /// <summary>The size of the node's log and archive.</summary>
+    public long? DiskBytes => Storage?.DiskBytes;
+
+    /// <summary>The rest of <see cref="DiskBytes"/>, which Optimize-WiberCluster frees.</summary>
+    public long? ReclaimableBytes => Storage?.ReclaimableBytes;
+
     /// <summary>Ids of the nodes that it is cut off from; null if it did not answer.</summary>
     public IReadOnlyList<string>? IsolatedFrom { get; init; }
 
@@ -84,6 +98,7 @@ public sealed class WiberNode
         Lag = end - node.AppliedIndex,
         CommitLatency = node.CommitLatency,
         Disk = node.Disk,
+        Storage = node.Storage,
         IsolatedFrom = node.IsolatedFrom,
         Uri = new Uri(node.Url),
         ProcessId = node.Pid,

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Management.Automation;
+using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Processes;
 using Wiber.PowerShell.Errors;
@@ -146,6 +147,10 @@ public abstract class WiberCommand : PSCmdlet, IDisposable
             WriteProgress(new ProgressRecord(ProgressId, activity, status) { PercentComplete = percent });
         }
     });
+
+    /// <summary>Returns a callback that shows the progress reports of the client library.</summary>
+    internal Action<ProgressReport> ProgressOf(string activity) =>
+        report => Progress(activity, report.Message, report.Percent ?? -1);
 
     /// <summary>A file that the user named, from where the session is.</summary>
     internal string ResolvePath(string path) => SessionState.Path.GetUnresolvedProviderPathFromPSPath(path);

@@ -13,6 +13,9 @@ public sealed class WiberTopic
         Topic = topic.Topic;
         Partitions = topic.Partitions;
         MessageCount = topic.MessageCount;
+        LiveBytes = topic.LiveBytes;
+        DiskBytes = topic.DiskBytes;
+        ReclaimableBytes = topic.ReclaimableBytes;
         Retention = topic.RetentionMs == 0 ? null : TimeSpan.FromMilliseconds(topic.RetentionMs);
         RetentionBytes = topic.RetentionBytes == 0 ? null : topic.RetentionBytes;
         RetentionMessages = topic.RetentionMessages == 0 ? null : topic.RetentionMessages;
@@ -32,6 +35,15 @@ public sealed class WiberTopic
 
     /// <summary>Messages that can be read.</summary>
     public long MessageCount { get; }
+
+    /// <summary>The part of <see cref="DiskBytes"/> that holds readable messages.</summary>
+    public long? LiveBytes { get; }
+
+    /// <summary>The space that the topic takes in the leader's log and archive; null if the cluster does not report it.</summary>
+    public long? DiskBytes { get; }
+
+    /// <summary>The rest of <see cref="DiskBytes"/>, which Optimize-WiberCluster frees.</summary>
+    public long? ReclaimableBytes { get; }
 
     /// <summary>Messages older than this go; null keeps them.</summary>
     public TimeSpan? Retention { get; }

@@ -10,10 +10,13 @@ internal static class ClusterStatusText
     public static IEnumerable<string> Full(ClusterStatus status, Palette palette)
     {
         yield return Headline(status, palette);
-        var table = new TextTable("node", "state", "role", ">term", ">commit", ">applied", ">lag", "url", ">pid");
+        string[] sizes = status.Nodes.Any(node => node.Storage is not null) ? [">live", ">disk", ">reclaimable"] : [];
+        var table = new TextTable(["node", "state", "role", ">term", ">commit", ">applied", ">lag", "url", ">pid", .. sizes]);
         foreach (ClusterNodeStatus node in status.Nodes)
         {
+            long?[] bytes = [node.Storage?.LiveBytes, node.Storage?.DiskBytes, node.Storage?.ReclaimableBytes];
             table.Add(
+            [
                 Name(node, status),
                 State(node),
                 Cell.Of(node.Role),
@@ -22,7 +25,9 @@ internal static class ClusterStatusText
                 Cell.Of(node.AppliedIndex),
                 Cell.Of(Lag(node, status)),
                 Cell.Of(node.Url),
-                Cell.Of(node.Pid));
+                Cell.Of(node.Pid),
+                .. bytes.Take(sizes.Length).Select(Cell.OfBytes),
+            ]);
         }
 
         foreach (string line in table.Lines(palette).Concat(VersionLine(status)).Concat(KafkaLine(status)).Concat(Notes(status)))
@@ -74,6 +79,7 @@ internal static class ClusterStatusText
     private static string[] KafkaLine(ClusterStatus status) => status.Kafka is null ? [] : [$"Kafka: {status.Kafka}"];
 
     private static IEnumerable<string> Notes(ClusterStatus status) => status.FindProblems()
+        .Concat(status.Nodes.Select(node => status.DescribeArchive(node.Id)).OfType<string>())
         .Concat(status.Nodes
             .Where(node => !node.Configured)
             .Select(node => $"{node.Id} is a member of the cluster but is not in cluster.toml"))

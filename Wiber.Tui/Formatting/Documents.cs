@@ -2,6 +2,7 @@ using System.Text.Json.Serialization;
 using Wiber.Client.Api;
 using Wiber.Client.Backups;
 using Wiber.Client.Diagnostics;
+using Wiber.Client.Lifecycle;
 using Wiber.Client.Members;
 using Wiber.Client.Mirroring;
 
@@ -173,6 +174,9 @@ internal sealed record NodeActionResult(string Id, string Outcome, int? Pid);
 /// <param name="State">Its state in the system's word; <c>none</c> if there is none.</param>
 internal sealed record ServiceDocument(string Id, string Service, string State);
 
+/// <summary>The output of <c>wiber reclaim --json</c>.</summary>
+internal sealed record ReclaimDocument(long FreedBytes, IReadOnlyList<NodeReclaim> Nodes);
+
 /// <summary>A node that <c>wiber restart --rolling</c> restarted, as JSON.</summary>
 /// <param name="Id">The node.</param>
 /// <param name="WasLeader">It led, and handed leadership over first.</param>
@@ -212,6 +216,7 @@ internal sealed record TokensDocument(IReadOnlyList<TokenDocument> Tokens);
 [JsonSerializable(typeof(DoctorDocument))]
 [JsonSerializable(typeof(BackupSummary))]
 [JsonSerializable(typeof(RestoreDocument))]
+[JsonSerializable(typeof(ReclaimDocument))]
 [JsonSerializable(typeof(RestartDocument))]
 [JsonSerializable(typeof(ClusterTimeDocument))]
 [JsonSerializable(typeof(ClusterTimeStatisticsDocument))]

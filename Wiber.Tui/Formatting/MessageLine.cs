@@ -95,6 +95,8 @@ internal static class JsonLine
 
     public static string Of(LogLineDocument line) => Write(line, Tui.LogLineDocument);
 
+    public static string Of(ReclaimDocument reclaim) => Write(reclaim, Tui.ReclaimDocument);
+
     public static string Of(InitDocument created) => Write(created, Tui.InitDocument);
 
     public static string Of(CertificatesDocument certificates) => Write(certificates, Tui.CertificatesDocument);

@@ -1,4 +1,5 @@
 using System.Text;
+using Wiber.Client.Text;
 
 namespace Wiber.Tui.Formatting;
 
@@ -45,6 +46,9 @@ internal readonly record struct Cell(string Text, Tone Tone = Tone.Plain)
 {
     /// <summary>A cell for a value that may not be known.</summary>
     public static Cell Of(object? value) => new(value?.ToString() ?? "-");
+
+    /// <summary>A cell for a size that may be unknown.</summary>
+    public static Cell OfBytes(long? bytes) => Of(bytes is { } known ? Quantity.RoughBytes(known) : null);
 }
 
 /// <summary>What a piece of text says about itself by its colour.</summary>

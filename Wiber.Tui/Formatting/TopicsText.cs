@@ -12,6 +12,12 @@ internal static class TopicText
     {
         yield return $"topic {topic.Topic}: {topic.MessageCount} messages, kept {Retention(topic)}, "
             + $"payloads up to {Quantity.Bytes(topic.MessageBytesMax)}, acks {topic.Acks}";
+        if (topic is { LiveBytes: { } live, DiskBytes: { } disk, ReclaimableBytes: { } reclaimable })
+        {
+            yield return $"{Quantity.RoughBytes(disk)} on disk per node: {Quantity.RoughBytes(live)} live, "
+                + $"{Quantity.RoughBytes(reclaimable)} reclaimable";
+        }
+
         var table = new TextTable(">partition", ">first", ">end", ">messages");
         foreach (PartitionDescription partition in topic.Partitions)
         {
@@ -46,15 +52,20 @@ internal static class TopicsText
 {
     public static IEnumerable<string> Of(IReadOnlyList<TopicDescription> topics, Palette palette)
     {
-        var table = new TextTable("topic", ">partitions", ">messages", "kept", "acks");
+        string[] sizes = topics.Any(topic => topic.DiskBytes is not null) ? [">live", ">disk", ">reclaimable"] : [];
+        var table = new TextTable(["topic", ">partitions", ">messages", "kept", "acks", .. sizes]);
         foreach (TopicDescription topic in topics)
         {
+            long?[] bytes = [topic.LiveBytes, topic.DiskBytes, topic.ReclaimableBytes];
             table.Add(
+            [
                 new Cell(topic.Topic),
                 Cell.Of(topic.Partitions.Count),
                 Cell.Of(topic.MessageCount),
                 new Cell(TopicText.Retention(topic)),
-                new Cell(topic.Acks));
+                new Cell(topic.Acks),
+                .. bytes.Take(sizes.Length).Select(Cell.OfBytes),
+            ]);
         }
 
         return table.Lines(palette);

@@ -4,8 +4,10 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Backups;
 using Wiber.Client.Configuration;
+using Wiber.Client.Text;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
+using Wiber.Tui.Terminal;
 
 namespace Wiber.Tui.Verbs;
 
@@ -56,14 +58,16 @@ internal static class BackupVerbs
             {
                 NodeConfig found = CommandContext.FindNode(config, id ?? throw new CommandException(
                     ExitCode.Usage, "--offline requires --node, to select the node whose data directory is backed up"));
-                return Print(context, await new OfflineBackups(config).BackupAsync(found, file, context.CancellationToken));
+                return Print(context, await WithProgressAsync(
+                    context, file, shown => new OfflineBackups(config).BackupAsync(found, shown, context.CancellationToken)));
             }
 
             using WiberClient client = context.Connect(config);
             ReadConsistency wanted = context.Arguments.GetValue(consistency) is null
                 ? ReadConsistency.Linearizable
                 : ConsistencyOption.Read(context.Arguments, consistency);
-            return Print(context, await client.BackupAsync(file, id, wanted, context.CancellationToken));
+            return Print(context, await WithProgressAsync(
+                context, file, shown => client.BackupAsync(shown, id, wanted, context.CancellationToken)));
         });
         return verb;
     }
@@ -87,7 +91,8 @@ internal static class BackupVerbs
         {
             ClusterConfig config = context.LoadConfig();
             var file = new BackupFile(Path.GetFullPath(context.Arguments.GetRequiredValue(source)));
-            NodeConfig made = await new OfflineBackups(config).RestoreAsync(file, context.CancellationToken);
+            NodeConfig made = await WithProgressAsync(
+                context, file, shown => new OfflineBackups(config).RestoreAsync(shown, context.CancellationToken));
             BackupManifest manifest = await file.ReadManifestAsync(context.CancellationToken);
             context.Output.WriteLine(context.IsJson
                 ? JsonLine.Of(new RestoreDocument(made.Id, made.DataDirectory, manifest))
@@ -108,11 +113,14 @@ internal static class BackupVerbs
             """);
         Argument<string> source = FileArgument();
         verb.Arguments.Add(source);
-        runner.Bind(verb, async context => Print(
-            context,
-            await new BackupFile(context.Arguments.GetRequiredValue(source)).VerifyAsync(context.CancellationToken)));
+        runner.Bind(verb, async context => Print(context, await WithProgressAsync(
+            context, new BackupFile(context.Arguments.GetRequiredValue(source)),
+            shown => shown.VerifyAsync(context.CancellationToken))));
         return verb;
     }
+
+    private static Task<T> WithProgressAsync<T>(CommandContext context, BackupFile file, Func<BackupFile, Task<T>> run) =>
+        ProgressLine.RunAsync(context.Streams, report => run(file.WithProgress(report)));
 
     private static Argument<string> FileArgument() => new("FILE") { Description = "The backup file." };
 
@@ -128,5 +136,6 @@ internal static class BackupVerbs
 
     private static string Describe(BackupManifest manifest) =>
         $"cluster {manifest.Cluster} up to entry {manifest.LastIndex} of term {manifest.LastTerm}, "
-        + $"taken from {manifest.Node} at {manifest.CreatedAt.UtcDateTime:yyyy-MM-dd HH:mm:ss}Z";
+        + $"taken from {manifest.Node} at {manifest.CreatedAt.UtcDateTime:yyyy-MM-dd HH:mm:ss}Z"
+        + (manifest.ArchiveFileCount > 0 ? $", with {Quantity.RoughBytes(manifest.ArchiveBytes)} of archive files" : "");
 }

@@ -17,16 +17,20 @@ internal static class StatusVerb
 
     public static Verb Create(CommandRunner runner)
     {
-        var verb = new Verb("status", "Show the state, role, term, log position and process of every node.", """
+        var verb = new Verb("status", "Show the state, role, term, log position, process and disk use of every node.", """
             The leader is marked with *. ROLE is joining for a node that becomes a voter when it has caught up, learner for a node
             that never votes, and waiting for a node that is not a member. LAG is the number of committed entries that the node has
             not applied yet. For a node that does not respond within a second, only its process state is shown. The output also
             lists the version of the nodes, isolated nodes, and members that are not in cluster.toml. If nodes have a kafka_port, it
             includes the Kafka bootstrap servers. The exit code is 0 regardless of the state of the cluster.
 
+            DISK is the size of the node's log and archive, LIVE the part that holds readable messages, and RECLAIMABLE the rest,
+            which wiber reclaim frees. A node that is fetching or repairing its archive is listed below the table.
+
             With --json: {"cluster", "leader", "term", "kafka", "nodes": [{"id", "url", "pid", "state": "up|down|suspended", "version",
             "role", "term", "commitIndex", "appliedIndex", "lastLogIndex", "clock", "commitLatency", "isolatedFrom", "member",
-            "configured", "problem"}]}. Unknown values are null. "kafka" is present only if nodes have a kafka_port.
+            "configured", "problem", "disk", "storage"}]}. Unknown values are null.
+            "kafka" is present only if nodes have a kafka_port.
 
             Examples:
               wiber status

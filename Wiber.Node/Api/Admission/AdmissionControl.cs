@@ -9,6 +9,7 @@ using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Security;
 using Wiber.Node.Api.Topics;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Jobs;
 using Wiber.Node.Jobs.Delays;
 using Wiber.Node.Raft;
@@ -65,7 +66,15 @@ internal sealed class AdmissionControl(
         Operation operation = _commands.OperationOf(caller, command);
         ThrowIfRejected(Authorize(operation) ?? ValidateName(operation) ?? CommandRules.Validate(command));
         limits.Require(command);
-        if (disk.IsDepleted && operation.Action is not (ClientAction.ManageTopic or ClientAction.ManageGroup) && disk.FullDisk is { } full)
+        if (command is Reclaim && broker.ClusterVersion < ClusterVersion.Archive)
+        {
+            throw new ProblemException(Problem.NotReady(
+                $"reclaiming requires cluster version {ClusterVersion.Archive}, not {broker.ClusterVersion}; "
+                + "upgrade and start all nodes, then retry"));
+        }
+
+        bool freesSpace = command is Reclaim || operation.Action is ClientAction.ManageTopic or ClientAction.ManageGroup;
+        if (disk.IsDepleted && !freesSpace && disk.FullDisk is { } full)
         {
             throw new ProblemException(DiskFull(full));
         }

@@ -3,6 +3,7 @@ using Wiber.Client.Api;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Topics;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.Classic;
 using Wiber.Node.Broker.Retention;
@@ -31,6 +32,7 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
         JoinGroup or LeaveGroup or ReleasePartitions or CommitOffsets
             or CompleteRebalance or RemoveClassicMembers or ReplaceClassicMember or CommitClassicOffsets =>
             new(caller, ClientAction.Consume, ((GroupCommand)command).Group),
+        Reclaim => new(caller, ClientAction.ManageCluster),
         ReserveProducerIds => new(caller, ClientAction.Publish),
         _ => new(caller, ClientAction.None),
     };

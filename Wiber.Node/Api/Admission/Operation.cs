@@ -43,7 +43,9 @@ internal enum ClientAction
     /// <summary>Resets or deletes a group or its offsets.</summary>
     ManageGroup,
 
-    /// <summary>Changes members, leadership, clocks or settings, or reads a backup or the list of clients.</summary>
+    /// <summary>
+    /// Changes members, leadership, clocks or settings, reclaims space, or reads a backup or the list of clients.
+    /// </summary>
     ManageCluster,
 }
 

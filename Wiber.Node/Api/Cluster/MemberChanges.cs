@@ -75,6 +75,7 @@ internal sealed class MemberChanges(NodeContext node, PeerClient peers)
             throw new ProblemException(MemberProblems.OnlyVoter(name));
         }
 
+        await new RemainingCopies(node, peers).RequireAsync(members, member.Id, aborted);
         if (member.Id == node.Self)
         {
             await HandOverAsync(null, aborted);
@@ -293,6 +294,11 @@ internal static class MemberProblems
     public static Problem OnlyVoter(string name) => Conflict(
         ProblemCode.WouldLoseQuorum,
         $"{name} is the only voter, and a cluster without voters cannot store messages; add another node first");
+
+    public static Problem IncompleteArchive(string name, IEnumerable<string> incomplete) => Conflict(
+        ProblemCode.WouldLoseQuorum,
+        $"without {name}, no majority would have all messages, because the archive of {string.Join(", ", incomplete)} "
+        + "is incomplete; retry after it is repaired, and run `wiber doctor` if this persists");
 
     public static Problem NoSuccessor() => Conflict(
         ProblemCode.WouldLoseQuorum,

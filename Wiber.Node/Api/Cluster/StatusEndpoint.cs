@@ -37,6 +37,8 @@ internal sealed class StatusEndpoint(NodeContext node)
         }
 
         WriteDisk(json);
+        json.WritePropertyName("storage"u8);
+        JsonSerializer.Serialize(json, node.Usage.Status, WiberJsonContext.Default.StorageStatus);
         json.WriteStartObject("logHash"u8);
         json.WriteNumber("index"u8, applied.Index.Value);
         json.WriteString("hash"u8, applied.Hash.ToString("x16", System.Globalization.CultureInfo.InvariantCulture));

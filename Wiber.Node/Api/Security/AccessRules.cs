@@ -88,6 +88,7 @@ internal static class AccessRules
             "POST /v1/nodes",
             "DELETE /v1/nodes/{id}",
             "POST /v1/leader",
+            "POST /v1/reclaim",
             "POST /v1/time/sync",
             "POST /v1/reload",
             "GET /v1/backup",

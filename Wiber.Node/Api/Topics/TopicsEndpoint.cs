@@ -8,7 +8,9 @@ using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Broker.Topics;
+using Wiber.Node.Jobs.Archiving;
 using PartitionDescription = Wiber.Node.Broker.Topics.PartitionDescription;
 using Problem = Wiber.Node.Api.Problems.Problem;
 using TopicDescription = Wiber.Node.Broker.Topics.TopicDescription;
@@ -27,7 +29,8 @@ namespace Wiber.Node.Api.Topics;
 /// <c>partitions</c> is their number. Errors: 307 not_leader, 400 invalid_topic, 404 unknown_topic, unknown_partition,
 /// unknown_message, 409 topic_exists, too_many_topics, too_many_partitions, 503 no_leader, overloaded, 504 outcome_unknown.
 /// </remarks>
-internal sealed class TopicsEndpoint(MessageBroker broker, ReadGate gate, TopicChanges changes, AdmissionControl admission)
+internal sealed class TopicsEndpoint(
+    MessageBroker broker, ReadGate gate, TopicChanges changes, AdmissionControl admission, UsageMeter usage)
 {
     public Task HandleListAsync(HttpContext context)
     {
@@ -40,7 +43,7 @@ internal sealed class TopicsEndpoint(MessageBroker broker, ReadGate gate, TopicC
         string name = Query.Topic(context);
         gate.RequireState();
         TopicDescription topic = broker.FindTopic(name) ?? throw new ProblemException(Problem.UnknownTopic(name));
-        return JsonAnswer.WriteAsync(context.Response, json => Write(json, topic));
+        return JsonAnswer.WriteAsync(context.Response, json => Write(json, topic, usage.Topics));
     }
 
     public async Task HandleCreateAsync(HttpContext context)
@@ -51,7 +54,7 @@ internal sealed class TopicsEndpoint(MessageBroker broker, ReadGate gate, TopicC
         admission.Require(new Operation(caller, hasSettings ? ClientAction.CreateTopic : ClientAction.AutoCreateTopic, wanted.Topic));
         (TopicDescription topic, bool isNew) = await changes.CreateAsync(caller, wanted);
         context.Response.StatusCode = isNew ? StatusCodes.Status201Created : StatusCodes.Status200OK;
-        await JsonAnswer.WriteAsync(context.Response, json => Write(json, topic));
+        await JsonAnswer.WriteAsync(context.Response, json => Write(json, topic, usage.Topics));
     }
 
     public async Task HandleAlterAsync(HttpContext context)
@@ -59,7 +62,7 @@ internal sealed class TopicsEndpoint(MessageBroker broker, ReadGate gate, TopicC
         string name = Query.Topic(context);
         TopicSettings wanted = await SmallBody.ReadAsync(context.Request, TopicsJsonContext.Default.TopicSettings, Invalid);
         TopicDescription topic = await changes.AlterAsync(Caller.Of(context.Request), name, wanted, context.RequestAborted);
-        await JsonAnswer.WriteAsync(context.Response, json => Write(json, topic));
+        await JsonAnswer.WriteAsync(context.Response, json => Write(json, topic, usage.Topics));
     }
 
     public async Task HandleDeleteAsync(HttpContext context)
@@ -89,18 +92,19 @@ internal sealed class TopicsEndpoint(MessageBroker broker, ReadGate gate, TopicC
 
     private void WriteAll(Utf8JsonWriter json)
     {
+        IReadOnlyDictionary<int, SpaceUsage> spaces = usage.Topics;
         json.WriteStartObject();
         json.WriteStartArray("topics"u8);
         foreach (TopicDescription topic in broker.ListTopics().OrderBy(each => each.Name, StringComparer.Ordinal))
         {
-            Write(json, topic);
+            Write(json, topic, spaces);
         }
 
         json.WriteEndArray();
         json.WriteEndObject();
     }
 
-    private void Write(Utf8JsonWriter json, TopicDescription topic)
+    private void Write(Utf8JsonWriter json, TopicDescription topic, IReadOnlyDictionary<int, SpaceUsage> spaces)
     {
         json.WriteStartObject();
         json.WriteString("topic"u8, topic.Name);
@@ -118,6 +122,10 @@ internal sealed class TopicsEndpoint(MessageBroker broker, ReadGate gate, TopicC
         json.WriteEndArray();
         json.WriteNumber("messageCount"u8, topic.Partitions.Sum(partition => partition.MessageCount));
         json.WriteNumber("bytes"u8, broker.CountBytes(topic.Number));
+        SpaceUsage space = spaces.GetValueOrDefault(topic.Number);
+        json.WriteNumber("liveBytes"u8, space.LiveBytes);
+        json.WriteNumber("diskBytes"u8, space.Bytes);
+        json.WriteNumber("reclaimableBytes"u8, space.DeadBytes);
         json.WriteNumber("retentionMs"u8, topic.Config.RetentionMs);
         json.WriteNumber("retentionBytes"u8, topic.Config.RetentionBytes);
         json.WriteNumber("retentionMessages"u8, topic.Config.RetentionMessages);

@@ -2,6 +2,7 @@ using System.Text;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
+using Wiber.Node.Jobs.Archiving;
 using Wiber.Node.Metrics;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
@@ -22,10 +23,10 @@ internal sealed class MetricsEndpoint(MetricRegistry metrics)
 }
 
 /// <summary>
-/// <c>/healthz</c>: the process works. <c>/readyz</c>: it leads or has a working link to the leader, and has applied nearly all
-/// that it knows to be committed.
+/// <c>/healthz</c>: the process works. <c>/readyz</c>: it leads or has a working link to the leader, has applied nearly all
+/// that it knows to be committed, and lacks no range of the archive.
 /// </summary>
-internal sealed class HealthEndpoints(ReplicaLoop loop, Applier applier, PeerNetwork peers)
+internal sealed class HealthEndpoints(ReplicaLoop loop, Applier applier, PeerNetwork peers, Archiver archiver)
 {
     public static Task HandleHealthAsync(HttpContext context) => context.Response.WriteAsync("ok\n", context.RequestAborted);
 
@@ -35,6 +36,12 @@ internal sealed class HealthEndpoints(ReplicaLoop loop, Applier applier, PeerNet
         if (status.AwaitsSnapshot)
         {
             return ProblemWriter.WriteAsync(context, Problem.NotReady("this node is installing a snapshot from the leader"));
+        }
+
+        if (archiver.Status.LacksRange)
+        {
+            return ProblemWriter.WriteAsync(context, Problem.NotReady(
+                "this node lacks archived messages and is fetching them from other nodes; run `wiber doctor` if this persists"));
         }
 
         if (status.Leader is not { } leader)

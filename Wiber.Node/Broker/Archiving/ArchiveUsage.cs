@@ -21,6 +21,9 @@ internal sealed class ArchiveUsage
 
     public SpaceUsage Total { get; private set; }
 
+    /// <summary>The last entry of the measured files.</summary>
+    public LogIndex Through => _files is [.., var last] ? last.File.Listed.Through : LogIndex.Zero;
+
     /// <summary>The number of partitions in all files together, to which the cost of measuring is proportional.</summary>
     public int RunCount { get; private set; }
 

@@ -36,6 +36,20 @@ internal sealed partial class PartitionState
         }
     }
 
+    /// <summary>
+    /// The size of the readable messages after an entry, on the assumption that removed ones had the average size.
+    /// </summary>
+    public long EstimateLiveBytes(LogIndex after)
+    {
+        lock (_gate)
+        {
+            return FindItemFor(after) is { } first && first.BaseOffset < _row.EndOffset
+                ? (long)((Int128)(_row.RecordBytes - first.RecordBytesBefore) * CountRetained(first.BaseOffset, _row.EndOffset)
+                    / (_row.EndOffset - first.BaseOffset))
+                : 0;
+        }
+    }
+
     /// <summary>The first offset to keep if the entries up to one may go. It is rounded down to an item of the offset index.</summary>
     public long FindFirstOffsetAfter(LogIndex lastRemoved)
     {

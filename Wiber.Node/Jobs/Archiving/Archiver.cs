@@ -11,6 +11,7 @@ namespace Wiber.Node.Jobs.Archiving;
 internal sealed class Archiver
 {
     private readonly ArchiverParts _parts;
+    private readonly RangeRewriter _rewriter;
     private readonly ArchiveRepair _repair;
     private readonly LogArchiver _log;
     private readonly LogRelease _release;
@@ -21,12 +22,12 @@ internal sealed class Archiver
 
     public Archiver(ArchiverParts parts)
     {
-        var rewriter = new RangeRewriter(parts);
+        _rewriter = new RangeRewriter(parts);
         _parts = parts;
-        _repair = new ArchiveRepair(parts, rewriter);
-        _log = new LogArchiver(parts, rewriter);
+        _repair = new ArchiveRepair(parts, _rewriter);
+        _log = new LogArchiver(parts, _rewriter);
         _release = new LogRelease(parts);
-        _cleaner = new ArchiveCleaner(parts, rewriter);
+        _cleaner = new ArchiveCleaner(parts, _rewriter);
     }
 
     /// <inheritdoc cref="LogRelease.Removable"/>
@@ -50,6 +51,8 @@ internal sealed class Archiver
             {
                 ReclaimedAt = new LogIndex(Volatile.Read(ref _reclaimedAt)),
                 WrittenBytes = _parts.Archive.WrittenBytes,
+                PinnedBytes = _parts.Archive.PinnedBytes,
+                FetchedBytes = _rewriter.FetchedBytes,
             };
         }
     }
@@ -137,6 +140,12 @@ internal sealed record ArchiveStatus(ArchiveView View, LogIndex Wanted, ArchiveU
 
     /// <inheritdoc cref="ArchiveStore.WrittenBytes"/>
     public long WrittenBytes { get; init; }
+
+    /// <inheritdoc cref="ArchiveStore.PinnedBytes"/>
+    public long PinnedBytes { get; init; }
+
+    /// <inheritdoc cref="RangeRewriter.FetchedBytes"/>
+    public long FetchedBytes { get; init; }
 
     /// <summary>Whether a whole range of the log is missing, and not just single blocks.</summary>
     public bool LacksRange => View.Through < Wanted || View.Files.Any(file => file.IsLost);

@@ -11,6 +11,11 @@ namespace Wiber.Node.Jobs.Archiving;
 /// </summary>
 internal sealed class RangeRewriter(ArchiverParts parts)
 {
+    private long _fetchedBytes;
+
+    /// <summary>The bytes that other nodes have supplied for the file that is being written. For any thread.</summary>
+    public long FetchedBytes => Volatile.Read(ref _fetchedBytes);
+
     /// <summary>Returns false, and changes nothing, if the disk is full or no node can supply some of the messages.</summary>
     /// <param name="after">The range starts after this entry.</param>
     /// <param name="through">The last entry of the range.</param>
@@ -39,6 +44,10 @@ internal sealed class RangeRewriter(ArchiverParts parts)
             }
 
             return false;
+        }
+        finally
+        {
+            Volatile.Write(ref _fetchedBytes, 0);
         }
     }
 
@@ -76,6 +85,7 @@ internal sealed class RangeRewriter(ArchiverParts parts)
                 }
 
                 writer.Add(block, stored.Span);
+                Interlocked.Add(ref _fetchedBytes, stored.Length);
             }
 
             if (page.Rest is not { } rest || page.Blocks.Count == 0)

@@ -236,6 +236,20 @@ public sealed class ClusterCheckTests
         Assert.Equal([("n3", FindingSeverity.Error)], Bad(nodes).Select(finding => (finding.Target, finding.Severity)));
     }
 
+    [Fact]
+    public void A_node_with_a_corrupt_archive_is_reported_and_does_not_count_as_a_copy()
+    {
+        NodeAnswer[] nodes = [.. Three().Select(node => node with { Storage = new StorageStatus() })];
+        Assert.Empty(Bad(nodes));
+
+        nodes[2] = nodes[2] with { Storage = new StorageStatus { CorruptFiles = 1 } };
+        Assert.Equal([("Margin", "test"), ("Archive", "n3")], Bad(nodes).Select(finding => (finding.Check, finding.Target)));
+        Assert.DoesNotContain(Bad(nodes), finding => finding.Severity == FindingSeverity.Error);
+
+        nodes = [.. nodes.Select(node => node with { Storage = nodes[2].Storage })];
+        Assert.Equal(3, Bad(nodes).Count(finding => finding is { Check: "Archive", Severity: FindingSeverity.Error }));
+    }
+
     private static string? FindMissing(NodeAnswer[] nodes, bool allNodes) =>
         ClusterWait.FindMissing(StatusOf(nodes), _ => allNodes, goal: 100);
 
@@ -279,6 +293,7 @@ public sealed class ClusterCheckTests
         LogHash = new LogHash { Index = node.Applied, Hash = node.Hash },
         Version = node.Version,
         Disk = node.Disk,
+        Storage = node.Storage,
         IsolatedFrom = node.IsolatedFrom,
         Peers = JsonSerializer.SerializeToElement(all.Where(peer => peer != node).Select(peer =>
         {
@@ -319,6 +334,8 @@ public sealed class ClusterCheckTests
         public long AheadUs { get; init; }
 
         public DiskStatus? Disk { get; init; }
+
+        public StorageStatus? Storage { get; init; }
 
         /// <summary>The ids of the nodes that it gets no connection to.</summary>
         public string Unreached { get; init; } = "";

@@ -184,6 +184,15 @@ internal sealed record TopicHead
     /// <summary>What its messages take in the log; null from older nodes.</summary>
     public required long? Bytes { get; init; }
 
+    /// <inheritdoc cref="TopicDescription.LiveBytes"/>
+    public long? LiveBytes { get; init; }
+
+    /// <inheritdoc cref="TopicDescription.DiskBytes"/>
+    public long? DiskBytes { get; init; }
+
+    /// <inheritdoc cref="TopicDescription.ReclaimableBytes"/>
+    public long? ReclaimableBytes { get; init; }
+
     /// <summary>Messages a second, of late; null if that is not known yet.</summary>
     public required double? Rate { get; init; }
 
@@ -200,6 +209,9 @@ internal sealed record TopicHead
         MessageCount = watched.Topic.MessageCount,
         EndOffset = watched.EndOffset,
         Bytes = watched.Topic.Bytes,
+        LiveBytes = watched.Topic.LiveBytes,
+        DiskBytes = watched.Topic.DiskBytes,
+        ReclaimableBytes = watched.Topic.ReclaimableBytes,
         Rate = watched.Rate,
         RetentionMs = watched.Topic.RetentionMs,
         RetentionBytes = watched.Topic.RetentionBytes,

@@ -174,6 +174,9 @@ public sealed class OpenApiAnswerTests(SingleNode node) : IClassFixture<SingleNo
         await CheckAsync("POST /v1/leader", "/v1/leader", 400, """{"to":"n1"}""");
         await CheckAsync("POST /v1/leader", "/v1/leader", 404, """{"node":"n9"}""");
         await CheckAsync("POST /v1/leader", "/v1/leader", 409, "{}");
+        await TestCluster.WaitUntilAsync(
+            () => Task.FromResult(node.Context.Broker.ClusterVersion >= ClusterVersion.Archive), "the node to have an archive");
+        await CheckAsync("POST /v1/reclaim", "/v1/reclaim", 200);
         await CheckAsync("PUT /v1/isolation", "/v1/isolation", 200, "{}");
         await CheckAsync("PUT /v1/isolation", "/v1/isolation", 400, """{"peers":["n1"]}""");
         await CheckAsync("PUT /v1/isolation", "/v1/isolation", 400, """{"peer":["n2"]}""");

@@ -1,7 +1,7 @@
 // The nodes: role, term, how far each is, and everything that can be done to it.
 
 import { h, isAvailable, keyed, setAvailable, setClass, setHidden, setText } from '../core/dom.js';
-import { count, duration, ms, plural, signedUs, us } from '../core/format.js';
+import { bytes, count, duration, ms, plural, signedUs, us } from '../core/format.js';
 import { panel } from '../core/panel.js';
 import { nodeClass, roleOf, roleText } from '../core/palette.js';
 import { act, actionLabel, actionNames, actionsFor, startCluster, stopCluster } from './actions.js';
@@ -56,6 +56,9 @@ function makeCard(node, index) {
     lag: h('dd'),
     clock: h('dd'),
     uptime: h('dd'),
+    live: h('dd'),
+    disk: h('dd'),
+    reclaimable: h('dd'),
     buttons: actionNames.map(name => makeButton(node.id, name)),
   };
   const term = (label, value) => h('div', {}, h('dt', { text: label }), value);
@@ -66,7 +69,7 @@ function makeCard(node, index) {
     parts.note,
     h('dl', { class: 'node-facts' },
       term('Term', parts.term), term('Commit', parts.commit), term('Lag', parts.lag), term('Clock', parts.clock),
-      term('Uptime', parts.uptime)),
+      term('Uptime', parts.uptime), term('Live', parts.live), term('On disk', parts.disk), term('Reclaimable', parts.reclaimable)),
     h('div', { class: 'node-buttons' }, ...parts.buttons));
   return parts;
 }
@@ -85,6 +88,9 @@ function showCard(card, node, state) {
   setText(card.lag, status ? lag === 0 ? 'none' : count(lag) : '–');
   setText(card.clock, status?.clock ? clockText(status.clock) : '–');
   setText(card.uptime, status ? duration(status.uptimeMs) : '–');
+  setText(card.live, bytes(status?.storage?.liveBytes));
+  setText(card.disk, bytes(status?.storage?.diskBytes));
+  setText(card.reclaimable, bytes(status?.storage?.reclaimableBytes));
   const available = actionsFor(node, role);
   actionNames.forEach((name, i) => setAvailable(card.buttons[i], available.includes(name)));
 }
@@ -102,6 +108,8 @@ function noteOf(node, role, status) {
     : role === 'silent' ? `No response for ${ms(node.silentMs)}.`
     : role === 'unknown' ? 'Running, but has not responded yet.'
     : cut.length > 0 ? `Isolated from ${cut.join(', ')}.`
+    : status?.storage?.missingEntries > 0 ? `Fetching the archive: ${bytes(status.storage.archiveBytes + status.storage.fetchedBytes)}.`
+    : status?.storage?.corruptFiles > 0 ? `Repairing ${plural(status.storage.corruptFiles, 'archive file')}.`
     : missing.length > 0 ? `Not connected to ${missing.join(', ')}.`
     : role === 'leader' ? 'Handles all writes.' : status?.leader ? `Follows ${status.leader}.` : 'No leader is known.';
 }

@@ -25,7 +25,7 @@ export function topicDetail(app) {
   // The link to dead letters appears and disappears, so it is last: it must not shift Empty and Delete.
   const actions = h('div', { class: 'panel-tools' },
     messages, button('Settings', () => askSettings(topic, () => poll.start())), commandButton(() => topicCommands(name)), empty, forget, dead);
-  const about = facts(['Messages', 'Size per node', 'Publish rate', 'Retention', 'Maximum message size', 'A publish waits for']);
+  const about = facts(['Messages', 'Size', 'On disk per node', 'Publish rate', 'Retention', 'Maximum message size', 'A publish waits for']);
   const partitions = h('tbody');
   const frame = panel({ title: 'Topic', back: ['All topics', addressOf('topics')] }, actions, about.element,
     scrollBox('Partitions', h('table', {}, tableHead(['Partition', 'First offset', 'End offset', 'Messages']), partitions)));
@@ -42,7 +42,7 @@ export function topicDetail(app) {
     setHidden(dead, !app.topics.some(each => each.topic === deadTopic && each.messageCount > 0));
     dead.setAttribute('href', addressOf('dead', [deadTopic]));
     about.show([
-      count(topic.messageCount), bytes(topic.bytes), rate(head?.rate), keptText(topic), sizeText(topic.messageBytesMax), acksText[topic.acks],
+      count(topic.messageCount), bytes(topic.bytes), diskText(topic), rate(head?.rate), keptText(topic), sizeText(topic.messageBytesMax), acksText[topic.acks],
     ]);
     partitions.replaceChildren(...topic.partitions.map(each => h('tr', {},
       ...[each.partition, each.firstOffset, each.endOffset, each.messageCount].map(value => h('td', { class: 'number', text: count(value) })))));
@@ -63,6 +63,14 @@ export function topicDetail(app) {
     },
     close: () => poll.stop(),
   };
+}
+
+/**
+ * @param {{diskBytes?: number, liveBytes?: number, reclaimableBytes?: number}} topic
+ * @returns {string}
+ */
+function diskText({ diskBytes, liveBytes, reclaimableBytes }) {
+  return diskBytes === undefined ? '–' : `${bytes(diskBytes)} (${bytes(liveBytes)} live, ${bytes(reclaimableBytes)} reclaimable)`;
 }
 
 function groupsOfTopic(app) {

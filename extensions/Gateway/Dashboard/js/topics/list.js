@@ -21,6 +21,8 @@ export function topicList(app) {
       { title: 'Topic', value: topic => topic.topic, href: topic => addressOf('topics', [topic.topic]), className: 'name' },
       { title: 'Messages', value: topic => topic.messageCount, text: topic => count(topic.messageCount), className: 'number' },
       { title: 'Size', value: topic => topic.bytes, text: topic => bytes(topic.bytes), className: 'number extra' },
+      { title: 'On disk', value: topic => topic.diskBytes, text: topic => bytes(topic.diskBytes), className: 'number extra' },
+      { title: 'Reclaimable', value: topic => topic.reclaimableBytes, text: topic => bytes(topic.reclaimableBytes), className: 'number extra' },
       { title: 'Rate', id: 'stored', value: topic => topic.rate, text: topic => rate(topic.rate), className: 'number' },
       { title: 'Partitions', value: topic => topic.partitions, className: 'number extra' },
       { title: 'Retention', id: 'kept', value: topic => keptText(topic), className: 'extra' },

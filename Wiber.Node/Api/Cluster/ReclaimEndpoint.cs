@@ -1,0 +1,22 @@
+using Wiber.Client.Api;
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.Archiving;
+
+namespace Wiber.Node.Api.Cluster;
+
+/// <summary>
+/// <c>POST /v1/reclaim</c>: commits a <see cref="Reclaim"/> and returns its index. Each node reports in its status when it has
+/// finished.
+/// </summary>
+internal sealed class ReclaimEndpoint(NodeContext node)
+{
+    public async Task HandleAsync(HttpContext context)
+    {
+        node.Leadership.Require(context.Request);
+        ApplyOutcome outcome = await node.Proposer.ProposeAsync(new Reclaim(), context.Request);
+        await context.Response.WriteAsJsonAsync(
+            new ReclaimResponse((long)outcome.Entry.Index.Value),
+            WiberJsonContext.Default.ReclaimResponse,
+            cancellationToken: context.RequestAborted);
+    }
+}
