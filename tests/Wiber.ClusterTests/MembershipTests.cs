@@ -181,7 +181,8 @@ public sealed class MembershipTests
 
         await cluster.Node(removed).StartAsync();
         await TestCluster.WaitUntilAsync(
-            () => Task.FromResult(cluster.LogLines(removed, $"{removed} is not a member of the cluster; to add it, run: wiber node add {removed}").Any()),
+            () => Task.FromResult(
+                cluster.LogLines(removed, $"{removed} is not a member of the cluster; to add it, run: wiber node add {removed}").Any()),
             $"{removed} to hear that it was removed");
 
         NodeConfig node = cluster.Address(removed);

@@ -78,7 +78,8 @@ public sealed class ConsoleTests(WindowsBuild windows) : IClassFixture<WindowsBu
         await SucceedAsync(null, "service", "uninstall");
 
         Assert.Equal(["n1 wiber@n1 none", "n2 wiber@n2 none", "n3 wiber@n3 none"], LinesOf(await SucceedAsync(null, "service", "status")));
-        Assert.Contains("stopping: service manager", File.ReadAllText(NodeFiles.ConsoleLog(Path.Combine(Data, "n1"))), StringComparison.Ordinal);
+        Assert.Contains(
+            "stopping: service manager", File.ReadAllText(NodeFiles.ConsoleLog(Path.Combine(Data, "n1"))), StringComparison.Ordinal);
     }
 
     [WindowsFact]

@@ -71,7 +71,10 @@ public sealed class ProtectionTests : IDisposable
 
         Assert.Contains("the certificate is not a valid node certificate", await RefusedAsync(), StringComparison.Ordinal);
         Replace("another", "n1", "127.0.0.1");
-        Assert.Contains("the certificate is not for node n1: its subject alternative names must include urn:wiber:node:test:n1", await RefusedAsync(), StringComparison.Ordinal);
+        Assert.Contains(
+            "the certificate is not for node n1: its subject alternative names must include urn:wiber:node:test:n1",
+            await RefusedAsync(),
+            StringComparison.Ordinal);
         Replace("test", "n1", "10.0.0.1");
         Assert.Contains("the certificate is not valid for 127.0.0.1", await RefusedAsync(), StringComparison.Ordinal);
 

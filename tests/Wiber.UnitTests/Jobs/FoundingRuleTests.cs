@@ -98,7 +98,9 @@ public sealed class FoundingRuleTests
     {
         PeerIdentity[] others = [Knowing("n1", index: 7, members: [("n1", 1), ("n2", 2)])];
 
-        Assert.Equal(new FoundingStep.Wait("n3 is not a member of the cluster; to add it, run: wiber node add n3"), Rule("n3").Decide(Nothing, Answers(others)));
+        Assert.Equal(
+            new FoundingStep.Wait("n3 is not a member of the cluster; to add it, run: wiber node add n3"),
+            Rule("n3").Decide(Nothing, Answers(others)));
     }
 
     [Fact]
@@ -110,7 +112,9 @@ public sealed class FoundingRuleTests
 
         Assert.IsType<FoundingStep.Settled>(Rule("n3").Decide(own, Answers()));
         Assert.IsType<FoundingStep.Settled>(Rule("n3").Decide(own, Answers(behind)));
-        Assert.Equal(new FoundingStep.Wait("n3 is not a member of the cluster; to add it, run: wiber node add n3"), Rule("n3").Decide(own, Answers(ahead)));
+        Assert.Equal(
+            new FoundingStep.Wait("n3 is not a member of the cluster; to add it, run: wiber node add n3"),
+            Rule("n3").Decide(own, Answers(ahead)));
     }
 
     [Fact]

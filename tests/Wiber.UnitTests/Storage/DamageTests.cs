@@ -130,7 +130,10 @@ public sealed class DamageTests
         content.AsSpan(64 + (128 * 3), 128 * 4).Clear();
         disk.WriteAll(FirstSegment, content);
         StorageException e = Assert.Throws<StorageException>(() => LogStore.Open(disk, OneSegment));
-        Assert.Contains($"byte {64 + (128 * 3)}: entry 4 was expected, but the record header contains only zeros", e.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            $"byte {64 + (128 * 3)}: entry 4 was expected, but the record header contains only zeros",
+            e.Message,
+            StringComparison.Ordinal);
     }
 
     [Fact]

@@ -130,7 +130,8 @@ public sealed class DoctorTests : IDisposable
     [Fact]
     public void Damage_that_stopped_a_node_is_found_until_it_was_started_again()
     {
-        const string Damage = "2026-01-31T12:00:00.123456Z CRT n1: [n1] STOPS: continuing after this error could lose or duplicate messages";
+        const string Damage =
+            "2026-01-31T12:00:00.123456Z CRT n1: [n1] STOPS: continuing after this error could lose or duplicate messages";
         const string Recovered =
             "2026-01-31T12:01:00.123456Z INF n1: log recovered: last index 9, term 2, applied 9, 0 torn bytes cut";
         Assert.Equal(FindingSeverity.Error, Assert.Single(Judge([Recovered, Damage])).Severity);
