@@ -27,7 +27,8 @@ public sealed class SpaceReclaim(WiberClient client, Action<ProgressReport> repo
         while (true)
         {
             ClusterStatus status = await client.GetClusterStatusAsync(cancellationToken).ConfigureAwait(false);
-            watch.Update(status, Stopwatch.GetElapsedTime(start));
+            string[] active = await FindActiveAsync(status, cancellationToken).ConfigureAwait(false);
+            watch.Update(status, active, Stopwatch.GetElapsedTime(start));
             if (!watch.IsWaiting || Stopwatch.GetElapsedTime(start) >= timeout)
             {
                 return watch.Results;
@@ -40,6 +41,26 @@ public sealed class SpaceReclaim(WiberClient client, Action<ProgressReport> repo
             }
 
             await Task.Delay(PollInterval, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>A remote node that is slow or firewalled looks down to this client, but the leader hears from it.</summary>
+    private async Task<string[]> FindActiveAsync(ClusterStatus status, CancellationToken cancellationToken)
+    {
+        if (status.Nodes.All(ReclaimWatch.IsRunning))
+        {
+            return [];
+        }
+
+        try
+        {
+            await client.PreferLeaderAsync(cancellationToken).ConfigureAwait(false);
+            MemberList members = await client.GetMembersAsync(cancellationToken).ConfigureAwait(false);
+            return [.. members.Nodes.Where(member => member.Active == true).Select(member => member.Id)];
+        }
+        catch (WiberApiException error) when (error.IsTransient)
+        {
+            return [];
         }
     }
 
@@ -83,9 +104,13 @@ internal sealed class ReclaimWatch(ClusterStatus before, long index)
     /// <summary>A node that stops during the reclaim is given this long to restart.</summary>
     private static readonly TimeSpan RestartTime = TimeSpan.FromSeconds(15);
 
+    /// <summary>A node counts as down when neither this client nor the leader has heard from it for this long.</summary>
+    private static readonly TimeSpan SilenceTime = TimeSpan.FromSeconds(3);
+
     private readonly ClusterStatus _before = before;
     private readonly long _index = index;
     private readonly Dictionary<string, NodeReclaim> _finished = [];
+    private readonly Dictionary<string, TimeSpan> _activeAt = [];
     private readonly Dictionary<string, TimeSpan> _runningAt =
         before.Nodes.Where(IsRunning).Select(Name).Distinct().ToDictionary(name => name, _ => TimeSpan.Zero);
 
@@ -113,11 +138,17 @@ internal sealed class ReclaimWatch(ClusterStatus before, long index)
 
     private IEnumerable<ClusterNodeStatus> Awaited => Members.Where(node =>
         !_finished.ContainsKey(Name(node))
-        && _runningAt.TryGetValue(Name(node), out TimeSpan seen) && _elapsed - seen < RestartTime);
+        && (IsActive(node) || (_runningAt.TryGetValue(Name(node), out TimeSpan seen) && _elapsed - seen < RestartTime)));
 
-    public void Update(ClusterStatus status, TimeSpan elapsed)
+    public static bool IsRunning(ClusterNodeStatus node) => node.State != "down";
+
+    /// <param name="status">The cluster now.</param>
+    /// <param name="active">The nodes that the leader hears from.</param>
+    /// <param name="elapsed">The time since the start.</param>
+    public void Update(ClusterStatus status, string[] active, TimeSpan elapsed)
     {
         (_status, _elapsed) = (status, elapsed);
+        Array.ForEach(active, node => _activeAt[node] = elapsed);
         foreach (ClusterNodeStatus node in Members.Where(IsRunning))
         {
             _runningAt[Name(node)] = elapsed;
@@ -128,13 +159,15 @@ internal sealed class ReclaimWatch(ClusterStatus before, long index)
         }
     }
 
-    private static bool IsRunning(ClusterNodeStatus node) => node.State != "down";
-
     private static string Name(ClusterNodeStatus node) => node.Id ?? node.Url;
+
+    private bool IsActive(ClusterNodeStatus node) => _elapsed - _activeAt.GetValueOrDefault(Name(node)) < SilenceTime;
 
     private NodeReclaim Fail(ClusterNodeStatus node) => ResultOf(
         node,
-        _runningAt.ContainsKey(Name(node)) || node.Problem is not null ? NodeReclaim.Unfinished : NodeReclaim.Down,
+        _runningAt.ContainsKey(Name(node)) || IsActive(node) || node.Problem is not null
+            ? NodeReclaim.Unfinished
+            : NodeReclaim.Down,
         Describe(node));
 
     private NodeReclaim ResultOf(ClusterNodeStatus node, string outcome, string? problem)

@@ -4,6 +4,7 @@ using System.Text.Json;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Backups;
+using Wiber.Client.Configuration;
 using Wiber.Client.Lifecycle;
 using Wiber.Testing;
 
@@ -16,11 +17,12 @@ namespace Wiber.ClusterTests;
 public sealed class ReclaimTests
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(90);
+    private static readonly LogOptions Small = new() { SegmentBytes = LogOptions.SegmentBytesMin };
 
     [Fact]
     public async Task After_a_reclaim_no_file_of_a_running_node_has_a_removed_payload()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync();
+        await using TestCluster cluster = await TestCluster.StartAsync(log: Small);
         WiberClient client = cluster.Client;
         Dictionary<string, byte[]> removed = [];
         List<byte[]> kept = [];
@@ -74,6 +76,7 @@ public sealed class ReclaimTests
         Assert.All(cluster.NodeIds.Where(id => id != down), id => Assert.Empty(FindInFiles(cluster, id, removed)));
 
         await cluster.Node(down).StartAsync();
+        await cluster.WaitForCatchUpAsync();
         await ReclaimAsync(client);
         foreach (string id in cluster.NodeIds)
         {
@@ -86,7 +89,7 @@ public sealed class ReclaimTests
     [Fact]
     public async Task A_backup_reports_progress_and_a_node_with_a_lost_archive_file_is_not_a_copy()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync();
+        await using TestCluster cluster = await TestCluster.StartAsync(log: Small);
         await cluster.Client.PublishAsync("kept", [OutgoingMessage.Binary(CreatePayload())]);
         await ReclaimAsync(cluster.Client);
         List<string> steps = [];

@@ -56,15 +56,27 @@ public sealed class ArchiveClientTests
             Node("n2", new StorageStatus { ReclaimRequestedIndex = 5, ReclaimedIndex = 4, ReclaimableBytes = 2048 });
         var watch = new ReclaimWatch(Cluster(done, busy, Node("n3", null)), 5);
 
-        watch.Update(Cluster(done, busy, Node("n3", null)), TimeSpan.FromMinutes(1));
+        watch.Update(Cluster(done, busy, Node("n3", null)), [], TimeSpan.FromMinutes(1));
         Assert.Equal((true, false, "waiting for n2 (2.0 KiB left)"), (watch.IsWaiting, watch.IsMissed, watch.Progress.Message));
-        watch.Update(Cluster(done, Node("n2", null), Node("n3", null)), TimeSpan.FromSeconds(65));
+        watch.Update(Cluster(done, Node("n2", null), Node("n3", null)), [], TimeSpan.FromSeconds(65));
         Assert.True(watch.IsWaiting);
-        watch.Update(Cluster(done, Node("n2", null), Node("n3", null)), TimeSpan.FromMinutes(2));
+        watch.Update(Cluster(done, Node("n2", null), Node("n3", null)), [], TimeSpan.FromMinutes(2));
 
         Assert.False(watch.IsWaiting);
         Assert.Equal(
             [NodeReclaim.Reclaimed, NodeReclaim.Unfinished, NodeReclaim.Down], watch.Results.Select(node => node.Outcome));
+    }
+
+    [Fact]
+    public void A_node_that_only_the_leader_hears_from_is_not_reported_as_down()
+    {
+        ClusterStatus status = Cluster(Node("n1", new StorageStatus { ReclaimedIndex = 5 }), Node("n2", null));
+        var watch = new ReclaimWatch(status, 5);
+
+        watch.Update(status, ["n1", "n2"], TimeSpan.FromMinutes(1));
+        Assert.Equal((true, NodeReclaim.Unfinished), (watch.IsWaiting, watch.Results[1].Outcome));
+        watch.Update(status, ["n1"], TimeSpan.FromMinutes(2));
+        Assert.Equal((false, NodeReclaim.Down), (watch.IsWaiting, watch.Results[1].Outcome));
     }
 
     [Fact]
