@@ -64,10 +64,16 @@ public sealed class OfflineBackups(ClusterConfig config, string? executablePath 
     private static ProgressReport DescribeRestore(BackupFile backup, NodeConfig node)
     {
         long total = new FileInfo(backup.Path).Length;
-        long written = new DirectoryInfo(node.DataDirectory).EnumerateDirectories()
-            .SelectMany(folder => folder.EnumerateFiles("*", SearchOption.AllDirectories))
-            .Sum(file => file.Length);
-        return written == 0
+        FileInfo[] files =
+        [
+            .. new DirectoryInfo(node.DataDirectory).EnumerateDirectories()
+                .SelectMany(folder => folder.EnumerateFiles("*", SearchOption.AllDirectories)),
+        ];
+
+        // The newest log segment is preallocated, so its length is not progress.
+        FileInfo? active = files.Where(file => file.Directory?.Name == "log").MaxBy(file => file.Name, StringComparer.Ordinal);
+        long written = files.Where(file => file != active).Sum(file => file.Length);
+        return files.Length == 0
             ? new ProgressReport($"verifying {Quantity.RoughBytes(total)}")
             : ProgressReport.OfBytes("restoring", Math.Min(written, total), total, true);
     }

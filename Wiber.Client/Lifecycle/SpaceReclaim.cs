@@ -12,6 +12,8 @@ namespace Wiber.Client.Lifecycle;
 /// <param name="report">A callback that receives the progress. It can run on any thread.</param>
 public sealed class SpaceReclaim(WiberClient client, Action<ProgressReport> report)
 {
+    private const int BaselineAttempts = 3;
+
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
     /// <summary>Reclaims the space.</summary>
@@ -22,7 +24,7 @@ public sealed class SpaceReclaim(WiberClient client, Action<ProgressReport> repo
     public async Task<IReadOnlyList<NodeReclaim>> RunAsync(TimeSpan timeout, CancellationToken cancellationToken = default)
     {
         long start = Stopwatch.GetTimestamp();
-        ClusterStatus before = await client.GetClusterStatusAsync(cancellationToken).ConfigureAwait(false);
+        ClusterStatus before = await GetBaselineAsync(cancellationToken).ConfigureAwait(false);
         var watch = new ReclaimWatch(before, await client.RequestReclaimAsync(cancellationToken).ConfigureAwait(false));
         while (true)
         {
@@ -41,6 +43,19 @@ public sealed class SpaceReclaim(WiberClient client, Action<ProgressReport> repo
             }
 
             await Task.Delay(PollInterval, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>The bytes that a node frees are unknown unless it reports its size before the request.</summary>
+    private async Task<ClusterStatus> GetBaselineAsync(CancellationToken cancellationToken)
+    {
+        for (int attempt = 1; ; attempt++)
+        {
+            ClusterStatus status = await client.GetClusterStatusAsync(cancellationToken).ConfigureAwait(false);
+            if (attempt == BaselineAttempts || status.Nodes.All(node => node.Role is not null))
+            {
+                return status;
+            }
         }
     }
 
