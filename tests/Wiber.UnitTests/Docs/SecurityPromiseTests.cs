@@ -11,7 +11,7 @@ public sealed partial class SecurityPromiseTests
     {
         string root = Root();
         string[] promises = [.. File.ReadLines(Path.Combine(root, "docs", "guides", "security.md"))
-            .SkipWhile(line => !line.StartsWith("| Promise |", StringComparison.Ordinal)).Skip(2)];
+            .SkipWhile(line => !line.StartsWith("| Guarantee |", StringComparison.Ordinal)).Skip(2)];
         Assert.NotEmpty(promises);
         Assert.All(promises, promise => Assert.NotEmpty(TestName().Matches(promise)));
         foreach (Match name in promises.SelectMany(promise => TestName().Matches(promise)))
