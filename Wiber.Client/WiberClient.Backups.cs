@@ -53,7 +53,8 @@ public sealed partial class WiberClient
         ClusterStatus status = await GetClusterStatusAsync(cancellationToken).ConfigureAwait(false);
         ClusterNodeStatus? chosen = node is not null
             ? status.Nodes.FirstOrDefault(each => each.Id == node)
-                ?? throw new WiberApiException(WiberErrorCodes.UnknownNode, null, $"the cluster has no node {node}")
+                ?? throw new WiberApiException(WiberErrorCodes.UnknownNode, null, $"the cluster has no node {node}; "
+                    + "run `wiber node list` to see the members")
             : status.Nodes
                 .Where(each => each.Role is "follower" or "learner" or "leader" or "candidate")
                 .OrderBy(each => each.Storage is { IsComplete: false })
@@ -108,7 +109,8 @@ public sealed partial class WiberClient
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
             throw new BackupException(
-                $"the backup timed out: {source.Authority} sent no data for {BackupIdlePatience.TotalSeconds:0} s");
+                $"the backup timed out: {source.Authority} sent no data for {BackupIdlePatience.TotalSeconds:0} s; "
+                + "retry, or back up another node");
         }
     }
 

@@ -158,9 +158,9 @@ public sealed partial class WiberClient
         return partition is null || first is null || first.Value.Partition == partition
             ? first
             : throw new ArgumentException(
-                $"cannot resend to partition {partition}: the first attempt used the partition "
-                    + $"{first.Value.Partition?.ToString(CultureInfo.InvariantCulture) ?? "chosen by the node"}, and changing it "
-                    + "could store the messages twice",
+                $"cannot resend to partition {partition}: the partition of the first attempt was "
+                    + $"{first.Value.Partition?.ToString(CultureInfo.InvariantCulture) ?? "chosen by the node"}; "
+                    + "retry with the original arguments to avoid duplicates",
                 nameof(partition));
     }
 
@@ -316,7 +316,7 @@ public sealed partial class WiberClient
         {
             [{ Status: "stored" or "duplicate" or "accepted" } only] => only,
             [var refused] => throw new WiberApiException(refused.Status, null,
-                "the cluster rejected the batch when it applied the log entry"),
+                "the cluster rejected the batch when it applied the log entry; the error code gives the reason"),
             _ => throw NotOfThisApi(null),
         };
 }

@@ -122,7 +122,8 @@ public sealed partial class WiberClient : IDisposable
 
     /// <summary>Escapes a name. An empty or dot segment would be removed from the path, and the request would reach another route.</summary>
     private static string PathSegment(string name, string kind, string errorCode = "invalid_argument") => name is null or "" or "." or ".."
-        ? throw new WiberApiException(errorCode, null, $"\"{name}\" is not a valid {kind} name")
+        ? throw new WiberApiException(errorCode, null, $"\"{name}\" is not a valid {kind} name; "
+            + "specify a name that is not empty, '.' or '..'")
         : Uri.EscapeDataString(name);
 
     private static T Read<T>(ReadOnlySpan<byte> json, JsonTypeInfo<T> type)

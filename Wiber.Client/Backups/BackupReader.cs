@@ -22,7 +22,8 @@ public sealed class BackupReader(Stream source, string name)
 
     /// <summary>Gets the manifest, which is available after <see cref="ReadManifestAsync"/> completes.</summary>
     /// <exception cref="InvalidOperationException">The manifest has not been read yet.</exception>
-    public BackupManifest Manifest => _manifest ?? throw new InvalidOperationException("call ReadManifestAsync first");
+    public BackupManifest Manifest => _manifest ?? throw new InvalidOperationException(
+        "the manifest has not been read; call ReadManifestAsync first");
 
     /// <summary>Gets the number of bytes read so far.</summary>
     public long BytesRead => _position;

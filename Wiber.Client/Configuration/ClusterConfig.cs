@@ -130,7 +130,7 @@ public sealed class ClusterConfig
     {
         ArgumentNullException.ThrowIfNull(node);
         TlsOptions tls = Tls ?? throw new InvalidOperationException(
-            "the cluster has no certificates because its configuration has no [tls] table");
+            "the cluster has no certificates because its configuration has no [tls] table; run `wiber cert --write` to add one");
         (string certificate, string key) = tls.FilesOf(node.Id);
         return (node.Certificate ?? certificate, node.Key ?? key);
     }

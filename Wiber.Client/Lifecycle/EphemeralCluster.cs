@@ -75,7 +75,8 @@ public static class EphemeralCluster
         {
             watch.Process.Kill();
             cancellationToken.ThrowIfCancellationRequested();
-            throw new TimeoutException($"{copy.Program} did not start within {StartPatience.TotalSeconds:0} s");
+            throw new TimeoutException($"{copy.Program} did not start within {StartPatience.TotalSeconds:0} s; "
+                + "check the machine's load, then retry");
         }
 
         if (said != DetachedNode.UpLine)

@@ -107,7 +107,8 @@ public sealed class RollingRestart(
             if (Stopwatch.GetElapsedTime(start) > _options.NodeTimeout)
             {
                 throw new TimeoutException(
-                    $"the restart command did not start a new node process within {_options.NodeTimeout.TotalSeconds:0} s");
+                    $"the restart command did not start a new node process within {_options.NodeTimeout.TotalSeconds:0} s; "
+                    + "check that the command restarts this node");
             }
 
             await Task.Delay(PollInterval, cancellationToken).ConfigureAwait(false);

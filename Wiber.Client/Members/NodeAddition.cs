@@ -69,7 +69,7 @@ public sealed class NodeAddition(ClusterConfig config, WiberClientOptions option
                 && (request.PeerPort ?? known.PeerPort) == known.PeerPort;
             return fits ? known : throw new MemberChangeException(
                 $"{known.Id} is already in {config.FilePath} with a different address: host {known.Host}, port {known.Port}, "
-                    + $"peer port {known.PeerPort}");
+                    + $"peer port {known.PeerPort}; use that address, or choose another node id");
         }
 
         string host = request.Host ?? config.Nodes[^1].Host;

@@ -25,7 +25,8 @@ public sealed class NodeRemoval(ClusterConfig config, WiberClientOptions options
         if (!wasMember && node is null)
         {
             throw new MemberChangeException(
-                $"cannot remove node \"{id}\": it is neither a cluster member nor listed in {config.FilePath}");
+                $"cannot remove node \"{id}\": it is neither a cluster member nor listed in {config.FilePath}; "
+                + "run `wiber node list` to see the members");
         }
 
         tell(wasMember ? $"removed {id} from the cluster" : $"{id} was not a member");

@@ -84,7 +84,8 @@ public sealed class FetchedBatch
             ? new FetchedBatch(number, found, batch, fromOffset)
             : throw new DamagedBatchException(
                 number,
-                    $"the batch belongs to partition {reader.Partition}, but its metadata specifies partition {found.Partition}");
+                    $"invalid fetch response: a batch of partition {reader.Partition} is labeled as partition {found.Partition}; "
+                    + "check that the client and node versions are compatible");
     }
 }
 

@@ -117,7 +117,8 @@ public static class PublishFrame
             BinaryPrimitives.ReadUInt32LittleEndian(frame),
             BinaryPrimitives.ReadUInt16LittleEndian(frame[4..]),
             BinaryPrimitives.ReadUInt16LittleEndian(frame[6..]))
-        : throw new InvalidDataException($"the publish response is truncated: its frame has only {frame.Length} bytes");
+        : throw new InvalidDataException($"the publish response is truncated: its frame has only {frame.Length} bytes; "
+            + "check that the client and node versions are compatible");
 
     /// <summary>Parses the rest of a successful response.</summary>
     /// <exception cref="InvalidDataException">The frame is too short.</exception>
@@ -125,7 +126,8 @@ public static class PublishFrame
     {
         if (frame.Length < StoredHeaderBytes - LengthBytes)
         {
-            throw new InvalidDataException($"the publish response is truncated: its frame has only {frame.Length} bytes");
+            throw new InvalidDataException($"the publish response is truncated: its frame has only {frame.Length} bytes; "
+                + "check that the client and node versions are compatible");
         }
 
         long offset = BinaryPrimitives.ReadInt64LittleEndian(frame[12..]);

@@ -37,7 +37,7 @@ public sealed partial class TopicReader
             if (Environment.TickCount64 - lastProgress > CatchUpPatience.TotalMilliseconds)
             {
                 throw new TimeoutException("cannot read to the end of the topic: the responding node is lagging and made no "
-                    + $"progress for {CatchUpPatience.TotalSeconds:0} s");
+                    + $"progress for {CatchUpPatience.TotalSeconds:0} s; retry, or read from another node");
             }
 
             if (answer.Complete is not false)

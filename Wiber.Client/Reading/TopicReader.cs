@@ -52,7 +52,7 @@ public sealed partial class TopicReader(IMessageSource source, Action<string> re
             {
                 throw new TimeoutException(
                     $"cannot read to the end of the topic ({end}): the responding node is lagging at {position} and made no "
-                        + $"progress for {CatchUpPatience.TotalSeconds:0} s");
+                        + $"progress for {CatchUpPatience.TotalSeconds:0} s; retry, or read from another node");
             }
 
             if (isBehind)

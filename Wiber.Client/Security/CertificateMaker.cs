@@ -254,7 +254,8 @@ public static class NodeName
         }
         catch (AsnContentException error)
         {
-            throw new CryptographicException("the certificate's subject alternative names are malformed", error);
+            throw new CryptographicException("the certificate's subject alternative names are malformed; "
+                + "delete the certificate and its key, and run `wiber cert` to reissue them", error);
         }
     }
 }

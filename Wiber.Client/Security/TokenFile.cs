@@ -70,7 +70,7 @@ public static class TokenFile
     {
         if (!Read(path).Any(token => IsNamed(token, name)))
         {
-            throw new SecurityFileException(path, $"there is no token named \"{name}\"");
+            throw new SecurityFileException(path, $"there is no token named \"{name}\"; run `wiber token list` to see the names");
         }
 
         Write(path, [.. Lines(path).Where(line => Words(line) is not [var known, ..] || known != name)]);
@@ -108,7 +108,8 @@ public static class TokenFile
 
         return tokens.Count <= TokensMax
             ? tokens
-            : throw new SecurityFileException(path, $"the file has {tokens.Count} tokens, but the maximum is {TokensMax}");
+            : throw new SecurityFileException(path, $"the file has {tokens.Count} tokens, but the maximum is {TokensMax}; "
+                + "remove some of its lines");
     }
 
     private static bool TryParseRole(string text, out ApiRole role)

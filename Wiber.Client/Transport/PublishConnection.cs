@@ -224,7 +224,8 @@ internal sealed class PublishConnection : IDisposable
             if (bytes > AnswerBytesMax - PublishFrame.LengthBytes)
             {
                 throw new InvalidDataException($"a publish response of {bytes} bytes exceeds the limit of "
-                    + $"{AnswerBytesMax - PublishFrame.LengthBytes} bytes");
+                    + $"{AnswerBytesMax - PublishFrame.LengthBytes} bytes; "
+                    + "check that the client and node versions are compatible");
             }
 
             if (bytes > rest.Length - PublishFrame.LengthBytes)

@@ -185,7 +185,8 @@ internal sealed class NodeHost
             // A node that was just killed may still be on its way out.
             if (Environment.TickCount64 > deadline)
             {
-                throw new StartException($"node {_node.Id} is already running: another process has locked {_node.DataDirectory}");
+                throw new StartException($"node {_node.Id} is already running: another process has locked {_node.DataDirectory}; "
+                    + "stop that process first");
             }
 
             await Task.Delay(50);

@@ -89,7 +89,8 @@ internal sealed class NodeTls : IDisposable
             && names.All(name => name == reached)
                 ? ValueTask.FromResult(connection.PlaintextStream)
                 : throw new AuthenticationException(
-                    $"the peer is not the expected node: its certificate identifies {reached ?? "no node"}");
+                    $"the peer is not the expected node: its certificate identifies {reached ?? "no node"}; "
+                    + "check the peer's address and certificate in cluster.toml");
     }
 
     /// <summary>The node of this cluster that a certificate is for; null if it is for none.</summary>

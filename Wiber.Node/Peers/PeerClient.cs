@@ -185,8 +185,9 @@ internal sealed class PeerClient : IDisposable
     private static async Task<T> ReadAsync<T>(
         HttpResponseMessage response, JsonTypeInfo<T> type, CancellationToken cancellationToken) =>
         response.IsSuccessStatusCode
-            ? await response.Content.ReadFromJsonAsync(type, cancellationToken) ?? throw new JsonException("the response body is null")
-            : throw new HttpRequestException($"it returned status {(int)response.StatusCode}");
+            ? await response.Content.ReadFromJsonAsync(type, cancellationToken) ?? throw new JsonException(
+                "the peer's response body is null")
+            : throw new HttpRequestException($"the peer returned status {(int)response.StatusCode}");
 
     private static bool IsFailure(Exception exception, CancellationToken cancellationToken) =>
         exception is not PeerAnswerException && TransportError.IsFailedTry(exception, cancellationToken);

@@ -191,12 +191,14 @@ internal static class PeerFrame
     {
         if (BinaryPrimitives.ReadUInt32LittleEndian(header[ChecksumOffset..]) != Crc32C.Compute(header[..ChecksumOffset]))
         {
-            throw new PeerFrameException("checksum mismatch in a frame header");
+            throw new PeerFrameException("checksum mismatch in a frame header from a peer; "
+                + "if this recurs, check the network between the nodes");
         }
 
         if (header[ReservedOffset..HeaderBytes].ContainsAnyExcept((byte)0))
         {
-            throw new PeerFrameException("the reserved bytes of a frame header are not zero");
+            throw new PeerFrameException("the reserved bytes of a frame header are not zero; "
+                + "check that the peer runs a compatible version of Wiber");
         }
 
         ushort version = BinaryPrimitives.ReadUInt16LittleEndian(header[10..]);
@@ -204,19 +206,22 @@ internal static class PeerFrame
         {
             throw new PeerFrameException(
                 $"the peer uses message version {version}, "
-                + $"but this node supports only versions {MessageVersion.First} to {MessageVersion.Newest}");
+                + $"but this node supports only versions {MessageVersion.First} to {MessageVersion.Newest}; "
+                + "upgrade the older node");
         }
 
         uint frameGroup = BinaryPrimitives.ReadUInt32LittleEndian(header[4..]);
         if (frameGroup != group)
         {
-            throw new PeerFrameException($"received a frame for Raft group {frameGroup}, but this node serves group {group}");
+            throw new PeerFrameException($"received a frame for Raft group {frameGroup}, but this node serves group {group}; "
+                + "check the peer addresses in cluster.toml");
         }
 
         uint payloadBytes = BinaryPrimitives.ReadUInt32LittleEndian(header);
         if (payloadBytes > PayloadBytesMax)
         {
-            throw new PeerFrameException($"a frame of {payloadBytes} bytes exceeds the limit of {PayloadBytesMax} bytes");
+            throw new PeerFrameException($"a frame of {payloadBytes} bytes exceeds the limit of {PayloadBytesMax} bytes; "
+                + "check that the peer runs a compatible version of Wiber");
         }
 
         return (int)payloadBytes;
@@ -238,7 +243,8 @@ internal static class PeerFrame
         ulong d = BinaryPrimitives.ReadUInt64LittleEndian(header[48..]);
         if (type is not (FrameType.AppendEntries or FrameType.InstallSnapshot) && payload.Length > 0)
         {
-            throw new PeerFrameException($"a {type} frame carries {payload.Length} unexpected bytes");
+            throw new PeerFrameException($"a {type} frame carries {payload.Length} unexpected bytes; "
+                + "check that the peer runs a compatible version of Wiber");
         }
 
         return type switch
@@ -256,7 +262,8 @@ internal static class PeerFrame
             FrameType.ReadIndexReply => new ReadIndexReply(term, a, IndexOf(b)),
             FrameType.InstallSnapshot => SnapshotPayload.Read(payload, term, a, IndexOf(b), TermOf(c), d),
             FrameType.InstallSnapshotReply => new InstallSnapshotReply(term, a, (long)InRange(b), IndexOf(c)),
-            _ => throw new PeerFrameException($"unknown frame type {(byte)type}"),
+            _ => throw new PeerFrameException($"unknown frame type {(byte)type}; "
+                + "check that the peer runs a compatible version of Wiber"),
         };
     }
 
@@ -267,7 +274,8 @@ internal static class PeerFrame
     /// <summary>No cluster counts this far; what comes next after a number must be a number too.</summary>
     private static ulong InRange(ulong value) => value <= long.MaxValue
         ? value
-        : throw new PeerFrameException($"{value} is out of range for a term, an index or a length");
+        : throw new PeerFrameException($"{value} is out of range for a term, an index or a length "
+            + "in a Raft message; check that the peer runs a compatible version of Wiber");
 
     private static LogEntry[] ReadEntries(
         Memory<byte> payload, ReadOnlySpan<byte> header, LogIndex previous, Term leaderTerm, uint group)
@@ -275,7 +283,8 @@ internal static class PeerFrame
         uint count = BinaryPrimitives.ReadUInt32LittleEndian(header[12..]);
         if (count > payload.Length / LogRecordHeader.Bytes)
         {
-            throw new PeerFrameException($"a frame specifies {count} entries, but has only {payload.Length} bytes");
+            throw new PeerFrameException($"a frame specifies {count} entries, but has only {payload.Length} bytes; "
+                + "check that the peer runs a compatible version of Wiber");
         }
 
         var entries = new LogEntry[count];
@@ -287,7 +296,8 @@ internal static class PeerFrame
                 || (entry?.Header.Chain == entries[i - 1].Header.Checksum && entry.Term >= entries[i - 1].Term);
             if (bytes == 0 || entry!.Index != previous || entry.Header.Group != group || entry.Term > leaderTerm || !isChained)
             {
-                throw new PeerFrameException($"entry {previous} is corrupt or out of order");
+                throw new PeerFrameException($"entry {previous} is corrupt or out of order "
+                    + "in an AppendEntries request; if this recurs, check the network between the nodes");
             }
 
             entries[i] = entry;
@@ -296,7 +306,8 @@ internal static class PeerFrame
 
         if (payload.Length > 0)
         {
-            throw new PeerFrameException($"a frame has {payload.Length} unexpected bytes after its last entry");
+            throw new PeerFrameException($"a frame has {payload.Length} unexpected bytes after its last entry; "
+                + "check that the peer runs a compatible version of Wiber");
         }
 
         return entries;

@@ -44,7 +44,7 @@ internal static class SnapshotPayload
         ReadOnlySpan<byte> span = payload.Span;
         if (!IsWhole(span))
         {
-            throw new PeerFrameException("a snapshot chunk is corrupt");
+            throw new PeerFrameException("a snapshot chunk is corrupt; if this recurs, check the network between the nodes");
         }
 
         ulong offset = BinaryPrimitives.ReadUInt64LittleEndian(span);
@@ -63,7 +63,8 @@ internal static class SnapshotPayload
             || link.Index > stateIndex
             || membershipIndex > link.Index)
         {
-            throw new PeerFrameException("a snapshot chunk has inconsistent offsets or indexes");
+            throw new PeerFrameException("a snapshot chunk has inconsistent offsets or indexes; "
+                + "check that the peer runs a compatible version of Wiber");
         }
 
         return new InstallSnapshot(

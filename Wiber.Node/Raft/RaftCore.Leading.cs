@@ -216,7 +216,8 @@ public sealed partial class RaftCore
         // A follower that needs entries which are gone is asked about the one that the log begins with, to keep in touch.
         LogIndex previous = LogIndex.Max(follower.Next.Previous, _log.PreviousIndex);
         Term previousTerm = _log.TermAt(previous)
-            ?? throw new InvariantException($"no term known for entry {previous}, needed by {follower.Id}");
+            ?? throw new InvariantException(
+                $"internal error: cannot replicate to {follower.Id}: log entry {previous} has no known term");
         if (entries.Count > 0)
         {
             Invariant.Require(entries[0].Index == previous.Next, "the entries to send do not follow the previous index");

@@ -86,14 +86,16 @@ internal sealed class DoubleSlotFile : IDisposable
         Slot? second = format.Read(name, content.AsSpan(Distance(format)));
         if (first is null && second is null)
         {
-            throw new StorageException($"{name}: corrupt: neither of its two slots has a valid checksum");
+            throw new StorageException($"{name}: corrupt: neither of its two slots has a valid checksum; "
+                + "to rebuild this node from healthy peers, move its data folder away and start it again");
         }
 
         if (first is { } left && second is { } right
             && left.Sequence == right.Sequence && !left.Content.AsSpan().SequenceEqual(right.Content))
         {
             throw new StorageException(
-                $"{name}: corrupt: both slots have sequence number {left.Sequence}, but their contents differ");
+                $"{name}: corrupt: both slots have sequence number {left.Sequence}, but their contents differ; "
+                + "to rebuild this node from healthy peers, move its data folder away and start it again");
         }
 
         int newest = second is null || (first is not null && first.Value.Sequence >= second.Value.Sequence) ? 0 : 1;
@@ -189,7 +191,8 @@ internal sealed class VoteFile : IDisposable
     {
         if (content.Length < NameOffset || !Utf8.IsValid(content[NameOffset..]))
         {
-            throw new StorageException($"{file}: corrupt: the stored vote cannot be decoded");
+            throw new StorageException($"{file}: corrupt: the stored vote cannot be decoded; "
+                + "to rebuild this node from healthy peers, move its data folder away and start it again");
         }
 
         string name = Encoding.UTF8.GetString(content[NameOffset..]);
@@ -306,7 +309,8 @@ internal sealed class MembersFile : IDisposable
 
         return left == 0 && content.IsEmpty
             ? saved
-            : throw new StorageException($"{name}: corrupt: the stored cluster membership cannot be decoded");
+            : throw new StorageException($"{name}: corrupt: the stored cluster membership cannot be decoded; "
+                + "to rebuild this node from healthy peers, move its data folder away and start it again");
     }
 
     private static bool TryTake(ref ReadOnlySpan<byte> content, out PlacedMembership placed)
@@ -369,7 +373,9 @@ internal sealed class SlotFormat(string magic, int bytes)
         int contentBytes = BinaryPrimitives.ReadInt32LittleEndian(source[12..]);
         if (contentBytes < 0 || contentBytes > ChecksumOffset - ContentOffset)
         {
-            throw new StorageException($"{file}: corrupt: a slot has a valid checksum but an invalid length of {contentBytes} bytes");
+            throw new StorageException(
+                $"{file}: corrupt: a slot has a valid checksum but an invalid length of {contentBytes} bytes; "
+                + "to rebuild this node from healthy peers, move its data folder away and start it again");
         }
 
         return new Slot(

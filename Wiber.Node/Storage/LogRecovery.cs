@@ -42,7 +42,9 @@ internal sealed class LogRecovery(IDisk disk, LogStoreOptions options)
         {
             if (!isNew)
             {
-                throw new StorageException($"{disk.Root}/{StorageLayout.LogFolder}: corrupt: the log folder contains no segment files");
+                throw new StorageException(
+                    $"{disk.Root}/{StorageLayout.LogFolder}: corrupt: the log folder contains no segment files; "
+                    + "to rebuild this node from healthy peers, move its data folder away and start it again");
             }
 
             var header = new SegmentHeader(options.Group, LogLink.Start, FirstWrite);
@@ -165,7 +167,8 @@ internal sealed class LogRecovery(IDisk disk, LogStoreOptions options)
             {
                 throw new StorageException(
                     $"{segment.FullName}: corrupt: the last entry, {header.Previous.Index}, ends at byte {end}, "
-                    + $"but the file is {segment.Capacity} bytes long");
+                    + $"but the file is {segment.Capacity} bytes long; "
+                    + "to rebuild this node from healthy peers, move its data folder away and start it again");
             }
         });
         return new SegmentFindings { Span = new SegmentSpan(segment, header.Previous.Index, segment.Capacity) };
@@ -199,7 +202,9 @@ internal sealed class LogRecovery(IDisk disk, LogStoreOptions options)
         {
             throw new StorageException(
                 $"{nextName}: corrupt: its header continues the log after {end} with write {next.FirstWrite}, "
-                + $"but the previous segment {segment.FullName} ends with {walk.Last} and expects write {walk.Write}");
+                + $"but the previous segment {segment.FullName} ends with {walk.Last} and expects write {walk.Write}, "
+                + "so a segment is missing or out of order; "
+                + "to rebuild this node from healthy peers, move its data folder away and start it again");
         }
 
         found.Span = new SegmentSpan(segment, walk.Last.Index, walk.Position);

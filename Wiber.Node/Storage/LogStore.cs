@@ -341,14 +341,16 @@ internal sealed class LogStore : IDisposable
         {
             throw new StorageException(
                 $"{_log.View.Active.Segment.FullName}: corrupt: "
-                + $"the log ends with entry {_log.Last.Index}, but entry {_options.KnownCommitted} was committed");
+                + $"the log ends with entry {_log.Last.Index}, but entry {_options.KnownCommitted} was committed; "
+                + "to rebuild this node from healthy peers, move its data folder away and start it again");
         }
 
         if (Recovered.State.HardState.Term < _log.Last.Term)
         {
             throw new StorageException(
                 $"{_disk.Root}/{StorageLayout.Vote}: corrupt: "
-                + $"its term {Recovered.State.HardState.Term} is lower than term {_log.Last.Term} of the last log entry");
+                + $"its term {Recovered.State.HardState.Term} is lower than term {_log.Last.Term} of the last log entry; "
+                + "to rebuild this node from healthy peers, move its data folder away and start it again");
         }
     }
 

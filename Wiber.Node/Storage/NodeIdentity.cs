@@ -63,7 +63,8 @@ internal sealed record NodeIdentity(string ClusterName, string NodeName, uint Gr
         string[] head = lines[0].Split(' ');
         if (head.Length != 3 || head[0] != Magic || !uint.TryParse(head[1], CultureInfo.InvariantCulture, out uint version))
         {
-            throw new StorageException($"{file}: corrupt: it does not begin with \"{Magic}\" and a format version");
+            throw new StorageException($"{file}: corrupt: it does not begin with \"{Magic}\" and a format version; "
+                + "to rebuild this node from healthy peers, move its data folder away and start it again");
         }
 
         StorageLayout.CheckVersion(file, version);
@@ -74,7 +75,8 @@ internal sealed record NodeIdentity(string ClusterName, string NodeName, uint Gr
             || !ulong.TryParse(
                 Value(lines[4], "disk="), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong number))
         {
-            throw new StorageException($"{file}: corrupt: checksum mismatch");
+            throw new StorageException($"{file}: corrupt: checksum mismatch; "
+                + "to rebuild this node from healthy peers, move its data folder away and start it again");
         }
 
         return new NodeIdentity(Value(lines[1], "cluster="), Value(lines[2], "node="), group, number);
@@ -130,19 +132,22 @@ internal static class RestoredMark
         if (words is not [Magic, var versionText, ..]
             || !uint.TryParse(versionText, NumberStyles.None, CultureInfo.InvariantCulture, out uint version))
         {
-            throw new StorageException($"{file}: corrupt: it does not begin with \"{Magic}\" and a format version");
+            throw new StorageException($"{file}: corrupt: it does not begin with \"{Magic}\" and a format version; "
+                + "to rebuild this node from healthy peers, move its data folder away and start it again");
         }
 
         if (version != FormatVersion)
         {
-            throw new StorageException($"{file}: format version {version} is not supported (supported: version {FormatVersion})");
+            throw new StorageException($"{file}: format version {version} is not supported (supported: version {FormatVersion}); "
+                + "start the node with the version of Wiber that wrote the file, or a newer one");
         }
 
         return words is [_, _, var index, _]
             && ulong.TryParse(index, NumberStyles.None, CultureInfo.InvariantCulture, out ulong value)
             && text == Line(new LogIndex(value))
                 ? new LogIndex(value)
-                : throw new StorageException($"{file}: corrupt: checksum mismatch");
+                : throw new StorageException($"{file}: corrupt: checksum mismatch; "
+                    + "to rebuild this node from healthy peers, move its data folder away and start it again");
     }
 
     public static void Create(IDisk disk, LogIndex last) =>

@@ -163,7 +163,7 @@ internal sealed class PhysicalDiskFile : IDiskFile
         }
         catch (IOException e) when (handle is null && e.HResult == NoSystemError)
         {
-            throw new DiskFullException($"{path}: no space left on the disk for {bytes} bytes", e);
+            throw new DiskFullException($"{path}: no space left on the disk for {bytes} bytes; free some disk space", e);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -281,7 +281,7 @@ internal sealed class PhysicalDiskFile : IDiskFile
     {
         int error = NativeMethods.Allocate(handle, 0, bytes);
         return error == NativeMethods.FileTooLarge || DiskErrors.IsFull(error)
-            ? throw new DiskFullException($"{path}: no space left on the disk for {bytes} bytes")
+            ? throw new DiskFullException($"{path}: no space left on the disk for {bytes} bytes; free some disk space")
             : error == 0;
     }
 }

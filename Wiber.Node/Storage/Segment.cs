@@ -80,13 +80,17 @@ internal sealed class Segment : IDisposable
             SegmentHeader header = SegmentHeader.Read(name, bytes.AsSpan(0, read));
             if (header.Group != options.Group)
             {
-                throw new StorageException($"{name}: the segment belongs to group {header.Group}, not to group {options.Group}");
+                throw new StorageException(
+                    $"{name}: the segment belongs to Raft group {header.Group}, not to group {options.Group}; "
+                    + "check the node's data folder");
             }
 
             if (header.Previous.Index.Next != first)
             {
                 throw new StorageException(
-                    $"{name}: corrupt: its header specifies first entry {header.Previous.Index.Next}, which does not match the file name");
+                    $"{name}: corrupt: its header specifies first entry {header.Previous.Index.Next}, "
+                    + "which does not match the file name; "
+                    + "to rebuild this node from healthy peers, move its data folder away and start it again");
             }
 
             return new Segment(disk, header, file);
@@ -215,7 +219,8 @@ internal readonly record struct SegmentHeader(
     {
         if (source.Length < Bytes || !source.StartsWith(Magic))
         {
-            throw new StorageException($"{file}: corrupt: it does not begin with the magic bytes of a log segment");
+            throw new StorageException($"{file}: corrupt: it does not begin with the magic bytes of a log segment; "
+                + "to rebuild this node from healthy peers, move its data folder away and start it again");
         }
 
         uint version = BinaryPrimitives.ReadUInt32LittleEndian(source[8..]);
@@ -223,7 +228,8 @@ internal readonly record struct SegmentHeader(
 
         if (Crc32C.Compute(source[..ChecksumOffset]) != BinaryPrimitives.ReadUInt32LittleEndian(source[ChecksumOffset..]))
         {
-            throw new StorageException($"{file}: corrupt: checksum mismatch in the segment header");
+            throw new StorageException($"{file}: corrupt: checksum mismatch in the segment header; "
+                + "to rebuild this node from healthy peers, move its data folder away and start it again");
         }
 
         return new SegmentHeader(

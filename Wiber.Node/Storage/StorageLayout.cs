@@ -57,7 +57,8 @@ internal static class StorageLayout
     {
         if (version != FormatVersion)
         {
-            throw new StorageException($"{file}: format version {version} is not supported (supported: version {FormatVersion})");
+            throw new StorageException($"{file}: format version {version} is not supported (supported: version {FormatVersion}); "
+                + "start the node with the version of Wiber that wrote the file, or a newer one");
         }
     }
 

@@ -137,7 +137,8 @@ public sealed class ConnectWiberClusterCommand : ClusterCommand
     private static Uri[] FindAddresses(ClusterStatus status, ClusterTarget given) =>
         status.Nodes.Any(node => node.Role is not null)
         ? [.. status.Nodes.DistinctBy(node => node.Id ?? node.Url).Select(node => new Uri(node.Url))]
-        : throw new WiberApiException(WiberErrorCodes.Unreachable, null, $"no node responded at {given}");
+        : throw new WiberApiException(WiberErrorCodes.Unreachable, null, $"no node responded at {given}; "
+            + "check the address, and that the nodes are running");
 }
 
 /// <summary>Disconnects the session from its cluster.</summary>

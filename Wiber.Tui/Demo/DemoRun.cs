@@ -96,7 +96,8 @@ internal sealed class DemoRun(DemoCluster cluster, Action<string> tell)
         ClusterStatus status = await ClusterControl.WaitForLeaderAsync(client, LeaderTimeout, cancellationToken);
         if (status.Leader is null)
         {
-            throw new CommandException(ExitCode.NoLeader, $"no leader was elected within {LeaderTimeout.TotalSeconds:0} s");
+            throw new CommandException(ExitCode.NoLeader, $"no leader was elected within {LeaderTimeout.TotalSeconds:0} s; "
+                + "run the demo again");
         }
 
         string nodes = string.Join(", ", status.Nodes.Select(node => $"{node.Id} (pid {node.Pid}, {node.Url})"));

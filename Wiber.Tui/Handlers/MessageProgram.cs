@@ -55,10 +55,13 @@ internal sealed class MessageProgram(
         if (process.ExitCode == 0)
         {
             return !answering.IsCompletedSuccessfully
-                ? throw new MessageFailedException("the program exited, but its standard output is still open, probably in a child process")
+                ? throw new MessageFailedException(
+                    "the program exited, but its standard output is still open, probably in a child process; "
+                    + "redirect that process's output, or wait for it")
                 : answering.Result.Length > MessageBatchLimits.PayloadBytesMax
                 ? throw new MessageFailedException(
-                    $"the program's standard output exceeds the maximum reply size of {MessageBatchLimits.PayloadBytesMax} bytes")
+                    $"the program's standard output exceeds the maximum reply size of {MessageBatchLimits.PayloadBytesMax} bytes"
+                    + "; write a smaller reply")
                 : answering.Result;
         }
 

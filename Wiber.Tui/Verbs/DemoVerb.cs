@@ -49,7 +49,8 @@ internal static class DemoVerb
             }
             catch (OperationCanceledException) when (!context.CancellationToken.IsCancellationRequested)
             {
-                throw new CommandException(ExitCode.NoLeader, $"the demo did not finish within {DemoTimeout.TotalSeconds:0} s");
+                throw new CommandException(ExitCode.NoLeader, $"the demo did not finish within {DemoTimeout.TotalSeconds:0} s; "
+                    + "check the machine's load, then run it again");
             }
         }
 

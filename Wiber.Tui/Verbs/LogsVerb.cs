@@ -78,7 +78,8 @@ internal static class LogsVerb
         catch (Exception error) when (error is FileNotFoundException or DirectoryNotFoundException)
         {
             throw new CommandException(
-                ExitCode.Failed, $"{node.Id} has no log yet: {NodeFiles.ConsoleLog(node.DataDirectory)} does not exist");
+                ExitCode.Failed, $"{node.Id} has no log yet: {NodeFiles.ConsoleLog(node.DataDirectory)} does not exist; "
+                    + "start the node first");
         }
     }
 

@@ -133,7 +133,8 @@ public sealed partial class WiberTestCluster
             if (Environment.TickCount64 > deadline)
             {
                 throw new TimeoutException(
-                    $"the fault was not injected: its condition was still false after {_options.Timeout.TotalSeconds:0.#} s");
+                    $"the fault was not injected: its condition was still false after {_options.Timeout.TotalSeconds:0.#} s; "
+                    + "check the condition, or increase the Timeout option");
             }
 
             await Task.Delay(LookInterval, cancellationToken).ConfigureAwait(false);

@@ -117,7 +117,8 @@ public sealed partial class WiberTestCluster : IAsyncDisposable
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
             throw new TimeoutException(
-                $"timed out: topic {topic} has {ends.Values.Sum()} of {count} messages after {_options.Timeout.TotalSeconds:0.#} s");
+                $"timed out: topic {topic} has {ends.Values.Sum()} of {count} messages "
+                + $"after {_options.Timeout.TotalSeconds:0.#} s; check the publisher, or increase the Timeout option");
         }
     }
 

@@ -83,7 +83,7 @@ internal sealed class ChatSession : ClientSession
                 OutgoingMessage message = OutgoingMessage.Text(say.Content) with { Sender = _name, Timestamp = say.Timestamp };
                 return await TryAsync("your message may not have been stored", () => StoreAsync(message, Ended));
             default:
-                throw new ArgumentException("unknown chat request type", nameof(request));
+                throw new ArgumentException("internal error: unknown chat request type", nameof(request));
         }
     }
 

@@ -84,14 +84,15 @@ internal sealed class IsolationEndpoint(NodeContext node, ILogger logger)
         SmallBody.RequireNoNull(names, "peers", Invalid);
         if (names.Count == 0)
         {
-            throw new ProblemException(Invalid("the peers list is empty"));
+            throw new ProblemException(Invalid("the peers list is empty; specify at least one node to isolate this node from"));
         }
 
         var chosen = new Dictionary<string, IReadOnlyList<NodeAddress>>(StringComparer.Ordinal);
         foreach (string name in names)
         {
             chosen[name] = name == node.Self.Value
-                ? throw new ProblemException(Invalid($"node {name} cannot be isolated from itself"))
+                ? throw new ProblemException(Invalid($"node {name} cannot be isolated from itself; "
+                    + "remove it from the peers list"))
                 : node.Addresses.Of(name, node.Peers.Members.FindName(name)) is { Count: > 0 } places
                     ? places
                     : throw new ProblemException(MemberProblems.Unknown(name));

@@ -320,7 +320,8 @@ internal sealed class JoinEndpoint(NodeContext node, MemberChanges changes)
         if (request.Cluster != node.Cluster.Name)
         {
             throw new ProblemException(Invalid(
-                $"the request is for another cluster: this node belongs to cluster \"{node.Cluster.Name}\""));
+                $"the request is for another cluster: this node belongs to cluster \"{node.Cluster.Name}\"; "
+                + "check the cluster name and addresses in cluster.toml"));
         }
 
         if (!DiskText.TryParse(request.Disk, out ulong disk))

@@ -180,7 +180,8 @@ internal static class SmallBody
             if (result.Buffer.Length > bytesMax)
             {
                 request.BodyReader.AdvanceTo(result.Buffer.End);
-                throw new ProblemException(Problem.TooLarge($"the request body exceeds the limit of {bytesMax} bytes"));
+                throw new ProblemException(Problem.TooLarge($"the request body exceeds the limit of {bytesMax} bytes; "
+                    + "send less data per request"));
             }
 
             if (result.IsCompleted)

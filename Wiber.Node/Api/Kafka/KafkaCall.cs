@@ -54,7 +54,8 @@ internal sealed record KafkaCall(
     {
         if (!(_changed ??= []).Add(topic))
         {
-            throw new KafkaException(KafkaError.InvalidRequest, $"the request specifies topic \"{topic}\" more than once");
+            throw new KafkaException(KafkaError.InvalidRequest, $"the request specifies topic \"{topic}\" more than once; "
+                + "specify each topic once");
         }
     }
 

@@ -177,7 +177,8 @@ internal static class LineError
     {
         ProblemException { Problem: { } problem } => Of(problem.Code, problem.Detail),
         WiberApiException fromLeader => Of(fromLeader.Code, fromLeader.Message),
-        _ => throw new ArgumentException("this exception type has no line protocol error", nameof(exception), exception),
+        _ => throw new ArgumentException(
+            "internal error: cannot convert this exception to an error response", nameof(exception), exception),
     };
 
     private static string Of(string code, string detail) => code switch

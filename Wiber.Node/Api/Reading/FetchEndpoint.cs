@@ -167,13 +167,14 @@ internal sealed record FetchQuery
             && request.Query.Keys.FirstOrDefault(
                 name => name is "offset" or "cursor" or "from" or "limit" or "waitMs") is { } other)
         {
-            throw new ProblemException(Problem.InvalidArgument($"last and {other} cannot be used together"));
+            throw new ProblemException(Problem.InvalidArgument($"last and {other} cannot be used together; specify one of them"));
         }
 
         var order = OrderQuery.Read(request, Query.Text(request, "cursor"));
         if (last is not null && order is not null)
         {
-            throw new ProblemException(Problem.InvalidArgument("last and order=timestamp cannot be used together"));
+            throw new ProblemException(Problem.InvalidArgument("last and order=timestamp cannot be used together; "
+                + "specify one of them"));
         }
 
         StartOffset start = StartQuery.Read(request, order?.Cursor);
@@ -201,7 +202,8 @@ internal sealed record FetchQuery
 
         if (!isLast)
         {
-            throw new ProblemException(Problem.InvalidArgument("the before parameter requires the last parameter"));
+            throw new ProblemException(Problem.InvalidArgument("the before parameter requires the last parameter; "
+                + "add last, or omit before"));
         }
 
         return LogPlace.TryParse(Encoding.UTF8.GetBytes(text), out LogPlace place)

@@ -124,7 +124,8 @@ internal static class StartQuery
         if (start.Kind == StartKind.Cursor && partition is { } one && !start.Cursor!.Covers(one))
         {
             throw new ProblemException(
-                Problem.InvalidArgument($"cursor {start.Cursor} contains no offset for partition {one}"));
+                Problem.InvalidArgument($"cursor {start.Cursor} contains no offset for partition {one}; "
+                    + "omit partition, or use a cursor from a read of that partition"));
         }
     }
 }

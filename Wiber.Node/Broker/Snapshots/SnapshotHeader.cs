@@ -55,14 +55,16 @@ internal readonly record struct SnapshotHeader(LogHash Applied, long ContentByte
 
         if (BinaryPrimitives.ReadUInt32LittleEndian(bytes[60..]) != Crc32C.Compute(bytes[..60]))
         {
-            throw new InvalidSnapshotException("the snapshot is corrupt: header checksum mismatch");
+            throw new InvalidSnapshotException("the snapshot is corrupt: header checksum mismatch; "
+                + "restart the node to fetch it again or, if you are restoring, use another backup");
         }
 
         uint version = BinaryPrimitives.ReadUInt32LittleEndian(bytes[8..]);
         if (version != FormatVersion)
         {
             throw new InvalidSnapshotException(
-                $"the snapshot has format version {version}, but this version of Wiber supports only version {FormatVersion}");
+                $"the snapshot has format version {version}, but this version of Wiber supports only version {FormatVersion}; "
+                + "upgrade this node");
         }
 
         var applied = new LogHash(
@@ -72,7 +74,8 @@ internal readonly record struct SnapshotHeader(LogHash Applied, long ContentByte
         return contentBytes >= 0
             ? new SnapshotHeader(applied, contentBytes, BinaryPrimitives.ReadUInt32LittleEndian(bytes[12..]))
             : throw new InvalidSnapshotException(
-                $"the snapshot is corrupt: its header specifies an invalid content length of {contentBytes} bytes");
+                $"the snapshot is corrupt: its header specifies an invalid content length of {contentBytes} bytes; "
+                + "restart the node to fetch it again or, if you are restoring, use another backup");
     }
 
     public void Write(Span<byte> target)
@@ -102,18 +105,21 @@ internal readonly record struct SnapshotHeader(LogHash Applied, long ContentByte
             if (read > left)
             {
                 throw new InvalidSnapshotException(
-                    $"the snapshot is corrupt: it is longer than the {ContentBytes} bytes that its header specifies");
+                    $"the snapshot is corrupt: it is longer than the {ContentBytes} bytes that its header specifies; "
+                    + "restart the node to fetch it again or, if you are restoring, use another backup");
             }
         }
 
         if (left > 0)
         {
-            throw new InvalidSnapshotException($"the snapshot is truncated: the last {left} bytes are missing");
+            throw new InvalidSnapshotException($"the snapshot is truncated: the last {left} bytes are missing; "
+                + "restart the node to fetch it again or, if you are restoring, use another backup");
         }
 
         if (~checksum != ContentChecksum)
         {
-            throw new InvalidSnapshotException("the snapshot is corrupt: content checksum mismatch");
+            throw new InvalidSnapshotException("the snapshot is corrupt: content checksum mismatch; "
+                + "restart the node to fetch it again or, if you are restoring, use another backup");
         }
     }
 }

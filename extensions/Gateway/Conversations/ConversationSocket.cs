@@ -78,7 +78,8 @@ internal static class ConversationText
 
         string name = OneLine(sender);
         return name.Length > SenderCharsMax
-            ? throw new ProblemException(GatewayProblem.Invalid($"\"sender\" exceeds the limit of {SenderCharsMax} characters"))
+            ? throw new ProblemException(GatewayProblem.Invalid($"\"sender\" exceeds the limit of {SenderCharsMax} characters; "
+                + "use a shorter name"))
             : name.Length == 0 ? text : $"{name}: {text}";
     }
 

@@ -110,7 +110,8 @@ internal sealed class DeadLettersEndpoint(GatewayContext gateway)
             cancellationToken: cancellationToken);
         return answer.Messages is [var message] && message.Offset == place.Offset && DeadLetter.Find(message) is { } letter
             ? (await gateway.Client.SendBackAsync(letter, cancellationToken)).IsRemoved
-            : throw new WiberApiException(WiberErrorCodes.UnknownMessage, null, "the dead letter no longer exists");
+            : throw new WiberApiException(WiberErrorCodes.UnknownMessage, null, "the dead letter no longer exists; "
+                + "refresh the list");
     }
 
     private async Task<bool> RemoveAsync(string topic, LetterPlace place, CancellationToken cancellationToken)

@@ -85,7 +85,7 @@ internal static class FetchAnswerWriter
         const int HybridTimeShift = 12;
         if (!MessageBatchReader.TryOpen(encoded, out MessageBatchReader batch, out MessageBatchError error))
         {
-            throw new InvalidOperationException($"a batch that was just written cannot be read: {error}");
+            throw new InvalidOperationException($"internal error: the Kafka bridge encoded an invalid batch: {error}");
         }
 
         while (batch.Skip())

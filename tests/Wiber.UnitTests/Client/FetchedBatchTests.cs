@@ -77,7 +77,7 @@ public sealed class FetchedBatchTests
 
         AssertDamaged("not preceded by metadata of version 3", Frames(batch, batch));
         AssertDamaged("unsupported batch version", Frames(Encode(Place(0)), Encode(Place(0))));
-        AssertDamaged("partition 0, but its metadata specifies partition 1", Answer(Place(0) with { Partition = 1 }, batch));
+        AssertDamaged("partition 0 is labeled as partition 1", Answer(Place(0) with { Partition = 1 }, batch));
         AssertDamaged("bytes instead of", Answer(Place(0, stored: 1) with { Stored = new byte[2] }, batch));
         AssertDamaged("message 0: the data is truncated", Answer(Place(0), truncated));
         AssertDamaged("data after the last message", Answer(Place(0), [.. batch, 0]));

@@ -31,7 +31,9 @@ public sealed class PathSegmentTests(SingleNode node) : IClassFixture<SingleNode
             }
 
             WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(call);
-            Assert.Equal($"\"{name}\" is not a valid {kind} name", error.Detail);
+            Assert.Equal(
+                $"\"{name}\" is not a valid {kind} name; specify a name that is not empty, '.' or '..'",
+                error.Detail);
         }
     }
 }

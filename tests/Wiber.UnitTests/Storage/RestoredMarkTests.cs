@@ -49,7 +49,8 @@ public sealed class RestoredMarkTests : IDisposable
         File.WriteAllText(MarkFile, "wiber-restored 2 whatever comes then\n");
 
         Assert.EndsWith(
-            "restored: format version 2 is not supported (supported: version 1)",
+            "restored: format version 2 is not supported (supported: version 1); "
+            + "start the node with the version of Wiber that wrote the file, or a newer one",
             Assert.Throws<StorageException>(() => RestoredMark.Read(_disk)).Message,
             StringComparison.Ordinal);
     }

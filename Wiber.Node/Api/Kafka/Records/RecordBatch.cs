@@ -59,7 +59,7 @@ internal sealed class RecordBatch : IDisposable
         uint checksum = BinaryPrimitives.ReadUInt32BigEndian(batch[RecordBatchFormat.Crc..]);
         if (Crc32C.Compute(batch[RecordBatchFormat.Attributes..]) != checksum)
         {
-            throw new KafkaException(KafkaError.CorruptMessage, "the record batch is corrupt: checksum mismatch");
+            throw new KafkaException(KafkaError.CorruptMessage, "the record batch is corrupt: checksum mismatch; send it again");
         }
 
         int attributes = BinaryPrimitives.ReadInt16BigEndian(batch[RecordBatchFormat.Attributes..]);
@@ -131,7 +131,8 @@ internal sealed class RecordBatch : IDisposable
         {
             throw new KafkaException(
                 KafkaError.CorruptMessage,
-                $"invalid record batch length: the header specifies {bytes} bytes, and {batch.Length} bytes were received");
+                $"invalid record batch length: the header specifies {bytes} bytes, and {batch.Length} bytes were received; "
+                + "check the producer's Kafka client library");
         }
 
         if (bytes < batch.Length)
@@ -161,7 +162,8 @@ internal sealed class RecordBatch : IDisposable
         if (count <= 0 || count > contentBytes / RecordBatchFormat.RecordBytesMin)
         {
             throw new KafkaException(
-                KafkaError.InvalidRecord, $"invalid record count: the batch specifies {count} records in {contentBytes} bytes");
+                KafkaError.InvalidRecord, $"invalid record count: the batch specifies {count} records in {contentBytes} bytes; "
+                    + "check the producer's Kafka client library");
         }
 
         int lastOffsetDelta = BinaryPrimitives.ReadInt32BigEndian(batch[RecordBatchFormat.LastOffsetDelta..]);
@@ -169,7 +171,8 @@ internal sealed class RecordBatch : IDisposable
         {
             throw new KafkaException(
                 KafkaError.InvalidRecord,
-                $"the record batch has {count} records, which does not match its last offset delta of {lastOffsetDelta}");
+                $"the record batch has {count} records, which does not match its last offset delta of {lastOffsetDelta}; "
+                + "check the producer's Kafka client library");
         }
     }
 }

@@ -200,7 +200,8 @@ internal sealed class RecordBatchWriter(int capacityBytes = 0) : IDisposable
     {
         if (_headersLeft > 0 != areToCome)
         {
-            throw new InvalidOperationException($"unexpected call with {_headersLeft} headers of the last record left to write");
+            throw new InvalidOperationException(
+                $"internal error: a Kafka record was written out of order, with {_headersLeft} of its headers still unwritten");
         }
     }
 

@@ -34,14 +34,16 @@ internal ref struct RecordReader
         {
             return _position == _bytes.Length
                 ? false
-                : throw new KafkaException(KafkaError.InvalidRecord, "unexpected data after the last record of the batch");
+                : throw new KafkaException(KafkaError.InvalidRecord, "unexpected data after the last record of the batch; "
+                    + "check the producer's Kafka client library");
         }
 
         _left--;
         int bytes = RecordView.ReadLength(_bytes, ref _position);
         if (bytes < RecordBatchFormat.RecordBytesMin - 1)
         {
-            throw new KafkaException(KafkaError.InvalidRecord, $"invalid record length of {bytes} bytes");
+            throw new KafkaException(KafkaError.InvalidRecord, $"invalid record length of {bytes} bytes; "
+                + "check the producer's Kafka client library");
         }
 
         _current = new RecordView(_records.Slice(_position, bytes), _baseTimestampMs);

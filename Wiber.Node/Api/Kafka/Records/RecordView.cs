@@ -37,7 +37,9 @@ internal readonly struct RecordView
         if (HeaderCount < 0 || HeaderCount > headersMax || (HeaderCount == 0 && headerBytes > 0))
         {
             throw new KafkaException(
-                KafkaError.InvalidRecord, $"invalid header count: a record specifies {HeaderCount} headers in {headerBytes} bytes");
+                KafkaError.InvalidRecord,
+                $"invalid header count: a record specifies {HeaderCount} headers in {headerBytes} bytes; "
+                + "check the producer's Kafka client library");
         }
     }
 
@@ -73,7 +75,8 @@ internal readonly struct RecordView
             ? bytes
             : throw new KafkaException(
                 KafkaError.InvalidRecord,
-                $"invalid field length: a record specifies {bytes} bytes, and {source.Length - position} remain");
+                $"invalid field length: a record specifies {bytes} bytes, and {source.Length - position} remain; "
+                + "check the producer's Kafka client library");
     }
 }
 
@@ -102,7 +105,8 @@ internal struct RecordHeaderReader(ReadOnlyMemory<byte> headers, int count)
         {
             return _position == _headers.Length
                 ? false
-                : throw new KafkaException(KafkaError.InvalidRecord, "unexpected data after the headers of a record");
+                : throw new KafkaException(KafkaError.InvalidRecord, "unexpected data after the headers of a record; "
+                    + "check the producer's Kafka client library");
         }
 
         _left--;
@@ -110,7 +114,7 @@ internal struct RecordHeaderReader(ReadOnlyMemory<byte> headers, int count)
         int nameBytes = RecordView.ReadLength(bytes, ref _position);
         if (nameBytes < 0)
         {
-            throw new KafkaException(KafkaError.InvalidRecord, "a record has a header without a name");
+            throw new KafkaException(KafkaError.InvalidRecord, "a record has a header without a name; give every header a name");
         }
 
         ReadOnlyMemory<byte> name = _headers.Slice(_position, nameBytes);

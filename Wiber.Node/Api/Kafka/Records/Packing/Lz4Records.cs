@@ -38,7 +38,8 @@ internal static class Lz4Records
         int flags = packed[sizeof(uint)];
         if (BinaryPrimitives.ReadUInt32LittleEndian(packed) != Magic || (flags & (VersionMask | HasDictionary)) != Version)
         {
-            throw new InvalidDataException("not an LZ4 frame, or one that requires a dictionary");
+            throw new InvalidDataException(
+                "the records are not an LZ4 frame, or the frame requires a dictionary, which is not supported");
         }
 
         int blockBytesMax = BlockBytesMax(packed[sizeof(uint) + 1]);
@@ -95,6 +96,6 @@ internal static class Lz4Records
         5 => 256 * 1024,
         6 => 1024 * 1024,
         7 => 4 * 1024 * 1024,
-        _ => throw new InvalidDataException("invalid LZ4 block size"),
+        _ => throw new InvalidDataException("invalid LZ4 block size; the frame must specify 64 KiB, 256 KiB, 1 MiB or 4 MiB"),
     };
 }
