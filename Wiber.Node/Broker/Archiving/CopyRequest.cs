@@ -17,6 +17,9 @@ internal sealed record CopyRequest(LogIndex After, LogIndex Through)
     /// <summary>The last partition to include. Default: all.</summary>
     public ArchivedPartition Last { get; init; } = ArchivedPartition.Last;
 
+    /// <summary>Only a node that has applied this entry may serve the request. Others could return reclaimed messages.</summary>
+    public LogIndex AppliedMin { get; init; }
+
     /// <summary>Whether the request includes a partition.</summary>
     public bool Includes(ArchivedPartition partition) => partition.Order >= From.Partition.Order && partition.Order <= Last.Order;
 }

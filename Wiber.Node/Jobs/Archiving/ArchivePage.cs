@@ -12,6 +12,7 @@ namespace Wiber.Node.Jobs.Archiving;
 /// One node's response to another node's <see cref="CopyRequest"/>.
 /// <code>
 /// request   0 u64 after   8 u64 through   16 from: i32 topic, i32 partition, u64 after   32 last: i32 topic, i32 partition
+///          40 u64 minimum applied index
 /// response  per block: its 64-byte description and its stored bytes; then
 ///           0 u64 end of the file   8 rest: i32 topic, i32 partition, u64 after   24 u32 1 if there is a rest   28 u32 checksum
 /// </code>
@@ -22,7 +23,7 @@ namespace Wiber.Node.Jobs.Archiving;
 internal sealed record ArchivePage(
     IReadOnlyList<(ArchiveBlock Block, ReadOnlyMemory<byte> Stored)> Blocks, CopyPosition? Rest, LogIndex FileEnd)
 {
-    public const int RequestBytes = 40;
+    public const int RequestBytes = 48;
 
     /// <summary>The size after which a page ends, before compression.</summary>
     public const int TargetBytes = 2 * 1024 * 1024;
@@ -40,6 +41,7 @@ internal sealed record ArchivePage(
         BinaryPrimitives.WriteUInt64LittleEndian(body.AsSpan(8), request.Through.Value);
         Write(body.AsSpan(16), request.From);
         request.Last.Write(body.AsSpan(32));
+        BinaryPrimitives.WriteUInt64LittleEndian(body.AsSpan(40), request.AppliedMin.Value);
         return body;
     }
 
@@ -49,12 +51,18 @@ internal sealed record ArchivePage(
         {
             From = PositionAt(body[16..]),
             Last = ArchivedPartition.Read(body[32..]),
+            AppliedMin = IndexAt(body[40..]),
         }
         : null;
 
     /// <summary>Encodes the response to a request; null if this node can serve none of it.</summary>
     public static ReadOnlyMemory<byte>? Serve(MessageBroker broker, ArchiveView archive, CopyRequest request, int targetBytes)
     {
+        if (broker.AppliedIndex < request.AppliedMin)
+        {
+            return null;
+        }
+
         var body = new ArrayBufferWriter<byte>();
         CopyResult result = broker.Copy(
             request,

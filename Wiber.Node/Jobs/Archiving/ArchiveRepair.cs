@@ -45,7 +45,10 @@ internal sealed class ArchiveRepair(ArchiverParts parts, RangeRewriter rewriter)
         // A file that no node can supply must not block the others.
         ArchiveFile file = corrupt[_failures % corrupt.Length];
         parts.Logger.LogWarning("ARCHIVE -> {Corruption}; repairing it", file.Corruption);
-        bool isRepaired = _repairBackoff.Note(rewriter.TryRewrite(file.Listed.After, file.Listed.Through, file.IsLost), nowMs);
+
+        // A node that has not applied a file's entries can copy none of it, and does not know its partitions.
+        bool isMissing = file.IsLost || parts.Broker.AppliedIndex < file.Listed.Through;
+        bool isRepaired = _repairBackoff.Note(rewriter.TryRewrite(file.Listed.After, file.Listed.Through, isMissing), nowMs);
         _failures = isRepaired ? 0 : _failures + 1;
         if (isRepaired)
         {
@@ -68,6 +71,11 @@ internal sealed class ArchiveRepair(ArchiverParts parts, RangeRewriter rewriter)
         for (long bytes = 0; bytes < parts.Options.ScrubBytes && _unverified.TryPeek(out ArchiveFile? file);)
         {
             bool isCurrent = view.Files.ElementAtOrDefault(view.CountBefore(file.Listed.Through)) == file;
+            if (isCurrent && _nextSlot == 0)
+            {
+                file.VerifyIndex();
+            }
+
             if (isCurrent && _nextSlot < file.Blocks.Length && IsIntact(file, _nextSlot))
             {
                 bytes += file.Blocks[_nextSlot++].StoredBytes;

@@ -25,7 +25,8 @@ internal sealed class RangeRewriter(ArchiverParts parts)
         try
         {
             using ArchiveWriter writer = parts.Archive.CreateWriter(after, through, parts.Pace);
-            if (!TryCopy(new CopyRequest(after, through), writer, isMissing))
+            var request = new CopyRequest(after, through) { AppliedMin = parts.Broker.ReclaimRequestedAt };
+            if (!TryCopy(request, writer, isMissing))
             {
                 return false;
             }

@@ -149,6 +149,15 @@ internal sealed class ArchiveFile : IDisposable
         ReadStored(slot, rented.Memory.Span);
     }
 
+    /// <summary>Checks the index on disk, which is otherwise read only at startup, and sets <see cref="Corruption"/>.</summary>
+    public void VerifyIndex()
+    {
+        if (_file is not null && ReadIndex(_file, Listed) is null)
+        {
+            _corruption ??= $"{FullName}: the index is corrupt";
+        }
+    }
+
     /// <summary>Reads bytes of the file without checking them, and returns their number.</summary>
     public int Read(Span<byte> buffer, long position) => _file!.Read(buffer, position);
 

@@ -19,6 +19,8 @@ internal sealed record ArchiveManifest(LogIndex Through, IReadOnlyList<ListedFil
 {
     public const string Path = $"{StorageLayout.ArchiveFolder}/manifest";
 
+    public const string TemporaryPath = Path + StorageLayout.TemporarySuffix;
+
     public static readonly ArchiveManifest Empty = new(LogIndex.Zero, []);
 
     private const uint FormatVersion = 1;
@@ -50,7 +52,18 @@ internal sealed record ArchiveManifest(LogIndex Through, IReadOnlyList<ListedFil
 
     /// <summary>Replaces the manifest atomically and durably.</summary>
     /// <exception cref="DiskFullException">The disk is full; the previous manifest remains.</exception>
-    public void Save(IDisk disk) => SmallFile.Create(disk, Path, Encode());
+    public void Save(IDisk disk)
+    {
+        try
+        {
+            SmallFile.Create(disk, Path, Encode());
+        }
+        catch (DiskFullException) when (disk.Exists(TemporaryPath))
+        {
+            disk.Delete(TemporaryPath);
+            throw;
+        }
+    }
 
     /// <summary>The content of the manifest file.</summary>
     public byte[] Encode()

@@ -50,6 +50,11 @@ internal sealed class ArchiveStore : IDisposable
         disk.CreateFolder(StorageLayout.ArchiveFolder);
         string[] found = [.. disk.List(StorageLayout.ArchiveFolder).Select(name => $"{StorageLayout.ArchiveFolder}/{name}")];
         string[] dataFiles = [.. found.Where(path => path.EndsWith(ListedFile.Suffix, StringComparison.Ordinal))];
+        if (found.Contains(ArchiveManifest.TemporaryPath))
+        {
+            disk.Delete(ArchiveManifest.TemporaryPath);
+        }
+
         if (!found.Contains(ArchiveManifest.Path))
         {
             return dataFiles.Length == 0 ? new ArchiveStore(disk, null) : throw ArchiveManifest.Unusable(disk, "is missing");
@@ -58,9 +63,7 @@ internal sealed class ArchiveStore : IDisposable
         // The process may have been killed between renaming the manifest and syncing the folder.
         disk.SyncFolder(StorageLayout.ArchiveFolder);
         ArchiveManifest manifest = ArchiveManifest.Read(disk);
-        foreach (string path in dataFiles
-            .Except(manifest.Files.Select(file => file.Path))
-            .Concat(found.Where(path => path == ArchiveManifest.Path + StorageLayout.TemporarySuffix)))
+        foreach (string path in dataFiles.Except(manifest.Files.Select(file => file.Path)))
         {
             disk.Delete(path);
         }
