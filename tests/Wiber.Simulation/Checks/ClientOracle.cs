@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Reading;
+using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
 using Wiber.Simulation.Checks.Models;
 
@@ -93,10 +94,24 @@ internal sealed class ClientOracle(IReadOnlyList<string> topics, LogModel model)
             (isShort || result.FirstOffset == there.FirstAt(applied)) && result.EndOffset == there.EndAt(applied),
             $"{node} shows topic {topicName} from {result.FirstOffset} to {result.EndOffset} after entry {applied}, "
             + $"where {there.FirstAt(applied)} to {there.EndAt(applied)} is right");
+
+        // The archive omits what was dead when it was written, and the state of a node that is catching up may be older.
+        long archivedEnd = there.EndAt(log.Previous);
+        long SkipRemoved(long offset, long returned)
+        {
+            while (there.IsHoleAt(offset, applied)
+                || (offset != returned && offset < archivedEnd && IsRemoved(topic, there, offset)))
+            {
+                offset++;
+            }
+
+            return offset;
+        }
+
         long next = Math.Max(from, result.FirstOffset);
         foreach (StoredMessage message in result.Messages)
         {
-            next = SkipHoles(there, next, applied);
+            next = SkipRemoved(next, message.Offset);
             Check.That(
                 message.Offset == next,
                 $"{node} gave offset {message.Offset} of topic {topicName} where {next} comes after entry {applied}");
@@ -105,20 +120,19 @@ internal sealed class ClientOracle(IReadOnlyList<string> topics, LogModel model)
         }
 
         Check.That(
-            result.NextOffset <= Math.Max(SkipHoles(there, next, applied), from) && next <= result.EndOffset,
+            result.NextOffset <= Math.Max(SkipRemoved(next, returned: -1), from) && next <= result.EndOffset,
             $"{node} gave topic {topicName} up to {next} of {result.EndOffset} and goes on at {result.NextOffset}");
     }
 
-    /// <summary>Reads everything from a node that has applied all there is.</summary>
+    /// <summary>Reads every message that a node has.</summary>
     public void ReadAll(string node, LogIndex previous, MessageBroker broker)
     {
         model.CheckState(node, broker);
-        foreach (ModelTopic topic in model.Topics.Present)
+        foreach (TopicDescription topic in broker.ListTopics())
         {
-            for (int partition = 0; partition < topic.Partitions.Count; partition++)
-            {
-                ReadAll(node, previous, broker, topic, partition);
-            }
+            StoredMessage[] messages =
+                [.. topic.Partitions.SelectMany(each => ReadAll(node, previous, broker, topic.Name, each.Partition))];
+            TopicReads.Compare(node, broker, topic.Name, messages);
         }
     }
 
@@ -127,10 +141,8 @@ internal sealed class ClientOracle(IReadOnlyList<string> topics, LogModel model)
     {
         foreach ((ulong number, (ModelTopic topic, int partition, long offset)) in _acknowledged)
         {
-            ModelPartition there = topic.Partitions[partition];
-            bool isRemoved = topic.DeletedAt is not null || offset < there.FirstOffset || there.IsHole(offset);
             Check.That(
-                isRemoved || _seen.Contains((topic.Number, partition, offset)),
+                IsRemoved(topic, topic.Partitions[partition], offset) || _seen.Contains((topic.Number, partition, offset)),
                 $"message {number} was acknowledged at {offset} in partition {partition} of topic {topic.Name} and is lost");
         }
 
@@ -143,32 +155,28 @@ internal sealed class ClientOracle(IReadOnlyList<string> topics, LogModel model)
         model.Messages.CheckOrder((number, topic) => _abandoned.Contains(number) || _sent[number] <= topic.Round);
     }
 
-    private void ReadAll(string node, LogIndex previous, MessageBroker broker, ModelTopic topic, int partition)
+    private List<StoredMessage> ReadAll(string node, LogIndex previous, MessageBroker broker, string topic, int partition)
     {
+        var messages = new List<StoredMessage>();
         long next = 0;
         ReadResult result;
         do
         {
-            result = broker.Read(topic.Name, partition, next, 1000, 1024 * 1024);
-            Read(node, (previous, broker.AppliedIndex), topic.Name, partition, next, result);
+            result = broker.Read(topic, partition, next, 1000, 1024 * 1024);
+            Read(node, (previous, broker.AppliedIndex), topic, partition, next, result);
+            messages.AddRange(result.Messages);
             next = result.NextOffset;
         }
         while (result.Messages.Count > 0);
 
         Check.That(
             next >= result.EndOffset,
-            $"{node} gave topic {topic.Name} up to {next}, but its end is {result.EndOffset}");
+            $"{node} gave topic {topic} up to {next}, but its end is {result.EndOffset}");
+        return messages;
     }
 
-    private static long SkipHoles(ModelPartition partition, long offset, LogIndex applied)
-    {
-        while (partition.IsHoleAt(offset, applied))
-        {
-            offset++;
-        }
-
-        return offset;
-    }
+    private static bool IsRemoved(ModelTopic topic, ModelPartition partition, long offset) =>
+        topic.DeletedAt is not null || offset < partition.FirstOffset || partition.IsHole(offset);
 
     private static void CheckPlace(string who, ModelTopic topic, int partition, long offset, ulong number)
     {

@@ -27,6 +27,9 @@ internal sealed class SafetyChecker(LogModel model, Func<long> nowUs)
     /// <summary>The last entry that any node ever took as committed.</summary>
     public LogIndex Committed => new((ulong)_committed.Count);
 
+    /// <summary>The topics of the model.</summary>
+    public ModelTopics Topics => model.Topics;
+
     /// <summary>How many terms had a leader.</summary>
     public int Leaders => _leaders.Count;
 

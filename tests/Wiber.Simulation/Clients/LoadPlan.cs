@@ -1,8 +1,13 @@
+using Wiber.Node.Broker;
+
 namespace Wiber.Simulation.Clients;
 
 /// <summary>What a seed's clients ask for, beside messages. Intervals are in microseconds on average, 0 for never.</summary>
 internal sealed class LoadPlan
 {
+    private readonly long _kafkaUs;
+    private readonly long _archiveUs;
+
     public LoadPlan(Random random)
     {
         PartitionsMax = random.Next(1, 5);
@@ -11,8 +16,15 @@ internal sealed class LoadPlan
         MessageDeletionIntervalUs = Interval(random, 100_000, 2_000_000);
         Consumers = random.Next(3) > 0 ? 0 : random.Next(1, 6);
         Producers = random.Next(3) == 0 ? 0 : random.Next(1, 4);
-        UpgradedUs = random.Next(2) == 0 ? 0 : random.Next(10_000_000);
+        _kafkaUs = random.Next(2) == 0 ? 0 : random.Next(10_000_000);
         KafkaConsumers = random.Next(3) > 0 ? 0 : random.Next(1, 6);
+        _archiveUs = random.Next(4) switch
+        {
+            0 => long.MaxValue,
+            1 => _kafkaUs + random.Next(20_000_000),
+            _ => _kafkaUs,
+        };
+        ReclaimIntervalUs = Interval(random, 1_000_000, 15_000_000);
     }
 
     /// <summary>The most partitions that a topic gets.</summary>
@@ -31,11 +43,15 @@ internal sealed class LoadPlan
     /// <summary>Producers of Kafka.</summary>
     public int Producers { get; }
 
-    /// <summary>From then on all nodes know the newest version that a cluster may have.</summary>
-    public int UpgradedUs { get; }
+    /// <summary>Between two requests to reclaim space.</summary>
+    public int ReclaimIntervalUs { get; }
 
     /// <summary>Kafka clients in groups.</summary>
     public int KafkaConsumers { get; }
+
+    /// <summary>The newest cluster version that all nodes support at a time.</summary>
+    public int VersionAt(long nowUs) =>
+        nowUs >= _archiveUs ? ClusterVersion.Archive : nowUs >= _kafkaUs ? ClusterVersion.Kafka : ClusterVersion.First;
 
     private static int Interval(Random random, int min, int max) => random.Next(2) == 0 ? 0 : random.Next(min, max);
 }

@@ -1,4 +1,5 @@
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
 using Wiber.Simulation.Cluster;
@@ -6,8 +7,8 @@ using Wiber.Simulation.Cluster;
 namespace Wiber.Simulation.Clients;
 
 /// <summary>
-/// Gives topics more partitions, deletes topics, which clients then make again, and deletes single messages, while batches are on
-/// their way. It asks as often as it takes to hear an answer, so it may delete a topic that was made again meanwhile.
+/// Gives topics more partitions, deletes topics, which clients then make again, deletes single messages and reclaims space, while
+/// batches are in flight. It retries until it gets a response, so it may delete a topic that was recreated meanwhile.
 /// </summary>
 internal sealed class TopicKeeper
 {
@@ -30,6 +31,7 @@ internal sealed class TopicKeeper
             (world.Load.RaiseIntervalUs, Raise),
             (world.Load.TopicDeletionIntervalUs, DeleteTopic),
             (world.Load.MessageDeletionIntervalUs, DeleteMessage),
+            (world.Load.ReclaimIntervalUs, () => _call.Leader.Broker.HasArchive ? new Reclaim() : null),
         ];
         _duties = [.. duties.Where(duty => duty.IntervalUs > 0)];
         _dueUs = [.. _duties.Select(duty => (long)_random.Next(duty.IntervalUs * 2))];

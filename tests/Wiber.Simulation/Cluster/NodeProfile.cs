@@ -1,4 +1,5 @@
 using Wiber.Node.Broker.Retention;
+using Wiber.Node.Jobs.Archiving;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 using Wiber.Simulation.Runs;
@@ -27,6 +28,18 @@ internal sealed class NodeProfile
         CompactionUs = random.Next(20, 300) * World.TickUs;
         WaitsForFollowers = random.Next(2) == 0;
         ProposalsPendingMax = random.Next(5, 200);
+        ArchiveUs = random.Next(10, 100) * World.TickUs;
+        ArchivePageBytes = random.Next(1, 8_000);
+        Archive = new ArchiveOptions
+        {
+            SettleMs = random.Next(2) == 0 ? 0 : random.Next(5_000),
+            StepBytes = random.Next(1_000, 50_000),
+            FileBytesMax = random.Next(2_000, 200_000),
+            MergeFilesMin = random.Next(2, 9),
+            BackoffMs = random.Next(5, 50),
+            ScrubBytes = random.Next(2_000, 50_000),
+            ScrubIntervalMs = random.Next(2_000, 8_000),
+        };
         _shared = shared;
         _random = new Random(random.Next());
     }
@@ -53,6 +66,14 @@ internal sealed class NodeProfile
     public bool WaitsForFollowers { get; }
 
     public int ProposalsPendingMax { get; }
+
+    /// <summary>The interval at which an idle archiver looks for work.</summary>
+    public int ArchiveUs { get; }
+
+    /// <summary>The target size of the pages that the node serves.</summary>
+    public int ArchivePageBytes { get; }
+
+    public ArchiveOptions Archive { get; }
 
     public int ElectionTimeoutTicksMin => _shared.ElectionTimeoutTicksMin;
 
@@ -90,8 +111,8 @@ internal sealed class NodeProfile
         };
     }
 
-    public RaftOptions Raft(NodeId self, Func<EntryTime> now) =>
-        _shared with { Self = self, Random = _random, Now = now };
+    public RaftOptions Raft(NodeId self, Func<EntryTime> now, Func<LogIndex, bool> hasMessagesThrough) =>
+        _shared with { Self = self, Random = _random, Now = now, HasMessagesThrough = hasMessagesThrough };
 
     public ReplicaOptions Replica(Random random) => new()
     {

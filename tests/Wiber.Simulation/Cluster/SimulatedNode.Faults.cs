@@ -25,6 +25,11 @@ internal sealed partial class SimulatedNode
     /// <summary>The broker's files are gone, and it cannot have its state from its own log.</summary>
     public bool IsStateLost { get; private set; }
 
+    /// <summary>Nothing on the disk is corrupt or lost.</summary>
+    public bool IsWhole => !IsRotten && !IsStateLost && !HasCorruptArchive;
+
+    public bool IsPaused => _world.Events.NowUs < _resumeUs;
+
     /// <summary>The machine loses its power, and with it what was not synced, in part or whole.</summary>
     public void LosePower()
     {
@@ -50,6 +55,7 @@ internal sealed partial class SimulatedNode
         _brokerStore = new MemoryBrokerStore();
         SetDiskFull(isFull);
         Record = new DurableRecord(Name);
+        _archiveRecord = new ArchiveRecord(Name);
         if (_world.Mutant != Mutant.WipedDiskKeepsNumber)
         {
             Id = new NodeId(Name);
@@ -74,7 +80,7 @@ internal sealed partial class SimulatedNode
     /// <summary>A bit of what is on the disk flips. False if there is nothing on it.</summary>
     public bool Rot()
     {
-        if (_disk.Rot(_world.Random) is not { } place)
+        if (_disk.Rot(_world.Random, path => !ArchiveDisk.IsArchiveFile(path)) is not { } place)
         {
             return false;
         }
@@ -108,6 +114,7 @@ internal sealed partial class SimulatedNode
     {
         _disk.CapacityBytes = isFull ? 0 : long.MaxValue;
         _brokerStore.IsFull = isFull;
+        _archiveRecord.NoteDisk(isFull);
     }
 
     public void FailNextSync(bool isWrite)

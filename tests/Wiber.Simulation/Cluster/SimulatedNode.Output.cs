@@ -122,6 +122,7 @@ internal sealed partial class SimulatedNode : IReplicaOutput
 
         _applier!.Run(job);
         _checker.Restored(Id, _broker!);
+        ReadEverything();
     }
 
     /// <summary>One by one, so that every state there is on the way can be compared.</summary>

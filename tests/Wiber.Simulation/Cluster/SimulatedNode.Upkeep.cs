@@ -15,19 +15,21 @@ internal sealed partial class SimulatedNode
     private const int VersionLookUs = 100_000;
 
     private PendingTrims _trims = new();
+    private LogHold _hold = new();
     private EntryAges _ages = new([]);
     private BrokerDelta? _delta;
 
     private void LookAtVersion()
     {
-        if (_broker!.ClusterVersion == ClusterVersion.Kafka)
+        if (_broker!.ClusterVersion == ClusterVersion.Newest)
         {
             return;
         }
 
-        if (_core!.Role == Role.Leader && _world.Events.NowUs >= _world.Load.UpgradedUs)
+        int version = _world.Load.VersionAt(_world.Events.NowUs);
+        if (_core!.Role == Role.Leader && version > _broker.ClusterVersion)
         {
-            Propose(new RaiseVersion(ClusterVersion.Kafka, _broker.RestoredTo));
+            Propose(new RaiseVersion(version, _broker.RestoredTo));
         }
 
         After(VersionLookUs, LookAtVersion);
@@ -127,6 +129,19 @@ internal sealed partial class SimulatedNode
             Propose(retention);
         }
 
+        if (!_broker.HasArchive)
+        {
+            ProposeTrimLog();
+        }
+        else if (_broker.PlanLogRetention(_profile.Retention, FindExpired, _store!.Segments[^1].First.Previous) is { } limits)
+        {
+            _world.Tally.Add("log limits enforced");
+            Propose(limits);
+        }
+    }
+
+    private void ProposeTrimLog()
+    {
         RetainedSegment[] segments = _segmentTimes!.Of(_store!.Segments, withTimes: _profile.Retention.AgeMsMax > 0);
         if (RetentionPolicy.FindTrim(segments, _profile.Retention, FindExpired, _broker!.FindDead()) is { } due
             && _broker!.PlanTrim(LogIndex.Min(due, _broker.AppliedIndex)) is { } trim)
@@ -151,17 +166,19 @@ internal sealed partial class SimulatedNode
             _trims.Flushed(_world.Mutant == Mutant.PrefixRemovedBeforeFlush ? _broker.AppliedIndex : _brokerStore.Flush());
         }
 
-        LogIndex upTo = _profile.WaitsForFollowers ? LogIndex.Min(_trims.Removable, HeldBack()) : _trims.Removable;
         IReadOnlyList<SegmentExtent> segments = _store!.Segments;
+        LogIndex removable = LogIndex.Max(_trims.Removable, FindArchived());
+        LogIndex upTo = _profile.WaitsForFollowers ? HoldBack(removable, segments) : removable;
         if (segments.Count > 1 && segments[0].Last <= upTo)
         {
             _storage!.RequestRemovePrefix(upTo);
         }
     }
 
-    private LogIndex HeldBack() => _core!.Followers
-        .Where(follower => follower.IsActive && follower.Match > LogIndex.Zero)
-        .Select(follower => follower.Match)
-        .Append(_core.CommitIndex)
-        .Min();
+    private LogIndex HoldBack(LogIndex removable, IReadOnlyList<SegmentExtent> segments)
+    {
+        bool waitsForInactive = _broker!.HasArchive && !_archiver!.IsReclaiming;
+        var needs = new LogNeeds(segments, [.. _core!.Followers], false, _profile.Retention.BytesMax, waitsForInactive);
+        return _hold.Limit(removable, needs, _world.Events.NowUs / 1000);
+    }
 }

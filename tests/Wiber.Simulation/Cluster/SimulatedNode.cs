@@ -1,6 +1,8 @@
 using Wiber.Client.Configuration;
 using Wiber.Node;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Archiving;
+using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Snapshots;
 using Wiber.Node.Clock;
@@ -53,6 +55,7 @@ internal sealed partial class SimulatedNode
         _disk = NewDisk();
         Id = new NodeId(profile.Name);
         Record = new DurableRecord(profile.Name);
+        _archiveRecord = new ArchiveRecord(profile.Name);
         Clock = new SimulatedClock(world.Events, profile.DriftPpm);
     }
 
@@ -108,7 +111,7 @@ internal sealed partial class SimulatedNode
             LosePower();
             return false;
         }
-        catch (DiskFullException)
+        catch (Exception exception) when (exception is DiskFullException or BrokerStoreFullException)
         {
             _world.Tally.Add("starts without room");
             _disk.RestartProcess();
@@ -168,12 +171,13 @@ internal sealed partial class SimulatedNode
         Guard(action);
     }
 
-    /// <summary>Does something for a client. False if the node went down over it.</summary>
+    /// <summary>Does something for a client. False if the node went down over it, or its archive is corrupt.</summary>
     public bool TryServe(Action action)
     {
         int life = Life;
-        Guard(action);
-        return life == Life;
+        bool isRead = false;
+        Guard(() => isRead = TryRead(action));
+        return isRead && life == Life;
     }
 
     /// <summary>What a daemon does when something fails: it goes down, and says why.</summary>
@@ -221,6 +225,7 @@ internal sealed partial class SimulatedNode
         Life++;
         _delta = null;
         _trims = new PendingTrims();
+        _hold = new LogHold();
         _ages = new EntryAges([]);
         _store = LogStore.Open(
             LyingDisk.Over(_disk, _world.Mutant),
@@ -231,13 +236,18 @@ internal sealed partial class SimulatedNode
                 NewDisk = Id.Disk != 0 ? Id.Disk : (ulong)_world.Random.NextInt64(1, long.MaxValue),
                 Group = NodeProfile.Group,
                 SegmentBytes = _profile.SegmentBytes,
+                StartsSegment = Reclaim.IsIn,
             });
         IReadOnlyList<LogEntry> entries = ReadAll(_store);
         Identify(_store.Recovered.Disk);
         Record.Recover(_store.Recovered, entries);
         RecoveredLog recovered = StorageMutants.Change(_world.Mutant, _store.Recovered, entries);
-        var reader = new StoreLogReader(_store, ArchiveStore.Open(_disk));
+        int life = Life;
+        var archiveDisk = new ArchiveDisk(_disk, _world.Mutant, () => life != Life);
+        _archive = ArchiveStore.Open(archiveDisk);
+        var reader = new StoreLogReader(_store, _archive);
         _broker = new MessageBroker(_brokerStore, reader);
+        OpenArchiver(archiveDisk);
         _checker.Restored(Id, _broker);
         Check.That(
             _broker.AppliedIndex >= _store.PreviousIndex || Record.AwaitsState,
@@ -254,7 +264,7 @@ internal sealed partial class SimulatedNode
         _quorumWatch = new QuorumWatch(Name, _profile.ElectionTimeoutTicksMin);
         var clock = new HybridClock(() => new ClockReading(Clock.NowUs, null));
         clock.Observe(recovered.LatestHybridTime);
-        _core = new RaftCore(_profile.Raft(Id, clock.NextTime), recovered.State);
+        _core = new RaftCore(_profile.Raft(Id, clock.NextTime, HasMessagesThrough), recovered.State);
         _replica = new Replica(_core, this, clock, _profile.Replica(_world.Random), NoteRole);
         Membership = _core.Membership;
         _commitBefore = _core.CommitIndex;

@@ -22,6 +22,9 @@ internal sealed record World(
     /// <summary>Nothing bad happens any more: the cluster has to show that it recovers.</summary>
     public bool IsHealed { get; set; }
 
+    /// <summary>Runs the next tick. An event that stands for a slow thread calls it to let time pass.</summary>
+    public required Action RunTick { get; init; }
+
     /// <summary>An id that no other one is, as long as the seed is the same.</summary>
     public Guid NextGuid()
     {

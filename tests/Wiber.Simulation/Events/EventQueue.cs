@@ -18,7 +18,7 @@ internal sealed class EventQueue
     {
         if (!_events.TryPeek(out _, out (long TimeUs, long Order) next) || next.TimeUs > endUs)
         {
-            NowUs = endUs;
+            NowUs = Math.Max(NowUs, endUs);
             return false;
         }
 

@@ -325,6 +325,11 @@ internal sealed class FaultInjector(
         {
             Note("bits flipped on disks");
         }
+
+        if (IsDue(world.Plan.ArchiveRotInterval) && Any() is { IsWhole: true } node && budget.MayLose(node) && node.RotArchive())
+        {
+            Note("bits flipped in archive files");
+        }
     }
 
     private void BreakClock(SimulatedNode node)

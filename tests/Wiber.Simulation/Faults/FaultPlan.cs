@@ -35,6 +35,7 @@ internal sealed class FaultPlan
         WipeInterval = Interval(random, 500, 4_000);
         StateLossInterval = Interval(random, 500, 4_000);
         RotInterval = Interval(random, 500, 4_000);
+        ArchiveRotInterval = Interval(random, 100, 1_500);
     }
 
     public int LossPerMille { get; }
@@ -93,6 +94,9 @@ internal sealed class FaultPlan
 
     /// <summary>Between two bits that flip on a disk.</summary>
     public int RotInterval { get; }
+
+    /// <summary>Between two bits that flip in an archive file.</summary>
+    public int ArchiveRotInterval { get; }
 
     private static int Sometimes(Random random, int min, int max) => random.Next(2) == 0 ? 0 : random.Next(min, max);
 

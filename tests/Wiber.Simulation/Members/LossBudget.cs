@@ -57,6 +57,6 @@ internal sealed class LossBudget(IReadOnlyList<SimulatedNode> nodes, SafetyCheck
     private bool IsWhole(NodeId id, SimulatedNode? victim)
     {
         SimulatedNode machine = nodes[NodeProfile.NumberOf(id.Value)];
-        return machine != victim && machine.Id == id && !machine.IsRotten && !machine.IsStateLost;
+        return machine != victim && machine.Id == id && machine.IsWhole;
     }
 }

@@ -1,4 +1,5 @@
 using Wiber.Node.Peers;
+using Wiber.Node.Raft;
 using Wiber.Simulation.Cluster;
 using Wiber.Simulation.Network;
 
@@ -47,6 +48,15 @@ internal sealed class PeerCalls(World world, SimulatedNetwork network, IReadOnly
             world.Events.After(Travel(), () => nodes[to].After(0, () => DoIfUp(nodes[to], action)));
         }
     }
+
+    /// <summary>The node that a blocking request reaches; null if the request or its response would be lost.</summary>
+    public SimulatedNode? Connect(SimulatedNode from, NodeId to) =>
+        nodes[NodeProfile.NumberOf(to.Value)] is { IsUp: true, IsPaused: false } node
+        && node.Id == to
+        && IsThrough(from.Number, node.Number)
+        && IsThrough(node.Number, from.Number)
+            ? node
+            : null;
 
     private static void DoIfUp(SimulatedNode node, Action<SimulatedNode> action)
     {

@@ -130,4 +130,28 @@ public enum Mutant
 
     /// <summary>What a node stores leaves out how far producers of Kafka have numbered.</summary>
     NumbersNotStored,
+
+    /// <summary>The manifest lists an archive file that was not synced.</summary>
+    ArchiveFileNotSynced,
+
+    /// <summary>Segments are deleted although the manifest that replaces them is not durable.</summary>
+    ManifestNotDurable,
+
+    /// <summary>Segments are deleted although the checkpoint of the state store is not durable.</summary>
+    CheckpointNotSynced,
+
+    /// <summary>Segments are deleted as soon as the state store is durable, even if they are not archived.</summary>
+    SegmentsRemovedBeforeArchived,
+
+    /// <summary>A follower installs a snapshot without fetching the messages that it refers to.</summary>
+    SnapshotBeforeFetch,
+
+    /// <summary>The last block of each fetched page is lost.</summary>
+    FetchedBlockDropped,
+
+    /// <summary>A file that was merged or rewritten is not deleted.</summary>
+    ReplacedFileKept,
+
+    /// <summary>A reclaim is reported as complete while deleted messages are still on the disk.</summary>
+    ReclaimReportedEarly,
 }

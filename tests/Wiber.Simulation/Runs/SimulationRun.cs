@@ -56,7 +56,10 @@ public sealed class SimulationRun
         var plan = new FaultPlan(random);
         var load = new LoadPlan(random);
         var oracle = new ClientOracle(["alpha", "beta"], _model);
-        _world = new World(events, random, new Trace(events, trace), plan, load, new Tally(), options.Mutant, oracle);
+        _world = new World(events, random, new Trace(events, trace), plan, load, new Tally(), options.Mutant, oracle)
+        {
+            RunTick = Tick,
+        };
         int machines = voters + (plan.ChangeInterval > 0 ? SpareMachines : 0);
         _network = new SimulatedNetwork(_world, machines);
         _checker = new SafetyChecker(_model, () => events.NowUs);
@@ -68,6 +71,7 @@ public sealed class SimulationRun
         {
             var node = new SimulatedNode(_world, _checker, new NodeProfile(number, random, raft, retention), _network.Send);
             node.Started = new SimulatedFounder(_world, node, calls).Start;
+            node.Connect = peer => calls.Connect(node, peer);
             _nodes.Add(node);
         }
 
@@ -239,6 +243,7 @@ public sealed class SimulationRun
                 && node.Core.LastIndex == leader.Core.LastIndex
                 && node.Core.CommitIndex == node.Core.LastIndex
                 && node.AppliedIndex == node.Core.LastIndex
+                && node.IsArchiveAtRest
                 && node.Broker.Groups.ListSessions().Count + node.Broker.Groups.ListClassic().Count == 0;
             if (!isAtRest)
             {
@@ -274,5 +279,6 @@ public sealed class SimulationRun
     private string Describe() => string.Join("; ", _nodes.Select(node => node.IsUp
         ? $"{node.Name} {node.Core.Role} term {node.Core.CurrentTerm} log {node.Core.PreviousIndex} to {node.Core.LastIndex}, "
             + $"commit {node.Core.CommitIndex} applied {node.AppliedIndex}, members {node.Core.Membership}"
+            + (node.IsArchiveAtRest ? "" : ", archive not at rest")
         : $"{node.Name} down"));
 }

@@ -49,9 +49,11 @@ internal sealed partial class SimulatedDisk
                     offset += buffer.Length;
                 }
 
-                long room = disk.ReservesSpace
+                disk.ThrowIfFullNow(path, () => content.Write(position, bytes[..(bytes.Length / 2)]));
+                long allocated = Math.Max(0, disk.BytesOf(content) - position);
+                long room = allocated >= bytes.Length
                     ? bytes.Length
-                    : Math.Max(0, disk.CapacityBytes - disk.UsedBytes) + Math.Max(0, content.WrittenEnd - position);
+                    : allocated + Math.Clamp(disk.CapacityBytes - disk.UsedBytes, 0, bytes.Length);
                 disk.Operate($"writing {path}", () => content.Write(position, bytes[..(int)Math.Min(room, bytes.Length)]));
                 if (room < bytes.Length)
                 {
@@ -109,6 +111,7 @@ internal sealed partial class SimulatedDisk
             {
                 ThrowIfClosed();
                 disk.FileSyncs++;
+                disk.ThrowIfFullNow(path, content.FailSync);
                 disk.BeginOperation();
                 disk.LosePowerIfDue($"syncing {path}");
                 if (disk.FailsNextSync)

@@ -26,6 +26,12 @@ internal sealed partial class SimulatedDisk : IDisk
     /// <summary>The power goes during the operation with this number, counted from 1; null for never.</summary>
     public int? PowerLossAt { get; set; }
 
+    /// <summary>
+    /// The operation with this number fails for lack of space if it creates, writes, syncs or renames a file; null for never. A
+    /// write stores half of its bytes, and a sync loses what it was to store.
+    /// </summary>
+    public int? FullAt { get; set; }
+
     /// <summary>How often files were written.</summary>
     public int FileWrites { get; private set; }
 
@@ -148,8 +154,10 @@ internal sealed partial class SimulatedDisk : IDisk
     /// Flips one bit that is on the medium and is not about to be written anew. Nothing else changes. The bytes of the last write
     /// in a folder are spared: damage there cannot be told from a write that a power loss tore.
     /// </summary>
+    /// <param name="random">Chooses the bit.</param>
+    /// <param name="mayRot">Selects the files by path.</param>
     /// <returns>Where, or nothing if there is no such bit.</returns>
-    public string? Rot(Random random)
+    public string? Rot(Random random, Func<string, bool> mayRot)
     {
         lock (_lock)
         {
@@ -158,12 +166,13 @@ internal sealed partial class SimulatedDisk : IDisk
                     && _names.TryGetValue(pair.Key, out FileContent? seen)
                     && seen == pair.Value)
                 .OrderBy(pair => pair.Key, StringComparer.Ordinal)];
-            if (files.Length == 0)
+            KeyValuePair<string, FileContent>[] selected = [.. files.Where(pair => mayRot(pair.Key))];
+            if (selected.Length == 0)
             {
                 return null;
             }
 
-            (string path, FileContent content) = files[random.Next(files.Length)];
+            (string path, FileContent content) = selected[random.Next(selected.Length)];
             bool isNewest = files.All(other => FolderOf(other.Key) != FolderOf(path) || other.Value.LastSync <= content.LastSync);
             int position = random.Next(content.MediumLength);
             return content.TryFlip(position, (byte)(1 << random.Next(8)), sparesLastWrite: isNewest) ? $"{path}, byte {position}" : null;
@@ -212,6 +221,7 @@ internal sealed partial class SimulatedDisk : IDisk
         lock (_lock)
         {
             ThrowIfDown();
+            ThrowIfFullNow(path);
             long others = _names.Where(pair => pair.Key != path).Sum(pair => BytesOf(pair.Value));
             if (ReservesSpace && others + bytes > CapacityBytes)
             {
@@ -243,6 +253,7 @@ internal sealed partial class SimulatedDisk : IDisk
         {
             ThrowIfDown();
             FileContent content = Find(from);
+            ThrowIfFullNow(from);
             Operate($"renaming {from}", () => Change(new NameChange(from, to, content)));
         }
     }
@@ -303,6 +314,16 @@ internal sealed partial class SimulatedDisk : IDisk
     });
 
     private void BeginOperation() => Operations++;
+
+    private void ThrowIfFullNow(string path, Action? damage = null)
+    {
+        if (Operations + 1 == FullAt)
+        {
+            BeginOperation();
+            damage?.Invoke();
+            throw new DiskFullException($"{path}: simulated lack of space");
+        }
+    }
 
     private void LosePowerIfDue(string what)
     {

@@ -48,4 +48,18 @@ public sealed class SimulationTests
 
         Assert.NotNull(result.Failure);
     }
+
+    /// <summary>The search starts at a seed that finds the bug, and continues if a change has altered that seed.</summary>
+    [Theory]
+    [InlineData(Mutant.ArchiveFileNotSynced, 1)]
+    [InlineData(Mutant.ManifestNotDurable, 3)]
+    [InlineData(Mutant.CheckpointNotSynced, 20)]
+    [InlineData(Mutant.SegmentsRemovedBeforeArchived, 2)]
+    [InlineData(Mutant.SnapshotBeforeFetch, 2)]
+    [InlineData(Mutant.FetchedBlockDropped, 1)]
+    [InlineData(Mutant.ReplacedFileKept, 1)]
+    [InlineData(Mutant.ReclaimReportedEarly, 1)]
+    public void A_bug_in_the_archive_is_found(Mutant mutant, int firstSeed) => Assert.Contains(
+        Enumerable.Range(firstSeed, 100),
+        seed => SimulationRun.Run(new SimulationOptions(seed, Ticks, Nodes: 3, mutant)).Failure is not null);
 }

@@ -1,4 +1,5 @@
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Topics;
@@ -153,7 +154,8 @@ internal sealed class LogModel
         DeleteTopic delete => NoteOldProducers(entry, ChangeTopics(_topics.Apply(index, delete))),
         DeleteMessage delete => _topics.Apply(index, delete),
         GroupCommand group => _groups.Apply(index, group),
-        RaiseVersion => new Expectation(ApplyStatus.VersionRaised),
+        RaiseVersion raise => Offsets.Apply(raise),
+        Reclaim => new Expectation(ApplyStatus.Advanced),
         ReserveProducerIds => ReserveIds(entry),
         _ => throw new SimulationException($"nobody expects a {command.GetType().Name} in entry {index}"),
     };

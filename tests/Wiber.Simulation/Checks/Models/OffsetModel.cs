@@ -10,6 +10,7 @@ namespace Wiber.Simulation.Checks.Models;
 internal sealed class OffsetModel(ModelTopics topics)
 {
     private readonly Timeline<LogIndex> _trimmed = new(LogIndex.Zero);
+    private bool _hasArchive;
 
     /// <summary>How many trims took something away.</summary>
     public int Trims { get; private set; }
@@ -17,10 +18,17 @@ internal sealed class OffsetModel(ModelTopics topics)
     /// <summary>The last entry that was no longer needed after another one.</summary>
     public LogIndex TrimmedAt(LogIndex index) => _trimmed.At(index);
 
+    /// <summary>A cluster with an archive ignores <see cref="TrimLog"/>.</summary>
+    public Expectation Apply(RaiseVersion raise)
+    {
+        _hasArchive |= raise.Version >= ClusterVersion.Archive;
+        return new Expectation(ApplyStatus.VersionRaised);
+    }
+
     /// <summary>The oldest part of the log goes.</summary>
     public Expectation Apply(LogIndex index, TrimLog trim)
     {
-        if (trim.LastRemoved <= _trimmed.Current || trim.LastRemoved >= index)
+        if (_hasArchive || trim.LastRemoved <= _trimmed.Current || trim.LastRemoved >= index)
         {
             return new Expectation(ApplyStatus.Advanced);
         }

@@ -1,0 +1,211 @@
+using Microsoft.Extensions.Logging.Abstractions;
+using Wiber.Node.Broker.Archiving;
+using Wiber.Node.Jobs.Archiving;
+using Wiber.Node.Raft;
+using Wiber.Node.Storage.Archive;
+using Wiber.Simulation.Checks;
+using Wiber.Simulation.Runs;
+using Wiber.Simulation.Storage;
+
+namespace Wiber.Simulation.Cluster;
+
+// The archiver's thread, and its requests to other nodes.
+internal sealed partial class SimulatedNode
+{
+    private ArchiveStore? _archive;
+    private Archiver? _archiver;
+    private ArchiveRecord _archiveRecord;
+    private LogIndex _reclaimedAt;
+
+    /// <summary>Returns another node if a request from this one reaches it now.</summary>
+    public Func<NodeId, SimulatedNode?> Connect { private get; set; } = _ => null;
+
+    /// <summary>Whether the archive has nothing left to fetch, repair or reclaim.</summary>
+    public bool IsArchiveAtRest => _archiver is { IsReclaiming: false, Status.IsComplete: true } && !HasCorruptArchive;
+
+    private bool HasCorruptArchive => _archiveRecord.CorruptFile is not null;
+
+    /// <summary>Flips a bit in an archive file, which the node must repair. Returns false if there is no such file.</summary>
+    public bool RotArchive()
+    {
+        if (_broker is not { HasArchive: true } || _archive is not { View.Files: { Length: > 0 } files })
+        {
+            return false;
+        }
+
+        string path = files[_world.Random.Next(files.Length)].Listed.Path;
+        if (_disk.Rot(_world.Random, each => each == path) is not { } place)
+        {
+            return false;
+        }
+
+        _archiveRecord.CorruptFile = path;
+        _world.Trace.Line(Name, $"a bit flipped at {place}");
+        return true;
+    }
+
+    /// <summary>Restores the state store from the checkpoint if necessary, and creates the archiver.</summary>
+    private void OpenArchiver(ArchiveDisk disk)
+    {
+        var checkpoint = new StateCheckpoint(disk);
+        if (checkpoint.TryRestore(_broker!, _store!))
+        {
+            _world.Tally.Add("state stores restored from a checkpoint");
+        }
+
+        _archiveRecord.Recover(_archive!.View, _disk);
+        if (!IsRotten)
+        {
+            _archiveRecord.CheckRebuildable(checkpoint.Applied, _broker!.AppliedIndex, _store!.PreviousIndex);
+        }
+
+        int life = Life;
+        _reclaimedAt = LogIndex.Zero;
+        _archiver = new Archiver(new ArchiverParts(_broker!, _brokerStore, _store!, _archive, checkpoint, NullLogger.Instance)
+        {
+            Fetch = request => Fetch(request, life),
+            Pace = () => Interleave(life),
+            Options = _profile.Archive,
+        });
+        After(_profile.ArchiveUs, Archive);
+    }
+
+    private bool HasMessagesThrough(LogIndex index) => _world.Mutant == Mutant.SnapshotBeforeFetch || _archiver!.TryCover(index);
+
+    private void Archive()
+    {
+        ArchiveView before = _archive!.View;
+        bool hasWorked;
+        try
+        {
+            hasWorked = RunArchiver();
+        }
+        catch (OperationCanceledException)
+        {
+            _world.Tally.Add("crashes while archiving");
+            return;
+        }
+        catch (PowerLossException) when (_world.Random.Next(2) == 0)
+        {
+            _world.Tally.Add("crashes while archiving");
+            Kill();
+            return;
+        }
+
+        ArchiveView view = _archive.View;
+        _world.Tally.Add("archive files repaired", _archiveRecord.Follow(view, _disk) ? 1 : 0);
+        if (!ReferenceEquals(view, before))
+        {
+            NoteChange(before, view);
+        }
+
+        CheckReclaim(view);
+        After(hasWorked ? DiskDelayUs() : _profile.ArchiveUs, Archive);
+    }
+
+    private bool RunArchiver()
+    {
+        if (_world.Plan.PowerLossInterval > 0 && _world.Chance(40))
+        {
+            _disk.PowerLossAt = _disk.Operations + _world.Random.Next(1, 20);
+        }
+
+        _archiveRecord.BeginRun(_brokerStore.IsFull);
+        bool hasWorked = _archiver!.Run(_world.Events.NowUs / 1000);
+        _archiveRecord.EndRun(_archiver.Removable);
+        _disk.PowerLossAt = null;
+        return hasWorked;
+    }
+
+    private void NoteChange(ArchiveView before, ArchiveView view)
+    {
+        _world.Tally.Add("archive files written", view.Files.Except(before.Files).Count());
+        _world.Tally.Add("archive files deleted", before.Files.Except(view.Files).Count());
+        _world.Trace.Mix(view.Through.Value);
+        _world.Trace.Line(Name, $"archive through {view.Through}: {string.Join(", ", view.Files.Select(file => file.Listed))}");
+        if (_world.Chance(20))
+        {
+            ReadEverything();
+        }
+    }
+
+    private void CheckReclaim(ArchiveView view)
+    {
+        LogIndex reclaimedAt =
+            _world.Mutant == Mutant.ReclaimReportedEarly ? _broker!.ReclaimRequestedAt : _archiver!.Status.ReclaimedAt;
+        if (reclaimedAt > _reclaimedAt)
+        {
+            _reclaimedAt = reclaimedAt;
+            _world.Tally.Add("reclaims completed");
+            _archiveRecord.CheckReclaimed(reclaimedAt, view, _disk, _checker.Topics);
+        }
+    }
+
+    private void ReadEverything() => TryRead(() => _world.Oracle.ReadAll(Name, LogPrevious, _broker!));
+
+    /// <summary>Returns false if the read found the injected corruption.</summary>
+    private bool TryRead(Action read)
+    {
+        try
+        {
+            read();
+            return true;
+        }
+        catch (ArchiveCorruptException exception)
+        {
+            Check.That(HasCorruptArchive, $"{Name} cannot read its archive: {exception.Message}");
+            _world.Tally.Add("reads that found a corrupt archive");
+            return false;
+        }
+    }
+
+    /// <summary>The archiver has its own thread, so anything can happen between two blocks, including a crash.</summary>
+    private void Interleave(int life)
+    {
+        for (int ticks = _world.Chance(100) ? _world.Random.Next(1, 20) : 0; ticks > 0 && life == Life; ticks--)
+        {
+            _world.RunTick();
+        }
+
+        if (life != Life)
+        {
+            throw new OperationCanceledException();
+        }
+    }
+
+    private ArchivePage? Fetch(CopyRequest request, int life)
+    {
+        Interleave(life);
+        NodeId[] peers = [.. Membership.Members.Select(member => (NodeId?)member.Id).Append(Leader).OfType<NodeId>().Distinct()];
+        _world.Random.Shuffle(peers);
+        foreach (NodeId peer in peers.Where(peer => peer != Id))
+        {
+            if (Connect(peer)?.Serve(ArchivePage.EncodeRequest(request)) is { } body && ArchivePage.Decode(body) is { } page)
+            {
+                _world.Tally.Add("archive blocks fetched", page.Blocks.Count);
+                return _world.Mutant == Mutant.FetchedBlockDropped ? page with { Blocks = [.. page.Blocks.SkipLast(1)] } : page;
+            }
+        }
+
+        return null;
+    }
+
+    private byte[]? Serve(byte[] request)
+    {
+        byte[]? body = null;
+        TryServe(() => body = ArchivePage
+            .Serve(_broker!, _archive!.View, ArchivePage.DecodeRequest(request)!, _profile.ArchivePageBytes)?.ToArray());
+        if (body is not null && _world.Chance(_world.Plan.DamagePerMille))
+        {
+            body[_world.Random.Next(body.Length)] ^= (byte)(1 << _world.Random.Next(8));
+        }
+
+        return body;
+    }
+
+    /// <summary>The last entry that the log may delete because it is archived.</summary>
+    private LogIndex FindArchived() =>
+        _world.Mutant == Mutant.SegmentsRemovedBeforeArchived && _broker!.HasArchive
+            ? _brokerStore.Flush()
+            : _archiver!.Removable;
+}
