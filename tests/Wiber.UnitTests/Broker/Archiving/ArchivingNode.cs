@@ -19,14 +19,21 @@ internal sealed class ArchivingNode
 
     private const int PageBytes = 8 * 1024;
 
-    private static readonly ArchiveOptions Options = new() { StepBytes = 2 * SegmentBytes, FileBytesMax = 256 * 1024, MergeFilesMin = 3 };
-
+    private readonly ArchiveOptions _options;
+    private readonly int _segmentBytes;
     private MemoryBrokerStore _store = new();
     private long _nowMs;
+    private int _fetches;
 
-    public ArchivingNode() => Restart();
+    public ArchivingNode(SimulatedDisk? disk = null, ArchiveOptions? options = null, int segmentBytes = SegmentBytes)
+    {
+        Disk = disk ?? new SimulatedDisk();
+        _options = options ?? new ArchiveOptions { StepBytes = 2 * SegmentBytes, FileBytesMax = 256 * 1024, MergeFilesMin = 3 };
+        _segmentBytes = segmentBytes;
+        Restart();
+    }
 
-    public SimulatedDisk Disk { get; } = new();
+    public SimulatedDisk Disk { get; }
 
     /// <summary>The nodes that this one fetches from.</summary>
     public List<ArchivingNode> Peers { get; } = [];
@@ -52,7 +59,8 @@ internal sealed class ArchivingNode
     {
         Disk.RestartProcess();
         _store = losesState ? new MemoryBrokerStore() : _store;
-        Log = LogStore.Open(Disk, StoreFixture.Options with { Group = 1, SegmentBytes = SegmentBytes, StartsSegment = Reclaim.IsIn });
+        Log = LogStore.Open(
+            Disk, StoreFixture.Options with { Group = 1, SegmentBytes = _segmentBytes, StartsSegment = Reclaim.IsIn });
         Archive = ArchiveStore.Open(Disk);
         Broker = new MessageBroker(_store, new StoreLogReader(Log, Archive));
         var checkpoint = new StateCheckpoint(Disk);
@@ -62,8 +70,25 @@ internal sealed class ArchivingNode
             Broker.Apply(Log.Read(Broker.AppliedIndex.Next, Log.LastIndex, 1)[0]);
         }
 
-        Archiver = new Archiver(
-            new ArchiverParts(Broker, _store, Log, Archive, checkpoint, NullLogger.Instance) { Fetch = Fetch, Options = Options });
+        var parts = new ArchiverParts(Broker, _store, Log, Archive, checkpoint, NullLogger.Instance);
+        Archiver = new Archiver(parts with { Fetch = Fetch, Options = _options });
+    }
+
+    /// <summary>Loses power, and starts again.</summary>
+    public void RestartMachine(Survival survival, bool losesState = false)
+    {
+        Disk.RestartMachine(survival);
+        _store.LoseUnflushed();
+        Restart(losesState);
+    }
+
+    /// <summary>Applies the entries of a history that the log lacks.</summary>
+    public void Follow(TestLog history)
+    {
+        while (Log.LastIndex < history.LastIndex)
+        {
+            Apply(history[(int)Log.LastIndex.Value]);
+        }
     }
 
     public void Apply(LogEntry entry)
@@ -105,6 +130,7 @@ internal sealed class ArchivingNode
 
     private ArchivePage? Fetch(CopyRequest request)
     {
+        Assert.True(++_fetches < 10_000, "the archiver does not stop fetching");
         CopyRequest received = ArchivePage.DecodeRequest(ArchivePage.EncodeRequest(request))!;
         foreach (ArchivingNode peer in Peers)
         {
