@@ -51,6 +51,20 @@ public sealed record TopicDescription
 
     /// <summary>Gets the acknowledgement level of publishes that do not specify one.</summary>
     public required string Acks { get; init; }
+
+    /// <summary>Gets one of the <see cref="CleanupPolicies"/>, or null from an older node.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? CleanupPolicy { get; init; }
+
+    /// <summary>
+    /// Gets the minimum time in milliseconds that a tombstone stays after compaction, or null without compaction.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public long? TombstoneRetentionMs { get; init; }
+
+    /// <summary>Gets the minimum age in milliseconds of a message that compaction removes, or null without compaction.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public long? CompactionLagMs { get; init; }
 }
 
 /// <summary>Represents the topics of a cluster.</summary>
@@ -96,6 +110,21 @@ public record TopicSettings
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Acks { get; init; }
+
+    /// <summary>
+    /// Gets one of the <see cref="CleanupPolicies"/>. Compaction can be enabled only for a topic without messages, and cannot be
+    /// disabled.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? CleanupPolicy { get; init; }
+
+    /// <summary>Gets the minimum time in milliseconds that a tombstone stays after compaction. The default is one day.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public long? TombstoneRetentionMs { get; init; }
+
+    /// <summary>Gets the minimum age in milliseconds of a message that compaction removes. The default is 0.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public long? CompactionLagMs { get; init; }
 }
 
 /// <summary>Specifies a topic to create.</summary>

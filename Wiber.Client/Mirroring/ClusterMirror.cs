@@ -159,8 +159,13 @@ public sealed class ClusterMirror
                 {
                     Topic = topic.Topic,
                     Partitions = topic.Partitions.Count,
-                    RetentionMs = topic.RetentionMs,
-                    RetentionBytes = topic.RetentionBytes,
+                    RetentionMs = topic.CleanupPolicy == CleanupPolicies.Compact ? null : topic.RetentionMs,
+                    RetentionBytes = topic.CleanupPolicy == CleanupPolicies.Compact ? null : topic.RetentionBytes,
+
+                    // Older nodes reject the field.
+                    CleanupPolicy = topic.CleanupPolicy == CleanupPolicies.Delete ? null : topic.CleanupPolicy,
+                    TombstoneRetentionMs = topic.TombstoneRetentionMs,
+                    CompactionLagMs = topic.CompactionLagMs,
                 },
                 cancellationToken).ConfigureAwait(false);
         }

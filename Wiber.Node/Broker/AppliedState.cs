@@ -1,4 +1,5 @@
 using System.Numerics;
+using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Filters;
 using Wiber.Node.Broker.Groups;
@@ -38,6 +39,7 @@ internal sealed class AppliedState
         LogBytes = stored.LogBytes;
         Topics = BrokerRestore.Run(stored);
         Ids = new MessageIdIndex(store, Changes.MessageIds);
+        Keys = new KeyIndex(store, Changes.Compaction.Keys);
         Groups = groups;
         groups.Restore(new TopicPartitions(Topics), stored.Groups);
         Filters = new BlockFilterBuilder(store);
@@ -46,6 +48,8 @@ internal sealed class AppliedState
     public TopicTable Topics { get; }
 
     public MessageIdIndex Ids { get; }
+
+    public KeyIndex Keys { get; }
 
     public ConsumerGroups Groups { get; }
 
@@ -171,6 +175,7 @@ internal sealed class AppliedState
         _writing = Changes;
         Changes = new BrokerChanges();
         Ids.Freeze(Changes.MessageIds);
+        Keys.Freeze(Changes.Compaction.Keys);
         _frozen = _applied;
         return delta;
     }
@@ -182,6 +187,7 @@ internal sealed class AppliedState
         _writing.Written();
         _writing = null;
         Ids.Written();
+        Keys.Written();
     }
 }
 

@@ -242,6 +242,12 @@ internal enum ApplyStatus
 
     /// <summary>The topic was deleted and made again while the batch was on its way. Nothing is stored; it is to be sent again.</summary>
     TopicReplaced = 26,
+
+    /// <summary>The topic is compacted, and a message has no key. Nothing is stored.</summary>
+    MissingKey = 27,
+
+    /// <summary>Compaction cannot be disabled, or enabled for a topic with messages. Nothing is changed.</summary>
+    CompactionFixed = 28,
 }
 
 /// <summary>Where a message is.</summary>

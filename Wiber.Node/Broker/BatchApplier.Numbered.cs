@@ -35,6 +35,9 @@ internal sealed partial class BatchApplier
 
             case var _ when summary.PayloadBytesMax > step.Topic.Config.MessageBytesMax:
                 return Refuse(step, ApplyStatus.MessageTooLarge, batch.Count);
+
+            case var _ when !summary.HasAllKeys && partition.IsCompacted:
+                return Refuse(step, ApplyStatus.MissingKey, batch.Count);
         }
 
         // The numbers say what is a duplicate; ids of messages do not count beside them.

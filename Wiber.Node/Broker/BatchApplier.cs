@@ -57,6 +57,11 @@ internal sealed partial class BatchApplier(AppliedState state)
             return Refuse(step, ApplyStatus.MessageTooLarge, batch.Count);
         }
 
+        if (!summary.HasAllKeys && partition.IsCompacted)
+        {
+            return Refuse(step, ApplyStatus.MissingKey, batch.Count);
+        }
+
         return batch.ProducerId == 0 ? Store(step, batch, summary) : ApplySequence(step, batch, summary);
     }
 
@@ -130,6 +135,11 @@ internal sealed partial class BatchApplier(AppliedState state)
         int storedCount = batch.Count;
         MessageOutcome[]? messages = summary.HasIds ? FindDuplicates(partition, batch, baseOffset, out storedCount) : null;
         SkippedPositions? skipped = messages is null ? null : SkippedPositions.Of(messages);
+        if (partition.IsCompacted)
+        {
+            state.Keys.Add(partition, step.Entry, batch, skipped, state.Changes);
+        }
+
         partition.Append(step.Entry, storedCount, skipped, state);
         if (storedCount > 0)
         {
@@ -192,7 +202,7 @@ internal sealed partial class BatchApplier(AppliedState state)
 
         PartitionState? partition = state.Topics.Find(topic)?.FindPartition(place.Partition);
         Invariant.Require(partition is not null);
-        return place.Offset >= partition.Bounds.FirstOffset;
+        return partition.RemembersId(place.Offset);
     }
 
     private static MessageOutcome[] NoDuplicatesBefore(int position, int count, int partition, long baseOffset)
@@ -269,7 +279,8 @@ internal sealed partial class BatchApplier(AppliedState state)
 /// For a batch of a producer that numbers its batches, a checksum of its messages, to tell a retry from other messages under the
 /// same sequence. The client timestamp and headers are not in it: a retry may bring new ones.
 /// </param>
-internal readonly record struct BatchSummary(MessageFields Fields, int PayloadBytesMax, uint Fingerprint)
+/// <param name="HasAllKeys">Whether every message has a key.</param>
+internal readonly record struct BatchSummary(MessageFields Fields, int PayloadBytesMax, uint Fingerprint, bool HasAllKeys)
 {
     private const MessageFields FilterFields =
         MessageFields.Key | MessageFields.Sender | MessageFields.Recipient | MessageFields.Headers;
@@ -285,12 +296,14 @@ internal readonly record struct BatchSummary(MessageFields Fields, int PayloadBy
     {
         bool hasSequence = batch.ProducerId != 0 && batch.Numbers is null;
         MessageFields fields = MessageFields.None;
+        MessageFields common = MessageFields.Key;
         int payloadBytesMax = 0;
         uint fingerprint = uint.MaxValue;
         while (batch.MoveNext())
         {
             MessageView message = batch.Current;
             fields |= message.Fields;
+            common &= message.Fields;
             payloadBytesMax = Math.Max(payloadBytesMax, message.Payload.Length);
             if (hasSequence)
             {
@@ -303,7 +316,7 @@ internal readonly record struct BatchSummary(MessageFields Fields, int PayloadBy
             }
         }
 
-        summary = new BatchSummary(fields, payloadBytesMax, ~fingerprint);
+        summary = new BatchSummary(fields, payloadBytesMax, ~fingerprint, common == MessageFields.Key);
         error = batch.Error;
         return error == MessageBatchError.None;
     }

@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using Wiber.Node.Broker.Archiving;
+using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.Classic;
 using Wiber.Node.Broker.Retention;
@@ -57,6 +58,7 @@ internal abstract record BrokerCommand
                 BrokerCommandType.RaiseVersion => RaiseVersion.Read(body[PrefixBytes..]),
                 BrokerCommandType.ReserveProducerIds => ReserveProducerIds.Read(body[PrefixBytes..]),
                 BrokerCommandType.Reclaim => Reclaim.Read(body[PrefixBytes..]),
+                BrokerCommandType.CompactPartitions => CompactPartitions.Read(body[PrefixBytes..]),
                 BrokerCommandType.CompleteRebalance => CompleteRebalance.Read(body[PrefixBytes..]),
                 BrokerCommandType.RemoveClassicMembers => RemoveClassicMembers.Read(body[PrefixBytes..]),
                 BrokerCommandType.ReplaceClassicMember => ReplaceClassicMember.Read(body[PrefixBytes..]),
@@ -90,6 +92,7 @@ internal enum BrokerCommandType : byte
     RaiseVersion = 13,
     ReserveProducerIds = 14,
     Reclaim = 15,
+    CompactPartitions = 16,
     CompleteRebalance = 20,
     RemoveClassicMembers = 21,
     ReplaceClassicMember = 22,
@@ -117,6 +120,7 @@ internal sealed class CommandApplier(AppliedState state)
         {
             TrimLog trim => _trims.Apply(entry, trim),
             TrimPartitions trim => _trims.Apply(entry, trim),
+            CompactPartitions compact => compact.Apply(entry, state),
             CreateTopic create => _topics.Apply(entry, create),
             AlterTopic alter => _topics.Apply(entry, alter),
             DeleteTopic delete => _topics.Apply(entry, delete),
@@ -132,6 +136,7 @@ internal sealed class CommandApplier(AppliedState state)
 
     private ApplyOutcome ApplyReclaim(LogEntry entry)
     {
+        CompactPartitions.ApplyToAll(entry, state);
         state.ReclaimRequestedAt = entry.Index;
         return ApplyOutcome.Advanced(entry);
     }

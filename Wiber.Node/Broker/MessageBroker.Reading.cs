@@ -84,7 +84,7 @@ internal sealed partial class MessageBroker
 
         TopicReadResult result = read.Filter.Id is { } id
             ? _reader.ReadLastId(read, partitions, before, () => FindId(partitions[0].Topic, id))
-            : _reader.ReadLast(read, partitions, before);
+            : TryReadLatest(read, partitions, before) ?? _reader.ReadLast(read, partitions, before);
         return OfTopic(ReadCounters.Note(result), partitions[0].Topic);
     }
 

@@ -1,6 +1,7 @@
 using Wiber.Client.Api;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Archiving;
+using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Groups.Classic;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Retention;
@@ -13,9 +14,10 @@ using Wiber.Node.Storage;
 namespace Wiber.Node.Jobs;
 
 /// <summary>
-/// Enforces retention, and deletes groups that Kafka clients abandoned. The leader decides which messages go and proposes that, so
-/// every node's partitions begin at the same offset. Each node then deletes the segments that it has archived or, in a cluster
-/// without an archive, that a <see cref="TrimLog"/> released. The job also verifies segments that were not read at startup.
+/// Enforces retention and compaction, and deletes groups that Kafka clients abandoned. The leader decides which messages go and
+/// proposes that, so every node's partitions begin at the same offset. Each node then deletes the segments that it has archived
+/// or, in a cluster without an archive, that a <see cref="TrimLog"/> released. The job also verifies segments that were not read
+/// at startup.
 /// </summary>
 internal sealed class RetentionJob : IAsyncDisposable
 {
@@ -95,6 +97,12 @@ internal sealed class RetentionJob : IAsyncDisposable
         if (_parts.Broker.PlanRetention(_parts.Ages.FindExpired) is { } retention)
         {
             await ProposeAsync(retention);
+        }
+
+        foreach (CompactPartitions compaction in
+            _parts.Broker.PlanCompaction(_parts.Ages.FindExpired, _parts.Log.Segments[^1].First.Previous))
+        {
+            await ProposeAsync(compaction);
         }
 
         foreach (ExpireGroup unused in _parts.Broker.Groups.ListUnused(_parts.Ages.FindExpired(ClassicLimits.UnusedMsMax)))

@@ -56,20 +56,52 @@ public abstract class TopicSettingsCommand : ClusterCommand
     [Parameter]
     public Acks? Acks { get; set; }
 
+    /// <summary>
+    /// Keeps the latest message of each key. Retention limits apply only if you specify them with this parameter. Compaction can
+    /// be enabled only for a topic without messages, and cannot be disabled.
+    /// </summary>
+    [Parameter]
+    public SwitchParameter Compact { get; set; }
+
+    /// <summary>
+    /// Keeps the tombstones of a compacted topic for at least this long. Default: unchanged, or 1d for a new topic.
+    /// </summary>
+    [Parameter]
+    [DurationTransformation]
+    [ArgumentCompleter(typeof(AgeCompleter))]
+    public TimeSpan? TombstoneRetention { get; set; }
+
+    /// <summary>
+    /// Keeps every message of a compacted topic for at least this long. Default: unchanged, or 0 for a new topic.
+    /// </summary>
+    [Parameter]
+    [DurationTransformation]
+    [ArgumentCompleter(typeof(AgeCompleter))]
+    public TimeSpan? CompactionLag { get; set; }
+
     /// <summary>Receives the pipeline object, whose properties supply omitted settings. Do not specify this parameter directly.</summary>
     [Parameter(ValueFromPipeline = true, DontShow = true)]
     public object? PipelineObject { get; set; }
 
     /// <exception cref="CommandException">A column says what is no such setting.</exception>
-    internal TopicSettings ReadSettings() => new()
+    internal TopicSettings ReadSettings()
     {
-        Partitions = Partitions ?? ReadColumn<int>(nameof(Partitions)),
-        RetentionMs = (long?)(Retention ?? ReadColumn<TimeSpan>(nameof(Retention)))?.TotalMilliseconds,
-        RetentionBytes = RetentionBytes ?? ReadColumn<long>(nameof(RetentionBytes)),
-        RetentionMessages = RetentionMessages ?? ReadColumn<long>(nameof(RetentionMessages)),
-        MessageBytesMax = MessageBytesMax ?? ReadColumn<int>(nameof(MessageBytesMax)),
-        Acks = (Acks ?? ReadColumn<Acks>(nameof(Acks)))?.ToString().ToLowerInvariant(),
-    };
+        var settings = new TopicSettings
+        {
+            Partitions = Partitions ?? ReadColumn<int>(nameof(Partitions)),
+            RetentionMs = (long?)(Retention ?? ReadColumn<TimeSpan>(nameof(Retention)))?.TotalMilliseconds,
+            RetentionBytes = RetentionBytes ?? ReadColumn<long>(nameof(RetentionBytes)),
+            RetentionMessages = RetentionMessages ?? ReadColumn<long>(nameof(RetentionMessages)),
+            MessageBytesMax = MessageBytesMax ?? ReadColumn<int>(nameof(MessageBytesMax)),
+            Acks = (Acks ?? ReadColumn<Acks>(nameof(Acks)))?.ToString().ToLowerInvariant(),
+            TombstoneRetentionMs =
+                (long?)(TombstoneRetention ?? ReadColumn<TimeSpan>(nameof(TombstoneRetention)))?.TotalMilliseconds,
+            CompactionLagMs = (long?)(CompactionLag ?? ReadColumn<TimeSpan>(nameof(CompactionLag)))?.TotalMilliseconds,
+        };
+        return MyInvocation.BoundParameters.ContainsKey(nameof(Compact))
+            ? settings with { CleanupPolicy = Compact ? CleanupPolicies.CompactWith(settings) : CleanupPolicies.Delete }
+            : settings;
+    }
 
     /// <summary>
     /// What a row of a table says, such as one of a CSV file. A topic that comes through the pipeline says how it is, and not how it is
@@ -99,6 +131,10 @@ public abstract class TopicSettingsCommand : ClusterCommand
 /// <example>
 /// <code>'eu', 'us' | ForEach-Object { New-WiberTopic "sales-$_" -RetentionMessages 100000 }</code>
 /// Creates two topics that retain the last 100,000 messages of each partition.
+/// </example>
+/// <example>
+/// <code>New-WiberTopic customers -Compact</code>
+/// Creates a topic that keeps the latest message of each key.
 /// </example>
 [Cmdlet(VerbsCommon.New, "WiberTopic", SupportsShouldProcess = true, ConfirmImpact = ConfirmImpact.Low)]
 [OutputType(typeof(WiberTopic))]
@@ -130,6 +166,9 @@ public sealed class NewWiberTopicCommand : TopicSettingsCommand
                         RetentionMessages = settings.RetentionMessages,
                         MessageBytesMax = settings.MessageBytesMax,
                         Acks = settings.Acks,
+                        CleanupPolicy = settings.CleanupPolicy,
+                        TombstoneRetentionMs = settings.TombstoneRetentionMs,
+                        CompactionLagMs = settings.CompactionLagMs,
                     };
                     TopicDescription made = Await(token => connection.Client.CreateTopicAsync(topic, token));
                     WriteObject(new WiberTopic(made, connection.ConfigOrAddresses));

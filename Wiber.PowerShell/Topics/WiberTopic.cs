@@ -21,6 +21,9 @@ public sealed class WiberTopic
         RetentionMessages = topic.RetentionMessages == 0 ? null : topic.RetentionMessages;
         MessageBytesMax = topic.MessageBytesMax;
         Acks = Enum.Parse<Acks>(topic.Acks, ignoreCase: true);
+        CleanupPolicy = topic.CleanupPolicy ?? CleanupPolicies.Delete;
+        TombstoneRetention = topic.TombstoneRetentionMs is { } retentionMs ? ToTimeSpan(retentionMs) : null;
+        CompactionLag = topic.CompactionLagMs is { } lagMs ? ToTimeSpan(lagMs) : null;
         Config = config;
     }
 
@@ -60,11 +63,26 @@ public sealed class WiberTopic
     /// <summary>When a publish that does not say otherwise is acknowledged.</summary>
     public Acks Acks { get; }
 
+    /// <summary>
+    /// Gets the cleanup policy: delete, compact, or compact,delete. With compact, the retention limits do not apply.
+    /// </summary>
+    public string CleanupPolicy { get; }
+
+    /// <summary>Gets the minimum time that a tombstone stays after compaction, or null without compaction.</summary>
+    public TimeSpan? TombstoneRetention { get; }
+
+    /// <summary>Gets the minimum age of a message that compaction removes, or null without compaction.</summary>
+    public TimeSpan? CompactionLag { get; }
+
     /// <summary>The cluster, as -Config takes it: its file, or the addresses of its nodes.</summary>
     public string Config { get; }
 
     /// <summary>Its name.</summary>
     public override string ToString() => Topic;
+
+    /// <summary>Kafka clients specify the largest number to mean forever.</summary>
+    private static TimeSpan ToTimeSpan(long ms) =>
+        ms < TimeSpan.MaxValue.Ticks / TimeSpan.TicksPerMillisecond ? TimeSpan.FromMilliseconds(ms) : TimeSpan.MaxValue;
 }
 
 /// <summary>Gets topics with their partitions, message counts and settings.</summary>

@@ -37,8 +37,15 @@ internal static class TopicText
     /// <summary>What of a topic is kept.</summary>
     public static string Retention(TopicDescription topic)
     {
+        const string Compacted = "latest per key";
+        if (topic.CleanupPolicy == CleanupPolicies.Compact)
+        {
+            return Compacted;
+        }
+
         string[] limits =
         [
+            .. topic.CleanupPolicy == CleanupPolicies.CompactAndDelete ? [Compacted] : Array.Empty<string>(),
             .. topic.RetentionMs > 0 ? [Quantity.Time(topic.RetentionMs)] : Array.Empty<string>(),
             .. topic.RetentionBytes > 0 ? [Quantity.Bytes(topic.RetentionBytes)] : Array.Empty<string>(),
             .. topic.RetentionMessages > 0 ? [$"{topic.RetentionMessages} messages"] : Array.Empty<string>(),

@@ -34,25 +34,50 @@ internal sealed class TopicSettingOptions
         HelpName = "quorum|leader|none",
     };
 
+    private readonly Option<bool> _compact = new("--compact")
+    {
+        Description = "Keep the latest message of each key. Retention limits apply only if you specify them with this option.",
+    };
+
+    private readonly Option<long?> _tombstoneRetention = Quantity(
+        "--tombstone-retention",
+        "TIME",
+        "In a compacted topic, keep tombstones for at least this long. Default: 1d.",
+        QuantityRule.Time("--tombstone-retention"));
+
+    private readonly Option<long?> _compactionLag = Quantity(
+        "--compaction-lag",
+        "TIME",
+        "In a compacted topic, keep every message for at least this long. Default: 0.",
+        QuantityRule.Time("--compaction-lag"));
+
     public TopicSettingOptions() => _acks.AcceptOnlyFromAmong("quorum", "leader", "none");
 
     public void AddTo(Command command)
     {
-        foreach (Option option in (Option[])[_partitions, _age, _bytes, _messages, _messageBytesMax, _acks])
+        Option[] options =
+            [_partitions, _age, _bytes, _messages, _messageBytesMax, _acks, _compact, _tombstoneRetention, _compactionLag];
+        foreach (Option option in options)
         {
             command.Options.Add(option);
         }
     }
 
-    public TopicSettings Read(ParseResult arguments) => new()
+    public TopicSettings Read(ParseResult arguments)
     {
-        Partitions = (int?)arguments.GetValue(_partitions),
-        RetentionMs = arguments.GetValue(_age),
-        RetentionBytes = arguments.GetValue(_bytes),
-        RetentionMessages = arguments.GetValue(_messages),
-        MessageBytesMax = (int?)arguments.GetValue(_messageBytesMax),
-        Acks = arguments.GetValue(_acks),
-    };
+        var settings = new TopicSettings
+        {
+            Partitions = (int?)arguments.GetValue(_partitions),
+            RetentionMs = arguments.GetValue(_age),
+            RetentionBytes = arguments.GetValue(_bytes),
+            RetentionMessages = arguments.GetValue(_messages),
+            MessageBytesMax = (int?)arguments.GetValue(_messageBytesMax),
+            Acks = arguments.GetValue(_acks),
+            TombstoneRetentionMs = arguments.GetValue(_tombstoneRetention),
+            CompactionLagMs = arguments.GetValue(_compactionLag),
+        };
+        return arguments.GetValue(_compact) ? settings with { CleanupPolicy = CleanupPolicies.CompactWith(settings) } : settings;
+    }
 
     private static Option<long?> Number(string name, string description, long min)
     {

@@ -71,6 +71,7 @@ internal static class TopicsVerb
               wiber topics create chat
               wiber topics create orders --partitions 6 --retention-age 7d
               wiber topics create metrics --retention-messages 100000 --acks leader
+              wiber topics create customers --compact
             """);
         Argument<string> topic = verbs.AddName(verb);
         TopicSettingOptions options = AddSettings(verb);
@@ -86,6 +87,9 @@ internal static class TopicsVerb
                 RetentionMessages = settings.RetentionMessages,
                 MessageBytesMax = settings.MessageBytesMax,
                 Acks = settings.Acks,
+                CleanupPolicy = settings.CleanupPolicy,
+                TombstoneRetentionMs = settings.TombstoneRetentionMs,
+                CompactionLagMs = settings.CompactionLagMs,
             };
             using WiberClient client = await context.ConnectAsync();
             verbs.Print(context, await client.CreateTopicAsync(wanted, context.CancellationToken));

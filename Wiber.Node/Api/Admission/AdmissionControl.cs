@@ -65,6 +65,7 @@ internal sealed class AdmissionControl(
     {
         Operation operation = _commands.OperationOf(caller, command);
         ThrowIfRejected(Authorize(operation) ?? ValidateName(operation) ?? CommandRules.Validate(command));
+        ThrowIfRejected(_commands.ValidateCompaction(command));
         limits.Require(command);
         if (command is Reclaim && broker.ClusterVersion < ClusterVersion.Archive)
         {
@@ -103,6 +104,7 @@ internal sealed class AdmissionControl(
         Invariant.Require(Ascii.Equals(header.Topic, destination.Topic));
         return header.Partition >= destination.Partitions ? Problem.UnknownPartition(destination.Topic, header.Partition)
             : batch.LargestPayloadBytes > destination.PayloadBytesMax ? destination.ProblemOf(MessageBatchError.PayloadTooLarge)
+            : destination.RequiresKeys && !batch.HasAllKeys() ? PublishProblems.MissingKey(destination.Topic)
             : header.Version > 1 && broker.ClusterVersion < ClusterVersion.Kafka ? PublishProblems.NotUpgraded()
             : destination.Topic == PlannedDelivery.WaitingTopic && CountDelayed() >= DelayedDelivery.WaitingMax
                 ? PublishProblems.TooManyDelayed(DelayedDelivery.WaitingMax)

@@ -2,6 +2,7 @@ using Wiber.Client;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
+using Wiber.Node.Broker;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
@@ -21,7 +22,10 @@ internal readonly struct AdmittedBatch
     /// <exception cref="ProblemException">The batch is rejected.</exception>
     public static AdmittedBatch Admit(AdmissionControl admission, in Caller caller, TopicDescription topic, in EncodedBatch batch)
     {
-        var destination = new BatchDestination(topic.Name, topic.Partitions.Count, topic.Config.MessageBytesMax);
+        var destination = new BatchDestination(topic.Name, topic.Partitions.Count, topic.Config.MessageBytesMax)
+        {
+            RequiresKeys = topic.Config.Compaction is not null,
+        };
         return (admission.CheckBatch(caller, destination, batch) ?? admission.TakeDiskSpace(caller, batch)) is { } problem
             ? throw new ProblemException(problem)
             : new AdmittedBatch(batch.Proposal);
@@ -37,6 +41,12 @@ internal class PendingBatch(AdmittedBatch batch, ProposalAcks acks = ProposalAck
 internal readonly record struct EncodedBatch(Proposal Proposal, int LargestPayloadBytes)
 {
     public ReadOnlySpan<byte> Body => Proposal.Record.Span.Slice(LogRecordHeader.Bytes, Proposal.BodyBytes);
+
+    /// <summary>Whether every message has a key. It reads the whole batch.</summary>
+    public bool HasAllKeys() =>
+        MessageBatchReader.TryOpen(Body, out MessageBatchReader batch, out _)
+        && BatchSummary.TryRead(batch, out BatchSummary summary, out _)
+        && summary.HasAllKeys;
 
     /// <summary>Takes over the buffer of a writer without copying it.</summary>
     /// <param name="writer">It has headroom for the record's header.</param>
@@ -56,6 +66,9 @@ internal readonly record struct EncodedBatch(Proposal Proposal, int LargestPaylo
 /// <param name="PayloadBytesMax">The largest payload that it accepts.</param>
 internal readonly record struct BatchDestination(string Topic, int Partitions, int PayloadBytesMax)
 {
+    /// <summary>Whether every message must have a key, as in a compacted topic.</summary>
+    public bool RequiresKeys { get; init; }
+
     public Problem ProblemOf(MessageBatchError error) =>
         PublishProblems.Of(new MessageBatchProblem(error, MessageBatchProblem.WholeBatch), PayloadBytesMax);
 }

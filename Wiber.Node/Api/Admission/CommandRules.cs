@@ -43,6 +43,16 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
             $"the {command.GetType().Name} request contains a value that is out of range; "
             + "check its names, sizes and counts against the documented limits");
 
+    /// <summary>The reason why a command cannot make a topic compacted, or null.</summary>
+    public Problem? ValidateCompaction(BrokerCommand command) =>
+        command is not TopicConfigCommand { Config.Compaction: not null } topic ? null
+        : topic.Name is PlannedDelivery.WaitingTopic or ReplyAddress.RepliesTopic
+            ? Problem.InvalidArgument($"topic \"{topic.Name}\" is used by Wiber itself and cannot be compacted")
+        : broker.ClusterVersion < ClusterVersion.Archive
+            ? Problem.NotReady(
+                "compacted topics are not available because not all nodes are upgraded yet; upgrade the remaining nodes")
+        : null;
+
     /// <summary>The reason why a change of members cannot be encoded, or null.</summary>
     public static Problem? Validate(MembershipChange change) =>
         change is MembershipChange.Add add && Encoding.UTF8.GetByteCount(add.Member.Host) > Membership.TextBytesMax

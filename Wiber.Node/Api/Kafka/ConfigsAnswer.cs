@@ -5,6 +5,7 @@ using Wiber.Client.Messages;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Topics;
+using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Topics;
 using Result = Wiber.Node.Api.Kafka.Protocol.DescribeConfigsResponse.DescribeConfigsResult;
 using Setting = Wiber.Node.Api.Kafka.Protocol.DescribeConfigsResponse.DescribeConfigsResourceResult;
@@ -41,7 +42,7 @@ internal sealed class ConfigsAnswer(NodeContext node, KafkaCluster cluster, Topi
                     OperationSet => each.Value,
                     OperationDelete => null,
                     _ => throw new KafkaException(
-                        KafkaError.InvalidConfig, $"{each.Name} is not a list, so it supports only the SET and DELETE operations"),
+                        KafkaError.InvalidConfig, $"{each.Name} supports only the SET and DELETE operations"),
                 })),
                 request.ValidateOnly,
                 call);
@@ -57,7 +58,7 @@ internal sealed class ConfigsAnswer(NodeContext node, KafkaCluster cluster, Topi
         return new IncrementalAlterConfigsResponse { Responses = responses };
     }
 
-    /// <summary>Replaces all settings: what is not named is as it is without.</summary>
+    /// <summary>Replaces all settings: those that are not named return to their defaults, except the cleanup policy.</summary>
     public async ValueTask<AlterConfigsResponse> ReplaceAsync(AlterConfigsRequest request, KafkaCall call)
     {
         var responses = new List<AlterConfigsResponse.AlterConfigsResourceResponse>();
@@ -70,6 +71,8 @@ internal sealed class ConfigsAnswer(NodeContext node, KafkaCluster cluster, Topi
                 RetentionBytes = otherwise.RetentionBytes,
                 RetentionMessages = otherwise.RetentionMessages,
                 MessageBytesMax = otherwise.MessageBytesMax,
+                TombstoneRetentionMs = CompactionConfig.Default.TombstoneRetentionMs,
+                CompactionLagMs = CompactionConfig.Default.LagMs,
             };
             (KafkaError error, string? text) = await ChangeAsync(
                 resource.ResourceType,
@@ -109,6 +112,8 @@ internal sealed class ConfigsAnswer(NodeContext node, KafkaCluster cluster, Topi
             }
         }
 
+        // Also for a request that only validates.
+        _ = CompactionSettings.Merge(TopicConfig.Default, settings);
         return settings;
     }
 
@@ -179,7 +184,7 @@ internal sealed class ConfigsAnswer(NodeContext node, KafkaCluster cluster, Topi
                 each.Read(config),
                 each.Type,
                 each.Read(config) == each.Read(TopicConfig.Default) ? ByDefault : SetForTopic,
-                isReadOnly: each.Change is null))
+                isReadOnly: each.IsReadOnly))
             .Append(Make(MinInSync, Majority.ToString(CultureInfo.InvariantCulture), SettingType.Int, ByDefault, isReadOnly: true));
 
     private IEnumerable<Setting> OfANode()

@@ -56,6 +56,7 @@ internal static class KafkaProblems
         ApplyStatus.UnknownTopic or ApplyStatus.UnknownPartition => KafkaError.UnknownTopicOrPartition,
         ApplyStatus.TopicReplaced => KafkaError.NotLeaderOrFollower,
         ApplyStatus.MessageTooLarge => KafkaError.MessageTooLarge,
+        ApplyStatus.MissingKey => KafkaError.InvalidRecord,
         ApplyStatus.OutOfOrder => KafkaError.OutOfOrderSequenceNumber,
         ApplyStatus.FencedProducer => KafkaError.InvalidProducerEpoch,
 

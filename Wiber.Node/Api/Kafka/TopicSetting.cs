@@ -2,6 +2,8 @@ using System.Globalization;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Kafka.Protocol;
+using Wiber.Node.Api.Topics;
+using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Topics;
 
 namespace Wiber.Node.Api.Kafka;
@@ -29,11 +31,18 @@ internal sealed record TopicSetting(
     /// <summary>Kafka's limit is for a batch of one message, with what the batch adds to it.</summary>
     private const long BatchHeadBytes = 12 + 61 + 15;
 
+    private const string CleanupPolicy = "cleanup.policy";
+
     /// <summary>What can be changed, and what programs look for or set everywhere.</summary>
     public static readonly IReadOnlyList<TopicSetting> All =
     [
-        new("cleanup.policy", SettingType.List, _ => "delete"),
+        new(CleanupPolicy, SettingType.List, CompactionSettings.PolicyOf),
         new("compression.type", SettingType.Text, _ => "producer"),
+        new(
+            "delete.retention.ms",
+            SettingType.Long,
+            config => Text((config.Compaction ?? CompactionConfig.Default).TombstoneRetentionMs),
+            (settings, value) => settings with { TombstoneRetentionMs = Math.Min(value, TopicConfig.RetentionMsMax) }),
         new(
             "max.message.bytes",
             SettingType.Int,
@@ -48,6 +57,11 @@ internal sealed record TopicSetting(
                     int.MaxValue),
             }),
         new("message.timestamp.type", SettingType.Text, _ => "CreateTime"),
+        new(
+            "min.compaction.lag.ms",
+            SettingType.Long,
+            config => Text((config.Compaction ?? CompactionConfig.Default).LagMs),
+            (settings, value) => settings with { CompactionLagMs = Math.Min(value, TopicConfig.RetentionMsMax) }),
         new(
             "retention.bytes",
             SettingType.Long,
@@ -72,7 +86,6 @@ internal sealed record TopicSetting(
         "compression.gzip.level",
         "compression.lz4.level",
         "compression.zstd.level",
-        "delete.retention.ms",
         "file.delete.delay.ms",
         "flush.messages",
         "flush.ms",
@@ -84,13 +97,14 @@ internal sealed record TopicSetting(
         "message.timestamp.before.max.ms",
         "message.timestamp.difference.max.ms",
         "min.cleanable.dirty.ratio",
-        "min.compaction.lag.ms",
         "preallocate",
         "segment.bytes",
         "segment.index.bytes",
         "segment.jitter.ms",
         "segment.ms",
     };
+
+    public bool IsReadOnly => Change is null && Name != CleanupPolicy;
 
     /// <summary>Takes over a value that a client gives.</summary>
     /// <param name="settings">What it changes so far.</param>
@@ -107,6 +121,11 @@ internal sealed record TopicSetting(
 
         string otherwise = setting.Read(TopicConfig.Default);
         value ??= otherwise;
+        if (name == CleanupPolicy)
+        {
+            return settings with { CleanupPolicy = value };
+        }
+
         if (setting.Change is null)
         {
             return value == otherwise ? settings : throw Refuse($"{name} cannot be set to {value}: Wiber supports only {otherwise}");

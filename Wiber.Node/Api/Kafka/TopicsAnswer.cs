@@ -132,6 +132,12 @@ internal sealed class TopicsAnswer(
             throw new KafkaException(KafkaError.UnknownTopicOrPartition, $"partition {partition} of topic \"{topic}\" does not exist");
         }
 
+        if (known.Config.Compaction is { HasRetention: false })
+        {
+            throw new KafkaException(
+                KafkaError.PolicyViolation, $"topic \"{topic}\" has cleanup.policy=compact, which forbids DeleteRecords");
+        }
+
         long first = before == ToTheEnd ? bounds.EndOffset : before;
         if (first < 0 || first > bounds.EndOffset)
         {
@@ -174,6 +180,9 @@ internal sealed class TopicsAnswer(
             RetentionBytes = settings.RetentionBytes,
             RetentionMessages = settings.RetentionMessages,
             MessageBytesMax = settings.MessageBytesMax,
+            CleanupPolicy = settings.CleanupPolicy,
+            TombstoneRetentionMs = settings.TombstoneRetentionMs,
+            CompactionLagMs = settings.CompactionLagMs,
         };
     }
 

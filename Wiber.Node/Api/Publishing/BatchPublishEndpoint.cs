@@ -101,7 +101,10 @@ internal sealed class BatchPublishEndpoint(NodeContext node, Publisher publisher
 
     private void RequireAdmissible(in Caller caller, List<BatchTarget> targets, string topic, TopicConfig config)
     {
-        var destination = new BatchDestination(topic, config.Partitions, config.MessageBytesMax);
+        var destination = new BatchDestination(topic, config.Partitions, config.MessageBytesMax)
+        {
+            RequiresKeys = config.Compaction is not null,
+        };
         for (int i = 0; i < targets.Count; i++)
         {
             if (targets[i].Topic == topic && node.Admission.CheckBatch(caller, destination, targets[i].Batch) is { } problem)

@@ -70,6 +70,9 @@ internal static class PublishProblems
         + $"keys must be text of at most {MessageBatchLimits.KeyBytesMax} bytes, "
         + $"and header values must be text of at most {MessageBatchLimits.HeaderValueBytesMax} bytes");
 
+    public static Problem MissingKey(string topic) => Problem.InvalidMessage(
+        $"topic \"{topic}\" is compacted, so every message must have a key; nothing was stored");
+
     /// <summary>No message can be delayed for now.</summary>
     public static Problem TooManyDelayed(int max) => new(
         StatusCodes.Status409Conflict,
@@ -104,6 +107,7 @@ internal static class PublishProblems
         ApplyStatus.MessageTooLarge => Problem.TooLarge(
             "a payload exceeds the topic's size limit, so nothing was stored; "
             + "send a smaller message, or raise the topic's messageBytesMax"),
+        ApplyStatus.MissingKey => MissingKey(outcome.Topic),
         ApplyStatus.PartitionsChanged => Problem.NotReady(
             $"the partition count of topic \"{outcome.Topic}\" just changed, so nothing was stored; retry the request"),
         ApplyStatus.UnknownTopic => Problem.UnknownTopic(outcome.Topic) with

@@ -179,6 +179,12 @@ internal sealed class Publisher(
                 "this node cannot schedule delayed messages until its clock is synchronized, so nothing was stored; retry shortly"));
         }
 
+        // Admission sees only the topic that the messages wait in.
+        if (topic.Config.Compaction is not null && batch.HasDelayedWithoutKey)
+        {
+            throw new ProblemException(PublishProblems.MissingKey(topic.Name));
+        }
+
         TopicDescription waiting = broker.FindTopic(PlannedDelivery.WaitingTopic)
             ?? await CreateTopicAsync(new CreateTopic(PlannedDelivery.WaitingTopic, TopicConfig.Default), caller);
         PublishResult result = await proposer.ProposeAsync(
@@ -248,6 +254,8 @@ internal sealed class RoutedBatch(
     /// <summary>Whether some of the messages wait for their time.</summary>
     public bool HasDelayed { get; private set; }
 
+    public bool HasDelayedWithoutKey { get; private set; }
+
     /// <summary>Bytes of a payload; the most that the topic takes.</summary>
     public int PayloadBytesMax => payloadBytesMax;
 
@@ -301,6 +309,7 @@ internal sealed class RoutedBatch(
         MessageHeader[] headers = [.. message.Headers, .. planned.ToHeaders()];
         bool isAdded = TryAdd(message with { Id = default, Headers = headers }, Waiting, time, out error);
         HasDelayed |= isAdded;
+        HasDelayedWithoutKey |= isAdded && !message.Key.IsPresent;
         return isAdded;
     }
 

@@ -162,6 +162,9 @@ internal static class TopicProblems
             StatusCodes.Status409Conflict,
             ProblemCode.TooManyDeleted,
             "the cluster has reached its limit of individually deleted messages; retry after retention has removed some of them"),
+        ApplyStatus.CompactionFixed => Problem.InvalidArgument(outcome.TopicDescription!.Config.Compaction is null
+            ? $"compaction cannot be enabled for topic \"{topic}\" because it has messages; copy them to a new compacted topic"
+            : $"compaction cannot be disabled for topic \"{topic}\"; copy its messages to a new topic"),
         ApplyStatus.FewerPartitions => InvalidSettings("the partition count of a topic can only be increased"),
         _ => throw new InvariantException($"internal error: unexpected result of a topic change: {outcome.Status}"),
     };

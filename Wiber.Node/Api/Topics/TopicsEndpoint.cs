@@ -25,7 +25,8 @@ namespace Wiber.Node.Api.Topics;
 /// </summary>
 /// <remarks>
 /// A topic is <c>{"topic", "partitions": [{"partition", "firstOffset", "endOffset", "messageCount"}], "messageCount", "bytes",
-/// "retentionMs", "retentionBytes", "retentionMessages", "messageBytesMax", "acks"}</c>; in the body of POST and PATCH
+/// "retentionMs", "retentionBytes", "retentionMessages", "messageBytesMax", "acks", "cleanupPolicy"}</c>;
+/// in the body of POST and PATCH
 /// <c>partitions</c> is their number. Errors: 307 not_leader, 400 invalid_topic, 404 unknown_topic, unknown_partition,
 /// unknown_message, 409 topic_exists, too_many_topics, too_many_partitions, 503 no_leader, overloaded, 504 outcome_unknown.
 /// </remarks>
@@ -52,6 +53,7 @@ internal sealed class TopicsEndpoint(
         var caller = Caller.Of(context.Request);
         bool hasSettings = wanted != new NewTopic { Topic = wanted.Topic };
         admission.Require(new Operation(caller, hasSettings ? ClientAction.CreateTopic : ClientAction.AutoCreateTopic, wanted.Topic));
+        CompactionSettings.RequireEffective(TopicConfig.Default, wanted);
         (TopicDescription topic, bool isNew) = await changes.CreateAsync(caller, wanted);
         context.Response.StatusCode = isNew ? StatusCodes.Status201Created : StatusCodes.Status200OK;
         await JsonAnswer.WriteAsync(context.Response, json => Write(json, topic, usage.Topics));
@@ -61,6 +63,11 @@ internal sealed class TopicsEndpoint(
     {
         string name = Query.Topic(context);
         TopicSettings wanted = await SmallBody.ReadAsync(context.Request, TopicsJsonContext.Default.TopicSettings, Invalid);
+        if (broker.FindTopic(name) is { } known)
+        {
+            CompactionSettings.RequireEffective(known.Config, wanted);
+        }
+
         TopicDescription topic = await changes.AlterAsync(Caller.Of(context.Request), name, wanted, context.RequestAborted);
         await JsonAnswer.WriteAsync(context.Response, json => Write(json, topic, usage.Topics));
     }
@@ -88,7 +95,8 @@ internal sealed class TopicsEndpoint(
 
     private static Problem Invalid(string detail) => TopicProblems.InvalidSettings(
         $"{detail}; expected {{\"topic\", \"partitions\"?, \"retentionMs\"?, \"retentionBytes\"?, \"retentionMessages\"?, "
-        + $"\"messageBytesMax\"?, \"acks\"?}}, where ? marks an optional field");
+        + $"\"messageBytesMax\"?, \"acks\"?, \"cleanupPolicy\"?, \"tombstoneRetentionMs\"?, \"compactionLagMs\"?}}, "
+        + "where ? marks an optional field");
 
     private void WriteAll(Utf8JsonWriter json)
     {
@@ -131,6 +139,13 @@ internal sealed class TopicsEndpoint(
         json.WriteNumber("retentionMessages"u8, topic.Config.RetentionMessages);
         json.WriteNumber("messageBytesMax"u8, topic.Config.MessageBytesMax);
         json.WriteString("acks"u8, AcksText.Of(topic.Config.Acks));
+        json.WriteString("cleanupPolicy"u8, CompactionSettings.PolicyOf(topic.Config));
+        if (topic.Config.Compaction is { } compaction)
+        {
+            json.WriteNumber("tombstoneRetentionMs"u8, compaction.TombstoneRetentionMs);
+            json.WriteNumber("compactionLagMs"u8, compaction.LagMs);
+        }
+
         json.WriteEndObject();
     }
 }
@@ -159,13 +174,15 @@ internal static class TopicConfigReader
         RetentionMessages = Check(settings.RetentionMessages, "retentionMessages", 0, long.MaxValue, config.RetentionMessages),
         MessageBytesMax = (int)Check(
             settings.MessageBytesMax, "messageBytesMax", 1, MessageBatchLimits.PayloadBytesMax, config.MessageBytesMax),
+        Compaction = CompactionSettings.Merge(config, settings),
         Acks = settings.Acks is null ? config.Acks
             : AcksText.TryParse(settings.Acks, out TopicAcks acks) ? acks
             : throw new ProblemException(TopicProblems.InvalidSettings(
                 $"acks must be one of {string.Join(", ", AcksText.All)}, not \"{settings.Acks}\"")),
     };
 
-    private static long Check(long? value, string name, long min, long max, long otherwise) =>
+    /// <exception cref="ProblemException">The value is out of range.</exception>
+    public static long Check(long? value, string name, long min, long max, long otherwise) =>
         value is null ? otherwise
         : value >= min && value <= max ? value.Value
         : throw new ProblemException(TopicProblems.InvalidSettings($"{name} must be between {min} and {max}, not {value}"));

@@ -48,7 +48,7 @@ internal sealed class ArchiveUsage
     {
         int first = file.Seek(partition.ArchiveKey, LogIndex.Zero, partition.Bounds.FirstOffset);
         long live = file.BytesBetween(first, end);
-        int checkedEnd = partition.HoleCount > 0 ? end : Math.Min(first + 1, end);
+        int checkedEnd = partition.HoleCount > 0 || partition.IsCompacted ? end : Math.Min(first + 1, end);
         for (int slot = first; slot < checkedEnd; slot++)
         {
             ArchiveBlock block = file.Blocks[slot];

@@ -45,8 +45,13 @@ internal sealed class MessageFilter
     public ReadOnlySpan<byte> Mark => _mark ??= FindMark();
 
     /// <summary>No condition is given.</summary>
-    public bool IsNone =>
-        Sender is null && Recipient is null && Key is null && Id is null && Headers.Count == 0 && Text is null && !HasTime;
+    public bool IsNone => Key is null && !HasOtherThanKey;
+
+    /// <summary>The key is the only condition.</summary>
+    public bool IsKeyOnly => Key is not null && !HasOtherThanKey;
+
+    private bool HasOtherThanKey =>
+        Sender is not null || Recipient is not null || Id is not null || Headers.Count > 0 || Text is not null || HasTime;
 
     private bool HasTime => FromUs != long.MinValue || UntilUs != long.MaxValue;
 

@@ -35,11 +35,13 @@ internal sealed class BrokerChanges
     /// <summary>What changed in the consumer groups.</summary>
     public GroupChanges Groups { get; } = new();
 
+    public CompactionChanges Compaction { get; } = new();
+
     /// <summary>Rows that wait to be written; what bounds the memory they take.</summary>
     public int Count =>
         MessageIds.Count + _topics.Count + _deletedTopics.Count + _partitions.Count + _holes.Count + _offsetIndex.Count
         + _skipped.Count + _producers.Count + _forgottenProducers.Count + _batches + _recordProducers.Count
-        + _forgottenRecordProducers.Count + Groups.Count + _openBlocks.Count
+        + _forgottenRecordProducers.Count + Groups.Count + _openBlocks.Count + Compaction.Count
         + (_filterBytes / FilterBytesPerRow);
 
     public void Add(OffsetIndexRow item) => _offsetIndex.Add(item);
@@ -160,7 +162,8 @@ internal sealed class BrokerChanges
             [.. _recordProducers.Where(producer => !producer.IsForgotten).Select(producer => producer.ToRow())],
             groups.Freeze(Groups),
             _fieldFilters,
-            [.. _openBlocks.Where(block => !block.IsEmpty).Select(block => block.Freeze())]);
+            [.. _openBlocks.Where(block => !block.IsEmpty).Select(block => block.Freeze())],
+            Compaction);
     }
 
     /// <summary>What <see cref="Freeze"/> gave is in the store.</summary>
@@ -173,6 +176,7 @@ internal sealed class BrokerChanges
             return;
         }
 
+        Compaction.Forget(_deletedTopics);
         _topics.RemoveAll(topic => _deletedTopics.Contains(topic.Number));
         _partitions.RemoveAll(partition => _deletedTopics.Contains(partition.Topic));
         _trimmed.RemoveAll(partition => _deletedTopics.Contains(partition.Topic));

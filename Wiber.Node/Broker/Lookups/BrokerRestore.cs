@@ -31,6 +31,11 @@ internal static class BrokerRestore
             Find(topics, row.Topic, row.Partition).Restore(row);
         }
 
+        foreach (LiveBlockRow row in state.LiveBlocks.OrderBy(row => row.Block.Number))
+        {
+            Find(topics, row.Topic, row.Partition).Restore(row.Block);
+        }
+
         topics.HoleCount = state.Holes.Count;
 
         // In the order of their last use, which is the order in which they are to be forgotten.

@@ -1,3 +1,4 @@
+using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Filters;
 using Wiber.Node.Broker.Partitions;
@@ -44,6 +45,9 @@ internal readonly record struct PartitionRow(
     long LogBytesAtItem,
     ulong ProducersForgottenTo)
 {
+    /// <summary>Null unless the partition is compacted.</summary>
+    public CompactionProgress? Compaction { get; init; }
+
     /// <summary>A partition without messages.</summary>
     public static PartitionRow Empty(int topic, int partition, LogIndex createdAt) =>
         new(topic, partition, createdAt, 0, 0, LogIndex.Zero, long.MinValue, 0, 0, 0, 0, 0);
@@ -56,7 +60,8 @@ internal readonly record struct PartitionRow(
 /// <param name="FirstOffset">
 /// Holes before this offset, and filters of blocks that lie before it as a whole; ids of messages before it may go too.
 /// </param>
-internal readonly record struct PartitionTrim(int Topic, int Partition, LogIndex LastRemoved, long FirstOffset);
+/// <param name="IsCompacted">Whether rows of the key index may have become stale too.</param>
+internal readonly record struct PartitionTrim(int Topic, int Partition, LogIndex LastRemoved, long FirstOffset, bool IsCompacted);
 
 /// <summary>An item of a partition's offset index, as stored.</summary>
 internal readonly record struct OffsetIndexRow(int Topic, int Partition, OffsetIndexItem Item);

@@ -1,3 +1,4 @@
+using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Filters;
 using Wiber.Node.Broker.Retention;
@@ -22,6 +23,10 @@ internal interface IBrokerStore : IDisposable
     /// </summary>
     /// <exception cref="BrokerStoreException">It cannot be read.</exception>
     public bool TryFindMessageId(int topic, ReadOnlySpan<byte> id, out MessagePlace place);
+
+    /// <summary>Looks up a row of the <see cref="KeyIndex"/> among the changes written. For the applying thread.</summary>
+    /// <exception cref="BrokerStoreException">It cannot be read.</exception>
+    public KeyPlace? FindKey(int topic, ReadOnlySpan<byte> id);
 
     /// <summary>
     /// What is written of a partition's block that is not full, or was not when it was written. Called by the applying thread
@@ -104,11 +109,12 @@ internal sealed record BrokerState(
     IReadOnlyList<ProducerRow> Producers,
     ProducerHorizon Horizon,
     IReadOnlyList<RecordProducerRow> RecordProducers,
-    GroupRows Groups)
+    GroupRows Groups,
+    IReadOnlyList<LiveBlockRow> LiveBlocks)
 {
     /// <summary>The state before the first entry.</summary>
     public static readonly BrokerState Empty = new(
-        LogHash.Start, Broker.ClusterVersion.First, 0, default, 0, [], [], [], [], [], [], default, [], GroupRows.Empty);
+        LogHash.Start, Broker.ClusterVersion.First, 0, default, 0, [], [], [], [], [], [], default, [], GroupRows.Empty, []);
 }
 
 /// <summary>
@@ -139,6 +145,7 @@ internal sealed record BrokerState(
 /// <param name="Groups">What changed in the consumer groups.</param>
 /// <param name="FieldFilters">Filters of blocks that became full.</param>
 /// <param name="OpenBlocks">What came to blocks that are not full.</param>
+/// <param name="Compaction">What changed in compacted partitions; to be written after the other rows.</param>
 internal sealed record BrokerDelta(
     LogHash Applied,
     int ClusterVersion,
@@ -160,4 +167,5 @@ internal sealed record BrokerDelta(
     IReadOnlyList<RecordProducerRow> RecordProducers,
     GroupDelta Groups,
     IReadOnlyList<FieldFilterRow> FieldFilters,
-    IReadOnlyList<OpenBlockRow> OpenBlocks);
+    IReadOnlyList<OpenBlockRow> OpenBlocks,
+    CompactionChanges Compaction);

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using Microsoft.Data.Sqlite;
+using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Filters;
 
@@ -174,6 +175,7 @@ internal sealed class SqliteApplierLookup : IDisposable
     private readonly Lock _gate = new();
     private readonly SqliteConnection _connection;
     private readonly SqliteStatement _select;
+    private readonly SqliteStatement _key;
     private readonly SqliteStatement _openBlock;
     private SqliteTransaction? _snapshot;
 
@@ -181,6 +183,7 @@ internal sealed class SqliteApplierLookup : IDisposable
     {
         _connection = connection;
         _select = new SqliteStatement(connection, "SELECT partition, offset FROM message_id WHERE topic = ? AND id = ?");
+        _key = new SqliteStatement(connection, "SELECT partition, offset, bytes FROM latest_key WHERE topic = ? AND id = ?");
         _openBlock = new SqliteStatement(connection, SqliteOpenBlock.Select);
     }
 
@@ -193,6 +196,19 @@ internal sealed class SqliteApplierLookup : IDisposable
             place = found ? new MessagePlace((int)_select.GetInt64(0), _select.GetInt64(1)) : default;
             _select.Reset();
             return found;
+        }
+    }
+
+    public KeyPlace? FindKey(int topic, ReadOnlySpan<byte> id)
+    {
+        lock (_gate)
+        {
+            _snapshot ??= _connection.BeginTransaction(deferred: true);
+            KeyPlace? place = _key.Bind(topic).Bind(id).TryRead()
+                ? new KeyPlace((int)_key.GetInt64(0), _key.GetInt64(1), (int)_key.GetInt64(2))
+                : null;
+            _key.Reset();
+            return place;
         }
     }
 
@@ -219,6 +235,7 @@ internal sealed class SqliteApplierLookup : IDisposable
     {
         Refresh();
         _select.Dispose();
+        _key.Dispose();
         _openBlock.Dispose();
         _connection.Dispose();
     }

@@ -1,6 +1,7 @@
 using Microsoft.Data.Sqlite;
 using SQLitePCL;
 using Wiber.Client.Files;
+using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Filters;
 using Wiber.Node.Broker.Snapshots;
@@ -84,6 +85,18 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
         try
         {
             return Session.TryFindMessageId(topic, id, out place);
+        }
+        catch (SqliteException exception)
+        {
+            throw Failure(exception);
+        }
+    }
+
+    public KeyPlace? FindKey(int topic, ReadOnlySpan<byte> id)
+    {
+        try
+        {
+            return Session.FindKey(topic, id);
         }
         catch (SqliteException exception)
         {

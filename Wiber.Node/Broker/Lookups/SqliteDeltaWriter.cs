@@ -33,7 +33,9 @@ internal sealed class SqliteDeltaWriter : IDisposable
     private readonly SqliteRecordProducerWriter _recordProducers;
     private readonly SqliteGroupWriter _groups;
     private readonly SqliteBlockWriter _blocks;
-    private readonly SqliteMessageIdSweep _idSweep;
+    private readonly SqliteCompactionWriter _compaction;
+    private readonly SqliteIdSweep _idSweep;
+    private readonly SqliteIdSweep _keySweep;
     private readonly SqliteTopicSweep _topicSweep;
 
     public SqliteDeltaWriter(SqliteConnection connection)
@@ -62,8 +64,19 @@ internal sealed class SqliteDeltaWriter : IDisposable
         _recordProducers = new SqliteRecordProducerWriter(connection);
         _groups = new SqliteGroupWriter(connection);
         _blocks = new SqliteBlockWriter(connection);
-        _idSweep = new SqliteMessageIdSweep(connection);
+        _compaction = new SqliteCompactionWriter(connection);
+        _idSweep = SqliteIdSweep.OfMessageIds(connection);
+        _keySweep = SqliteIdSweep.OfKeys(connection);
         _topicSweep = new SqliteTopicSweep(connection);
+    }
+
+    /// <summary>Sorts rows by their primary key, so that those on one page are written one after the other.</summary>
+    public static KeyValuePair<MessageIdKey, T>[] InTableOrder<T>(IEnumerable<KeyValuePair<MessageIdKey, T>> unsorted)
+    {
+        KeyValuePair<MessageIdKey, T>[] rows = [.. unsorted];
+        Array.Sort(rows, static (x, y) =>
+            x.Key.Topic != y.Key.Topic ? x.Key.Topic.CompareTo(y.Key.Topic) : x.Key.Id.AsSpan().SequenceCompareTo(y.Key.Id));
+        return rows;
     }
 
     public void Write(BrokerDelta delta)
@@ -87,6 +100,7 @@ internal sealed class SqliteDeltaWriter : IDisposable
         }
 
         _idSweep.Committed();
+        _keySweep.Committed();
         _topicSweep.Committed();
     }
 
@@ -105,7 +119,9 @@ internal sealed class SqliteDeltaWriter : IDisposable
         _recordProducers.Dispose();
         _groups.Dispose();
         _blocks.Dispose();
+        _compaction.Dispose();
         _idSweep.Dispose();
+        _keySweep.Dispose();
         _topicSweep.Dispose();
     }
 
@@ -152,7 +168,9 @@ internal sealed class SqliteDeltaWriter : IDisposable
         _recordProducers.Write(delta);
         _groups.Write(delta.Groups);
         _blocks.Write(delta);
-        _idSweep.Step(delta);
+        _compaction.Write(delta);
+        _idSweep.Step(delta.Trims.Count > 0, delta.MessageIds.Count);
+        _keySweep.Step(delta.Trims.Any(trim => trim.IsCompacted), delta.Compaction.Keys.Count);
         _topicSweep.Step(delta);
     }
 
@@ -176,11 +194,7 @@ internal sealed class SqliteDeltaWriter : IDisposable
 
     private void WriteMessageIds(BrokerDelta delta)
     {
-        // In the order of the table, so that rows that come to lie on one page are written one after the other.
-        KeyValuePair<MessageIdKey, MessagePlace>[] rows = [.. delta.MessageIds];
-        Array.Sort(rows, static (x, y) =>
-            x.Key.Topic != y.Key.Topic ? x.Key.Topic.CompareTo(y.Key.Topic) : x.Key.Id.AsSpan().SequenceCompareTo(y.Key.Id));
-        foreach ((MessageIdKey key, MessagePlace place) in rows)
+        foreach ((MessageIdKey key, MessagePlace place) in InTableOrder(delta.MessageIds))
         {
             _messageId.Bind(key.Topic).Bind(key.Id).Bind(place.Partition).Bind(place.Offset).Run();
         }

@@ -95,6 +95,7 @@ internal static class SqliteSchema
     {
         connection.Execute(SqliteRecordProducerTables.Tables);
         connection.Execute(SqliteClassicGroups.Tables);
+        connection.Execute(SqliteCompactionTables.Tables);
     }
 }
 

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Microsoft.Data.Sqlite;
 using SQLitePCL;
+using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Filters;
 using Wiber.Node.Raft;
@@ -94,6 +95,8 @@ internal sealed class SqliteSession : IDisposable
 
     public bool TryFindMessageId(int topic, ReadOnlySpan<byte> id, out MessagePlace place) =>
         _lookup.TryFind(topic, id, out place);
+
+    public KeyPlace? FindKey(int topic, ReadOnlySpan<byte> id) => _lookup.FindKey(topic, id);
 
     public OpenBlockRow? FindOpenBlock(int topic, int partition) => _lookup.FindOpenBlock(topic, partition);
 

@@ -29,10 +29,11 @@ internal static class SqliteStateLoader
             logBytes,
             trim,
             nextTopic,
-            connection.ReadAll("SELECT * FROM topic", ReadTopic),
+            connection.ReadAll("SELECT * FROM topic LEFT JOIN compacted_topic USING (topic)", ReadTopic),
             connection.ReadAll(
-                "SELECT partition.*, ifnull(forgotten_to, 0) FROM partition LEFT JOIN partition_producers "
-                    + $"USING (topic, partition) {OfTopics}",
+                "SELECT partition.*, ifnull(forgotten_to, 0), compacted_before, expired_before, expiring_before, "
+                    + "expiring_since_us FROM partition LEFT JOIN partition_producers USING (topic, partition) "
+                    + $"LEFT JOIN compacted_partition USING (topic, partition) {OfTopics}",
                 ReadPartition),
             connection.ReadAll(
                 "SELECT topic, partition, base_offset, log_index, timestamp_us_before, record_bytes_before "
@@ -54,7 +55,8 @@ internal static class SqliteStateLoader
             LoadProducers(connection),
             SqliteRecordProducerTables.LoadHorizon(connection),
             SqliteRecordProducerTables.Load(connection, OfTopics),
-            SqliteGroupTables.Load(connection));
+            SqliteGroupTables.Load(connection),
+            SqliteCompactionTables.LoadBlocks(connection, OfTopics));
     }
 
     /// <summary>What entry the state is after.</summary>
@@ -68,7 +70,10 @@ internal static class SqliteStateLoader
         row.GetInt32(0),
         row.GetString(1),
         new TopicConfig(
-            row.GetInt32(2), row.GetInt64(3), row.GetInt64(4), row.GetInt64(5), row.GetInt32(6), (TopicAcks)row.GetByte(7)),
+            row.GetInt32(2), row.GetInt64(3), row.GetInt64(4), row.GetInt64(5), row.GetInt32(6), (TopicAcks)row.GetByte(7))
+        {
+            Compaction = SqliteCompactionTables.ReadConfig(row, 9),
+        },
         ReadIndex(row, 8));
 
     private static PartitionRow ReadPartition(SqliteDataReader row) => new(
@@ -83,7 +88,10 @@ internal static class SqliteStateLoader
         row.GetInt32(8),
         row.GetInt64(9),
         row.GetInt64(10),
-        unchecked((ulong)row.GetInt64(11)));
+        unchecked((ulong)row.GetInt64(11)))
+    {
+        Compaction = SqliteCompactionTables.ReadProgress(row, 12),
+    };
 
     private static List<ProducerRow> LoadProducers(SqliteConnection connection)
     {

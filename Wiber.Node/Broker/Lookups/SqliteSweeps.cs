@@ -3,21 +3,22 @@ using Microsoft.Data.Sqlite;
 namespace Wiber.Node.Broker.Lookups;
 
 /// <summary>
-/// Deletes the ids of messages that were removed. They no longer count, so there is no hurry: after a trim it goes once through
-/// all ids in the order of their table, a piece with every change. An index by offset would find them at once, but every id that
-/// is published would have to be written to it too.
+/// Deletes the ids or keys of messages that were removed. They no longer count, so there is no hurry: after a trim it goes once
+/// through all ids in the order of their table, a piece with every change. An index by offset would find them at once, but every
+/// id that is published would have to be written to it too.
 /// </summary>
-internal sealed class SqliteMessageIdSweep : IDisposable
+internal sealed class SqliteIdSweep : IDisposable
 {
     // A piece grows with what is written, so that the table does not grow faster than it is swept: at most every other row in it
     // is one to be deleted.
     private const int RowsPerStep = 4096;
     private const int RowsPerNewRow = 2;
 
-    private const string Stale = """
-        offset < (SELECT first_offset FROM partition
-            WHERE partition.topic = message_id.topic AND partition.partition = message_id.partition)
-        """;
+    private const string OfRow = "topic = swept.topic AND partition = swept.partition";
+    private const string Trimmed = $"offset < (SELECT first_offset FROM partition WHERE {OfRow})";
+    private const string Expired = $"offset < (SELECT expired_before FROM compacted_partition WHERE {OfRow})";
+    private const string Visible =
+        $"EXISTS (SELECT 1 FROM live_block WHERE {OfRow} AND block = swept.offset >> 6 AND (visible >> (swept.offset & 63)) & 1)";
 
     private readonly SqliteStatement _findEnd;
     private readonly SqliteStatement _deleteTo;
@@ -25,29 +26,41 @@ internal sealed class SqliteMessageIdSweep : IDisposable
     private Cursor _position;
     private Cursor _nextPosition;
 
-    public SqliteMessageIdSweep(SqliteConnection connection)
+    private SqliteIdSweep(SqliteConnection connection, string table, string stale)
     {
+        string delete = $"DELETE FROM {table} AS swept WHERE (topic, id) > (?, ?)";
         _findEnd = new SqliteStatement(
-            connection, "SELECT topic, id FROM message_id WHERE (topic, id) > (?, ?) ORDER BY topic, id LIMIT 1 OFFSET ?");
-        _deleteTo = new SqliteStatement(
-            connection, $"DELETE FROM message_id WHERE (topic, id) > (?, ?) AND (topic, id) <= (?, ?) AND {Stale}");
-        _deleteRest = new SqliteStatement(connection, $"DELETE FROM message_id WHERE (topic, id) > (?, ?) AND {Stale}");
+            connection, $"SELECT topic, id FROM {table} WHERE (topic, id) > (?, ?) ORDER BY topic, id LIMIT 1 OFFSET ?");
+        _deleteTo = new SqliteStatement(connection, $"{delete} AND (topic, id) <= (?, ?) AND ({stale})");
+        _deleteRest = new SqliteStatement(connection, $"{delete} AND ({stale})");
 
         // Whether an earlier process came to the end is not known.
-        bool wasTrimmed = connection.ExecuteScalar("SELECT EXISTS (SELECT 1 FROM partition WHERE first_offset > 0)") is not 0L;
+        bool wasTrimmed = connection.ExecuteScalar(
+            "SELECT EXISTS (SELECT 1 FROM partition WHERE first_offset > 0) "
+                + "OR EXISTS (SELECT 1 FROM compacted_partition WHERE expired_before > 0)") is not 0L;
         _position = wasTrimmed ? Cursor.Start : Cursor.End;
     }
 
+    /// <summary>Deletes the ids that <see cref="Partitions.PartitionState.RemembersId"/> excludes.</summary>
+    public static SqliteIdSweep OfMessageIds(SqliteConnection connection) =>
+        new(connection, "message_id", $"{Trimmed} OR ({Expired} AND NOT {Visible})");
+
+    /// <summary>Deletes the keys whose latest message was trimmed, or was a tombstone that expired.</summary>
+    public static SqliteIdSweep OfKeys(SqliteConnection connection) =>
+        new(connection, "latest_key", $"{Trimmed} OR (bytes = 0 AND {Expired})");
+
     /// <summary>Sweeps a piece, within the transaction that writes a change.</summary>
-    public void Step(BrokerDelta delta)
+    /// <param name="hasTrims">Whether the change may have made rows stale.</param>
+    /// <param name="newRows">The number of rows that it added to the table.</param>
+    public void Step(bool hasTrims, int newRows)
     {
-        _nextPosition = delta.Trims.Count > 0 ? _position.Again() : _position;
+        _nextPosition = hasTrims ? _position.Again() : _position;
         if (_nextPosition.IsEnd)
         {
             return;
         }
 
-        int rows = RowsPerStep + (RowsPerNewRow * delta.MessageIds.Count);
+        int rows = RowsPerStep + (RowsPerNewRow * newRows);
         (int topic, byte[] id) = (_nextPosition.Topic, _nextPosition.Id);
         bool isMore = _findEnd.Bind(topic).Bind(id).Bind(rows - 1).TryRead();
         Cursor end = isMore
@@ -118,6 +131,9 @@ internal sealed class SqliteTopicSweep : IDisposable
         ("message_id", "id"),
         ("field_filter", "partition, block"),
         ("open_block", "partition"),
+        ("compacted_partition", "partition"),
+        ("live_block", "partition, block"),
+        ("latest_key", "id"),
     ];
 
     private readonly SqliteStatement _next;
@@ -142,7 +158,7 @@ internal sealed class SqliteTopicSweep : IDisposable
     public void Step(BrokerDelta delta)
     {
         _willBeDone = _isDone && delta.DeletedTopics.Count == 0;
-        long rowsLeft = RowsPerStep + (RowsPerNewRow * (long)delta.MessageIds.Count);
+        long rowsLeft = RowsPerStep + (RowsPerNewRow * ((long)delta.MessageIds.Count + delta.Compaction.Keys.Count));
         while (!_willBeDone && rowsLeft > 0)
         {
             if (FindNext() is not { } topic)

@@ -35,6 +35,33 @@ internal sealed class OffsetIndex
         return removed;
     }
 
+    /// <summary>Joins each run of empty spans into one by removing the items inside it, and returns the joined spans.</summary>
+    /// <param name="isEmpty">Whether there is no message from one item up to the next.</param>
+    public List<(LogIndex First, LogIndex End, bool HadItems)> JoinSpans(Func<OffsetIndexItem, OffsetIndexItem, bool> isEmpty)
+    {
+        var spans = new List<(LogIndex, LogIndex, bool)>();
+        int kept = 0;
+        for (int first = 0; first < _items.Count;)
+        {
+            int end = first;
+            while (end + 1 < _items.Count && isEmpty(_items[end], _items[end + 1]))
+            {
+                end++;
+            }
+
+            if (end > first)
+            {
+                spans.Add((_items[first].Index, _items[end].Index, end > first + 1));
+            }
+
+            _items[kept++] = _items[first];
+            first = Math.Max(end, first + 1);
+        }
+
+        _items.RemoveRange(kept, _items.Count - kept);
+        return spans;
+    }
+
     /// <summary>Puts an item in front of all others.</summary>
     public void AddFirst(OffsetIndexItem item)
     {

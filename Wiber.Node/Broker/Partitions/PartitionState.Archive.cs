@@ -17,8 +17,8 @@ internal sealed partial class PartitionState
     {
         lock (_gate)
         {
-            return _index.FindBehind(from.Previous) is { } item
-                ? (item.Index.Previous, item.BaseOffset)
+            return FindEmptySpanEnd(from) is { } endOffset ? (from.Previous, endOffset)
+                : _index.FindBehind(from.Previous) is { } item ? (item.Index.Previous, item.BaseOffset)
                 : (_row.LastIndex, _row.EndOffset);
         }
     }
@@ -30,9 +30,14 @@ internal sealed partial class PartitionState
     {
         lock (_gate)
         {
-            return FindItemFor(after) is { } first && first.Index <= through
-                ? (_index.FindBehind(through)?.RecordBytesBefore ?? _row.RecordBytes) - first.RecordBytesBefore
-                : 0;
+            if (FindItemFor(after) is not { } first || first.Index > through)
+            {
+                return 0;
+            }
+
+            OffsetIndexItem? end = _index.FindBehind(through);
+            return _live?.Measure(first.BaseOffset, end?.BaseOffset ?? _row.EndOffset).Bytes
+                ?? ((end?.RecordBytesBefore ?? _row.RecordBytes) - first.RecordBytesBefore);
         }
     }
 
@@ -44,8 +49,10 @@ internal sealed partial class PartitionState
         lock (_gate)
         {
             return FindItemFor(after) is { } first && first.BaseOffset < _row.EndOffset
-                ? (long)((Int128)(_row.RecordBytes - first.RecordBytesBefore) * CountRetained(first.BaseOffset, _row.EndOffset)
-                    / (_row.EndOffset - first.BaseOffset))
+                ? _live?.Measure(first.BaseOffset, _row.EndOffset).Bytes
+                    ?? (long)(
+                        (Int128)(_row.RecordBytes - first.RecordBytesBefore) * CountRetained(first.BaseOffset, _row.EndOffset)
+                        / (_row.EndOffset - first.BaseOffset))
                 : 0;
         }
     }
@@ -70,13 +77,15 @@ internal sealed partial class PartitionState
         }
     }
 
-    /// <summary>The number of offsets in a range, without its end, that retention or a delete has not removed.</summary>
+    /// <summary>
+    /// The number of offsets in a range, without its end, that retention, compaction or a delete has not removed.
+    /// </summary>
     public long CountRetained(long from, long to)
     {
         lock (_gate)
         {
             from = Math.Max(from, _row.FirstOffset);
-            return from < to ? to - from - _holes.CountBetween(from, to) : 0;
+            return from < to ? _live?.Measure(from, to).Count ?? (to - from - _holes.CountBetween(from, to)) : 0;
         }
     }
 

@@ -21,12 +21,15 @@ internal sealed partial class PartitionState
 
             if (config.RetentionMessages > 0)
             {
-                first = Math.Max(first, _holes.CountBack(_row.EndOffset, config.RetentionMessages));
+                first = Math.Max(first, FindLastMessages(config.RetentionMessages));
             }
 
             if (config.RetentionBytes > 0)
             {
-                first = Math.Max(first, _index.FindRecordBytes(_row.RecordBytes - config.RetentionBytes).BaseOffset);
+                first = Math.Max(
+                    first,
+                    _live?.FindLastBytes(config.RetentionBytes)
+                        ?? _index.FindRecordBytes(_row.RecordBytes - config.RetentionBytes).BaseOffset);
             }
 
             return config.RetentionMs > 0 ? Math.Max(first, FindFirstUnexpired(findExpired(config.RetentionMs))) : first;
@@ -65,9 +68,16 @@ internal sealed partial class PartitionState
     {
         lock (_gate)
         {
+            if (FindEmptySpanEnd(entry) is { } endOffset)
+            {
+                found = new PartitionEntry(SkippedPositions.All, endOffset, 0, _row.FirstOffset, []);
+                return entry > _trimmedTo;
+            }
+
             SkippedPositions? skipped = _skipped.Find(entry);
             int storedCount = skipped?.StoredCount(count) ?? count;
-            long[] holes = _holes.Between(baseOffset, baseOffset + storedCount);
+            long[] holes =
+                _live?.FindGaps(baseOffset, baseOffset + storedCount) ?? _holes.Between(baseOffset, baseOffset + storedCount);
             found = new PartitionEntry(skipped, baseOffset, storedCount, _row.FirstOffset, holes);
             return entry > _trimmedTo;
         }
@@ -78,7 +88,9 @@ internal sealed partial class PartitionState
     {
         lock (_gate)
         {
-            return _holes.Contains(offset);
+            return _live is null
+                ? _holes.Contains(offset)
+                : offset >= _row.FirstOffset && offset < _row.EndOffset && !_live.IsVisible(offset);
         }
     }
 
@@ -126,7 +138,7 @@ internal sealed partial class PartitionState
     {
         lock (_gate)
         {
-            long next = _holes.SkipFrom(offset);
+            long next = SkipRemoved(offset);
             return _index.IsEmpty ? null : new NearestItem(_index.FindOffset(next), next);
         }
     }
@@ -149,7 +161,7 @@ internal sealed partial class PartitionState
     {
         lock (_gate)
         {
-            return StartAt(_holes.CountBack(_row.EndOffset, count), FindBounds(previous));
+            return StartAt(FindLastMessages(count), FindBounds(previous));
         }
     }
 
@@ -184,7 +196,7 @@ internal sealed partial class PartitionState
     private PartitionStart StartAt(long offset, PartitionBounds bounds)
     {
         long from = Math.Max(offset, bounds.FirstOffset);
-        from = from < bounds.EndOffset ? _holes.SkipFrom(from) : from;
+        from = from < bounds.EndOffset ? SkipRemoved(from) : from;
         OffsetIndexItem item = from < bounds.EndOffset ? _index.FindOffset(from) : default;
         return new PartitionStart(bounds, from, _hints?.Improve(item, from) ?? item);
     }

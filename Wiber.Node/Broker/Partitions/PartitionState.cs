@@ -1,3 +1,4 @@
+using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Filters;
 using Wiber.Node.Broker.Lookups;
@@ -31,6 +32,7 @@ internal sealed partial class PartitionState
         CreatedAt = row.CreatedAt;
         _row = row;
         _trimmedTo = row.CreatedAt;
+        _live = row.Compaction is null ? null : new LiveOffsets();
     }
 
     /// <summary>The topic's number.</summary>
@@ -106,9 +108,9 @@ internal sealed partial class PartitionState
         {
             lock (_gate)
             {
-                return _row.FirstOffset < _row.EndOffset
+                return _live?.Bytes ?? (_row.FirstOffset < _row.EndOffset
                     ? _row.RecordBytes - _index.FindOffset(_row.FirstOffset).RecordBytesBefore
-                    : 0;
+                    : 0);
             }
         }
     }
@@ -129,7 +131,7 @@ internal sealed partial class PartitionState
     {
         lock (_gate)
         {
-            long count = _row.EndOffset - _row.FirstOffset - _holes.Count;
+            long count = _live?.Count ?? (_row.EndOffset - _row.FirstOffset - _holes.Count);
             return new PartitionDescription(Partition, _row.FirstOffset, _row.EndOffset, count);
         }
     }
@@ -148,7 +150,7 @@ internal sealed partial class PartitionState
     {
         lock (_gate)
         {
-            return new PartitionTrim(Topic, Partition, _trimmedTo, _row.FirstOffset);
+            return new PartitionTrim(Topic, Partition, _trimmedTo, _row.FirstOffset, IsCompacted);
         }
     }
 
@@ -239,7 +241,7 @@ internal sealed partial class PartitionState
                 changes.Add(new OffsetIndexRow(Topic, Partition, item));
             }
 
-            return BeginAt(Math.Max(_row.FirstOffset, _index.First?.BaseOffset ?? _row.EndOffset));
+            return BeginAt(Math.Max(_row.FirstOffset, _index.First?.BaseOffset ?? _row.EndOffset), changes);
         }
     }
 
@@ -267,7 +269,7 @@ internal sealed partial class PartitionState
             _skipped.RemoveThrough(_trimmedTo);
             _index.RemoveThrough(_trimmedTo);
             changes.NoteTrim(this);
-            return BeginAt(firstOffset);
+            return BeginAt(firstOffset, changes);
         }
     }
 
@@ -279,6 +281,12 @@ internal sealed partial class PartitionState
         lock (_gate)
         {
             Invariant.Require(offset >= _row.FirstOffset && offset < _row.EndOffset);
+            if (IsCompacted)
+            {
+                RemoveLive(offset, offset + 1, static block => block.Visible, changes);
+                return;
+            }
+
             _holes.Add(offset);
             changes.Add(new HoleRow(Topic, Partition, offset));
         }
@@ -294,11 +302,16 @@ internal sealed partial class PartitionState
         _holes.Add(stored.Offset);
     }
 
-    private RemovedMessages BeginAt(long firstOffset)
+    private RemovedMessages BeginAt(long firstOffset, BrokerChanges changes)
     {
         long count = firstOffset - _row.FirstOffset;
         Invariant.Require(count >= 0);
         _row = _row with { FirstOffset = firstOffset };
+        if (IsCompacted)
+        {
+            return new RemovedMessages(RemoveLive(0, firstOffset, static block => block.Visible, changes), 0);
+        }
+
         int holes = _holes.RemoveBefore(firstOffset);
         return new RemovedMessages(count - holes, holes);
     }

@@ -105,6 +105,33 @@ internal sealed class SkippedTable
         return position < 0 ? null : _positions[position];
     }
 
+    /// <summary>
+    /// Removes the entries in ascending spans, which exclude their end; returns the starts of those that had any.
+    /// </summary>
+    public HashSet<LogIndex> RemoveSpans(IEnumerable<(LogIndex First, LogIndex End)> spans)
+    {
+        HashSet<LogIndex> affected = [];
+        (int kept, int next) = (0, 0);
+        foreach ((LogIndex first, LogIndex end) in spans)
+        {
+            for (; next < _entries.Count && _entries[next] < end; next++)
+            {
+                if (_entries[next] >= first)
+                {
+                    affected.Add(first);
+                    continue;
+                }
+
+                (_entries[kept], _positions[kept]) = (_entries[next], _positions[next]);
+                kept++;
+            }
+        }
+
+        _entries.RemoveRange(kept, next - kept);
+        _positions.RemoveRange(kept, next - kept);
+        return affected;
+    }
+
     /// <summary>Removes the entries up to this one. False if there are none.</summary>
     public bool RemoveThrough(LogIndex last)
     {

@@ -8,6 +8,7 @@ namespace Wiber.Node.Broker.Retention;
 /// <summary>
 /// Applies the <c>[log]</c> limits, which bound all topics together, to a cluster with an archive. The oldest messages go first,
 /// whichever topic and tier they are in. Delayed messages were acknowledged but not delivered yet, so they stay and do not count.
+/// The same goes for compacted topics, whose oldest message may be the only value of its key.
 /// </summary>
 internal sealed class LogRetentionPlanner(TopicTable topics)
 {
@@ -20,7 +21,11 @@ internal sealed class LogRetentionPlanner(TopicTable topics)
         }
 
         PartitionState[] partitions =
-            [.. topics.ToArray().Where(topic => topic.Name != PlannedDelivery.WaitingTopic).SelectMany(topic => topic.Partitions)];
+        [
+            .. topics.ToArray()
+                .Where(topic => topic.Name != PlannedDelivery.WaitingTopic && topic.Config.Compaction is null)
+                .SelectMany(topic => topic.Partitions),
+        ];
         LogIndex overLimit = limits.BytesMax > 0 ? FindOverLimit(partitions, limits.BytesMax, sealedThrough) : LogIndex.Zero;
         long expiredUs = limits.AgeMsMax > 0 ? findExpired(limits.AgeMsMax) : long.MinValue;
         return TrimPartitions.Of(partitions.Select(partition => (partition, Math.Max(

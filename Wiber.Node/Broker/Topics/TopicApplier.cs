@@ -48,6 +48,15 @@ internal sealed class TopicApplier(AppliedState state)
             return ApplyOutcome.OfTopic(entry, ApplyStatus.TooManyPartitions, topic);
         }
 
+        // The key index has only messages that were stored under compaction, and only it hides the values of expired tombstones.
+        bool isAllowed = topic.Config.Compaction is null
+            ? command.Config.Compaction is null || topic.Partitions.All(each => each.Bounds.FirstOffset == each.EndOffset)
+            : command.Config.Compaction is not null;
+        if (!isAllowed)
+        {
+            return ApplyOutcome.OfTopic(entry, ApplyStatus.CompactionFixed, topic);
+        }
+
         Note(topic, topics.Alter(topic, command.Config, entry.Index));
         return ApplyOutcome.OfTopic(entry, ApplyStatus.TopicAltered, topic, TellGroups(entry, topic));
     }
@@ -95,13 +104,13 @@ internal sealed class TopicApplier(AppliedState state)
             return Outcome(ApplyStatus.MessageDeleted);
         }
 
-        if (state.Topics.HoleCount == BrokerLimits.HolesMax)
+        if (!partition.IsCompacted && state.Topics.HoleCount == BrokerLimits.HolesMax)
         {
             return Outcome(ApplyStatus.TooManyDeleted);
         }
 
         partition.Delete(offset, state.Changes);
-        state.Topics.HoleCount++;
+        state.Topics.HoleCount += partition.IsCompacted ? 0 : 1;
         return Outcome(ApplyStatus.MessageDeleted, removedCount: 1);
     }
 
@@ -114,6 +123,12 @@ internal sealed class TopicApplier(AppliedState state)
         foreach (PartitionState partition in added)
         {
             partition.NoteForgotten(state.Horizon.DeletionId, state.Changes);
+        }
+
+        foreach (PartitionState partition in topic.Partitions.Where(
+            each => topic.Config.Compaction is not null && !each.IsCompacted))
+        {
+            partition.StartCompaction(state.Changes);
         }
     }
 }

@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using Wiber.Client.Messages;
+using Wiber.Node.Broker.Compaction;
 
 namespace Wiber.Node.Broker.Topics;
 
@@ -9,7 +10,8 @@ namespace Wiber.Node.Broker.Topics;
 /// A command that says what a topic is to be.
 /// <code>
 /// configuration, see <see cref="TopicConfig"/>
-/// name, ASCII, to the end
+/// name, ASCII
+/// only for a compacted topic: a zero byte and the <see cref="CompactionConfig"/>
 /// </code>
 /// </summary>
 /// <param name="Name">The topic's name, a valid one.</param>
@@ -18,21 +20,26 @@ internal abstract record TopicConfigCommand(string Name, TopicConfig Config) : B
 {
     public override bool IsValid => Config.IsValid && TopicName.TryValidate(Name, out _);
 
-    private protected override int FieldBytes => TopicConfig.Bytes + Name.Length;
+    private protected override int FieldBytes =>
+        TopicConfig.Bytes + Name.Length + (Config.Compaction is null ? 0 : 1 + CompactionConfig.Bytes);
 
     private protected static bool TryRead(
         ReadOnlySpan<byte> fields, [NotNullWhen(true)] out string? name, [NotNullWhen(true)] out TopicConfig? config)
     {
         name = null;
         config = null;
-        if (fields.Length < TopicConfig.Bytes || !TopicName.IsValid(fields[TopicConfig.Bytes..]))
+        ReadOnlySpan<byte> rest = fields[Math.Min(TopicConfig.Bytes, fields.Length)..];
+        int separator = rest.IndexOf((byte)0);
+        ReadOnlySpan<byte> nameBytes = separator < 0 ? rest : rest[..separator];
+        if (!TopicName.IsValid(nameBytes))
         {
             return false;
         }
 
-        name = Encoding.ASCII.GetString(fields[TopicConfig.Bytes..]);
-        config = TopicConfig.Read(fields);
-        return config.IsValid;
+        name = Encoding.ASCII.GetString(nameBytes);
+        config =
+            TopicConfig.Read(fields) with { Compaction = separator < 0 ? null : CompactionConfig.Read(rest[(separator + 1)..]) };
+        return config.IsValid && (separator < 0 || config.Compaction is not null);
     }
 
     private protected override void WriteFields(Span<byte> target)
@@ -40,6 +47,11 @@ internal abstract record TopicConfigCommand(string Name, TopicConfig Config) : B
         Invariant.Require(IsValid);
         Config.Write(target);
         Encoding.ASCII.GetBytes(Name, target[TopicConfig.Bytes..]);
+        if (Config.Compaction is { } compaction)
+        {
+            target[TopicConfig.Bytes + Name.Length] = 0;
+            compaction.Write(target[^CompactionConfig.Bytes..]);
+        }
     }
 }
 

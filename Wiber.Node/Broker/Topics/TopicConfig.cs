@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using Wiber.Client.Messages;
+using Wiber.Node.Broker.Compaction;
 
 namespace Wiber.Node.Broker.Topics;
 
@@ -24,8 +25,12 @@ internal sealed record TopicConfig(
     /// <summary>One partition, kept for ever.</summary>
     public static readonly TopicConfig Default = new(1, 0, 0, 0, MessageBatchLimits.PayloadBytesMax, TopicAcks.Quorum);
 
+    /// <summary>Null unless the topic is compacted. It is not a part of the encoded form.</summary>
+    public CompactionConfig? Compaction { get; init; }
+
     /// <summary>Whether something is removed by its age or amount.</summary>
-    public bool HasRetention => RetentionMs > 0 || RetentionBytes > 0 || RetentionMessages > 0;
+    public bool HasRetention =>
+        (RetentionMs > 0 || RetentionBytes > 0 || RetentionMessages > 0) && Compaction is not { HasRetention: false };
 
     /// <summary>Whether every value is within its limits.</summary>
     public bool IsValid =>
@@ -34,7 +39,8 @@ internal sealed record TopicConfig(
         && RetentionBytes >= 0
         && RetentionMessages >= 0
         && MessageBytesMax is >= 1 and <= MessageBatchLimits.PayloadBytesMax
-        && Acks <= TopicAcks.None;
+        && Acks <= TopicAcks.None
+        && Compaction is not { IsValid: false };
 
     /// <summary>Reads what <see cref="Write"/> wrote; it need not be valid.</summary>
     public static TopicConfig Read(ReadOnlySpan<byte> source) => new(

@@ -13,6 +13,9 @@ internal sealed class TopicsEndpoint(KafkaConnection kafka, TopicOffsets offsets
     private const string RetentionMs = "retention.ms";
     private const string RetentionBytes = "retention.bytes";
     private const string MessageBytesMax = "max.message.bytes";
+    private const string CleanupPolicy = "cleanup.policy";
+    private const string TombstoneRetentionMs = "delete.retention.ms";
+    private const string CompactionLagMs = "min.compaction.lag.ms";
 
     /// <summary>What brokers keep for themselves.</summary>
     private const string InternalPrefix = "__";
@@ -133,6 +136,13 @@ internal sealed class TopicsEndpoint(KafkaConnection kafka, TopicOffsets offsets
         Add(RetentionMs, settings.RetentionMs is 0 ? -1 : settings.RetentionMs);
         Add(RetentionBytes, settings.RetentionBytes is 0 ? -1 : settings.RetentionBytes);
         Add(MessageBytesMax, settings.MessageBytesMax);
+        Add(TombstoneRetentionMs, settings.TombstoneRetentionMs);
+        Add(CompactionLagMs, settings.CompactionLagMs);
+        if (settings.CleanupPolicy is { } policy)
+        {
+            configs[CleanupPolicy] = policy;
+        }
+
         return configs;
 
         void Add(string name, long? value)
@@ -148,7 +158,10 @@ internal sealed class TopicsEndpoint(KafkaConnection kafka, TopicOffsets offsets
         (wanted.Partitions ?? there.Partitions.Count) == there.Partitions.Count
         && (wanted.RetentionMs ?? there.RetentionMs) == there.RetentionMs
         && (wanted.RetentionBytes ?? there.RetentionBytes) == there.RetentionBytes
-        && (wanted.MessageBytesMax ?? there.MessageBytesMax) == there.MessageBytesMax;
+        && (wanted.MessageBytesMax ?? there.MessageBytesMax) == there.MessageBytesMax
+        && (wanted.CleanupPolicy ?? there.CleanupPolicy) == there.CleanupPolicy
+        && (wanted.TombstoneRetentionMs ?? there.TombstoneRetentionMs) == there.TombstoneRetentionMs
+        && (wanted.CompactionLagMs ?? there.CompactionLagMs) == there.CompactionLagMs;
 
     /// <summary>Describes a topic as soon as the broker that is asked has heard of a change.</summary>
     private async Task<TopicDescription> WaitForAsync(string topic, Func<TopicDescription, bool> hasHeard)
@@ -183,7 +196,7 @@ internal sealed class TopicsEndpoint(KafkaConnection kafka, TopicOffsets offsets
         Task<IReadOnlyDictionary<TopicPartition, long>> beginnings = offsets.FindAsync(partitions, OffsetSpec.Earliest());
         IReadOnlyDictionary<TopicPartition, long> ends = await offsets.FindAsync(partitions, OffsetSpec.Latest());
         IReadOnlyDictionary<TopicPartition, long> firsts = await beginnings;
-        Dictionary<string, Dictionary<string, long>> configs = await ReadConfigsAsync(topics.Select(topic => topic.Topic));
+        Dictionary<string, Dictionary<string, string>> configs = await ReadConfigsAsync(topics.Select(topic => topic.Topic));
         return [.. topics.Select(topic => Describe(topic, firsts, ends, configs.GetValueOrDefault(topic.Topic, [])))];
     }
 
@@ -191,8 +204,13 @@ internal sealed class TopicsEndpoint(KafkaConnection kafka, TopicOffsets offsets
         TopicMetadata topic,
         IReadOnlyDictionary<TopicPartition, long> firsts,
         IReadOnlyDictionary<TopicPartition, long> ends,
-        Dictionary<string, long> configs)
+        Dictionary<string, string> configs)
     {
+        long? Number(string name) =>
+            long.TryParse(configs.GetValueOrDefault(name), CultureInfo.InvariantCulture, out long number) ? number : null;
+
+        string policy = configs.GetValueOrDefault(CleanupPolicy) ?? CleanupPolicies.Delete;
+        bool isCompacted = policy.Contains(CleanupPolicies.Compact, StringComparison.Ordinal);
         PartitionDescription[] partitions =
         [
             .. topic.Partitions.Select(each => new TopicPartition(topic.Topic, each.PartitionId)).OrderBy(each => each.Partition.Value)
@@ -209,15 +227,20 @@ internal sealed class TopicsEndpoint(KafkaConnection kafka, TopicOffsets offsets
             Topic = topic.Topic,
             Partitions = partitions,
             MessageCount = partitions.Sum(each => each.MessageCount),
-            RetentionMs = Math.Max(0, configs.GetValueOrDefault(RetentionMs)),
-            RetentionBytes = Math.Max(0, configs.GetValueOrDefault(RetentionBytes)),
-            MessageBytesMax = (int)configs.GetValueOrDefault(MessageBytesMax, MessageBatchLimits.PayloadBytesMax),
+            RetentionMs = Math.Max(0, Number(RetentionMs) ?? 0),
+            RetentionBytes = Math.Max(0, Number(RetentionBytes) ?? 0),
+            MessageBytesMax = (int)(Number(MessageBytesMax) ?? MessageBatchLimits.PayloadBytesMax),
             Acks = "quorum",
+            CleanupPolicy = !isCompacted ? CleanupPolicies.Delete
+                : policy.Contains(CleanupPolicies.Delete, StringComparison.Ordinal) ? CleanupPolicies.CompactAndDelete
+                : CleanupPolicies.Compact,
+            TombstoneRetentionMs = isCompacted ? Number(TombstoneRetentionMs) : null,
+            CompactionLagMs = isCompacted ? Number(CompactionLagMs) : null,
         };
     }
 
-    /// <summary>The settings of topics that are numbers; none where this user may not see them.</summary>
-    private async Task<Dictionary<string, Dictionary<string, long>>> ReadConfigsAsync(IEnumerable<string> names)
+    /// <summary>The settings of topics; none where this user may not see them.</summary>
+    private async Task<Dictionary<string, Dictionary<string, string>>> ReadConfigsAsync(IEnumerable<string> names)
     {
         List<DescribeConfigsReport> reports;
         try
@@ -238,7 +261,6 @@ internal sealed class TopicsEndpoint(KafkaConnection kafka, TopicOffsets offsets
 
         return reports.Where(each => each.Entries is not null).ToDictionary(
             each => each.ConfigResource.Name,
-            each => each.Entries.Values.Where(entry => long.TryParse(entry.Value, CultureInfo.InvariantCulture, out _))
-                .ToDictionary(entry => entry.Name, entry => long.Parse(entry.Value, CultureInfo.InvariantCulture)));
+            each => each.Entries.Values.ToDictionary(entry => entry.Name, entry => entry.Value));
     }
 }

@@ -36,6 +36,7 @@ internal static class MemoryBrokerCodec
         MemoryRecordProducerCodec.Write(writer, contents);
         writer.WriteAll(contents.FieldFilters.Values, row => Write(writer, row));
         writer.WriteAll(contents.OpenBlocks.Values, row => Write(writer, row));
+        MemoryCompactionCodec.Write(writer, contents);
         MemoryGroupCodec.Write(writer, contents.Groups.ToRows());
         return stream.ToArray();
     }
@@ -58,7 +59,7 @@ internal static class MemoryBrokerCodec
         }
     }
 
-    private static readonly Comparer<MessageIdKey> KeyOrder = Comparer<MessageIdKey>.Create(static (x, y) =>
+    public static readonly Comparer<MessageIdKey> KeyOrder = Comparer<MessageIdKey>.Create(static (x, y) =>
         x.Topic != y.Topic ? x.Topic.CompareTo(y.Topic) : x.Id.AsSpan().SequenceCompareTo(y.Id));
 
     private static MemoryBrokerContents Read(BinaryReader reader)
@@ -118,6 +119,7 @@ internal static class MemoryBrokerCodec
             OpenBlockRow row = ReadOpenBlock(reader);
             contents.OpenBlocks.Add((row.Topic, row.Partition), row);
         });
+        MemoryCompactionCodec.Read(reader, contents);
         contents.Groups.Put(MemoryGroupCodec.Read(reader));
         return contents;
     }

@@ -1,4 +1,5 @@
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Lookups;
@@ -44,6 +45,10 @@ internal sealed class MemoryBrokerContents
 
     public SortedDictionary<(int Topic, int Partition), OpenBlockRow> OpenBlocks { get; } = [];
 
+    public Dictionary<MessageIdKey, KeyPlace> Keys { get; } = new(MessageIdComparer.Instance);
+
+    public SortedDictionary<(int Topic, int Partition, long Block), LiveBlockRow> LiveBlocks { get; } = [];
+
     public void Apply(BrokerDelta delta)
     {
         Applied = delta.Applied;
@@ -85,6 +90,7 @@ internal sealed class MemoryBrokerContents
         ApplyProducers(delta);
         Groups.Apply(delta.Groups);
         ApplyFilters(delta);
+        ApplyCompaction(delta.Compaction);
         if (delta.Trims.Count > 0)
         {
             RemoveTrimmed(delta.Trims.ToDictionary(trim => (trim.Topic, trim.Partition)));
@@ -105,7 +111,30 @@ internal sealed class MemoryBrokerContents
         [.. Producers.Values],
         Horizon,
         [.. RecordProducers.Values],
-        Groups.ToRows());
+        Groups.ToRows(),
+        [.. LiveBlocks.Values]);
+
+    private void ApplyCompaction(CompactionChanges changes)
+    {
+        foreach ((MessageIdKey key, KeyPlace place) in changes.Keys)
+        {
+            Keys[key] = place;
+        }
+
+        foreach (LiveBlockRow row in changes.Blocks)
+        {
+            LiveBlocks[(row.Topic, row.Partition, row.Block.Number)] = row;
+        }
+
+        RemoveWhere(LiveBlocks, key => LiveBlocks[key].Block.Visible == 0);
+        foreach ((int topic, int partition, LogIndex first, LogIndex end) in changes.EmptySpans)
+        {
+            RemoveWhere(
+                OffsetIndex, key => (key.Topic, key.Partition) == (topic, partition) && key.Index > first && key.Index < end);
+            RemoveWhere(
+                Skipped, key => (key.Topic, key.Partition) == (topic, partition) && key.Index >= first && key.Index < end);
+        }
+    }
 
     private void ApplyProducers(BrokerDelta delta)
     {
@@ -171,6 +200,8 @@ internal sealed class MemoryBrokerContents
         RemoveWhere(Producers, key => gone.Contains(key.Topic));
         RemoveWhere(RecordProducers, key => gone.Contains(key.Topic));
         RemoveWhere(MessageIds, key => gone.Contains(key.Topic));
+        RemoveWhere(Keys, key => gone.Contains(key.Topic));
+        RemoveWhere(LiveBlocks, key => gone.Contains(key.Topic));
         RemoveWhere(FieldFilters, key => gone.Contains(key.Topic));
         RemoveWhere(OpenBlocks, key => gone.Contains(key.Topic));
         Holes.RemoveWhere(key => gone.Contains(key.Topic));

@@ -1,4 +1,5 @@
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Filters;
 using Wiber.Node.Broker.Lookups;
@@ -66,6 +67,17 @@ internal sealed class MemoryBrokerStore : IBrokerStore
             }
 
             return _flushed.MessageIds.TryGetValue(key, out place);
+        }
+    }
+
+    public KeyPlace? FindKey(int topic, ReadOnlySpan<byte> id)
+    {
+        var key = new MessageIdKey(topic, id.ToArray());
+        lock (_gate)
+        {
+            Dictionary<MessageIdKey, KeyPlace> keys =
+                _unflushed.FindLast(delta => delta.Compaction.Keys.ContainsKey(key))?.Compaction.Keys ?? _flushed.Keys;
+            return keys.TryGetValue(key, out KeyPlace place) ? place : null;
         }
     }
 

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Filters;
 using Wiber.Node.Broker.Lookups;
@@ -238,6 +239,8 @@ public sealed class DeletedMessageTests
                 Holes = [.. Enumerable.Range(0, holes).Select(offset => new HoleRow(row.Topic, row.Partition, offset))],
             };
         }
+
+        public KeyPlace? FindKey(int topic, ReadOnlySpan<byte> id) => inner.FindKey(topic, id);
 
         public bool TryFindMessageId(int topic, ReadOnlySpan<byte> id, out MessagePlace place) =>
             inner.TryFindMessageId(topic, id, out place);

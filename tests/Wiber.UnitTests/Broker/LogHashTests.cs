@@ -1,5 +1,6 @@
 using Wiber.Node;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Filters;
 using Wiber.Node.Broker.Lookups;
@@ -129,6 +130,8 @@ public sealed class LogHashTests
     private sealed class ForgetfulStore(MemoryBrokerStore inner) : IBrokerStore
     {
         public BrokerState Load() => inner.Load();
+
+        public KeyPlace? FindKey(int topic, ReadOnlySpan<byte> id) => inner.FindKey(topic, id);
 
         public bool TryFindMessageId(int topic, ReadOnlySpan<byte> id, out MessagePlace place)
         {

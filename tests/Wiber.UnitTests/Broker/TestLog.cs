@@ -99,7 +99,8 @@ internal sealed class TestLog : ILogReader
                     Sender = message.Sender,
                     Recipient = message.Recipient,
                     Headers = message.Headers,
-                    Payload = message.Payload,
+                    Payload = message.IsTombstone ? null : message.Payload,
+                    TakesBytes = message.IsTombstone,
                 },
                 out MessageBatchError error);
             Assert.True(added, error.ToString());

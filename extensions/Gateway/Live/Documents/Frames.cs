@@ -202,6 +202,9 @@ internal sealed record TopicHead
 
     public required long RetentionMessages { get; init; }
 
+    /// <summary>Null from older nodes.</summary>
+    public string? CleanupPolicy { get; init; }
+
     public static TopicHead Of(WatchedTopic watched) => new()
     {
         Topic = watched.Topic.Topic,
@@ -216,5 +219,6 @@ internal sealed record TopicHead
         RetentionMs = watched.Topic.RetentionMs,
         RetentionBytes = watched.Topic.RetentionBytes,
         RetentionMessages = watched.Topic.RetentionMessages,
+        CleanupPolicy = watched.Topic.CleanupPolicy,
     };
 }

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Filters;
 using Wiber.Node.Broker.Lookups;
@@ -189,6 +190,8 @@ public sealed class CheckpointerTests
                 return _inner.Load();
             }
         }
+
+        public KeyPlace? FindKey(int topic, ReadOnlySpan<byte> id) => null;
 
         public bool TryFindMessageId(int topic, ReadOnlySpan<byte> id, out MessagePlace place)
         {

@@ -1,5 +1,6 @@
 using Wiber.Node;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Filters;
 using Wiber.Node.Broker.Lookups;
@@ -379,6 +380,8 @@ public sealed class TrimTests
                 Partitions = [.. state.Partitions.Select(row => row with { FirstOffset = row.FirstOffset + 1 })],
             };
         }
+
+        public KeyPlace? FindKey(int topic, ReadOnlySpan<byte> id) => inner.FindKey(topic, id);
 
         public bool TryFindMessageId(int topic, ReadOnlySpan<byte> id, out MessagePlace place) =>
             inner.TryFindMessageId(topic, id, out place);

@@ -47,14 +47,15 @@ export function changeCommands(topic, settings) {
   };
 }
 
-function settingCommands(console, module, { partitions, retentionMs, retentionBytes, retentionMessages, messageBytesMax, acks }) {
+function settingCommands(console, module, settings) {
+  const { partitions, retentionMs, retentionBytes, retentionMessages, messageBytesMax, acks, cleanupPolicy } = settings;
   const write = (value, text) => value === undefined ? '' : value === 0 ? '0' : text(value);
   return {
-    console: withOptions(console, sh, [
+    console: withOptions(cleanupPolicy ? `${console} --compact` : console, sh, [
       ['--partitions', write(partitions, String)], ['--retention-age', write(retentionMs, timeText)],
       ['--retention-bytes', write(retentionBytes, sizeText)], ['--retention-messages', write(retentionMessages, String)],
       ['--max-message-bytes', write(messageBytesMax, sizeText)], ['--acks', acks]]),
-    powerShell: withOptions(module, String, [
+    powerShell: withOptions(cleanupPolicy ? `${module} -Compact` : module, String, [
       ['-Partitions', partitions], ['-Retention', write(retentionMs, timeText)], ['-RetentionBytes', retentionBytes],
       ['-RetentionMessages', retentionMessages], ['-MessageBytesMax', messageBytesMax], ['-Acks', acks]]),
   };

@@ -10,7 +10,7 @@ import { field, select } from '../core/panel.js';
 import { changeCommands, makeCommands } from './commands.js';
 import { fieldsOf, readSettings } from './settings.js';
 
-const noSettings = { partitions: '', time: '', size: '', messages: '', largest: '', acks: '' };
+const noSettings = { partitions: '', time: '', size: '', messages: '', largest: '', acks: '', compact: '' };
 
 /** Asks for a name and settings, makes the topic and goes to it. */
 export function askNewTopic() {
@@ -98,9 +98,12 @@ function settingsFields(values, isNew) {
     ...isNew ? [['', 'a majority of the nodes']] : [['quorum', 'a majority of the nodes']], ['leader', 'the leader'], ['none', 'no acknowledgement'],
   ], { name: 'acks' });
   acks.value = values.acks;
+  const compact = select([...values.compact ? [] : [['', 'off']], ['on', 'keep the latest message of each key']], { name: 'compact' });
+  compact.value = values.compact;
   return {
     elements: [
       field(isNew ? 'Partitions' : 'Partitions (can only increase)', partitions),
+      field(isNew || values.compact ? 'Compaction' : 'Compaction (only for an empty topic)', compact),
       field('Retention time, such as 7d or 12h', time),
       field('Retention size per partition, such as 10G', size),
       field('Retained messages per partition', messages),
@@ -109,6 +112,7 @@ function settingsFields(values, isNew) {
     ],
     read: () => readSettings({
       partitions: partitions.value, time: time.value, size: size.value, messages: messages.value, largest: largest.value, acks: acks.value,
+      compact: compact.value,
     }),
   };
 }

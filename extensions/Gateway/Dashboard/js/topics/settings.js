@@ -5,10 +5,16 @@ import { parseCount, parseSize, parseTime, sizeText, timeText } from '../core/qu
 
 /**
  * Until when messages stay.
- * @param {{ retentionMs: number, retentionBytes: number, retentionMessages: number }} topic
+ * @param {{ retentionMs: number, retentionBytes: number, retentionMessages: number, cleanupPolicy?: string }} topic
  */
-export function keptText({ retentionMs, retentionBytes, retentionMessages }) {
+export function keptText({ retentionMs, retentionBytes, retentionMessages, cleanupPolicy }) {
+  const compacted = 'latest per key';
+  if (cleanupPolicy === 'compact') {
+    return compacted;
+  }
+
   const limits = [
+    cleanupPolicy === 'compact,delete' && compacted,
     retentionMs > 0 && timeText(retentionMs),
     retentionBytes > 0 && `${sizeText(retentionBytes)} per partition`,
     retentionMessages > 0 && `${count(retentionMessages)} messages per partition`,
@@ -18,9 +24,9 @@ export function keptText({ retentionMs, retentionBytes, retentionMessages }) {
 
 /**
  * What the fields of a form say, as the API takes it.
- * @param {{ partitions: string, time: string, size: string, messages: string, largest: string, acks: string }} values
+ * @param {{ partitions: string, time: string, size: string, messages: string, largest: string, acks: string, compact?: string }} values
  */
-export function readSettings({ partitions, time, size, messages, largest, acks }) {
+export function readSettings({ partitions, time, size, messages, largest, acks, compact }) {
   const settings = {
     retentionMs: parseTime(time),
     retentionBytes: parseSize(size),
@@ -29,6 +35,10 @@ export function readSettings({ partitions, time, size, messages, largest, acks }
     messageBytesMax: parseSize(largest),
     acks,
   };
+  if (compact) {
+    const hasLimit = settings.retentionMs > 0 || settings.retentionBytes > 0 || settings.retentionMessages > 0;
+    settings.cleanupPolicy = hasLimit ? 'compact,delete' : 'compact';
+  }
 
   // What is empty here is for the node to choose.
   return Object.fromEntries(Object.entries(settings)
@@ -40,12 +50,15 @@ export function readSettings({ partitions, time, size, messages, largest, acks }
  * @param {object} topic as the API describes it
  */
 export function fieldsOf(topic) {
+  // A Kafka client may have set limits that the policy "compact" ignores. Saving the form must not activate them.
+  const { retentionMs, retentionBytes, retentionMessages } = topic.cleanupPolicy === 'compact' ? {} : topic;
   return {
     partitions: String(topic.partitions.length),
-    time: topic.retentionMs > 0 ? timeText(topic.retentionMs) : '',
-    size: topic.retentionBytes > 0 ? sizeText(topic.retentionBytes) : '',
-    messages: topic.retentionMessages > 0 ? String(topic.retentionMessages) : '',
+    time: retentionMs > 0 ? timeText(retentionMs) : '',
+    size: retentionBytes > 0 ? sizeText(retentionBytes) : '',
+    messages: retentionMessages > 0 ? String(retentionMessages) : '',
     largest: sizeText(topic.messageBytesMax),
     acks: topic.acks,
+    compact: topic.cleanupPolicy?.startsWith('compact') ? 'on' : '',
   };
 }

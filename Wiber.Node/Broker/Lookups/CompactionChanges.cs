@@ -1,0 +1,48 @@
+using Wiber.Node.Broker.Compaction;
+using Wiber.Node.Broker.Duplicates;
+using Wiber.Node.Broker.Partitions;
+using Wiber.Node.Raft;
+
+namespace Wiber.Node.Broker.Lookups;
+
+/// <summary>
+/// The rows of compacted partitions that changed since the last checkpoint. It is a part of <see cref="BrokerDelta"/>.
+/// </summary>
+internal sealed class CompactionChanges
+{
+    private readonly Dictionary<(int Topic, int Partition, long Number), LiveBlock> _blocks = [];
+    private readonly List<EmptySpanRow> _emptySpans = [];
+
+    /// <summary>The latest message of each key that was written.</summary>
+    public Dictionary<MessageIdKey, KeyPlace> Keys { get; } = new(MessageIdComparer.Instance);
+
+    /// <summary>The changed blocks. One without a visible message is to be deleted.</summary>
+    public IEnumerable<LiveBlockRow> Blocks =>
+        _blocks.Select(each => new LiveBlockRow(each.Key.Topic, each.Key.Partition, each.Value));
+
+    public IReadOnlyList<EmptySpanRow> EmptySpans => _emptySpans;
+
+    public int Count => Keys.Count + _blocks.Count + _emptySpans.Count;
+
+    public void Note(PartitionState partition, LiveBlock block) =>
+        _blocks[(partition.Topic, partition.Partition, block.Number)] = block;
+
+    public void Add(EmptySpanRow span) => _emptySpans.Add(span);
+
+    /// <summary>Drops the rows of deleted topics.</summary>
+    public void Forget(HashSet<int> topics)
+    {
+        _emptySpans.RemoveAll(span => topics.Contains(span.Topic));
+        Keys.Keys.Where(key => topics.Contains(key.Topic)).ToList().ForEach(key => Keys.Remove(key));
+        _blocks.Keys.Where(key => topics.Contains(key.Topic)).ToList().ForEach(key => _blocks.Remove(key));
+    }
+}
+
+/// <summary>A <see cref="LiveBlock"/>, as stored.</summary>
+internal readonly record struct LiveBlockRow(int Topic, int Partition, LiveBlock Block);
+
+/// <summary>
+/// Entries without a visible message, from one item of the offset index up to, but not including, another. Their skipped rows and
+/// the items between the two are deleted.
+/// </summary>
+internal readonly record struct EmptySpanRow(int Topic, int Partition, LogIndex First, LogIndex End);

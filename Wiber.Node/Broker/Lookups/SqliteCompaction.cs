@@ -1,0 +1,140 @@
+using Microsoft.Data.Sqlite;
+using Wiber.Node.Broker.Compaction;
+using Wiber.Node.Broker.Duplicates;
+
+namespace Wiber.Node.Broker.Lookups;
+
+/// <summary>The tables of compacted topics. They stay empty until the cluster has <see cref="ClusterVersion.Archive"/>.</summary>
+internal static class SqliteCompactionTables
+{
+    public const string Tables = """
+        CREATE TABLE IF NOT EXISTS compacted_topic (
+            topic INTEGER PRIMARY KEY, has_retention INTEGER NOT NULL, tombstone_retention_ms INTEGER NOT NULL,
+            lag_ms INTEGER NOT NULL);
+        CREATE TABLE IF NOT EXISTS compacted_partition (
+            topic INTEGER NOT NULL, partition INTEGER NOT NULL, compacted_before INTEGER NOT NULL,
+            expired_before INTEGER NOT NULL, expiring_before INTEGER NOT NULL, expiring_since_us INTEGER NOT NULL,
+            PRIMARY KEY (topic, partition)) WITHOUT ROWID;
+        CREATE TABLE IF NOT EXISTS live_block (
+            topic INTEGER NOT NULL, partition INTEGER NOT NULL, block INTEGER NOT NULL,
+            visible INTEGER NOT NULL, latest INTEGER NOT NULL, tombstones INTEGER NOT NULL,
+            latest_bytes INTEGER NOT NULL, superseded_bytes INTEGER NOT NULL,
+            PRIMARY KEY (topic, partition, block)) WITHOUT ROWID;
+        CREATE TABLE IF NOT EXISTS latest_key (
+            topic INTEGER NOT NULL, id BLOB NOT NULL, partition INTEGER NOT NULL, offset INTEGER NOT NULL, bytes INTEGER NOT NULL,
+            PRIMARY KEY (topic, id)) WITHOUT ROWID;
+        """;
+
+    /// <summary>Reads the columns of compacted_topic from an outer join.</summary>
+    public static CompactionConfig? ReadConfig(SqliteDataReader row, int column) => row.IsDBNull(column)
+        ? null
+        : new CompactionConfig(row.GetBoolean(column), row.GetInt64(column + 1), row.GetInt64(column + 2));
+
+    /// <summary>Reads the columns of compacted_partition from an outer join.</summary>
+    public static CompactionProgress? ReadProgress(SqliteDataReader row, int column) => row.IsDBNull(column)
+        ? null
+        : new CompactionProgress(
+            row.GetInt64(column), row.GetInt64(column + 1), row.GetInt64(column + 2), row.GetInt64(column + 3));
+
+    /// <param name="connection">The file.</param>
+    /// <param name="ofTopics">Excludes the rows of deleted topics.</param>
+    public static List<LiveBlockRow> LoadBlocks(SqliteConnection connection, string ofTopics) => connection.ReadAll(
+        $"SELECT * FROM live_block {ofTopics}",
+        row => new LiveBlockRow(
+            row.GetInt32(0),
+            row.GetInt32(1),
+            new LiveBlock(
+                row.GetInt64(2), ReadBits(row, 3), ReadBits(row, 4), ReadBits(row, 5), row.GetInt32(6), row.GetInt32(7))));
+
+    private static ulong ReadBits(SqliteDataReader row, int column) => unchecked((ulong)row.GetInt64(column));
+}
+
+/// <summary>Writes the changes of compacted topics, within the transaction of <see cref="SqliteDeltaWriter"/>.</summary>
+internal sealed class SqliteCompactionWriter(SqliteConnection connection) : IDisposable
+{
+    private const string OfPartition = "topic = ?1 AND partition = ?2";
+    private const int BlocksPerFilter = BrokerLimits.OffsetsPerBlock / LiveBlock.Offsets;
+
+    private readonly SqliteStatement _topic = new(connection, "INSERT OR REPLACE INTO compacted_topic VALUES (?, ?, ?, ?)");
+    private readonly SqliteStatement _deleteTopic = new(connection, "DELETE FROM compacted_topic WHERE topic = ?");
+    private readonly SqliteStatement _key = new(connection, "INSERT OR REPLACE INTO latest_key VALUES (?, ?, ?, ?, ?)");
+    private readonly SqliteStatement _block =
+        new(connection, "INSERT OR REPLACE INTO live_block VALUES (?, ?, ?, ?, ?, ?, ?, ?)");
+    private readonly SqliteStatement _deleteBlock = new(connection, $"DELETE FROM live_block WHERE {OfPartition} AND block = ?3");
+
+    private readonly SqliteStatement _partition =
+        new(connection, "INSERT OR REPLACE INTO compacted_partition VALUES (?, ?, ?, ?, ?, ?)");
+
+    private readonly SqliteStatement _deleteItems =
+        new(connection, $"DELETE FROM offset_index WHERE {OfPartition} AND log_index > ?3 AND log_index < ?4");
+
+    private readonly SqliteStatement _deleteSkipped =
+        new(connection, $"DELETE FROM skipped WHERE {OfPartition} AND log_index >= ?3 AND log_index < ?4");
+
+    private readonly SqliteStatement _deleteFilter = new(
+        connection,
+        $"DELETE FROM field_filter WHERE {OfPartition} AND block = ?3 AND NOT EXISTS "
+            + $"(SELECT 1 FROM live_block WHERE {OfPartition} AND block >= ?3 * ?4 AND block < (?3 + 1) * ?4)");
+
+    /// <summary>Call it after the index items, skipped rows and filters of the change are written.</summary>
+    public void Write(BrokerDelta delta)
+    {
+        WriteSettings(delta);
+        WriteBlocks(delta.Compaction);
+        foreach (EmptySpanRow span in delta.Compaction.EmptySpans)
+        {
+            _deleteItems.Bind(span.Topic).Bind(span.Partition).Bind(span.First.Value).Bind(span.End.Value).Run();
+            _deleteSkipped.Bind(span.Topic).Bind(span.Partition).Bind(span.First.Value).Bind(span.End.Value).Run();
+        }
+
+        foreach ((MessageIdKey key, KeyPlace place) in SqliteDeltaWriter.InTableOrder(delta.Compaction.Keys))
+        {
+            _key.Bind(key.Topic).Bind(key.Id).Bind(place.Partition).Bind(place.Offset).Bind(place.Bytes).Run();
+        }
+    }
+
+    public void Dispose() => Array.ForEach(
+        [_topic, _deleteTopic, _key, _block, _deleteBlock, _partition, _deleteItems, _deleteSkipped, _deleteFilter],
+        statement => statement.Dispose());
+
+    private void WriteSettings(BrokerDelta delta)
+    {
+        foreach (int topic in delta.DeletedTopics)
+        {
+            _deleteTopic.Bind(topic).Run();
+        }
+
+        foreach (TopicRow row in delta.Topics)
+        {
+            if (row.Config.Compaction is { } config)
+            {
+                _topic.Bind(row.Topic).Bind(config.HasRetention ? 1L : 0L)
+                    .Bind(config.TombstoneRetentionMs).Bind(config.LagMs).Run();
+            }
+        }
+
+        foreach (PartitionRow row in delta.Partitions)
+        {
+            if (row.Compaction is { } progress)
+            {
+                _partition.Bind(row.Topic).Bind(row.Partition).Bind(progress.CompactedBefore)
+                    .Bind(progress.ExpiredBefore).Bind(progress.ExpiringBefore).Bind(progress.ExpiringSinceUs).Run();
+            }
+        }
+    }
+
+    private void WriteBlocks(CompactionChanges changes)
+    {
+        foreach ((int topic, int partition, LiveBlock block) in changes.Blocks.Where(row => row.Block.Visible != 0))
+        {
+            _block.Bind(topic).Bind(partition).Bind(block.Number).Bind(block.Visible).Bind(block.Latest).Bind(block.Tombstones)
+                .Bind(block.LatestBytes).Bind(block.SupersededBytes).Run();
+        }
+
+        foreach ((int topic, int partition, LiveBlock block) in changes.Blocks.Where(row => row.Block.Visible == 0))
+        {
+            _deleteBlock.Bind(topic).Bind(partition).Bind(block.Number).Run();
+            _deleteFilter.Bind(topic).Bind(partition).Bind(block.Number / BlocksPerFilter).Bind(BlocksPerFilter).Run();
+        }
+    }
+}

@@ -1,0 +1,71 @@
+using Wiber.Node.Broker.Compaction;
+using Wiber.Node.Broker.Filters;
+using Wiber.Node.Broker.Partitions;
+using Wiber.Node.Broker.Reading;
+using Wiber.Node.Raft;
+
+namespace Wiber.Node.Broker;
+
+// Compacted topics. All members are thread-safe.
+internal sealed partial class MessageBroker
+{
+    /// <summary>The commands for the compacted partitions that are due.</summary>
+    /// <param name="findExpired">Returns the latest timestamp of entries that have an age in milliseconds.</param>
+    /// <param name="sealedThrough">The last entry before the active segment. Later messages stay.</param>
+    public IReadOnlyList<CompactPartitions> PlanCompaction(Func<long, long> findExpired, LogIndex sealedThrough) =>
+        CompactPartitions.Plan(_state.Topics, findExpired, sealedThrough);
+
+    /// <summary>Reads the latest message of a key through the key index. Returns null if the read must scan instead.</summary>
+    private TopicReadResult? TryReadLatest(TopicRead read, IReadOnlyList<PartitionState> partitions, LogPlace before)
+    {
+        if (read.MessagesMax != 1 || before != LogPlace.End || !read.Filter.IsKeyOnly
+            || !partitions.All(each => each.IsCompacted))
+        {
+            return null;
+        }
+
+        (PartitionState Partition, PartitionBounds Bounds, long? Offset)[] found;
+        lock (_applyGate)
+        {
+            // A snapshot may have replaced the partitions.
+            if (_state.Topics.Find(partitions[0].Topic)?.FindPartition(partitions[0].Partition) != partitions[0])
+            {
+                return null;
+            }
+
+            found = [.. partitions.Select(each => (each, each.Bounds, _state.Keys.FindLatest(each, read.Filter.Key)))];
+        }
+
+        TopicCursor next = TopicCursor.Start;
+        StoredMessage? latest = null;
+        foreach ((PartitionState partition, PartitionBounds bounds, long? offset) in found)
+        {
+            next[partition.Partition] = bounds.EndOffset;
+            if (offset is null)
+            {
+                continue;
+            }
+
+            // Compaction or retention may have removed the message since the lookup.
+            var from = TopicCursor.At(partition.Partition, offset.Value);
+            if (_reader.Read(read with { Filter = MessageFilter.None }, [partition], from).Messages is not [var message]
+                || message.Offset != offset)
+            {
+                return null;
+            }
+
+            latest = latest is { } other && other.Entry.Index > message.Entry.Index ? other : message;
+        }
+
+        return new TopicReadResult
+        {
+            Status = ReadStatus.Found,
+            Messages = latest is { } newest ? [newest] : [],
+            Next = next,
+            Before = latest?.Place,
+            IsComplete = latest is null,
+            Bounds = found[0].Bounds,
+            Through = found.Max(each => each.Bounds.LastIndex),
+        };
+    }
+}

@@ -1,0 +1,158 @@
+using Wiber.Node.Broker.Compaction;
+using Wiber.Node.Broker.Lookups;
+using Wiber.Node.Raft;
+
+namespace Wiber.Node.Broker.Partitions;
+
+// A compacted partition records which offsets are left, and not which were removed. The design is in docs/internals/archive.md.
+internal sealed partial class PartitionState
+{
+    /// <summary>Without a newly sealed segment, a compaction must free at least this much.</summary>
+    private const long SupersededBytesMin = 1024 * 1024;
+
+    private volatile LiveOffsets? _live;
+
+    public bool IsCompacted => _live is not null;
+
+    /// <summary>Makes a partition without messages a compacted one.</summary>
+    public void StartCompaction(BrokerChanges changes)
+    {
+        changes.Note(this);
+        lock (_gate)
+        {
+            Invariant.Require(_row.FirstOffset == _row.EndOffset);
+            _row = _row with { Compaction = default(CompactionProgress) };
+            _live = new LiveOffsets();
+        }
+    }
+
+    /// <summary>Records the latest message of a key, and the one that it supersedes.</summary>
+    public void AddLatest(KeyPlace message, KeyPlace? previous, BrokerChanges changes)
+    {
+        lock (_gate)
+        {
+            if (previous is { } old && _live!.Supersede(old) is { } block)
+            {
+                changes.Compaction.Note(this, block);
+            }
+
+            changes.Compaction.Note(this, _live!.Add(message));
+        }
+    }
+
+    public bool IsLatest(long offset)
+    {
+        lock (_gate)
+        {
+            return _live!.IsLatest(offset);
+        }
+    }
+
+    /// <summary>
+    /// Whether the id of a message still counts. It outlives a superseded message for as long as a tombstone would, so that a
+    /// late retry does not overwrite the newer value.
+    /// </summary>
+    public bool RemembersId(long offset)
+    {
+        lock (_gate)
+        {
+            return offset >= _row.FirstOffset
+                && (_row.Compaction is not { } progress || offset >= progress.ExpiredBefore || _live!.IsVisible(offset));
+        }
+    }
+
+    /// <summary>The first offset that is too young to be compacted.</summary>
+    public long FindCompactable(CompactionConfig config, Func<long, long> findExpired) =>
+        config.LagMs == 0 ? EndOffset : FindFirstUnexpired(findExpired(config.LagMs));
+
+    /// <summary>Returns null unless more messages were sealed, most bytes are superseded, or tombstones have expired.</summary>
+    public CompactionStep? PlanCompaction(CompactionConfig config, Func<long, long> findExpired, LogIndex sealedThrough)
+    {
+        lock (_gate)
+        {
+            if (_row.Compaction is not { } progress)
+            {
+                return null;
+            }
+
+            long before = Math.Min(
+                Math.Max(progress.CompactedBefore, FindFirstOffsetAfter(sealedThrough)), FindCompactable(config, findExpired));
+            long expireBefore =
+                progress.ExpiringSinceUs <= findExpired(config.TombstoneRetentionMs) ? progress.ExpiringBefore : 0;
+            long worthBytes = Math.Max(SupersededBytesMin, _live!.Bytes / 2);
+            bool isDue = before > progress.CompactedBefore
+                || expireBefore > progress.ExpiredBefore
+                || (_live.SupersededBytes >= worthBytes && _live.Measure(0, before).SupersededBytes >= worthBytes);
+            return isDue ? new CompactionStep(Topic, Partition, before, expireBefore) : null;
+        }
+    }
+
+    /// <summary>Applies a <see cref="CompactionStep"/> at a time, and returns the number of removed messages.</summary>
+    public long Compact(long compactBefore, long expireBefore, long nowUs, BrokerChanges changes)
+    {
+        changes.Note(this);
+        lock (_gate)
+        {
+            CompactionProgress progress = _row.Compaction!.Value;
+            compactBefore = Math.Min(compactBefore, _row.EndOffset);
+            expireBefore = Math.Min(expireBefore, progress.ExpiringBefore);
+            long removed = RemoveLive(0, compactBefore, static block => block.Superseded, changes);
+            progress = progress with { CompactedBefore = Math.Max(progress.CompactedBefore, compactBefore) };
+            if (expireBefore > progress.ExpiredBefore)
+            {
+                // Also what a later tombstone superseded: a tombstone never goes before an older value of its key.
+                removed += RemoveLive(0, expireBefore, static block => block.Tombstones | block.Superseded, changes);
+                progress = progress with { ExpiredBefore = expireBefore };
+                changes.NoteTrim(this);
+            }
+
+            // The last message stays even if it is a tombstone, or Kafka consumers would never reach the end offset.
+            long expiring = Math.Min(progress.CompactedBefore, _row.EndOffset - 1);
+            if (progress.ExpiringBefore == progress.ExpiredBefore && expiring > progress.ExpiredBefore)
+            {
+                progress = progress with { ExpiringBefore = expiring, ExpiringSinceUs = nowUs };
+            }
+
+            _row = _row with { Compaction = progress };
+            PruneIndex(changes);
+            return removed;
+        }
+    }
+
+    internal void Restore(LiveBlock block) => _live!.Restore(block);
+
+    private long RemoveLive(long from, long to, Func<LiveBlock, ulong> select, BrokerChanges changes) =>
+        _live!.Remove(from, to, select, block => changes.Compaction.Note(this, block));
+
+    /// <summary>Joins adjacent empty spans of the offset index, and drops what is recorded about their entries.</summary>
+    private void PruneIndex(BrokerChanges changes)
+    {
+        List<(LogIndex First, LogIndex End, bool HadItems)> spans = _index.JoinSpans(IsEmptySpan);
+        HashSet<LogIndex> hadSkipped = _skipped.RemoveSpans(spans.Select(span => (span.First, span.End)));
+        foreach ((LogIndex first, LogIndex end, bool _) in spans.Where(span => span.HadItems || hadSkipped.Contains(span.First)))
+        {
+            changes.Compaction.Add(new EmptySpanRow(Topic, Partition, first, end));
+        }
+    }
+
+    private bool IsEmptySpan(OffsetIndexItem start, OffsetIndexItem end) =>
+        (_live!.FindNext(start.BaseOffset) ?? long.MaxValue) >= end.BaseOffset;
+
+    /// <summary>
+    /// If an entry is in a span without a visible message, the offset after that span. The span's offsets cannot be counted after
+    /// <see cref="PruneIndex"/>, so a scan treats its entries as if they had stored nothing, at that offset.
+    /// </summary>
+    private long? FindEmptySpanEnd(LogIndex entry) =>
+        _live is not null && _index.FindAtOrBefore(entry) is { } start && _index.FindBehind(entry) is { } end
+            && IsEmptySpan(start, end)
+            ? end.BaseOffset
+            : null;
+
+    /// <summary>The first offset at or after one that was not removed; at or past the end if there is none.</summary>
+    private long SkipRemoved(long offset) =>
+        _live is null
+            ? _holes.SkipFrom(offset)
+            : Math.Max(offset, Math.Min(_live.FindNext(offset) ?? long.MaxValue, _row.EndOffset));
+
+    private long FindLastMessages(long count) => _live?.FindLastMessages(count) ?? _holes.CountBack(_row.EndOffset, count);
+}

@@ -1,0 +1,80 @@
+using Wiber.Node.Broker.Compaction;
+using Wiber.Node.Broker.Duplicates;
+using Wiber.Node.Broker.Lookups;
+
+namespace Wiber.Simulation.Lookups;
+
+/// <summary>Encodes the rows of compacted topics; a part of <see cref="MemoryBrokerCodec"/>.</summary>
+internal static class MemoryCompactionCodec
+{
+    public static void Write(BinaryWriter writer, MemoryBrokerContents contents)
+    {
+        void WriteRows(IEnumerable<long[]> rows) =>
+            writer.WriteAll([.. rows], (long[] row) => writer.WriteAll(row, writer.Write));
+
+        WriteRows(contents.Topics.Values.Select(row => row.Config.Compaction is { } config
+            ? [config.HasRetention ? 1 : 0, config.TombstoneRetentionMs, config.LagMs]
+            : Array.Empty<long>()));
+        WriteRows(contents.Partitions.Values.Select(row => row.Compaction is { } progress
+            ? [progress.CompactedBefore, progress.ExpiredBefore, progress.ExpiringBefore, progress.ExpiringSinceUs]
+            : Array.Empty<long>()));
+        writer.Write((long)contents.LiveBlocks.Count);
+        writer.Write((long)contents.Keys.Count);
+        foreach ((int topic, int partition, LiveBlock block) in contents.LiveBlocks.Values)
+        {
+            writer.Write(topic);
+            writer.Write(partition);
+            writer.Write(block.Number);
+            writer.Write(block.Visible);
+            writer.Write(block.Latest);
+            writer.Write(block.Tombstones);
+            writer.Write(block.LatestBytes);
+            writer.Write(block.SupersededBytes);
+        }
+
+        foreach ((MessageIdKey key, KeyPlace place) in contents.Keys.OrderBy(each => each.Key, MemoryBrokerCodec.KeyOrder))
+        {
+            writer.Write(key.Topic);
+            writer.WriteAll(key.Id, writer.Write);
+            writer.Write(place.Partition);
+            writer.Write(place.Offset);
+            writer.Write(place.Bytes);
+        }
+    }
+
+    public static void Read(BinaryReader reader, MemoryBrokerContents contents)
+    {
+        List<List<long>> ReadRows() => reader.ReadAll(() => reader.ReadAll(reader.ReadInt64));
+
+        foreach ((TopicRow row, List<long> values) in contents.Topics.Values.ToArray().Zip(ReadRows()))
+        {
+            CompactionConfig? config =
+                values is [var flag, var retentionMs, var lagMs] ? new(flag == 1, retentionMs, lagMs) : null;
+            contents.Topics[row.Topic] = row with { Config = row.Config with { Compaction = config } };
+        }
+
+        foreach ((PartitionRow row, List<long> values) in contents.Partitions.Values.ToArray().Zip(ReadRows()))
+        {
+            contents.Partitions[(row.Topic, row.Partition)] = row with
+            {
+                Compaction = values.Count == 4 ? new CompactionProgress(values[0], values[1], values[2], values[3]) : null,
+            };
+        }
+
+        (long blocks, long keys) = (reader.ReadInt64(), reader.ReadInt64());
+        for (; blocks > 0; blocks--)
+        {
+            var row = new LiveBlockRow(reader.ReadInt32(), reader.ReadInt32(), new LiveBlock(
+                reader.ReadInt64(), reader.ReadUInt64(), reader.ReadUInt64(), reader.ReadUInt64(),
+                reader.ReadInt32(), reader.ReadInt32()));
+            contents.LiveBlocks.Add((row.Topic, row.Partition, row.Block.Number), row);
+        }
+
+        for (; keys > 0; keys--)
+        {
+            contents.Keys.Add(
+                new MessageIdKey(reader.ReadInt32(), [.. reader.ReadAll(reader.ReadByte)]),
+                new KeyPlace(reader.ReadInt32(), reader.ReadInt64(), reader.ReadInt32()));
+        }
+    }
+}

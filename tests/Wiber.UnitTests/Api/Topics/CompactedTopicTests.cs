@@ -1,0 +1,74 @@
+using Wiber.Client;
+using Wiber.Client.Api;
+using Wiber.Node.Broker;
+using Wiber.Testing;
+using Wiber.UnitTests.Api.OpenApi;
+
+namespace Wiber.UnitTests.Api.Topics;
+
+/// <summary>The settings and rules of compacted topics, as a client of one node sees them.</summary>
+public sealed class CompactedTopicTests(SingleNode node) : IClassFixture<SingleNode>, IAsyncLifetime
+{
+    private static readonly OutgoingMessage Keyless = OutgoingMessage.Text("value");
+    private static readonly OutgoingMessage Keyed = Keyless with { Key = "key" };
+
+    private readonly WiberClient _client = new([node.Http.BaseAddress!]);
+
+    public Task InitializeAsync() => TestCluster.WaitUntilAsync(
+        () => Task.FromResult(node.Context.Broker.ClusterVersion >= ClusterVersion.Archive), "the cluster version is raised");
+
+    public Task DisposeAsync()
+    {
+        _client.Dispose();
+        return Task.CompletedTask;
+    }
+
+    [Fact]
+    public async Task Altering_other_settings_keeps_compaction_and_disabling_it_is_rejected()
+    {
+        await _client.CreateTopicAsync(
+            new NewTopic { Topic = "kept", CleanupPolicy = CleanupPolicies.Compact, CompactionLagMs = 5 });
+
+        TopicDescription altered = await _client.AlterTopicAsync("kept", new TopicSettings { Partitions = 2 });
+
+        Assert.Equal(
+            ("compact", 86_400_000L, 5L), (altered.CleanupPolicy, altered.TombstoneRetentionMs, altered.CompactionLagMs));
+        await AssertRejectedAsync("must have a key", () => _client.PublishAsync("kept", Keyless, partition: 1));
+        await AssertRejectedAsync(
+            "cannot be disabled", () => _client.AlterTopicAsync("kept", new() { CleanupPolicy = "delete" }));
+        await AssertRejectedAsync("do not apply", () => _client.AlterTopicAsync("kept", new() { RetentionMs = 1000 }));
+        await AssertRejectedAsync("not \"squash\"", () => _client.AlterTopicAsync("kept", new() { CleanupPolicy = "squash" }));
+    }
+
+    [Fact]
+    public async Task Compaction_can_be_enabled_only_for_a_topic_without_messages()
+    {
+        var compact = new TopicSettings { CleanupPolicy = CleanupPolicies.Compact };
+        await _client.CreateTopicAsync(new NewTopic { Topic = "empty" });
+        await _client.PublishAsync("used", Keyless);
+
+        Assert.Equal("compact", (await _client.AlterTopicAsync("empty", compact)).CleanupPolicy);
+        await AssertRejectedAsync("because it has messages", () => _client.AlterTopicAsync("used", compact));
+        await AssertRejectedAsync(
+            "only to compacted topics", () => _client.AlterTopicAsync("used", new() { CompactionLagMs = 1 }));
+    }
+
+    [Fact]
+    public async Task A_request_with_a_message_without_a_key_stores_nothing()
+    {
+        await _client.CreateTopicAsync(new NewTopic { Topic = "keys", Partitions = 4, CleanupPolicy = CleanupPolicies.Compact });
+        OutgoingMessage[] spread = [.. Enumerable.Range(0, 20).Select(key => Keyed with { Key = $"{key}" }), Keyless];
+
+        await AssertRejectedAsync("must have a key", () => _client.PublishAsync("keys", Keyless, Acks.None));
+        await AssertRejectedAsync("must have a key", () => _client.PublishAsync("keys", spread));
+        await AssertRejectedAsync("must have a key", () => _client.PublishBatchAsync("keys", 0, [Keyed, Keyless]));
+        await AssertRejectedAsync(
+            "must have a key", () => _client.PublishAsync("keys", Keyless with { Delay = TimeSpan.FromHours(1) }));
+        await _client.PublishAsync("keys", Keyed);
+
+        Assert.Equal(1, (await _client.GetTopicAsync("keys")).MessageCount);
+    }
+
+    private static async Task AssertRejectedAsync(string reason, Func<Task> request) =>
+        Assert.Contains(reason, (await Assert.ThrowsAsync<WiberApiException>(request)).Message, StringComparison.Ordinal);
+}
