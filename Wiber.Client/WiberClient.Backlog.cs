@@ -12,7 +12,7 @@ public sealed partial class WiberClient
     /// Finds the oldest message that a group has not committed, by reading one message from each partition that has lag. Its age shows
     /// whether the group is stuck.
     /// </summary>
-    /// <returns>The message, or null if the group has no lag.</returns>
+    /// <returns>The message, or null if the group has no lag or the archive that contains the message is unavailable.</returns>
     /// <exception cref="WiberApiException">A read was rejected, or no node responded in time.</exception>
     public async Task<Message?> FindOldestUnfinishedAsync(GroupDescription group, CancellationToken cancellationToken = default)
     {
@@ -20,8 +20,16 @@ public sealed partial class WiberClient
         Message? oldest = null;
         foreach (GroupPartition[] partitions in group.Partitions.Where(each => each.Lag > 0).Chunk(OldestReadsMax))
         {
-            Message?[] firsts = await Task.WhenAll(partitions.Select(ReadFirstAsync)).ConfigureAwait(false);
-            oldest = firsts.Prepend(oldest).OfType<Message>().MinBy(each => each.Timestamp);
+            try
+            {
+                Message?[] firsts = await Task.WhenAll(partitions.Select(ReadFirstAsync)).ConfigureAwait(false);
+                oldest = firsts.Prepend(oldest).OfType<Message>().MinBy(each => each.Timestamp);
+            }
+            catch (WiberApiException error) when (error.Code == WiberErrorCodes.ArchiveUnavailable)
+            {
+                // The unreadable message may be the oldest, so that of another partition would mislead.
+                return null;
+            }
         }
 
         return oldest;

@@ -16,10 +16,10 @@ namespace Wiber.PowerShell.Handlers;
 /// The script block runs once for each message, which is available as $_. It runs in a separate runspace, with this module imported and in
 /// the current directory. Use $using:name to access variables of the session. Its output is discarded.
 ///
-/// A message succeeds if the script block completes without an error, or runs exit 0. It fails after an error, exit with another code, a
-/// non-zero exit code from a native command or from a script that is called last, or -TimeLimit. A failed message is retried after a
-/// backoff, which blocks its partition. With -Attempts, a message that fails that many times is moved to the dead-letter topic. See
-/// Get-WiberDeadLetter.
+/// A message succeeds if the script block completes without an error, or runs exit 0. It fails after an error, exit with another
+/// code, a non-zero exit code from a native command or from a script that is called last, or -TimeLimit. To accept a script's
+/// exit code, check $LASTEXITCODE or $? after the call. A failed message is retried after a backoff, which blocks its partition.
+/// With -Attempts, a message that fails that many times is moved to the dead-letter topic. See Get-WiberDeadLetter.
 ///
 /// A handler processes one message at a time. Register it several times to share the partitions. It survives node failures, and runs until
 /// you call Unregister-WiberHandler or the session ends.

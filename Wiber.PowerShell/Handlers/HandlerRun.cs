@@ -88,6 +88,7 @@ internal sealed class HandlerRun
             DeadLetters = _failures.DeadLetters,
             Lag = lag,
             LastError = _handling.Exception?.InnerException?.Message ?? _failures.LastReason,
+            LastWarning = _script.LastWarning,
             Config = _cluster.ToString(),
         };
     }

@@ -34,6 +34,9 @@ internal sealed class HandlerScript : IDisposable
         _runspace = open();
     }
 
+    /// <summary>The last warning that the block wrote for any message.</summary>
+    public string? LastWarning { get; private set; }
+
     /// <summary>Makes ready what a script block needs.</summary>
     /// <param name="block">The script block.</param>
     /// <param name="findVariable">The value of a variable of the session, for what says <c>$using:name</c>.</param>
@@ -86,6 +89,7 @@ internal sealed class HandlerScript : IDisposable
             throw new OperationCanceledException(cancellationToken);
         }
 
+        LastWarning = attempt.LastWarning ?? LastWarning;
         if (await running.ConfigureAwait(false) is { } reason)
         {
             cancellationToken.ThrowIfCancellationRequested();

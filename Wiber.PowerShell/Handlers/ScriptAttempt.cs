@@ -29,6 +29,9 @@ internal sealed class ScriptAttempt(ScriptBlock block, WiberMessage message, Clu
         }
     };
 
+    /// <summary>The last warning that the block wrote, once it has ended.</summary>
+    public string? LastWarning { get; private set; }
+
     /// <summary>Runs the block and blocks until it has ended.</summary>
     /// <returns>Null if it succeeded, otherwise the reason.</returns>
     public string? Run(Runspace runspace)
@@ -45,6 +48,10 @@ internal sealed class ScriptAttempt(ScriptBlock block, WiberMessage message, Clu
         {
             return Describe(error);
         }
+        finally
+        {
+            LastWarning = shell.Streams.Warning.LastOrDefault()?.Message;
+        }
 
         return _failure;
     }
@@ -55,6 +62,25 @@ internal sealed class ScriptAttempt(ScriptBlock block, WiberMessage message, Clu
 
     private static bool IsExitStatus(Ast ast) => ast is VariableExpressionAst { VariablePath.UserPath: var name }
         && (name == "?" || name.EndsWith(LastExitCode, StringComparison.OrdinalIgnoreCase));
+
+    private static bool MayCallScript(Ast ast) =>
+        ast is CommandAst { CommandElements: [not ScriptBlockExpressionAst, ..] } command
+        && (command.GetCommandName() is not { } name
+            || name.EndsWith(".ps1", StringComparison.OrdinalIgnoreCase)
+            || name.AsSpan().ContainsAny('/', '\\'));
+
+    /// <summary>Whether the last statement reads the exit status after its last call of a script.</summary>
+    private bool ChecksLastStatus()
+    {
+        if (block.Ast is not ScriptBlockAst { EndBlock.Statements: [.., var last] })
+        {
+            return false;
+        }
+
+        int callsEnd = last.FindAll(MayCallScript, searchNestedScriptBlocks: true)
+            .Select(call => call.Extent.EndOffset).DefaultIfEmpty().Max();
+        return last.FindAll(IsExitStatus, searchNestedScriptBlocks: true).Any(read => read.Extent.StartOffset >= callsEnd);
+    }
 
     /// <summary>Runs on the pipeline's thread.</summary>
     private void Invoke(System.Management.Automation.PowerShell shell, EngineIntrinsics engine)
@@ -100,11 +126,11 @@ internal sealed class ScriptAttempt(ScriptBlock block, WiberMessage message, Clu
             return Describe(error);
         }
 
-        // As with pwsh -Command, a script that is called last decides the outcome, unless the block checks its status itself.
+        // As with pwsh -Command, a script that is called last decides the outcome, unless the block checks its status afterwards.
         bool endsWithFailedScript = _lastExit != 0
             && variables.GetValue("?") is false
             && Equals(variables.GetValue($"global:{LastExitCode}"), _lastExit)
-            && block.Ast.Find(IsExitStatus, searchNestedScriptBlocks: true) is null;
+            && !ChecksLastStatus();
         return endsWithFailedScript ? DescribeExit(_lastExit) : null;
     }
 }

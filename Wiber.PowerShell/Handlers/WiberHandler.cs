@@ -36,6 +36,9 @@ public sealed class WiberHandler
     /// <summary>Why the last attempt failed, or the handler ended; null if neither did.</summary>
     public string? LastError { get; internal init; }
 
+    /// <summary>The last warning that the script block wrote, such as for a rejected reply, or null.</summary>
+    public string? LastWarning { get; internal init; }
+
     /// <summary>The cluster, as -Config takes it: its file, or the addresses of its nodes.</summary>
     public string Config { get; internal init; } = "";
 }

@@ -38,6 +38,12 @@ internal sealed class ManualCommits(GroupConsumer consumer, Func<WiberClient> op
         return () =>
         {
             long finished = ranges.Finish(start, message.Offset + 1, isCumulative: !isParallel && Session.Id == _session);
+            if (finished <= message.Offset)
+            {
+                // Another member may have finished the earlier messages while it owned the partition.
+                finished = ranges.SkipTo(Task.Run(() => FindCommittedAsync(message)).GetAwaiter().GetResult());
+            }
+
             if (finished > message.Offset)
             {
                 Message last = message with { Offset = finished - 1 };
@@ -58,6 +64,13 @@ internal sealed class ManualCommits(GroupConsumer consumer, Func<WiberClient> op
         {
             _left.TrySetResult();
         }
+    }
+
+    private async Task<long> FindCommittedAsync(Message message)
+    {
+        GroupDescription group = await _client.Value.GetGroupAsync(consumer.Group).ConfigureAwait(false);
+        return group.Partitions
+            .FirstOrDefault(each => each.Topic == message.Topic && each.Partition == message.Partition)?.Offset ?? 0;
     }
 
     private async Task CommitAsync(Message message)
@@ -102,6 +115,27 @@ internal sealed class FinishedRanges(long first)
 
     /// <summary>The offset after the last delivered message. Only the pipeline's thread uses it.</summary>
     public long DeliveredEnd { get; set; } = first;
+
+    /// <summary>Marks everything before the group's committed offset as finished. Thread-safe.</summary>
+    /// <returns>The offset of the first unfinished message.</returns>
+    public long SkipTo(long committed)
+    {
+        lock (_endByStart)
+        {
+            if (committed > _finishedEnd)
+            {
+                _finishedEnd = committed;
+                foreach ((long start, long end) in _endByStart.Where(range => range.Key <= committed).ToArray())
+                {
+                    _endByStart.Remove(start);
+                    _startByEnd.Remove(end);
+                    _finishedEnd = Math.Max(_finishedEnd, end);
+                }
+            }
+
+            return _finishedEnd;
+        }
+    }
 
     /// <summary>Marks a range as finished, or everything up to its end. Thread-safe.</summary>
     /// <returns>The offset of the first unfinished message.</returns>

@@ -83,6 +83,9 @@ public sealed class InvokeWiberRequestCommand : AnswerCommand
 /// Without -To, the cmdlet replies to the last message that Receive-WiberMessage returned in this session, which is the one that the
 /// pipeline is processing. In a handler, it replies to the handler's current message. If a request gets several replies, the requester uses
 /// the first.
+///
+/// In a handler, a reply that the cluster rejects, or that has an invalid address, is a warning, so that the work is not
+/// repeated. See the LastWarning property of Get-WiberHandler. Use -WarningAction Stop to fail the message instead.
 /// </remarks>
 /// <example>
 /// <code>Receive-WiberMessage prices -Group clerks | ForEach-Object { "$($_.Payload) costs 3" } | Send-WiberReply</code>
@@ -124,10 +127,20 @@ public sealed class SendWiberReplyCommand : AnswerCommand
             "there is no request to reply to, because this session has not received a message",
             "Specify the request with -To $message.",
             InputObject);
+        string place = $"{request.Topic}[{request.Partition}]@{request.Offset}";
+        bool isInHandler = LastReceived.IsInHandler;
         if (ReplyAddress.Find(request.Stored) is null)
         {
+            if (isInHandler && request.Stored.GetHeaders().Any(header => header.Name == ReplyHeaders.ReplyTo))
+            {
+                WriteWarning(
+                    $"Request {place} gets no reply: it needs a valid topic in {ReplyHeaders.ReplyTo}, and a "
+                    + $"{ReplyHeaders.CorrelationId} header.");
+                return;
+            }
+
             throw CommandException.InvalidArgument(
-                $"{request.Topic}[{request.Partition}]@{request.Offset} is not a request; it has no reply address",
+                $"{place} is not a request; it has no reply address",
                 "Send requests with Invoke-WiberRequest, or specify a different message with -To.",
                 InputObject);
         }
@@ -139,13 +152,24 @@ public sealed class SendWiberReplyCommand : AnswerCommand
 
         base.Config = Config ?? request.Config;
         ClusterConnection connection = Connect();
-        string place = $"{request.Topic}[{request.Partition}]@{request.Offset}";
         if (!ShouldProcess($"request {place}, cluster of {connection.ConfigOrAddresses}", "Reply"))
         {
             return;
         }
 
-        PublishAnswer stored = Await(token => connection.Client.ReplyAsync(request.Stored, answer, token));
+        PublishAnswer stored;
+        try
+        {
+            stored = Await(token => connection.Client.ReplyAsync(request.Stored, answer, token));
+        }
+        catch (Exception error) when (isInHandler
+            && error is ArgumentException or WiberApiException { IsTransient: false }
+                or WiberApiException { Code: WiberErrorCodes.DiskFull })
+        {
+            WriteWarning($"The reply to request {place} was rejected: {error.Message}");
+            return;
+        }
+
         if (PassThru)
         {
             WriteObject(new WiberSendResult(stored, connection.ConfigOrAddresses));
@@ -213,15 +237,23 @@ public abstract class AnswerCommand : ClusterCommand
 internal static class LastReceived
 {
     private static readonly ConditionalWeakTable<object, WiberMessage> Messages = [];
+    private static readonly ConditionalWeakTable<object, object?> HandlerSessions = [];
 
     /// <summary>For threads that belong to no session.</summary>
     private static readonly object NoRunspace = new();
+
+    /// <summary>Whether the session of this thread is a handler's.</summary>
+    public static bool IsInHandler => HandlerSessions.TryGetValue(Key, out _);
 
     private static object Key => (object?)Runspace.DefaultRunspace ?? NoRunspace;
 
     public static void Note(WiberMessage message) => Messages.AddOrUpdate(Key, message);
 
-    public static void Note(WiberMessage message, Runspace session) => Messages.AddOrUpdate(session, message);
+    public static void Note(WiberMessage message, Runspace handler)
+    {
+        HandlerSessions.TryAdd(handler, null);
+        Messages.AddOrUpdate(handler, message);
+    }
 
     public static WiberMessage? Find() => Messages.TryGetValue(Key, out WiberMessage? message) ? message : null;
 }

@@ -11,7 +11,8 @@ namespace Wiber.Tui.Handlers;
 /// <param name="client">Sends the answers.</param>
 /// <param name="program">The program; it keeps its output.</param>
 /// <param name="error">Receives a line for each request that gets no reply.</param>
-internal sealed class ReplySender(WiberClient client, MessageProgram program, TextWriter error)
+/// <param name="shutdown">Cancels a reply. An attempt's time limit does not, because the program has succeeded.</param>
+internal sealed class ReplySender(WiberClient client, MessageProgram program, TextWriter error, CancellationToken shutdown)
 {
     private static readonly TimeSpan RetryBackoff = TimeSpan.FromMilliseconds(500);
 
@@ -34,7 +35,7 @@ internal sealed class ReplySender(WiberClient client, MessageProgram program, Te
         ReadOnlyMemory<byte> output = await program.RunAsync(message, cancellationToken);
         if (address is not null)
         {
-            await ReplyAsync(message, Read(output), cancellationToken);
+            await ReplyAsync(message, Read(output), address.Deadline);
         }
         else if (message.GetHeaders().Any(header => header.Name == ReplyHeaders.ReplyTo))
         {
@@ -67,18 +68,30 @@ internal sealed class ReplySender(WiberClient client, MessageProgram program, Te
     }
 
     /// <summary>The program has succeeded, so a reply that fails must not run it again.</summary>
-    private async Task ReplyAsync(Message request, OutgoingMessage reply, CancellationToken cancellationToken)
+    private async Task ReplyAsync(Message request, OutgoingMessage reply, DateTimeOffset? deadline)
     {
-        while (true)
+        for (bool isFirst = true; ; isFirst = false)
         {
             try
             {
-                await client.ReplyAsync(request, reply, cancellationToken);
+                await client.ReplyAsync(request, reply, shutdown);
                 return;
             }
-            catch (WiberApiException fault) when (fault.IsTransient)
+            catch (WiberApiException fault) when (fault.IsTransient && fault.Code != WiberErrorCodes.DiskFull)
             {
-                await Task.Delay(RetryBackoff, cancellationToken);
+                string reason = TerminalText.Escape(fault.Message);
+                if (await IsExpiredAsync(deadline, shutdown))
+                {
+                    Report(request, $"was processed, but timed out before its reply was acknowledged: {reason}");
+                    return;
+                }
+
+                if (isFirst)
+                {
+                    Report(request, $"was processed; retrying its reply: {reason}");
+                }
+
+                await Task.Delay(RetryBackoff, shutdown);
             }
             catch (Exception fault) when (fault is WiberApiException or ArgumentException)
             {

@@ -119,7 +119,9 @@ internal static class RunVerb
             await using GroupConsumer consumer = await GroupConsumer.JoinAsync(
                 client, groupName, options, context.CancellationToken);
             context.Error.WriteLine($"wiber: member {consumer.Member} of group {groupName}; press Ctrl+C to stop");
-            ReplySender? replies = arguments.GetValue(reply) ? new ReplySender(client, handler, context.Error) : null;
+            ReplySender? replies = arguments.GetValue(reply)
+                ? new ReplySender(client, handler, context.Error, context.CancellationToken)
+                : null;
             await work.RunAsync(consumer, replies is null ? handler.RunAsync : replies.HandleAsync);
             return ExitCode.Done;
         });

@@ -137,6 +137,23 @@ Describe 'A member' {
         $group.Partitions[0].Offset, $group.MemberCount | Should -Be 7, 0
     }
 
+    It 'commits in parallel again after another member has finished the message that it left' {
+        New-WiberTopic returning -Partitions 2 | Out-Null
+        foreach ($partition in 0, 1) { 'left', 'done' | Send-WiberMessage returning -Partition $partition }
+        $worker = Start-Pipeline $cluster.Config ('Receive-WiberMessage returning -Group returning -ManualCommit -Wait | ' +
+            'ForEach-Object { Write-Warning $_; $_ } | ForEach-Object -Parallel { if ($_.Payload -ne "left") { $_.Commit() } }')
+        try {
+            Wait-Until { $worker.Shell.Streams.Warning.Count -ge 4 } 'the first messages'
+            $moved = (Receive-WiberMessage returning -Group returning -Wait -MaxMessages 2)[0].Partition
+            Send-WiberMessage returning later -Partition $moved
+            Wait-Until { (Get-WiberConsumerGroup returning).Partitions[$moved].Offset -eq 3 } 'the commit of the later message'
+            (Get-WiberConsumerGroup returning).Partitions[1 - $moved].Lag | Should -Be 2
+        }
+        finally {
+            Stop-Pipeline $worker | Out-Null
+        }
+    }
+
     It 'is not done with a message before it is stored where the pipeline sends it' {
         1..500 | Send-WiberMessage source
         Receive-WiberMessage source -Group movers | Send-WiberMessage sink

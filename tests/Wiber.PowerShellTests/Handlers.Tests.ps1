@@ -104,6 +104,22 @@ Describe 'A handler' {
         $letters | ForEach-Object { $_.Reason | Should -BeLike $reasons[$_.Payload] }
     }
 
+    It 'accepts the exit code of the last script only if the block checks it afterwards' {
+        $failing = Join-Path $TestDrive 'charge.ps1'
+        Set-Content $failing 'exit 4'
+        $blocks = [ordered]@{
+            before = { if ($LASTEXITCODE -gt 4) { throw 'no' }; & $using:failing }
+            around = { if ($LASTEXITCODE -ne 9) { & $using:failing } }
+            after = { & $using:failing; if ($LASTEXITCODE -gt 4) { throw 'no' } }
+        }
+        'x' | Send-WiberMessage checked
+        $blocks.Keys | ForEach-Object { Register-WiberHandler checked $blocks[$_] -Group "check-$_" -Attempts 1 } | Out-Null
+        Wait-Until { @(Get-WiberHandler checked | Where-Object Lag -EQ 0).Count -eq 3 } -For 'all handlers'
+        Unregister-WiberHandler checked
+
+        (Get-WiberDeadLetter checked.dead).Group | Sort-Object | Should -Be 'check-around', 'check-before'
+    }
+
     It 'leaves a message that Unregister-WiberHandler interrupts to the group, without counting an attempt' {
         $state = [hashtable]::Synchronized(@{})
         'long' | Send-WiberMessage interrupted

@@ -25,6 +25,20 @@ Describe 'A request' {
         Unregister-WiberHandler sizes
     }
 
+    It 'is processed once, with a warning, if its reply to <_> is undeliverable' -ForEach 'narrow', 'no topic!' {
+        $topic = "undeliverable$($_.Length)"
+        New-WiberTopic narrow -MessageBytesMax 3 -ErrorAction Ignore | Out-Null
+        Send-WiberMessage $topic x -Headers @{ 'reply-to' = $_; 'correlation-id' = '1' }
+        Register-WiberHandler $topic { Send-WiberReply 'far too long' } -Group $topic -Attempts 1 | Out-Null
+        Wait-Until { (Get-WiberHandler $topic).Lag -eq 0 } -For 'the request'
+        $handler = Get-WiberHandler $topic
+        Unregister-WiberHandler $topic
+
+        $handler.LastError | Should -BeNullOrEmpty
+        $handler.LastWarning | Should -BeLike "*request $topic*@0*"
+        { Send-WiberReply 'far too long' -To (Receive-WiberMessage $topic) -ErrorAction Stop } | Should -Throw
+    }
+
     It 'is answered by a pipeline, which knows what it works on' {
         Invoke-WiberRequest sums 41 -TimeoutSeconds 1 -ErrorAction SilentlyContinue -ErrorVariable late
         $late[0].FullyQualifiedErrorId | Should -BeLike 'NoAnswer,*'
