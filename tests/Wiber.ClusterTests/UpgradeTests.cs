@@ -2,6 +2,7 @@ using System.IO.Compression;
 using System.Runtime.CompilerServices;
 using Wiber.Client.Api;
 using Wiber.Client.Backups;
+using Wiber.Client.Lifecycle;
 using Wiber.Client.Processes;
 using Wiber.Testing;
 
@@ -25,6 +26,7 @@ public sealed class UpgradeTests
             nodes: 1, prepare: config => UnpackAsync(sample, "folder.zip", config.Nodes[0].DataDirectory));
 
         Assert.Empty(await SampleData.FindProblemsAsync(cluster.Client));
+        await AssertShrinksAsync(cluster);
         await cluster.Client.PublishAsync("plain", OutgoingMessage.Text("goes on"));
         await cluster.Node("n1").KillAsync();
         await cluster.Node("n1").StartAsync();
@@ -47,6 +49,7 @@ public sealed class UpgradeTests
         });
 
         Assert.Empty(await SampleData.FindProblemsAsync(cluster.Client));
+        await AssertShrinksAsync(cluster);
     }
 
     [Fact]
@@ -81,6 +84,29 @@ public sealed class UpgradeTests
         });
 
         Assert.Empty(await SampleData.FindProblemsAsync(cluster.Client));
+    }
+
+    /// <summary>The sample moves into the archive, compressed, and keeps its offsets, ids, times and cursors.</summary>
+    private static async Task AssertShrinksAsync(TestCluster cluster)
+    {
+        string cursor = (await cluster.Client.FetchAsync("shared", FetchStart.Earliest, limit: 7)).Cursor!;
+        async Task<string[]> ReadRestAsync() =>
+        [
+            .. (await cluster.Client.FetchAsync("shared", FetchStart.AtCursor(cursor), limit: 1000)).Messages
+                .Select(each => $"{each.Partition} {each.Offset} {each.Id} {each.Timestamp:O} {each.GetText()}"),
+        ];
+        string[] before = await ReadRestAsync();
+        await TestCluster.WaitUntilAsync(
+            async () => (await cluster.GetStatusesAsync()).All(status => status.ClusterVersion >= 3), "the version to be raised");
+
+        await new SpaceReclaim(cluster.Client, _ => { }).RunAsync(TimeSpan.FromMinutes(1));
+
+        Assert.NotEmpty(before);
+        Assert.Equal(before, await ReadRestAsync());
+        Assert.Empty(await SampleData.FindProblemsAsync(cluster.Client));
+        string folder = cluster.Address("n1").DataDirectory;
+        Assert.False(File.Exists(Path.Combine(folder, "log", $"{1:D20}.log")));
+        Assert.InRange(new DirectoryInfo(Path.Combine(folder, "archive")).GetFiles().Sum(file => file.Length), 1, 50_000);
     }
 
     private static Task UnpackAsync(string sample, string archive, string folder, [CallerFilePath] string source = "")

@@ -3,6 +3,7 @@ using System.Text;
 using Confluent.Kafka;
 using Wiber.Client.Backups;
 using Wiber.Client.Configuration;
+using Wiber.Client.Lifecycle;
 using Wiber.Testing;
 
 namespace Wiber.Trials;
@@ -21,6 +22,9 @@ internal static class SampleFolder
             nodes: 1, log: new LogOptions { SegmentBytes = LogOptions.SegmentBytesMin }, hasKafkaPorts: true, profile: TestProfile.Local);
         await SampleData.FillAsync(cluster.Client);
         await WorkerSampleData.FillAsync(cluster.Client);
+
+        // The messages so far move into the archive, and those of Kafka stay in the log.
+        await new SpaceReclaim(cluster.Client, _ => { }).RunAsync(TimeSpan.FromMinutes(1));
         await FillByKafkaAsync($"{cluster.Address("n1").KafkaAddress}");
         string backup = Path.Combine(Directory.CreateTempSubdirectory("wiber-sample-").FullName, "sample.wiberbackup");
         await cluster.Client.BackupAsync(new BackupFile(backup));
