@@ -1,4 +1,5 @@
 using Wiber.Node.Broker.Archiving;
+using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
@@ -29,6 +30,21 @@ internal sealed partial class MessageBroker
     /// <summary>An upper bound of the size of the live records after one entry, up to and including another.</summary>
     public long CountLiveBytes(LogIndex after, LogIndex through) =>
         _state.Topics.ToArray().SelectMany(topic => topic.Partitions).Sum(partition => partition.CountBytes(after, through));
+
+    /// <summary>
+    /// Finds the original of a duplicate, to report its time; null if it is gone or corrupt. The publish has succeeded either way.
+    /// </summary>
+    public StoredMessage? FindOriginal(string topic, int partition, long offset)
+    {
+        try
+        {
+            return FindMessage(topic, partition, offset);
+        }
+        catch (ArchiveCorruptException)
+        {
+            return null;
+        }
+    }
 
     public ArchiveUsage MeasureArchive()
     {

@@ -34,11 +34,12 @@ internal sealed class BackupSource(
 /// </summary>
 internal sealed class BackupContent : IDisposable
 {
-    private readonly ArchivePin _archive;
+    private readonly ArchivePin _pin;
 
-    private BackupContent(BackupManifest manifest, LogStore log, ArchivePin archive, IBrokerSnapshot state)
+    private BackupContent(BackupManifest manifest, LogStore log, ArchivePin pin, ArchiveView archive, IBrokerSnapshot state)
     {
-        _archive = archive;
+        _pin = pin;
+        Archive = archive;
         Manifest = manifest;
         Log = log;
         State = state;
@@ -50,7 +51,7 @@ internal sealed class BackupContent : IDisposable
 
     public IBrokerSnapshot State { get; }
 
-    public ArchiveView Archive => _archive.View;
+    public ArchiveView Archive { get; }
 
     public LogIndex First => new LogIndex(Manifest.PreviousIndex).Next;
 
@@ -87,16 +88,16 @@ internal sealed class BackupContent : IDisposable
                     + $"but its log starts after entry {previous.Index}; back up another node, or retry when this one has caught up");
             }
 
-            LogIndex through = pin.View.Through;
-            bool lacksRange = trim?.LastRemoved < previous.Index && through < previous.Index;
-            if (lacksRange || through > last || pin.View.Files.Any(file => file.Corruption is not null))
+            ArchiveView view = pin.View.Within(previous.Index, last);
+            bool lacksRange = trim?.LastRemoved < previous.Index && view.Through < previous.Index;
+            if (lacksRange || view.Files.Any(file => file.Corruption is not null))
             {
                 throw new BackupException(
                     $"node {identity.Node} cannot create a backup now: its archive is incomplete or corrupt; "
                     + "back up another node, or retry when this one has fetched the missing messages");
             }
 
-            return new BackupContent(WithArchive(Describe(log, previous, last, state, identity), pin.View), log, pin, state);
+            return new BackupContent(WithArchive(Describe(log, previous, last, state, identity), view), log, pin, view, state);
         }
         catch
         {
@@ -109,7 +110,7 @@ internal sealed class BackupContent : IDisposable
     public void Dispose()
     {
         State.Dispose();
-        _archive.Dispose();
+        _pin.Dispose();
     }
 
     /// <summary>The archive travels in the state frames, so that released clients can still take and verify a backup.</summary>

@@ -3,6 +3,7 @@ using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Kafka.Records;
 using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Broker.Reading;
+using Wiber.Node.Storage.Archive;
 using PartitionAnswer = Wiber.Node.Api.Kafka.Protocol.ListOffsetsResponse.ListOffsetsPartitionResponse;
 
 namespace Wiber.Node.Api.Kafka;
@@ -91,13 +92,20 @@ internal sealed class OffsetsAnswer(NodeContext node, KafkaCluster cluster)
         refusal = refusal == KafkaError.None ? KafkaCluster.CheckLeader(leader, asked.CurrentLeaderEpoch) : refusal;
         if (refusal == KafkaError.None && node.Broker.FindBounds(topic, asked.PartitionIndex) is { } bounds)
         {
-            (answer.Offset, answer.Timestamp) = asked.Timestamp switch
+            try
             {
-                Latest => (bounds.EndOffset, -1),
-                Earliest => (bounds.FirstOffset, -1),
-                HighestTimestamp => FindLast(topic, asked.PartitionIndex, bounds),
-                _ => FindTime(topic, asked.PartitionIndex, asked.Timestamp, ended),
-            };
+                (answer.Offset, answer.Timestamp) = asked.Timestamp switch
+                {
+                    Latest => (bounds.EndOffset, -1),
+                    Earliest => (bounds.FirstOffset, -1),
+                    HighestTimestamp => FindLast(topic, asked.PartitionIndex, bounds),
+                    _ => FindTime(topic, asked.PartitionIndex, asked.Timestamp, ended),
+                };
+            }
+            catch (ArchiveCorruptException)
+            {
+                answer.ErrorCode = (short)KafkaError.KafkaStorageError;
+            }
         }
         else
         {

@@ -88,7 +88,7 @@ internal static class BatchAnswer
             .DefaultIfEmpty(-1)
             .Max();
         return last >= 0
-            && broker.FindMessage(outcome.Topic, outcome.Partition, last) is { } found
+            && broker.FindOriginal(outcome.Topic, outcome.Partition, last) is { } found
             && found.Entry.Index == outcome.IdIndex
                 ? found.TimestampUs
                 : null;

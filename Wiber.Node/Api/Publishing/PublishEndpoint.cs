@@ -265,7 +265,7 @@ internal static class PublishAnswer
 
     /// <summary>A duplicate has the time of its original, if that is still there.</summary>
     private static long? FindTimestamp(MessageBroker broker, ApplyOutcome outcome, MessageOutcome message) => message.Duplicate
-        ? broker.FindMessage(outcome.Topic, message.Partition, message.Offset)?.TimestampUs
+        ? broker.FindOriginal(outcome.Topic, message.Partition, message.Offset)?.TimestampUs
         : outcome.Entry.Header.TimestampUs;
 }
 

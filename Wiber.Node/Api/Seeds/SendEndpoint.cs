@@ -87,7 +87,7 @@ internal sealed class SendEndpoint(
             return (sentTs, sentTs);
         }
 
-        return node.Broker.FindMessage(SeedsTopic.Name, place.Partition, place.Offset) is { } found
+        return node.Broker.FindOriginal(SeedsTopic.Name, place.Partition, place.Offset) is { } found
             ? (SeedMessageWriter.OriginalTs(found, found.Open()), SeedMessageWriter.CorrectedTs(found, found.Open()))
             : null;
     }

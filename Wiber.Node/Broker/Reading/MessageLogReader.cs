@@ -2,6 +2,7 @@ using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Raft;
+using Wiber.Node.Storage.Archive;
 
 namespace Wiber.Node.Broker.Reading;
 
@@ -40,6 +41,7 @@ internal sealed class MessageLogReader(ILogReader log, IBrokerStore store, Func<
             }
         }
 
+        ThrowIfArchiveIsMissing();
         return Found(FindCursors(partitions, partition => from[partition])) with { IsComplete = false };
     }
 
@@ -63,6 +65,7 @@ internal sealed class MessageLogReader(ILogReader log, IBrokerStore store, Func<
             }
         }
 
+        ThrowIfArchiveIsMissing();
         return Found(FindCursor(partition, fromOffset), [], isComplete: false);
     }
 
@@ -92,6 +95,7 @@ internal sealed class MessageLogReader(ILogReader log, IBrokerStore store, Func<
             }
         }
 
+        ThrowIfArchiveIsMissing();
         return Found(FindCursors(partitions, _ => long.MaxValue)) with { Before = before, IsComplete = false };
     }
 
@@ -147,6 +151,8 @@ internal sealed class MessageLogReader(ILogReader log, IBrokerStore store, Func<
             }
         }
 
+        ThrowIfArchiveIsMissing();
+
         // Too early rather than too late: the reader sees the times.
         return partition.Bounds.FirstOffset;
     }
@@ -175,7 +181,18 @@ internal sealed class MessageLogReader(ILogReader log, IBrokerStore store, Func<
             }
         }
 
+        ThrowIfArchiveIsMissing();
         return Found(FindCursors(partitions, _ => 0)) with { IsComplete = false };
+    }
+
+    /// <summary>Without any archive, a scan cannot tell lost messages from ones that were just removed, and merely ends early.</summary>
+    private void ThrowIfArchiveIsMissing()
+    {
+        LogIndex previous = log.PreviousIndex;
+        if (log.Archive.Through < previous && unavailable() == LogIndex.Zero)
+        {
+            throw new ArchiveCorruptException($"log entries up to {previous} are missing from the archive");
+        }
     }
 
     private PartitionCursor[] FindCursors(IReadOnlyList<PartitionState> partitions, Func<int, long> from)

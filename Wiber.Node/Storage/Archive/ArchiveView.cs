@@ -14,6 +14,21 @@ internal sealed record ArchiveView(LogIndex Through, ImmutableArray<ArchiveFile>
     /// <summary>The total size of the files.</summary>
     public long Bytes => Files.Sum(file => file.Listed.Bytes);
 
+    /// <summary>The part of the archive that belongs with a log. A node that is catching up has fetched files past its end.</summary>
+    /// <param name="previous">The entry before the log's first one.</param>
+    /// <param name="last">The log's last entry.</param>
+    public ArchiveView Within(LogIndex previous, LogIndex last)
+    {
+        if (Through <= last)
+        {
+            return this;
+        }
+
+        int count = CountBefore(last.Next);
+        LogIndex through = LogIndex.Max(previous, count > 0 ? Files[count - 1].Listed.Through : LogIndex.Zero);
+        return this with { Through = count < Files.Length ? LogIndex.Min(through, Files[count].Listed.After) : through, Files = Files[..count] };
+    }
+
     public ArchiveManifest ToManifest() => new(Through, [.. Files.Select(file => file.Listed)]);
 
     /// <summary>

@@ -62,8 +62,10 @@ internal sealed class ArchiveWriter(IDisk disk, ListedFile listed, Action pace) 
         Flush();
         Sync();
         disk.SyncFolder(StorageLayout.ArchiveFolder);
-        _output!.Dispose();
+
+        // Opened while the file is still open for writing, so that a virus scanner cannot lock it in between.
         _completed = ArchiveFile.Open(disk, Listed);
+        _output!.Dispose();
         Verify(_completed);
         return _completed;
     }

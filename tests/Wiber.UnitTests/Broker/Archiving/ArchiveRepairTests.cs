@@ -114,6 +114,8 @@ public sealed class ArchiveRepairTests
         _node.Settle();
         Assert.True(_node.Archiver.Status.LacksRange);
         Assert.Equal(0, _node.Broker.FindBounds("t", 0)!.Value.FirstOffset);
+        Assert.Throws<ArchiveCorruptException>(() => _node.Broker.FindMessage("t", 0, 0));
+        Assert.Throws<ArchiveCorruptException>(() => _node.Broker.FindOffsetByTime("t", 0, 0));
 
         _node.Peers.Add(_peer);
         _node.Settle();
@@ -152,6 +154,8 @@ public sealed class ArchiveRepairTests
         Assert.True(follower.Archiver.TryCover(_node.Log.PreviousIndex));
         Assert.InRange(follower.FetchedBytes, 1, _node.Archive.View.Bytes / 2);
         Assert.Equal(CountMessages(_node), CountMessages(follower));
+        ArchiveView backedUp = follower.Archive.View.Within(follower.Log.PreviousIndex, follower.Log.LastIndex);
+        Assert.Equal((follower.Log.PreviousIndex, follower.Log.PreviousIndex), (backedUp.Through, backedUp.Files[^1].Listed.Through));
     }
 
     private static int CountMessages(ArchivingNode node) =>
