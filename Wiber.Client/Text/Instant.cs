@@ -54,14 +54,17 @@ public static partial class Instant
 
     /// <summary>
     /// Tries to parse a time that a user typed: RFC 3339, or a short form such as <c>2026-01-31</c> or <c>2026-01-31 12:00</c>.
-    /// An RFC 3339 time with a nonstandard offset, such as <c>+0530</c>, is rejected.
+    /// An RFC 3339 time with a nonstandard offset, such as <c>+0530</c>, is rejected. So is a date such as
+    /// <c>04.03.2026</c>, which would be read with day and month swapped.
     /// </summary>
     /// <param name="text">The text to parse.</param>
     /// <param name="zone">The time zone to assume if the text has no offset.</param>
     /// <param name="time">The parsed time.</param>
     public static bool TryParseTyped(string text, DateTimeStyles zone, out DateTimeOffset time) =>
         TryParse(text, out time)
-        || (!OtherOffset().IsMatch(text) && DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, zone, out time));
+        || (!OtherOffset().IsMatch(text)
+            && !DayFirstDate().IsMatch(text)
+            && DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, zone, out time));
 
     /// <summary>Hours and minutes.</summary>
     private static bool TryReadClock(ReadOnlySpan<char> text, out TimeSpan clock)
@@ -130,4 +133,7 @@ public static partial class Instant
 
     [GeneratedRegex(@"^\d+-\d+-\d+[Tt ][\d:.,]+[+-](?!\d\d:\d\d$)", RegexOptions.CultureInvariant)]
     private static partial Regex OtherOffset();
+
+    [GeneratedRegex(@"^\s*\d\d?\.\s*\d\d?\.", RegexOptions.CultureInvariant)]
+    private static partial Regex DayFirstDate();
 }

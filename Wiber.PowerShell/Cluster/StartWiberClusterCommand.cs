@@ -14,8 +14,8 @@ namespace Wiber.PowerShell.Cluster;
 /// <summary>Starts the nodes of a cluster, waits for a leader, and connects the session to the cluster.</summary>
 /// <remarks>
 /// Running nodes are not affected, so the cmdlet is safe to run twice. The nodes keep running after the session ends; stop them with
-/// Stop-WiberCluster. With -Ephemeral, the cluster uses a temporary directory and free ports, and its nodes and files are removed when the
-/// session ends, even if PowerShell is killed. Subsequent cmdlets use this cluster unless you specify -Config.
+/// Stop-WiberCluster. With -Ephemeral, each call creates another cluster in a temporary directory and on free ports. Its nodes and files
+/// are removed when the session ends, even if PowerShell is killed. Subsequent cmdlets use this cluster unless you specify -Config.
 ///
 /// If you specify -Nodes without -Config or -Ephemeral, the cmdlet ignores the current connection. It uses the file specified by
 /// WIBER_CONFIG, or cluster.toml in the current directory, and prints its path.

@@ -3,6 +3,7 @@ using System.CommandLine.Help;
 using System.CommandLine.Invocation;
 using System.CommandLine.Parsing;
 using Wiber.Client.Configuration;
+using Wiber.Client.Text;
 using Wiber.Tui.Terminal;
 using Wiber.Tui.Verbs;
 
@@ -47,7 +48,7 @@ internal static class WiberCommandLine
         ParseResult parsed = root.Parse(TextArguments.Protect(args, root), Configuration);
         if (parsed.Errors.Count > 0 && parsed.Action is not (HelpWithNotes or PrintVersion))
         {
-            foreach (string message in parsed.Errors.Select(Describe).Distinct())
+            foreach (string message in DescribeErrors(parsed))
             {
                 streams.Error.WriteLine($"wiber: {message}");
             }
@@ -77,6 +78,15 @@ internal static class WiberCommandLine
 
     private static IEnumerable<string> Path(CommandResult command) =>
         command.Parent is CommandResult parent ? Path(parent).Append(command.Command.Name) : ["wiber"];
+
+    /// <summary>After an unknown command every argument is an error too, so only the command is reported.</summary>
+    private static IEnumerable<string> DescribeErrors(ParseResult parsed)
+    {
+        string[] commands = [.. parsed.CommandResult.Command.Subcommands.Where(each => !each.Hidden).Select(each => each.Name)];
+        return commands.Length > 0 && parsed.UnmatchedTokens is [[not '-', ..] word, ..]
+            ? [$"unknown command \"{word}\"; {Spelling.Suggest(word, commands)}"]
+            : parsed.Errors.Select(Describe).Distinct();
+    }
 
     private static string Describe(ParseError error) =>
         error.SymbolResult is ArgumentResult { Tokens.Count: 0, Parent: CommandResult } missing

@@ -89,6 +89,8 @@ public sealed class InstantTests
     [InlineData("2026-01-31T12:00:60Z")]
     [InlineData("2026-01-31T24:00:00Z")]
     [InlineData("yesterday")]
+    [InlineData("04.03.2027")]
+    [InlineData("4. 3. 2027 12:00")]
     public void What_is_wrong_by_the_rfc_is_wrong_for_people_too(string text) =>
         Assert.False(Instant.TryParseTyped(text, DateTimeStyles.AssumeUniversal, out _));
 }

@@ -61,6 +61,7 @@ public sealed class CommandLineTests : IDisposable
 
     [Theory]
     [InlineData("frobnicate", "frobnicate")]
+    [InlineData("recieve chat", "unknown command \"recieve\"; did you mean receive?")]
     [InlineData("send", "TOPIC")]
     [InlineData("kill", "NODE")]
     [InlineData("cut", "NODE")]
