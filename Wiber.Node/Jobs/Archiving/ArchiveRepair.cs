@@ -10,6 +10,7 @@ internal sealed class ArchiveRepair(ArchiverParts parts, RangeRewriter rewriter)
     private readonly Backoff _catchUpBackoff = new(parts.Options.BackoffMs);
     private readonly Backoff _repairBackoff = new(parts.Options.BackoffMs);
     private readonly Queue<ArchiveFile> _unverified = new();
+    private LogIndex _refetchedThrough;
     private int _nextSlot;
     private long _scrubAtMs = long.MinValue;
     private int _failures;
@@ -23,12 +24,20 @@ internal sealed class ArchiveRepair(ArchiverParts parts, RangeRewriter rewriter)
             return false;
         }
 
+        if (parts.WritableBytes < 2 * parts.Options.FileBytesMax && RefetchNext())
+        {
+            return true;
+        }
+
         LogIndex through = parts.Broker.FindDead() >= wanted ? wanted : FindFileEnd(after, wanted);
         if (!_catchUpBackoff.Note(rewriter.TryRewrite(after, through, isMissing: true), nowMs))
         {
+            // The other nodes may have deleted more by the next attempt.
+            _refetchedThrough = LogIndex.Zero;
             return false;
         }
 
+        _refetchedThrough = _refetchedThrough >= after ? through : _refetchedThrough;
         parts.Logger.LogInformation("ARCHIVE -> caught up to entry {Through} of {Wanted}", through, wanted);
         return true;
     }
@@ -86,6 +95,24 @@ internal sealed class ArchiveRepair(ArchiverParts parts, RangeRewriter rewriter)
                 _nextSlot = 0;
             }
         }
+    }
+
+    /// <summary>
+    /// A node that was away does not know what retention has removed since, and may lack the space for both its old messages and the
+    /// new ones. It frees the dead ones by replacing its files, oldest first. Returns whether there was a file left to try.
+    /// </summary>
+    private bool RefetchNext()
+    {
+        ArchiveView view = parts.Archive.View;
+        if (view.Files.ElementAtOrDefault(view.CountBefore(_refetchedThrough.Next)) is not { } file)
+        {
+            _refetchedThrough = view.Through;
+            return false;
+        }
+
+        rewriter.TryRefetch(file.Listed);
+        _refetchedThrough = file.Listed.Through;
+        return true;
     }
 
     private static bool IsIntact(ArchiveFile file, int slot)

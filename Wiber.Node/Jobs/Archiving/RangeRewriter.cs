@@ -20,13 +20,20 @@ internal sealed class RangeRewriter(ArchiverParts parts)
     /// <param name="after">The range starts after this entry.</param>
     /// <param name="through">The last entry of the range.</param>
     /// <param name="isMissing">Whether this node lacks the whole range, and not just single blocks.</param>
-    public bool TryRewrite(LogIndex after, LogIndex through, bool isMissing = false)
+    public bool TryRewrite(LogIndex after, LogIndex through, bool isMissing = false) =>
+        TryReplace(after, through, (request, writer) => TryCopy(request, writer, isMissing));
+
+    /// <summary>Replaces a file with another node's copy, which omits the messages that this node does not know to be dead.</summary>
+    public bool TryRefetch(ListedFile file) => TryReplace(file.After, file.Through, TryFetch);
+
+    private bool TryReplace(LogIndex after, LogIndex through, Func<CopyRequest, ArchiveWriter, bool> tryFill)
     {
         try
         {
             using ArchiveWriter writer = parts.Archive.CreateWriter(after, through, parts.Pace);
+            writer.BytesMax = parts.WritableBytes;
             var request = new CopyRequest(after, through) { AppliedMin = parts.Broker.ReclaimRequestedAt };
-            if (!TryCopy(request, writer, isMissing))
+            if (!tryFill(request, writer))
             {
                 return false;
             }

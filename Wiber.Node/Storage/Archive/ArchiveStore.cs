@@ -31,7 +31,7 @@ internal sealed class ArchiveStore : IDisposable
     /// <summary>The total size of the files that this process has published.</summary>
     public long WrittenBytes => Interlocked.Read(ref _writtenBytes);
 
-    /// <summary>The total size of replaced files that remain because they are pinned.</summary>
+    /// <summary>The total size of replaced files that remain because they are pinned, or could not be deleted yet.</summary>
     public long PinnedBytes
     {
         get
@@ -139,13 +139,11 @@ internal sealed class ArchiveStore : IDisposable
             _replaced.RemoveAll(unused.Contains);
         }
 
-        // Not synced: a file that returns after a power loss is not in the manifest, so the next start deletes it.
-        foreach (ArchiveFile file in unused)
+        foreach (ArchiveFile file in unused.Where(file => !TryDelete(file)))
         {
-            file.Dispose();
-            if (_disk.Exists(file.Listed.Path))
+            lock (_gate)
             {
-                _disk.Delete(file.Listed.Path);
+                _replaced.Add(file);
             }
         }
     }
@@ -158,6 +156,28 @@ internal sealed class ArchiveStore : IDisposable
             {
                 file.Dispose();
             }
+        }
+    }
+
+    /// <summary>
+    /// Fails while another program, such as a virus scanner, has the file open. The deletion is not synced: a file that returns
+    /// after a power loss is not in the manifest, so the next start deletes it.
+    /// </summary>
+    private bool TryDelete(ArchiveFile file)
+    {
+        file.Dispose();
+        try
+        {
+            if (_disk.Exists(file.Listed.Path))
+            {
+                _disk.Delete(file.Listed.Path);
+            }
+
+            return true;
+        }
+        catch (StorageException)
+        {
+            return false;
         }
     }
 

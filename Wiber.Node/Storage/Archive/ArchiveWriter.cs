@@ -23,6 +23,9 @@ internal sealed class ArchiveWriter(IDisk disk, ListedFile listed, Action pace) 
     /// <summary>The file's id and range, and the bytes written so far.</summary>
     public ListedFile Listed { get; private set; } = listed;
 
+    /// <summary>The size above which the disk counts as full, so that the rest of its reserve stays free.</summary>
+    public long BytesMax { get; set; } = long.MaxValue;
+
     /// <summary>Whether a block is in the file's range and in order.</summary>
     public bool Accepts(in ArchiveBlock block) =>
         block.FirstIndex > Listed.After && block.LastIndex <= Listed.Through && (_blocks.Count == 0 || block.Follows(_blocks[^1]));
@@ -35,6 +38,11 @@ internal sealed class ArchiveWriter(IDisk disk, ListedFile listed, Action pace) 
         _buffer.Write(stored);
         if (_buffer.WrittenCount >= WriteBytes)
         {
+            if (Listed.Bytes + _buffer.WrittenCount > BytesMax)
+            {
+                throw new DiskFullException($"{disk.Root}/{Listed.Path} needs more than the {BytesMax} bytes that are available");
+            }
+
             Flush();
         }
 

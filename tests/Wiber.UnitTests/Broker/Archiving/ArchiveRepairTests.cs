@@ -1,4 +1,5 @@
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
@@ -156,6 +157,28 @@ public sealed class ArchiveRepairTests
         Assert.Equal(CountMessages(_node), CountMessages(follower));
         ArchiveView backedUp = follower.Archive.View.Within(follower.Log.PreviousIndex, follower.Log.LastIndex);
         Assert.Equal((follower.Log.PreviousIndex, follower.Log.PreviousIndex), (backedUp.Through, backedUp.Files[^1].Listed.Through));
+    }
+
+    [Fact]
+    public void A_follower_without_space_for_old_and_new_messages_first_frees_those_that_expired_meanwhile()
+    {
+        _peer.Apply(_log.AppendCommand(new TrimPartitions([.. Enumerable.Range(0, 3).Select(each => new PartitionBeginning(0, each, 100))])));
+        var random = new Random(2);
+        for (int entry = 0; entry < 300; entry++)
+        {
+            _peer.Apply(_log.AppendBatch("t", entry % 3, 0, 0, new TestMessage(random.GetHexString(300))));
+        }
+
+        _peer.Settle();
+        _node.CapacityBytes = _node.Disk.UsedBytes + (_peer.Archive.View.Bytes / 2);
+        _node.Restart();
+        _node.Peers.Add(_peer);
+        _node.Archiver.TryCover(_peer.Log.PreviousIndex);
+
+        _node.Settle();
+
+        Assert.True(_node.Archiver.TryCover(_peer.Log.PreviousIndex));
+        Assert.Equal(CountMessages(_peer), CountMessages(_node));
     }
 
     private static int CountMessages(ArchivingNode node) =>

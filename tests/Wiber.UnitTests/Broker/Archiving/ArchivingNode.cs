@@ -19,6 +19,9 @@ internal sealed class ArchivingNode
 
     private const int PageBytes = 8 * 1024;
 
+    /// <summary>The end of a disk that background work never uses.</summary>
+    private const long UnusableBytes = DiskUsage.ExhaustedBytes + (1024 * 1024);
+
     private readonly ArchiveOptions _options;
     private readonly int _segmentBytes;
     private MemoryBrokerStore _store = new();
@@ -46,6 +49,9 @@ internal sealed class ArchivingNode
 
     public Archiver Archiver { get; private set; } = null!;
 
+    /// <summary>The size of the disk, without a reserve; null if it is unlimited. It takes effect at a restart.</summary>
+    public long? CapacityBytes { get; set; }
+
     /// <summary>The bytes that this node has fetched from others.</summary>
     public long FetchedBytes { get; private set; }
 
@@ -71,7 +77,11 @@ internal sealed class ArchivingNode
         }
 
         var parts = new ArchiverParts(Broker, _store, Log, Archive, checkpoint, NullLogger.Instance);
-        Archiver = new Archiver(parts with { Fetch = Fetch, Options = _options });
+        Disk.CapacityBytes = CapacityBytes ?? Disk.CapacityBytes;
+        DiskSpace? space = CapacityBytes is { } capacity
+            ? new DiskSpace("", () => [], () => 1, _ => new Volume(UnusableBytes + capacity - Disk.UsedBytes, UnusableBytes + capacity))
+            : null;
+        Archiver = new Archiver(parts with { Fetch = Fetch, Options = _options, Space = space });
     }
 
     /// <summary>Loses power, and starts again.</summary>
