@@ -131,7 +131,7 @@ internal static class TopicProblems
     public static Problem Exists(string topic) => new(
         StatusCodes.Status409Conflict,
         ProblemCode.TopicExists,
-        $"topic \"{topic}\" already exists with different settings; change them with PATCH /v1/topics/{topic}");
+        $"topic \"{topic}\" already exists with different settings; alter the topic to change them");
 
     public static Problem InvalidSettings(string detail) => new(
         StatusCodes.Status400BadRequest, ProblemCode.InvalidTopic, detail);
