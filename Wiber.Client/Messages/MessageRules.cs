@@ -128,7 +128,7 @@ internal static class MessageRules
 public static class TopicName
 {
     /// <summary>The naming rule, for use in error messages.</summary>
-    public const string Rule = "a topic name must be 1 to 249 characters from A-Z a-z 0-9 . _ : - and must not be '.' or '..'";
+    public const string Rule = "a topic name has 1 to 249 characters out of A-Z a-z 0-9 . _ : - and is neither '.' nor '..'";
 
     private const int ShownCharsMax = 64;
 

@@ -135,7 +135,7 @@ internal sealed class NodeServices : IAsyncDisposable
         var diskWatch = new DiskWatch(
             new DiskWatchParts(self, space, () => room.IsFull, broker, Loop, Peers, PeerClient, addresses), budget, _logger);
         _delays = new DelayedDelivery(broker, Loop, synchronized, budget, _logger, onFatal);
-        var backups = new BackupSource(log, archive, _storage, _brokerStore, broker, identity);
+        var backups = new BackupSource(log, archive, _archiving.Archiver, _storage, _brokerStore, broker, identity);
         var leadership = new Leadership(Loop, addresses, cluster.Raft.ElectionTimeoutMsMax);
         var admission = new AdmissionControl(
             security.Tokens is not null, settings, broker, new ClusterLimits(cluster.Limits, broker), budget, _logger);

@@ -4,6 +4,7 @@ using Wiber.Node.Broker;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Snapshots;
+using Wiber.Node.Jobs.Archiving;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
@@ -12,7 +13,13 @@ namespace Wiber.Node.Jobs;
 
 /// <summary>Takes backups of a node that runs, which goes on meanwhile.</summary>
 internal sealed class BackupSource(
-    LogStore log, ArchiveStore archive, StorageThread storage, IBrokerStore store, MessageBroker broker, BrokerStoreIdentity identity)
+    LogStore log,
+    ArchiveStore archive,
+    Archiver archiver,
+    StorageThread storage,
+    IBrokerStore store,
+    MessageBroker broker,
+    BrokerStoreIdentity identity)
 {
     /// <summary>Held while a backup is taken.</summary>
     public BackupHold Hold { get; } = new();
@@ -22,6 +29,12 @@ internal sealed class BackupSource(
     /// <exception cref="BrokerStoreException">The lookups cannot be copied.</exception>
     public BackupContent Take()
     {
+        // Files from other nodes omit values that were superseded after this node's last entry.
+        if (archiver.Status.Wanted > broker.AppliedIndex)
+        {
+            throw new BackupException($"node {identity.Node} is still catching up; back up another node, or retry later");
+        }
+
         // What retention removes at this moment was asked for before the hold.
         storage.WaitForRemovals();
         return BackupContent.Take(log, archive, store, identity, () => broker.AppliedIndex, broker.HasArchive ? broker.Trim : null);

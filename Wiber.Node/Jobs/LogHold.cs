@@ -1,5 +1,4 @@
 using Wiber.Node.Raft;
-using Wiber.Node.Replica;
 using Wiber.Node.Storage;
 
 namespace Wiber.Node.Jobs;

@@ -12,7 +12,7 @@ namespace Wiber.ClusterTests;
 /// Goal: what an older build left on a disk is opened by this one, with all that is in it, and what a newer build left is
 /// refused. Method: folders and backups that older builds made (<c>tests/Wiber.Trials -- sample</c>) are kept in Samples; a real
 /// node starts with each of them. <c>format-2</c> is of release 0.1.0, <c>version-2</c> of the cluster's version 2, and
-/// <c>0.2.0</c> of that release (commit 9e051f0).
+/// <c>0.2.0</c> of that release (commit 9e051f0). <c>version-3</c> has an archive.
 /// </summary>
 public sealed class UpgradeTests
 {
@@ -20,6 +20,7 @@ public sealed class UpgradeTests
     [InlineData("format-2")]
     [InlineData("version-2")]
     [InlineData("0.2.0")]
+    [InlineData("version-3")]
     public async Task A_folder_of_an_older_build_opens_with_all_that_is_in_it(string sample)
     {
         await using TestCluster cluster = await TestCluster.StartAsync(
@@ -39,6 +40,7 @@ public sealed class UpgradeTests
     [InlineData("format-2")]
     [InlineData("version-2")]
     [InlineData("0.2.0")]
+    [InlineData("version-3")]
     public async Task A_backup_of_an_older_build_is_restored_with_all_that_is_in_it(string sample)
     {
         await using TestCluster cluster = await TestCluster.StartAsync(prepare: async config =>

@@ -45,6 +45,13 @@ internal sealed class DeadLetterWriter(MessageBroker broker, Leadership leadersh
             // By its own code it would be taken for the topic that is consumed, which a node may not know yet.
             throw new ProblemException(GroupProblems.Invalid($"the dead-letter topic is not available: {exception.Problem.Detail}"));
         }
+
+        if (broker.FindTopic(deadTopic)?.Config.Compaction is not null)
+        {
+            throw new ProblemException(GroupProblems.Invalid(
+                $"the dead-letter topic \"{deadTopic}\" is compacted, so dead letters with the same key would replace each other; "
+                + "use a topic that is not compacted"));
+        }
     }
 
     /// <summary>Where a message is that became a dead letter before; nothing if it did not, or the letter is gone.</summary>

@@ -43,7 +43,10 @@ internal sealed class ArchiveUsage
         return usage;
     }
 
-    /// <summary>The live bytes of a partition's blocks. The result is 0 only if retention has removed all of them.</summary>
+    /// <summary>
+    /// The live bytes of a partition's blocks. A file with none is deleted unread, so the result must not be rounded down to 0: the
+    /// description of every block that retention has not passed counts as live.
+    /// </summary>
     private static long MeasureLive(ArchiveFile file, PartitionState partition, int end)
     {
         int first = file.Seek(partition.ArchiveKey, LogIndex.Zero, partition.Bounds.FirstOffset);

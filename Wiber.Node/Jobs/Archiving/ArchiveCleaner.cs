@@ -63,7 +63,8 @@ internal sealed class ArchiveCleaner(ArchiverParts parts, RangeRewriter rewriter
         _measureAtMs = nowMs + MeasureIntervalMsMin + (_usage.RunCount / RunsPerIntervalMs);
         _unchanged = _usage.Files.ToDictionary(
             usage => usage.File,
-            usage => _unchanged.TryGetValue(usage.File, out (long LiveBytes, long SinceMs) known) && known.LiveBytes == usage.Space.LiveBytes
+            usage => _unchanged.TryGetValue(usage.File, out (long LiveBytes, long SinceMs) known)
+                && known.LiveBytes == usage.Space.LiveBytes
                 ? known
                 : (usage.Space.LiveBytes, nowMs));
     }

@@ -195,6 +195,7 @@ internal sealed class DelayedDelivery : IAsyncDisposable
         }
 
         Postpone(round.TooLarge, nowUs, ApplyStatus.MessageTooLarge);
+        Postpone(round.Keyless, nowUs, ApplyStatus.MissingKey);
         bool isDone = true;
         foreach ((DeliveryPart part, ProposalResult result) in parts.Zip(results))
         {

@@ -40,6 +40,9 @@ internal sealed class DeliveryRound(MessageBroker broker)
     /// <summary>Messages that are larger than their topic takes by now.</summary>
     public List<DuePlace> TooLarge { get; } = [];
 
+    /// <summary>Messages without a key whose topic has become compacted. In a batch they would get the others rejected too.</summary>
+    public List<DuePlace> Keyless { get; } = [];
+
     /// <summary>Adds a message, unless it was delivered or cancelled before.</summary>
     public void Add(DuePlace place)
     {
@@ -60,6 +63,12 @@ internal sealed class DeliveryRound(MessageBroker broker)
         if (FindTopic(planned.Topic) is not { } topic)
         {
             Homeless.Add(place);
+            return;
+        }
+
+        if (topic.Config.Compaction is not null && !message.Has(MessageFields.Key))
+        {
+            Keyless.Add(place);
             return;
         }
 

@@ -26,7 +26,8 @@ internal sealed record ArchiveView(LogIndex Through, ImmutableArray<ArchiveFile>
 
         int count = CountBefore(last.Next);
         LogIndex through = LogIndex.Max(previous, count > 0 ? Files[count - 1].Listed.Through : LogIndex.Zero);
-        return this with { Through = count < Files.Length ? LogIndex.Min(through, Files[count].Listed.After) : through, Files = Files[..count] };
+        through = count < Files.Length ? LogIndex.Min(through, Files[count].Listed.After) : through;
+        return this with { Through = through, Files = Files[..count] };
     }
 
     public ArchiveManifest ToManifest() => new(Through, [.. Files.Select(file => file.Listed)]);

@@ -54,6 +54,21 @@ public sealed class CompactedTopicTests(SingleNode node) : IClassFixture<SingleN
     }
 
     [Fact]
+    public async Task A_delayed_message_without_a_key_does_not_hold_back_the_others_once_the_topic_is_compacted()
+    {
+        await _client.CreateTopicAsync(new NewTopic { Topic = "later" });
+        DateTimeOffset due = DateTimeOffset.UtcNow.AddSeconds(1);
+        using (await node.Context.Delays.HoldAsync(CancellationToken.None))
+        {
+            await _client.PublishAsync("later", [Keyless with { DeliverAt = due }, Keyed with { DeliverAt = due }]);
+            await _client.AlterTopicAsync("later", new TopicSettings { CleanupPolicy = CleanupPolicies.Compact });
+        }
+
+        await TestCluster.WaitUntilAsync(
+            async () => (await _client.GetTopicAsync("later")).MessageCount == 1, "the message with a key to be delivered");
+    }
+
+    [Fact]
     public async Task A_request_with_a_message_without_a_key_stores_nothing()
     {
         await _client.CreateTopicAsync(new NewTopic { Topic = "keys", Partitions = 4, CleanupPolicy = CleanupPolicies.Compact });

@@ -110,7 +110,8 @@ public sealed class ArchiveRepairTests
     [Fact]
     public void A_node_whose_archive_folder_was_deleted_fetches_it_again()
     {
-        _node.Paths.Where(path => path.StartsWith(StorageLayout.ArchiveFolder, StringComparison.Ordinal)).ToList().ForEach(_node.Disk.Delete);
+        _node.Paths.Where(path => path.StartsWith(StorageLayout.ArchiveFolder, StringComparison.Ordinal))
+            .ToList().ForEach(_node.Disk.Delete);
         _node.Restart();
         _node.Settle();
         Assert.True(_node.Archiver.Status.LacksRange);
@@ -162,7 +163,8 @@ public sealed class ArchiveRepairTests
     [Fact]
     public void A_follower_without_space_for_old_and_new_messages_first_frees_those_that_expired_meanwhile()
     {
-        _peer.Apply(_log.AppendCommand(new TrimPartitions([.. Enumerable.Range(0, 3).Select(each => new PartitionBeginning(0, each, 100))])));
+        _peer.Apply(_log.AppendCommand(
+            new TrimPartitions([.. Enumerable.Range(0, 3).Select(each => new PartitionBeginning(0, each, 100))])));
         var random = new Random(2);
         for (int entry = 0; entry < 300; entry++)
         {

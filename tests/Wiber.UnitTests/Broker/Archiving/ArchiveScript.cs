@@ -8,7 +8,6 @@ using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
 using Wiber.Simulation.Lookups;
-using Wiber.Simulation.Storage;
 using Wiber.UnitTests.Storage;
 
 namespace Wiber.UnitTests.Broker.Archiving;

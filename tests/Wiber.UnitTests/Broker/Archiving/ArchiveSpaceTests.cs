@@ -90,6 +90,20 @@ public sealed class ArchiveSpaceTests
     }
 
     [Fact]
+    public void The_last_message_of_a_block_that_compresses_to_less_than_a_byte_each_survives()
+    {
+        Create("t");
+        _node.Apply(_log.AppendMessages("t", [.. Enumerable.Repeat(new TestMessage("on"), 5000)]));
+        Apply(new Reclaim());
+        _node.Settle();
+
+        Apply(new TrimPartitions([new PartitionBeginning(0, 0, 4999)]));
+        _node.Settle();
+
+        Assert.Equal(["on"], Payloads("t"));
+    }
+
+    [Fact]
     public void After_a_reclaim_no_file_contains_a_deleted_payload()
     {
         Create("t");
