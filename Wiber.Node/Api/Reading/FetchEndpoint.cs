@@ -167,13 +167,13 @@ internal sealed record FetchQuery
             && request.Query.Keys.FirstOrDefault(
                 name => name is "offset" or "cursor" or "from" or "limit" or "waitMs") is { } other)
         {
-            throw new ProblemException(Problem.InvalidArgument($"last and {other} cannot be used together; specify one of them"));
+            throw new ProblemException(Problem.InvalidArgument($"the parameters last and {other} cannot be used together; specify one of them"));
         }
 
         var order = OrderQuery.Read(request, Query.Text(request, "cursor"));
         if (last is not null && order is not null)
         {
-            throw new ProblemException(Problem.InvalidArgument("last and order=timestamp cannot be used together; "
+            throw new ProblemException(Problem.InvalidArgument("the parameters last and order=timestamp cannot be used together; "
                 + "specify one of them"));
         }
 
@@ -209,7 +209,7 @@ internal sealed record FetchQuery
         return LogPlace.TryParse(Encoding.UTF8.GetBytes(text), out LogPlace place)
             ? place
             : throw new ProblemException(
-                Problem.InvalidArgument($"before must be a log position from an earlier response, such as 1234.5, not \"{text}\""));
+                Problem.InvalidArgument($"the parameter \"before\" must be a position from an earlier response, such as 1234.5, not \"{text}\""));
     }
 }
 
