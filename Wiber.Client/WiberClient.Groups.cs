@@ -135,7 +135,8 @@ public sealed partial class WiberClient
             throw new WiberApiException(
                 error.Code,
                 error.Status,
-                "the leader runs an older release that cannot count attempts; upgrade all nodes, or remove the limit on attempts",
+                "the leader runs an older release that cannot count a consumer's attempts to process a message; "
+                    + "upgrade all nodes, or remove the consumer's limit on attempts",
                 error);
         }
     }

@@ -151,7 +151,8 @@ public sealed partial class WiberClient
         if (messages.Any(message => message.FirstTry != first))
         {
             throw new ArgumentException(
-                "the messages have different FirstTry values; resend the unacknowledged messages of one failed call together, "
+                "the messages do not all come from the same failed publish call (their FirstTry values differ); "
+                    + "resend the unacknowledged messages of one failed call together, "
                     + "without other messages", nameof(messages));
         }
 

@@ -17,7 +17,10 @@ public sealed partial class WiberClient
         catch (WiberApiException error) when (error is { Code: "unknown_path", Status: (int)HttpStatusCode.NotFound })
         {
             throw new WiberApiException(
-                error.Code, error.Status, "a node is too old to reclaim space; upgrade all nodes, then retry", error);
+                error.Code,
+                error.Status,
+                "a node runs an older release that cannot reclaim disk space; upgrade all nodes, then retry",
+                error);
         }
     }
 }

@@ -83,7 +83,7 @@ public static class EphemeralCluster
         {
             string reason = (await watch.Error.ReadToEndAsync(cancellationToken).ConfigureAwait(false)).Trim();
             throw new NotSupportedException(
-                $"{copy.Program} is from an older release that cannot remove an ephemeral cluster when this process is killed "
+                $"{copy.Program} is too old to run an ephemeral cluster: it cannot clean up if this process is killed "
                     + $"({reason}); install the wiber CLI of this release, or set {NodeExecutable.PathVariable} to its "
                     + "wiber-node");
         }

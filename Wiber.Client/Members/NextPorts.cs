@@ -32,7 +32,8 @@ internal static class NextPorts
         }
 
         throw new MemberChangeException(
-            $"no free ports were found on {host} after those of the other nodes; specify --port and --peer-port");
+            $"cannot choose ports for the new node: on {host}, the ports just above those of the other nodes are in use; "
+                + "specify --port and --peer-port");
     }
 
     /// <summary>
@@ -56,7 +57,8 @@ internal static class NextPorts
         if (port == 0)
         {
             throw new MemberChangeException(
-                $"no free Kafka port was found on {node.Host} after those of the other nodes; add {node.Id} to {config.FilePath} "
+                $"cannot choose a Kafka port for the new node: on {node.Host}, "
+                    + $"the ports just above those of the other nodes are in use; add {node.Id} to {config.FilePath} "
                     + "with a kafka_port of your choice");
         }
 

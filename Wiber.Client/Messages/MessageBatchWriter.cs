@@ -53,7 +53,8 @@ public sealed class MessageBatchWriter
         if (Count == 0 || _headroomBytes < BatchFrame.HeaderBytes)
         {
             throw new InvalidOperationException(
-                $"a frame requires at least one message and {BatchFrame.HeaderBytes} bytes of headroom, but the batch has "
+                $"cannot frame the batch: it needs at least one message and {BatchFrame.HeaderBytes} bytes of headroom "
+                    + "(space reserved for the frame header), but it has "
                     + $"{Count} messages and {_headroomBytes} bytes");
         }
 

@@ -97,8 +97,8 @@ internal sealed class BackupContent : IDisposable
             if (stateIndex < previous.Index)
             {
                 throw new BackupException(
-                    $"node {identity.Node} cannot create a backup yet: its state store is at entry {stateIndex}, "
-                    + $"but its log starts after entry {previous.Index}; back up another node, or retry when this one has caught up");
+                    $"node {identity.Node} cannot create a backup yet: it is catching up; back up another node, or retry later "
+                    + $"(it has applied entries up to {stateIndex}, but its log starts after entry {previous.Index})");
             }
 
             ArchiveView view = pin.View.Within(previous.Index, last);

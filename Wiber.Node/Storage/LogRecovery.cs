@@ -166,7 +166,8 @@ internal sealed class LogRecovery(IDisk disk, LogStoreOptions options)
             if (end != segment.Capacity)
             {
                 throw new StorageException(
-                    $"{segment.FullName}: corrupt: the last entry, {header.Previous.Index}, ends at byte {end}, "
+                    $"{segment.FullName}: corrupt: the log segment has the wrong length: "
+                    + $"its last entry (index {header.Previous.Index}) ends at byte {end}, "
                     + $"but the file is {segment.Capacity} bytes long; "
                     + "to rebuild this node from healthy peers, move its data folder away and start it again");
             }
@@ -201,10 +202,10 @@ internal sealed class LogRecovery(IDisk disk, LogStoreOptions options)
         if (walk.Last != end || next.FirstWrite < walk.Write)
         {
             throw new StorageException(
-                $"{nextName}: corrupt: its header continues the log after {end} with write {next.FirstWrite}, "
-                + $"but the previous segment {segment.FullName} ends with {walk.Last} and expects write {walk.Write}, "
-                + "so a segment is missing or out of order; "
-                + "to rebuild this node from healthy peers, move its data folder away and start it again");
+                $"{nextName}: corrupt: a log segment is missing or out of order between {segment.FullName} and this file; "
+                + "to rebuild this node from healthy peers, move its data folder away and start it again "
+                + $"(the earlier file ends with {walk.Last}, before disk write number {walk.Write}; "
+                + $"this file starts after {end}, with disk write number {next.FirstWrite})");
         }
 
         found.Span = new SegmentSpan(segment, walk.Last.Index, walk.Position);

@@ -341,6 +341,7 @@ internal sealed class LogStore : IDisposable
         {
             throw new StorageException(
                 $"{_log.View.Active.Segment.FullName}: corrupt: "
+                + "committed entries are missing: "
                 + $"the log ends with entry {_log.Last.Index}, but entry {_options.KnownCommitted} was committed; "
                 + "to rebuild this node from healthy peers, move its data folder away and start it again");
         }
@@ -349,6 +350,7 @@ internal sealed class LogStore : IDisposable
         {
             throw new StorageException(
                 $"{_disk.Root}/{StorageLayout.Vote}: corrupt: "
+                + "the stored Raft vote is older than the log: "
                 + $"its term {Recovered.State.HardState.Term} is lower than term {_log.Last.Term} of the last log entry; "
                 + "to rebuild this node from healthy peers, move its data folder away and start it again");
         }

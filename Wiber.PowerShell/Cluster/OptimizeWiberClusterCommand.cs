@@ -52,7 +52,8 @@ public sealed class OptimizeWiberClusterCommand : ClusterCommand
 
         foreach (NodeReclaim node in nodes.Where(node => node.Outcome == NodeReclaim.Unfinished))
         {
-            Guard(node.Node, () => throw new TimeoutException($"{node.Node} did not finish: {node.Problem}"));
+            Guard(node.Node, () => throw new TimeoutException(
+                $"node {node.Node} did not finish reclaiming disk space: {node.Problem}"));
         }
     }
 }

@@ -70,7 +70,8 @@ internal static class RestartVerb
                     ? RestartAsync(context, config, only)
                     : throw new CommandException(
                         ExitCode.Usage,
-                            "specify exactly one node, or add --rolling to restart several nodes, to restart all nodes, or to use --with");
+                            "without --rolling, specify exactly one node and omit --with; "
+                            + "add --rolling to restart several nodes or all nodes");
         });
         return verb;
     }

@@ -70,7 +70,8 @@ internal sealed class AdmissionControl(
         if (command is Reclaim && broker.ClusterVersion < ClusterVersion.Archive)
         {
             throw new ProblemException(Problem.NotReady(
-                $"reclaiming requires cluster version {ClusterVersion.Archive}, not {broker.ClusterVersion}; "
+                "cannot reclaim disk space until all nodes are upgraded: "
+                + $"the operation requires cluster version {ClusterVersion.Archive}, not {broker.ClusterVersion}; "
                 + "upgrade and start all nodes, then retry"));
         }
 

@@ -126,7 +126,7 @@ internal sealed class GroupMembersEndpoint(
         {
             throw new ProblemException(GroupProblems.Invalid(
                 $"a member must subscribe to 1 to {GroupLimits.TopicsPerMember} topics, "
-                + $"and its client field must not exceed {GroupLimits.ClientBytesMax} bytes"));
+                + $"and its \"client\" field must not exceed {GroupLimits.ClientBytesMax} bytes"));
         }
     }
 
@@ -164,7 +164,7 @@ internal sealed class GroupMembersEndpoint(
         catch (TooManyWaitersException)
         {
             throw new ProblemException(Problem.Overloaded() with { Detail =
-                "this node has reached its limit of waiting group members; retry shortly" });
+                "too many consumer group members are waiting on this node for a partition assignment; retry shortly" });
         }
     }
 

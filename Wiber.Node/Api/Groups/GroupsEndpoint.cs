@@ -167,7 +167,8 @@ internal sealed class GroupsEndpoint(MessageBroker broker, Leadership leadership
         int given = (wanted.To is null ? 0 : 1) + (wanted.Offset is null ? 0 : 1) + (wanted.Time is null ? 0 : 1);
         if (given != 1)
         {
-            throw new ProblemException(GroupProblems.Invalid("specify exactly one of the fields to, offset and time"));
+            throw new ProblemException(GroupProblems.Invalid(
+                "specify exactly one of the fields \"to\", \"offset\" and \"time\""));
         }
 
         if (wanted.Time is { } time)
@@ -182,7 +183,8 @@ internal sealed class GroupsEndpoint(MessageBroker broker, Leadership leadership
             (_, "earliest") => partition.FirstOffset,
             (_, "latest") => partition.EndOffset,
             ({ } offset, _) => throw new ProblemException(GroupProblems.Invalid($"offset must be 0 or more, not {offset}")),
-            _ => throw new ProblemException(GroupProblems.Invalid($"the field to must be earliest or latest, not \"{wanted.To}\"")),
+            _ => throw new ProblemException(GroupProblems.Invalid(
+                $"the field \"to\" must be \"earliest\" or \"latest\", not \"{wanted.To}\"")),
         };
     }
 

@@ -31,7 +31,8 @@ internal sealed class KafkaMemory(NodeLimits limits) : IMemoryBudget, IDisposabl
         {
             // Producers retry after this error.
             throw new KafkaException(
-                KafkaError.NotEnoughReplicas, "the requests on this node have reached request_bytes_max; retry later, or raise the limit");
+                KafkaError.NotEnoughReplicas,
+                "this node has reached its memory limit for requests (request_bytes_max); retry later, or raise the limit");
         }
 
         Reserved += bytes;
@@ -56,7 +57,8 @@ internal sealed class KafkaMemory(NodeLimits limits) : IMemoryBudget, IDisposabl
         if (total > SmallResponseBytes && limits.AnswerBytes.Used - _responseBytes >= limits.AnswerBytes.Max && !limits.AnswerBytes.HasRoom())
         {
             throw new KafkaException(
-                KafkaError.NotEnoughReplicas, "the responses on this node have reached answer_bytes_max; retry later, or raise the limit");
+                KafkaError.NotEnoughReplicas,
+                "this node has reached its memory limit for responses (answer_bytes_max); retry later, or raise the limit");
         }
 
         CountResponse(bytes);

@@ -98,7 +98,7 @@ internal sealed class KafkaRequestReader(PipeReader input, TimeSpan requestTimeo
 
     protected override KafkaRequest TooLong(int limit) => new($"the request exceeds the limit of {limit} bytes");
 
-    protected override KafkaRequest TooMuch() => new("the requests on this node have reached request_bytes_max");
+    protected override KafkaRequest TooMuch() => new("this node has reached its memory limit for requests (request_bytes_max)");
 
     private static string Explain(ReadOnlySpan<byte> size) =>
         BinaryPrimitives.ReadInt16BigEndian(size) == TlsHandshake

@@ -80,7 +80,8 @@ internal sealed class NodeLimits(LimitOptions options, OpenFiles? files = null)
             throw new ProblemException(Problem.Overloaded() with
             {
                 Detail =
-                    "the responses buffered for readers on this node have reached answer_bytes_max; retry later, or read from another node",
+                    "this node has reached its memory limit for responses (answer_bytes_max); "
+                    + "retry later, or read from another node",
             });
         }
     }

@@ -148,7 +148,7 @@ internal sealed record OrderQuery(ReorderLimits Limits, OrderedCursor? Cursor)
         {
             if (Names.FirstOrDefault(name => name != "order" && request.Query.ContainsKey(name)) is { } name)
             {
-                throw new ProblemException(Problem.InvalidArgument($"{name} requires order=timestamp"));
+                throw new ProblemException(Problem.InvalidArgument($"query parameter {name} requires order=timestamp"));
             }
 
             return isMeant

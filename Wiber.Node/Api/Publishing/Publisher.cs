@@ -82,7 +82,8 @@ internal sealed class Publisher(
         if (reader.Count != 1 || reader.ChosenOutOf > 0)
         {
             throw new ProblemException(Problem.InvalidMessage(
-                "each request on this connection must be an unfiltered batch of exactly one message"));
+                "each publish request on this connection must contain exactly one message, "
+                + "in a batch that does not come from a filtered read"));
         }
 
         PublishProblems.RequireOwnNumber(reader);

@@ -82,7 +82,8 @@ internal sealed class BatchFetchEndpoint(NodeContext node, ReadGate gate)
         return count <= 1
             ? 0
             : throw new ProblemException(Problem.InvalidArgument(
-                $"batches are read from one partition, but topic \"{topic}\" has {count} partitions; specify partition"));
+                $"batches are read from one partition, but topic \"{topic}\" has {count} partitions; "
+                    + "specify partition=N in the query string"));
     }
 
     /// <summary>Nothing is there, all was looked at, and something may come.</summary>

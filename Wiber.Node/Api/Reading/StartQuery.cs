@@ -98,7 +98,7 @@ internal static class StartQuery
         {
             throw new ProblemException(Problem.InvalidArgument(
                 $"an offset applies to one partition, but topic \"{topic}\" has {count} partitions; "
-                + "specify partition too, or use cursor instead"));
+                + "add the \"partition\" parameter, or use \"cursor\" instead of \"offset\""));
         }
 
         if (start.Cursor is { TopicNumber: { } number } cursor && number != known?.Number)

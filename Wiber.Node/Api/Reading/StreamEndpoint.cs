@@ -99,7 +99,8 @@ internal sealed class StreamEndpoint(NodeContext node, ReadGate gate, OrderedRea
                 : throw new ProblemException(Problem.InvalidArgument(
                     partition is null
                         ? $"Last-Event-ID must be the id of an event, such as 7~0:12 or 7~0-12.1-40, not \"{id}\""
-                        : $"Last-Event-ID must be 7~{partition}:<offset>, not \"{id}\""));
+                        : $"Last-Event-ID must be the id of an event from partition {partition}, "
+                            + $"such as 7~{partition}:12, not \"{id}\""));
         }
 
         return StartQuery.IsIn(request) ? StartQuery.Read(request) : new StartOffset(StartKind.Latest);

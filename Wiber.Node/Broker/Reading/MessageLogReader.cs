@@ -191,7 +191,9 @@ internal sealed class MessageLogReader(ILogReader log, IBrokerStore store, Func<
         LogIndex previous = log.PreviousIndex;
         if (log.Archive.Through < previous && unavailable() == LogIndex.Zero)
         {
-            throw new ArchiveCorruptException($"log entries up to {previous} are missing from the archive");
+            throw new ArchiveCorruptException(
+                $"log entries up to {previous} are missing from the archive, which stores this node's older messages; "
+                + "the node fetches them from other nodes");
         }
     }
 

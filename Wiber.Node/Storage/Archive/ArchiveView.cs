@@ -57,7 +57,9 @@ internal sealed record ArchiveView(LogIndex Through, ImmutableArray<ArchiveFile>
 
         return to <= Through
             ? null
-            : throw new ArchiveCorruptException($"log entries {Through.Next} to {to} are missing from the archive");
+            : throw new ArchiveCorruptException(
+                $"log entries {Through.Next} to {to} are missing from the archive, which stores this node's older messages; "
+                + "the node fetches them from other nodes");
     }
 
     /// <summary>The number of files that end before an entry.</summary>

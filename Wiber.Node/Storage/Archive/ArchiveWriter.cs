@@ -40,7 +40,8 @@ internal sealed class ArchiveWriter(IDisk disk, ListedFile listed, Action pace) 
         {
             if (Listed.Bytes + _buffer.WrittenCount > BytesMax)
             {
-                throw new DiskFullException($"{disk.Root}/{Listed.Path} needs more than the {BytesMax} bytes that are available");
+                throw new DiskFullException(
+                    $"not enough disk space to write {disk.Root}/{Listed.Path}: only {BytesMax} bytes are available");
             }
 
             Flush();
@@ -137,7 +138,8 @@ internal sealed class ArchiveWriter(IDisk disk, ListedFile listed, Action pace) 
         }
         catch (ArchiveCorruptException exception)
         {
-            throw new StorageException($"the disk returned other data than was just written: {exception.Message}", exception);
+            throw new StorageException(
+                $"the disk may be faulty: a newly written file was corrupt when read back: {exception.Message}", exception);
         }
     }
 }

@@ -90,8 +90,8 @@ internal sealed class FeedPool : IDisposable
             throw new BridgeProblem(
                 StatusCodes.Status503ServiceUnavailable,
                 WiberErrorCodes.Overloaded,
-                $"the limit of {ConsumersMax} concurrent readers at different offsets of "
-                + $"{partition.Topic}[{partition.Partition.Value}] is reached; retry later");
+                "too many readers are reading different offsets of "
+                + $"{partition.Topic}[{partition.Partition.Value}] at once (limit: {ConsumersMax}); retry later");
         }
 
         _consumers.Add(new FeedConsumer(_kafka));

@@ -110,7 +110,7 @@ internal sealed class FetchEndpoint : IDisposable
                 ? new Dictionary<TopicPartition, long> { [partitions[0]] = offset }
                 : throw BridgeProblem.Invalid(
                     $"an offset applies to one partition, but topic \"{partitions[0].Topic}\" has {partitions.Length} partitions; "
-                    + "specify partition too");
+                    + "add the \"partition\" parameter");
         }
 
         if (query.TryGetValue("cursor", out StringValues cursor))
