@@ -136,7 +136,7 @@ internal sealed class DelayedDelivery : IAsyncDisposable
         using (await HoldAsync(_stop.Token))
         {
             if (Environment.TickCount64 - _renewedMs >= RenewalInterval.TotalMilliseconds
-                && !await _waiting.RenewAsync(Now.TimeUs))
+                && !(_waiting.IsRenewalDue(Now.TimeUs) && await _waiting.RenewAsync()))
             {
                 _renewedMs = Environment.TickCount64;
             }

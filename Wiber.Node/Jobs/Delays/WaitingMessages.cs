@@ -57,27 +57,23 @@ internal sealed class WaitingMessages(MessageBroker broker, ReplicaLoop loop, Ca
             is ApplyStatus.Trimmed or ApplyStatus.MessageDeleted or ApplyStatus.UnknownOffset or ApplyStatus.UnknownTopic);
     }
 
-    /// <summary>Stores the oldest messages anew if they wait for long, or hold many holes; true if there may be more of them.</summary>
-    public async Task<bool> RenewAsync(long nowUs)
+    /// <summary>Whether the oldest messages keep too many holes or, without an archive, have held the log for too long.</summary>
+    public bool IsRenewalDue(long nowUs) =>
+        Topic is { Partitions: [PartitionDescription { MessageCount: > 0 } partition, ..] } topic
+        && (partition.EndOffset - partition.FirstOffset - partition.MessageCount >= HolesMax
+            || (!broker.HasArchive
+                && broker.Read(topic.Name, 0, partition.FirstOffset, 1, 1).Messages is [var oldest]
+                && nowUs - oldest.TimestampUs >= HeldUsMax));
+
+    /// <summary>Moves a page of the oldest messages to the end of the topic; returns whether it did.</summary>
+    public async Task<bool> RenewAsync()
     {
-        if (Topic is not { Partitions: [PartitionDescription { MessageCount: > 0 } partition, ..] } topic)
+        if (Topic is not { } topic)
         {
             return false;
         }
 
-        long holes = partition.EndOffset - partition.FirstOffset - partition.MessageCount;
-        if (broker.HasArchive && holes < HolesMax)
-        {
-            return false;
-        }
-
-        ReadResult page = broker.Read(topic.Name, 0, partition.FirstOffset, PageMessagesMax, PageBytesMax);
-        bool isDue = holes >= HolesMax || (page.Messages is [var oldest, ..] && nowUs - oldest.TimestampUs >= HeldUsMax);
-        if (!isDue)
-        {
-            return false;
-        }
-
+        ReadResult page = broker.Read(topic.Name, 0, topic.Partitions[0].FirstOffset, PageMessagesMax, PageBytesMax);
         if (page.Messages.Count > 0)
         {
             var copies = new MessageBatchWriter();

@@ -20,7 +20,7 @@ public sealed class CmdletTests
 
     private static readonly string[] ApprovedVerbs =
     [
-        "Add", "Backup", "Connect", "Disconnect", "Export", "Get", "Invoke", "Measure", "Move", "New", "Receive", "Register",
+        "Add", "Backup", "Connect", "Disconnect", "Export", "Get", "Invoke", "Measure", "Move", "New", "Optimize", "Receive", "Register",
         "Remove", "Reset", "Restart", "Restore", "Resume", "Send", "Set", "Show", "Start", "Stop", "Suspend", "Sync", "Test",
         "Unregister", "Wait",
     ];

@@ -102,7 +102,7 @@ public sealed class InvalidInputTests : IAsyncLifetime
         await client.PublishAsync(PlannedDelivery.WaitingTopic, OutgoingMessage.Text("a") with { HeaderList = headers });
 
         var messages = new WaitingMessages(_node.Context.Broker, _node.Context.Loop, CancellationToken.None);
-        Assert.True(await messages.RenewAsync(_node.Context.Delays.Now.TimeUs + (2 * TimeSpan.MicrosecondsPerDay)));
+        Assert.True(await messages.RenewAsync());
 
         Message copy = Assert.Single((await client.FetchAsync(PlannedDelivery.WaitingTopic, FetchStart.Earliest)).Messages);
         Assert.Equal((1L, "a", "full"), (copy.Offset, copy.GetText(), PlannedDelivery.Find(copy)?.Topic));

@@ -129,17 +129,17 @@ public sealed class DelayedMessageTests(SingleNode node) : IClassFixture<SingleN
 
     /// <summary>The message in front waits longest: those behind it leave holes, and it would hold the log.</summary>
     [Fact]
-    public async Task What_waits_for_long_is_stored_anew_and_keeps_its_id()
+    public async Task Age_alone_does_not_move_a_waiting_message_and_a_moved_one_keeps_its_id()
     {
         PublishAnswer named = await _client.PublishAsync("patient", OutgoingMessage.Text("a") with { Id = "a", Delay = Later });
         PublishAnswer unnamed = await _client.PublishAsync("patient", OutgoingMessage.Text("b") with { Delay = Later });
         var messages = new WaitingMessages(node.Context.Broker, node.Context.Loop, CancellationToken.None);
-        long nowUs = node.Context.Delays.Now.TimeUs;
+        await TestCluster.WaitUntilAsync(() => Task.FromResult(node.Context.Broker.HasArchive), "the cluster version to be raised");
 
-        Assert.False(await messages.RenewAsync(nowUs));
+        Assert.False(messages.IsRenewalDue(node.Context.Delays.Now.TimeUs + (2 * TimeSpan.MicrosecondsPerDay)));
         using (await node.Context.Delays.HoldAsync(CancellationToken.None))
         {
-            Assert.True(await messages.RenewAsync(nowUs + (25L * 60 * 60 * 1_000_000)));
+            Assert.True(await messages.RenewAsync());
         }
 
         Assert.False(IsThere(named) || IsThere(unnamed));
