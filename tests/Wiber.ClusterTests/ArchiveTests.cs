@@ -64,6 +64,7 @@ public sealed class ArchiveTests : IDisposable
         Array.ForEach(Directory.GetFiles(saved.Address("n1").DataDirectory, "broker.db*"), File.Delete);
         await saved.Node("n1").StartAsync();
         await WaitForMessagesAsync(saved, "n1", expected);
+        await saved.WaitForLeaderAsync();
 
         var backup = new BackupFile(Path.Combine(_folder, "backup"));
         Assert.NotEqual(0, (await saved.Client.BackupAsync(backup)).Manifest.ArchiveFileCount);

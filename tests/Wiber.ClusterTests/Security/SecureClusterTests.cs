@@ -73,7 +73,7 @@ public sealed class SecureClusterTests(SecureClusterFixture fixture) : IClassFix
         await Assert.ThrowsAsync<HttpRequestException>(
             () => PeerStranger.AskAsync(node, "n2", fixture.Authority, forged));
         await TestCluster.WaitUntilAsync(
-            () => Task.FromResult(_cluster.LogLines("n1", "rejected a peer").Any(
+            () => Task.FromResult(_cluster.LogLines("n1", "rejected the peer certificate").Any(
                 line => line.Contains("CN=n2", StringComparison.Ordinal))),
             "the log to say whose certificate it was");
     }

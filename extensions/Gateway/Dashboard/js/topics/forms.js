@@ -103,10 +103,10 @@ function settingsFields(values, isNew) {
   return {
     elements: [
       field(isNew ? 'Partitions' : 'Partitions (can only increase)', partitions),
-      field(isNew || values.compact ? 'Compaction' : 'Compaction (only for an empty topic)', compact),
       field('Retention time, such as 7d or 12h', time),
       field('Retention size per partition, such as 10G', size),
       field('Retained messages per partition', messages),
+      field(isNew || values.compact ? 'Compaction' : 'Compaction (only for an empty topic)', compact),
       field('Maximum message size, up to 1M', largest),
       field('A publish waits for', acks),
     ],
