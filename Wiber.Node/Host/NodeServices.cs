@@ -127,7 +127,7 @@ internal sealed class NodeServices : IAsyncDisposable
         _archiving = new ArchiveJob(
             new ArchiverParts(broker, _brokerStore, log, archive, checkpoint, _logger) { Space = space },
             Loop,
-            new ArchivePeers(self, Loop, addresses, PeerClient, _logger),
+            new ArchivePeers(self, Loop, Peers, addresses, PeerClient, _logger),
             onFatal);
         var groupSessions = new GroupSessions(
             broker.Groups, () => Environment.TickCount64, (long)GroupSessionWatch.PauseMax.TotalMilliseconds);

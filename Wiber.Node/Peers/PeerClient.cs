@@ -145,9 +145,9 @@ internal sealed class PeerClient : IDisposable
         }
     }
 
-    /// <summary>Requests a page of archived messages; returns null if the node's build has no archive.</summary>
+    /// <summary>Requests a page of archived messages.</summary>
     /// <exception cref="PeerAnswerException">The node is unreachable, or cannot serve the request.</exception>
-    public async Task<byte[]?> FetchArchiveAsync(Uri peer, NodeId id, byte[] body, int bytesMax, CancellationToken cancellationToken)
+    public async Task<byte[]> FetchArchiveAsync(Uri peer, NodeId id, byte[] body, int bytesMax, CancellationToken cancellationToken)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         timeout.CancelAfter(ArchiveTimeout);
@@ -158,11 +158,6 @@ internal sealed class PeerClient : IDisposable
         try
         {
             using HttpResponseMessage response = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, timeout.Token);
-            if (response.StatusCode == HttpStatusCode.NotFound)
-            {
-                return null;
-            }
-
             await response.EnsureSuccessStatusCode().Content.LoadIntoBufferAsync(bytesMax, timeout.Token);
             return await response.Content.ReadAsByteArrayAsync(timeout.Token);
         }

@@ -180,6 +180,15 @@ internal sealed class PeerNetwork : IAsyncDisposable
     /// <summary>Whether data currently flows to a peer and back.</summary>
     public bool IsConnected(NodeId peer) => FindLink(peer) is { IsDelivering: true } && !Isolation.IsFrom(peer);
 
+    /// <summary>Whether a connected peer has announced a version without an archive. False if its version is unknown.</summary>
+    public bool PredatesArchive(NodeId peer)
+    {
+        lock (_sync)
+        {
+            return _senders.GetValueOrDefault(peer) is { Version: < MessageVersion.Archive };
+        }
+    }
+
     /// <inheritdoc cref="PeerLink.Problem"/>
     public string? FindProblem(NodeId peer) => FindLink(peer)?.Problem;
 

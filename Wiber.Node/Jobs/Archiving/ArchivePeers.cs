@@ -6,7 +6,8 @@ using Wiber.Node.Replica;
 namespace Wiber.Node.Jobs.Archiving;
 
 /// <summary>Fetches archived messages from the other nodes. It blocks, and is for the archiver's thread.</summary>
-internal sealed class ArchivePeers(NodeId self, ReplicaLoop loop, NodeAddresses addresses, PeerClient client, ILogger logger)
+internal sealed class ArchivePeers(
+    NodeId self, ReplicaLoop loop, PeerNetwork network, NodeAddresses addresses, PeerClient client, ILogger logger)
 {
     private NodeId? _lastSource;
 
@@ -30,6 +31,12 @@ internal sealed class ArchivePeers(NodeId self, ReplicaLoop loop, NodeAddresses 
 
     private ArchivePage? Fetch(NodeId peer, ReplicaStatus status, CopyRequest request, CancellationToken cancellationToken)
     {
+        // A build without an archive can lead only a cluster that has never archived anything.
+        if (network.PredatesArchive(peer))
+        {
+            return peer == status.Leader ? new ArchivePage([], null, request.Through) : null;
+        }
+
         if (addresses.Of(peer.Value, status.Membership.Find(peer)) is not [var address, ..])
         {
             return null;
@@ -37,14 +44,10 @@ internal sealed class ArchivePeers(NodeId self, ReplicaLoop loop, NodeAddresses 
 
         try
         {
-            byte[]? body = client
+            byte[] body = client
                 .FetchArchiveAsync(address.Peers, peer, ArchivePage.EncodeRequest(request), ArchivePage.BytesMax, cancellationToken)
                 .GetAwaiter().GetResult();
-
-            // A build without an archive can lead only a cluster that has never archived anything.
-            return body is not null ? ArchivePage.Decode(body)
-                : peer == status.Leader ? new ArchivePage([], null, request.Through)
-                : null;
+            return ArchivePage.Decode(body);
         }
         catch (PeerAnswerException exception)
         {

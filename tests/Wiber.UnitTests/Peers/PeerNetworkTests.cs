@@ -80,6 +80,23 @@ public sealed class PeerNetworkTests : IAsyncLifetime
         Assert.Equal(MessageVersion.First, _network.CommonVersion);
     }
 
+    [Fact]
+    public void Only_a_connected_peer_with_an_older_version_is_known_to_have_no_archive()
+    {
+        PeerHello current = HelloOf(new NodeId("n2", 2));
+        PeerHello older = current with { Version = MessageVersion.Kafka };
+        Assert.False(_network.PredatesArchive(current.From));
+
+        _network.TryAddSender(current);
+        Assert.False(_network.PredatesArchive(current.From));
+
+        _network.TryAddSender(older);
+        Assert.True(_network.PredatesArchive(current.From));
+
+        _network.RemoveSender(older);
+        Assert.False(_network.PredatesArchive(current.From));
+    }
+
     private static Member MemberOf(NodeId id) => new(id, MemberRole.Voter, "127.0.0.1", 1, 2);
 
     private static PeerHello HelloOf(NodeId from) =>
