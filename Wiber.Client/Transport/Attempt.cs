@@ -3,39 +3,39 @@ using Wiber.Client.Api;
 
 namespace Wiber.Client.Transport;
 
-/// <summary>One request to one node and what came of it.</summary>
-/// <param name="Outcome">What came of it.</param>
+/// <summary>One request to one node, and its result.</summary>
+/// <param name="Outcome">The kind of result.</param>
 internal sealed record Attempt(AttemptOutcome Outcome)
 {
-    /// <summary>The body of an answer.</summary>
+    /// <summary>The response body.</summary>
     public byte[] Answer { get; init; } = [];
 
-    /// <summary>Where a message is that was published over a connection for that.</summary>
+    /// <summary>The position of a message that was sent over a publish connection.</summary>
     public PublishAnswer? Published { get; init; }
 
-    /// <summary>The headers of an answer.</summary>
+    /// <summary>The response headers.</summary>
     public HttpResponseHeaders? Headers { get; init; }
 
-    /// <summary>An answer whose body is unread, if the request asked for that; whoever takes it disposes of it.</summary>
+    /// <summary>The response with its body unread, if the request asked for that. The caller disposes it.</summary>
     public HttpResponseMessage? Response { get; init; }
 
-    /// <summary>The leader, of a redirect.</summary>
+    /// <summary>The leader that a redirect points to.</summary>
     public Uri? Leader { get; init; }
 
-    /// <summary>How long the node asks to be left alone.</summary>
+    /// <summary>The value of the Retry-After header.</summary>
     public TimeSpan RetryAfter { get; init; }
 
-    /// <summary>The failure, of anything but an answer or a redirect.</summary>
+    /// <summary>The error, unless the request succeeded or was redirected.</summary>
     public WiberApiException? Error { get; init; }
 }
 
-/// <summary>What came of sending a request to one node.</summary>
+/// <summary>The result of sending a request to one node.</summary>
 internal enum AttemptOutcome
 {
-    /// <summary>The node answered.</summary>
+    /// <summary>The request succeeded.</summary>
     Answered,
 
-    /// <summary>The node refuses the request, and so would any other.</summary>
+    /// <summary>The node rejected the request, as any other node would.</summary>
     Refused,
 
     /// <summary>The node named the leader.</summary>
@@ -44,6 +44,6 @@ internal enum AttemptOutcome
     /// <summary>The node did not act on the request; another one, or the same one later, may.</summary>
     NotDone,
 
-    /// <summary>There was no answer, or one that does not say whether the node acted.</summary>
+    /// <summary>There was no response, or one that does not say whether the node acted.</summary>
     Unknown,
 }

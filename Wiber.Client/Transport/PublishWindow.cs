@@ -5,9 +5,8 @@ using Wiber.Client.Api;
 namespace Wiber.Client.Transport;
 
 /// <summary>
-/// A producer: numbers publishes from 1 and keeps the open ones close together: from the oldest that is open to the newest there
-/// are never more than <see cref="Size"/> numbers. A node remembers a producer's last 1024 numbers; a retry outside of them could
-/// not be told from a new publish, so counting the open ones alone would not do.
+/// Assigns a producer's sequence numbers, starting at 1, so that those in flight span at most <see cref="Size"/>. A node deduplicates
+/// only a producer's last 1024 numbers and would store an older retry again, so limiting the count in flight is not enough.
 /// </summary>
 internal sealed class PublishWindow : IDisposable
 {
@@ -25,7 +24,7 @@ internal sealed class PublishWindow : IDisposable
     public ulong ProducerId { get; } = NewProducerId();
 
     /// <summary>
-    /// Takes the next number, after a wait if the window is full; nothing if this producer was retired meanwhile.
+    /// Takes the next number, and waits if the window is full. Returns null if the producer was retired meanwhile.
     /// </summary>
     public async Task<PublishIdentity?> TryOpenAsync(CancellationToken cancellationToken)
     {
@@ -33,7 +32,7 @@ internal sealed class PublishWindow : IDisposable
         return TakeNumber();
     }
 
-    /// <summary>Takes the next number if none has to be waited for.</summary>
+    /// <summary>Takes the next number without waiting; null if the window is full or the producer was retired.</summary>
     public PublishIdentity? TryOpen() => _free.Wait(0) ? TakeNumber() : null;
 
     private PublishIdentity? TakeNumber()
@@ -50,7 +49,7 @@ internal sealed class PublishWindow : IDisposable
         return null;
     }
 
-    /// <summary>Gives out no more numbers, so that nodes go on remembering those that were.</summary>
+    /// <summary>Stops assigning sequence numbers, so that the earlier ones stay in the deduplication window.</summary>
     public void Retire()
     {
         lock (_sync)

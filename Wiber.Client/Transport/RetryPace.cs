@@ -1,16 +1,15 @@
 namespace Wiber.Client.Transport;
 
 /// <summary>
-/// How long one call waits between attempts. A round over all nodes goes without waiting; between rounds the wait doubles up to a
-/// limit, and is random within its upper half, so that callers that failed together do not come back together. A node that says
-/// after what time to come back is left alone for that time, up to a limit, in front of the wait.
+/// The backoff between the attempts of one call. All nodes are tried once without a delay. Between rounds the delay doubles up to a
+/// limit, with jitter so that callers do not retry together. A node's Retry-After, up to a limit, is added to it.
 /// </summary>
 internal sealed class RetryPace(int nodeCount)
 {
     private static readonly TimeSpan First = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan Longest = TimeSpan.FromMilliseconds(320);
 
-    /// <summary>A node that asks to be left alone for longer is asked again after this time.</summary>
+    /// <summary>A longer Retry-After is reduced to this.</summary>
     private static readonly TimeSpan RetryAfterMax = TimeSpan.FromSeconds(60);
 
     private TimeSpan _next = First;

@@ -2,7 +2,7 @@ namespace Wiber.Node.Storage;
 
 /// <summary>
 /// The free space of a node's disk, and how much of it each kind of writer may use. Freeing space needs space, so the end of the
-/// disk is a reserve that producers cannot use. Every member measures anew, which takes microseconds. Thread-safe.
+/// disk is a reserve that producers cannot use. Measurements are not cached: one takes microseconds. Thread-safe.
 /// </summary>
 /// <param name="folder">The node's folder.</param>
 /// <param name="neighbors">Returns the folders of the other nodes on this machine.</param>

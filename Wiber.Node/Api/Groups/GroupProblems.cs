@@ -90,7 +90,7 @@ internal static class GroupPath
             if (joinedAt is not > 0)
             {
                 throw new ProblemException(GroupProblems.Invalid(
-                    "a commit that specifies member must also specify the joinedAt value from the join response, "
+                    "a commit with the field \"member\" must also include \"joinedAt\" from the join response, "
                     + "so that a replaced member cannot commit"));
             }
         }

@@ -3,9 +3,8 @@ using Microsoft.Data.Sqlite;
 namespace Wiber.Node.Broker.Lookups;
 
 /// <summary>
-/// Deletes the ids or keys of messages that were removed. They no longer count, so there is no hurry: after a trim it goes once
-/// through all ids in the order of their table, a piece with every change. An index by offset would find them at once, but every
-/// id that is published would have to be written to it too.
+/// Deletes the ids or keys of removed messages. Lookups already ignore those rows, so after a trim the sweep scans the table once, a
+/// few rows per transaction. An index by offset would find them faster, but would cost a write for every published id.
 /// </summary>
 internal sealed class SqliteIdSweep : IDisposable
 {
