@@ -37,6 +37,8 @@ namespace Wiber.Client.Api;
 [JsonSerializable(typeof(CommitAnswer))]
 [JsonSerializable(typeof(GroupAttempt))]
 [JsonSerializable(typeof(AttemptAnswer))]
+[JsonSerializable(typeof(LeaseRequest))]
+[JsonSerializable(typeof(LeaseResponse))]
 [JsonSerializable(typeof(GroupReset))]
 [JsonSerializable(typeof(GroupDescription))]
 [JsonSerializable(typeof(GroupList))]

@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace Wiber.Client.Api.Groups;
 
 /// <summary>Describes a consumer group.</summary>
@@ -6,7 +8,7 @@ public sealed record GroupDescription
     public required string Group { get; init; }
 
     /// <summary>
-    /// Gets the group protocol: <c>wiber</c>, or <c>kafka</c> if the members are Kafka clients. Older nodes return null.
+    /// Gets the kind of group: <c>wiber</c>, <c>queue</c>, or <c>kafka</c> for Kafka clients. Older nodes return null.
     /// </summary>
     public string? Kind { get; init; }
 
@@ -19,9 +21,38 @@ public sealed record GroupDescription
     /// <summary>Gets the number of unprocessed messages across all partitions.</summary>
     public required long Lag { get; init; }
 
+    /// <summary>Gets a value indicating whether the group is paused.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool Paused { get; init; }
+
+    /// <summary>Gets the job counts of a queue, or null for other kinds of group.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public QueueJobs? Jobs { get; init; }
+
     public required IReadOnlyList<GroupMemberDescription> Members { get; init; }
 
     public required IReadOnlyList<GroupPartition> Partitions { get; init; }
+}
+
+/// <summary>Counts the jobs of a queue by state.</summary>
+public sealed record QueueJobs
+{
+    /// <summary>Gets the number of unfinished jobs that are neither running nor retrying.</summary>
+    public required long Waiting { get; init; }
+
+    /// <summary>Gets the number of jobs that workers have leased.</summary>
+    public required int Running { get; init; }
+
+    /// <summary>Gets the number of jobs that failed and wait for their next attempt.</summary>
+    public required int Retrying { get; init; }
+
+    /// <summary>Gets the number of jobs that were dead-lettered since the last reset, minus those that were sent back.</summary>
+    public required long Dead { get; init; }
+
+    /// <summary>
+    /// Gets a value indicating whether the queue tracks as many unfinished jobs as it can, and reads no more until some finish.
+    /// </summary>
+    public bool Full { get; init; }
 }
 
 /// <summary>Represents the consumer groups of a cluster.</summary>
@@ -36,7 +67,7 @@ public sealed record GroupSummary
     public required string Group { get; init; }
 
     /// <summary>
-    /// Gets the group protocol: <c>wiber</c>, or <c>kafka</c> if the members are Kafka clients. Older nodes return null.
+    /// Gets the kind of group: <c>wiber</c>, <c>queue</c>, or <c>kafka</c> for Kafka clients. Older nodes return null.
     /// </summary>
     public string? Kind { get; init; }
 
@@ -49,6 +80,10 @@ public sealed record GroupSummary
 
     /// <summary>Gets the number of partitions with a committed offset.</summary>
     public required int OffsetCount { get; init; }
+
+    /// <summary>Gets a value indicating whether the group is paused.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool Paused { get; init; }
 }
 
 /// <summary>Describes a member of a consumer group.</summary>
@@ -68,6 +103,10 @@ public sealed record GroupMemberDescription
 
     /// <summary>Gets the number of assigned partitions that are being revoked.</summary>
     public required int RevokingCount { get; init; }
+
+    /// <summary>Gets the number of jobs that a queue's member has leased.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public int Running { get; init; }
 }
 
 /// <summary>Describes a partition that a group consumes or has a committed offset in.</summary>

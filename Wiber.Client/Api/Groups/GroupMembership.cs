@@ -17,6 +17,16 @@ public sealed record GroupJoin
 
     /// <summary>Gets the display name of the consumer, such as its host and process.</summary>
     public string? Client { get; init; }
+
+    /// <summary>Gets a value indicating whether the member leases single jobs from a queue instead of owning partitions.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool Queue { get; init; }
+
+    /// <summary>
+    /// Gets where a queue starts in partitions in which it has no offset: <c>earliest</c> or <c>latest</c>. Null means earliest.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public string? From { get; init; }
 }
 
 /// <summary>Represents the heartbeat of a group member.</summary>
@@ -53,6 +63,14 @@ public sealed record GroupAssignment
 
     /// <summary>Gets the assigned partitions.</summary>
     public required IReadOnlyList<AssignedPartition> Partitions { get; init; }
+
+    /// <summary>Gets a value indicating whether the group is a queue, whose members have no partitions.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool Queue { get; init; }
+
+    /// <summary>Gets a value indicating whether the group is paused.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool Paused { get; init; }
 }
 
 /// <summary>Represents a partition assigned to a member.</summary>

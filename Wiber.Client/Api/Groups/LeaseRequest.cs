@@ -1,0 +1,88 @@
+using System.Text.Json.Serialization;
+
+namespace Wiber.Client.Api.Groups;
+
+/// <summary>Represents a queue worker's request to report the results of its jobs and to lease more.</summary>
+public sealed record LeaseRequest
+{
+    /// <summary>Gets the value from the member's join response.</summary>
+    public required long JoinedAt { get; init; }
+
+    /// <summary>
+    /// Gets the highest <see cref="LeaseResponse.Lease"/> that the member has received, or 0. The results apply only to jobs of
+    /// that lease or earlier ones. Keep the value when you repeat a request whose outcome is unknown.
+    /// </summary>
+    public required long After { get; init; }
+
+    /// <summary>Gets the maximum number of jobs to lease, up to 1,000. With 0, the request only reports results.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public int Max { get; init; }
+
+    /// <summary>Gets the jobs that succeeded.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<JobRange>? Acknowledged { get; init; }
+
+    /// <summary>Gets the jobs that the member returns to the queue without counting an attempt.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<JobRange>? Released { get; init; }
+
+    /// <summary>Gets the job of a <see cref="LeaseResponse.Alone"/> lease that is about to start.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<JobRange>? Started { get; init; }
+
+    /// <summary>Gets the jobs that failed.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<JobFailure>? Failed { get; init; }
+
+    /// <inheritdoc cref="GroupAttempt.Attempts"/>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public int? Attempts { get; init; }
+
+    /// <inheritdoc cref="GroupAttempt.PauseMs"/>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public int? PauseMs { get; init; }
+
+    /// <inheritdoc cref="GroupAttempt.PauseMsMax"/>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public int? PauseMsMax { get; init; }
+
+    /// <inheritdoc cref="GroupAttempt.DeadTopic"/>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? DeadTopic { get; init; }
+}
+
+/// <summary>Identifies jobs at consecutive offsets of a partition.</summary>
+public sealed record JobRange
+{
+    public required string Topic { get; init; }
+
+    /// <summary>Gets the topic number from the lease, or null to accept whichever topic has the name.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public int? TopicNumber { get; init; }
+
+    public required int Partition { get; init; }
+
+    /// <summary>Gets the offset of the first job.</summary>
+    public required long Offset { get; init; }
+
+    /// <summary>Gets the number of jobs, or null for one.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public int? Count { get; init; }
+}
+
+/// <summary>Reports that an attempt at a job failed.</summary>
+public sealed record JobFailure
+{
+    public required string Topic { get; init; }
+
+    /// <summary>Gets the topic number from the lease, or null to accept whichever topic has the name.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public int? TopicNumber { get; init; }
+
+    public required int Partition { get; init; }
+
+    public required long Offset { get; init; }
+
+    /// <summary>Gets the reason for the failure. A dead letter keeps its first 4,000 bytes.</summary>
+    public required string Reason { get; init; }
+}
