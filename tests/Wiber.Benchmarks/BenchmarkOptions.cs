@@ -13,7 +13,8 @@ internal sealed record BenchmarkOptions
         workload.
 
           --systems wiber,nats,...   what to measure: wiber; wiber-http, which is JSON over HTTP and has only A and B; wiber-kafka, which
-                                     is a client of Kafka and has A to D; kafka-mock, which is the same client and next to no server;
+                                     is a client of Kafka and has A to D; wiber-archive, which runs D on archived messages;
+                                     wiber-baseline, which is another build; kafka-mock, which is a Kafka client and next to no server;
                                      kafka; nats; nats-sync, which syncs every write; rabbitmq; etcd (all); one that is not installed is skipped
           --floor                    in A and B also measure the least that three synced copies cost
           --workloads A,B,...        A one in flight, B 64 producers, C 4,096 outstanding, D read back, E leader kill, F cold start (all)
@@ -29,6 +30,7 @@ internal sealed record BenchmarkOptions
         Environment variables:
 
           WIBER_NODE                 the wiber-node to measure, such as a native one (that of the build)
+          WIBER_BASELINE_NODE        the wiber-node of wiber-baseline, such as that of the last release
           KAFKA_HOME                 the folder of Apache Kafka; java must be on the PATH, or its folder in JAVA_HOME
           NATS_SERVER                the nats-server to measure (that on the PATH); nats-sync needs 2.10 or later
         """;

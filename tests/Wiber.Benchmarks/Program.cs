@@ -32,7 +32,8 @@ catch (Exception error) when (error is ArgumentException or FileNotFoundExceptio
 
 IBenchmarkSystem[] known =
 [
-    wiber, new WiberSystem(WiberWay.Http), new WiberSystem(WiberWay.Kafka), new KafkaMockSystem(), new ApacheKafkaSystem(),
+    wiber, new WiberSystem(WiberWay.Http), new WiberSystem(WiberWay.Kafka), new WiberSystem(WiberWay.Archive),
+    new WiberBaselineSystem(), new KafkaMockSystem(), new ApacheKafkaSystem(),
     new NatsSystem(isSynced: false), new NatsSystem(isSynced: true), new RabbitMqSystem(), new EtcdSystem(),
 ];
 var systems = new List<IBenchmarkSystem>();

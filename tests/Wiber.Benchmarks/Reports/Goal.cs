@@ -37,6 +37,18 @@ internal sealed record Goal(
         },
         new("A", "latency of `wiber-kafka` / `wiber`", "x", 1.2, systems => Ratio(
             systems, SystemNames.Wiber, SystemNames.WiberKafka, figures => figures.MessagesPerSecond)) { IsMost = true },
+        .. new[] { "A", "B", "C" }.SelectMany(workload => (Goal[])
+        [
+            new(workload, "speed of `wiber` / `wiber-baseline`", "x", 0.9, systems => Ratio(
+                systems, SystemNames.Wiber, SystemNames.WiberBaseline, figures => figures.MessagesPerSecond)),
+            new(workload, "p99 of `wiber` / `wiber-baseline`", "x", 1.5, systems => Ratio(
+                systems, SystemNames.Wiber, SystemNames.WiberBaseline, figures => figures.Latencies?.Percentile(0.99).Ticks))
+            {
+                IsMost = true,
+            },
+        ]),
+        new("D", "speed of `wiber-archive` / `wiber`", "x", 0.5, systems => Ratio(
+            systems, SystemNames.WiberArchive, SystemNames.Wiber, figures => figures.MessagesPerSecond)),
         OfKafka("C", 200_000),
         OfKafka("D", 500_000),
         OfWiber("E", "time to an acknowledgement, median", "ms", 20, figures => figures.MedianTime.TotalMilliseconds),

@@ -6,6 +6,8 @@ internal static class SystemNames
     public const string Wiber = "wiber";
     public const string WiberHttp = "wiber-http";
     public const string WiberKafka = "wiber-kafka";
+    public const string WiberArchive = "wiber-archive";
+    public const string WiberBaseline = "wiber-baseline";
     public const string KafkaMock = "kafka-mock";
     public const string Kafka = "kafka";
     public const string Nats = "nats";
@@ -17,5 +19,6 @@ internal static class SystemNames
     public const string Floor = "floor";
 
     /// <summary>All systems.</summary>
-    public static readonly string[] All = [Wiber, WiberHttp, WiberKafka, KafkaMock, Kafka, Nats, NatsSync, RabbitMq, Etcd];
+    public static readonly string[] All =
+        [Wiber, WiberHttp, WiberKafka, WiberArchive, WiberBaseline, KafkaMock, Kafka, Nats, NatsSync, RabbitMq, Etcd];
 }

@@ -31,7 +31,7 @@ internal sealed class WiberCluster(ClusterConfig config, NodeProcessOptions opti
         await client.PreferLeaderAsync(cancellationToken);
         Uri leader = (await FindLeaderAsync(cancellationToken)).ClientUri;
         IMessagePublisher publisher = way == WiberWay.Http ? new HttpPublisher(leader, name) : new ClientPublisher(client, name);
-        return new WiberTopic(this, client, publisher, leader, name);
+        return new WiberTopic(this, client, publisher, leader, name) { ArchivesAfterFill = way == WiberWay.Archive };
     }
 
     /// <summary>Starts the nodes that do not run.</summary>

@@ -5,11 +5,12 @@ namespace Wiber.Benchmarks.Systems.Wiber;
 
 /// <summary>Wiber: three nodes with default settings.</summary>
 /// <param name="way">How messages come to them.</param>
-internal sealed class WiberSystem(WiberWay way) : IBenchmarkSystem
+/// <param name="program">The node executable, or null for that of this build.</param>
+internal sealed class WiberSystem(WiberWay way, string? program = null) : IBenchmarkSystem
 {
     private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(1);
 
-    private readonly string _program = NodeExecutable.Locate();
+    private readonly string _program = program ?? NodeExecutable.Locate();
 
     /// <summary>Whether the nodes are native code; a portable one has its code in a file beside it.</summary>
     public bool IsNative => !File.Exists(Path.ChangeExtension(_program, ".dll"));
@@ -18,6 +19,7 @@ internal sealed class WiberSystem(WiberWay way) : IBenchmarkSystem
     {
         WiberWay.Http => SystemNames.WiberHttp,
         WiberWay.Kafka => SystemNames.WiberKafka,
+        WiberWay.Archive => SystemNames.WiberArchive,
         _ => SystemNames.Wiber,
     };
 
@@ -25,6 +27,7 @@ internal sealed class WiberSystem(WiberWay way) : IBenchmarkSystem
     {
         WiberWay.Http => "the same nodes; one JSON POST per message, one connection per producer",
         WiberWay.Kafka => "the same nodes through `Confluent.Kafka` with its defaults; no linger in A and B",
+        WiberWay.Archive => "the same nodes and client as wiber, after all messages have moved to the archive",
         _ => $"{(IsNative ? "native" : "portable")} nodes. Acknowledged when synced to disk on a majority (group commit). "
             + "A and B: `WiberClient.PublishAsync`, one client for all producers. C: batches of up to 1,024 messages, four in flight. "
             + "D: `FetchBatchesAsync`. E: `TopicPublisher`, one request in flight",
@@ -34,6 +37,7 @@ internal sealed class WiberSystem(WiberWay way) : IBenchmarkSystem
     {
         WiberWay.Http => workload is "A" or "B",
         WiberWay.Kafka => workload is "A" or "B" or "C" or "D",
+        WiberWay.Archive => workload is "D",
         _ => true,
     };
 
@@ -45,7 +49,8 @@ internal sealed class WiberSystem(WiberWay way) : IBenchmarkSystem
         IEnumerable<NodeConfig> nodes = FreePorts.PickNodes(3);
         nodes = way == WiberWay.Kafka ? nodes.Zip(FreePorts.Pick(3), (node, port) => node with { KafkaPort = port }) : nodes;
         new ClusterConfig("benchmark", file, "data", new RaftOptions(), [.. nodes]).Save();
-        var cluster = new WiberCluster(ClusterConfig.Load(file), new NodeProcessOptions { StartTimeout = StartTimeout }, way);
+        var options = new NodeProcessOptions { ExecutablePath = _program, StartTimeout = StartTimeout };
+        var cluster = new WiberCluster(ClusterConfig.Load(file), options, way);
         try
         {
             await cluster.StartAsync(cancellationToken);

@@ -1,6 +1,7 @@
 using Wiber.Benchmarks.Load;
 using Wiber.Client;
 using Wiber.Client.Api;
+using Wiber.Client.Lifecycle;
 using Wiber.Client.Messages;
 using Wiber.Client.Publishing;
 
@@ -19,7 +20,11 @@ internal sealed class WiberTopic(
     private const int RequestsMax = 4;
     private const int FetchBytes = 4 << 20;
 
+    private static readonly TimeSpan ArchiveTimeout = TimeSpan.FromMinutes(10);
+
     private readonly TopicPublisher _steadily = new(client, name, new TopicPublisherOptions { Acks = Acks.Quorum });
+
+    public bool ArchivesAfterFill { get; init; }
 
     public Task<bool> PublishAsync(ReadOnlyMemory<byte> payload, CancellationToken cancellationToken) =>
         publisher.PublishAsync(payload, cancellationToken);
@@ -40,6 +45,19 @@ internal sealed class WiberTopic(
 
     public Task PublishAsync(PublishQueue queue, int payloadBytes, CancellationToken cancellationToken) =>
         Task.WhenAll(Enumerable.Range(0, RequestsMax).Select(_ => PublishBatchesAsync(queue, payloadBytes, cancellationToken)));
+
+    public async Task FillAsync(PublishQueue queue, int payloadBytes, CancellationToken cancellationToken)
+    {
+        await PublishAsync(queue, payloadBytes, cancellationToken);
+        if (ArchivesAfterFill)
+        {
+            IReadOnlyList<NodeReclaim> nodes = await new SpaceReclaim(client, _ => { }).RunAsync(ArchiveTimeout, cancellationToken);
+            if (nodes.FirstOrDefault(node => node.Outcome != NodeReclaim.Reclaimed) is { } failed)
+            {
+                throw new InvalidOperationException($"{failed.Node} did not archive the messages: {failed.Problem}");
+            }
+        }
+    }
 
     public async Task ReadAllAsync(Action<ReadOnlySpan<byte>> read, CancellationToken cancellationToken)
     {

@@ -11,4 +11,7 @@ internal enum WiberWay
 
     /// <summary>Through Confluent's client of Kafka.</summary>
     Kafka,
+
+    /// <summary>As <see cref="Client"/>, but stored messages are moved to the archive before they are read.</summary>
+    Archive,
 }
