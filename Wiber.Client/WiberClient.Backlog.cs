@@ -36,7 +36,9 @@ public sealed partial class WiberClient
 
         async Task<Message?> ReadFirstAsync(GroupPartition partition)
         {
-            FetchStart start = FetchStart.At(partition.EndOffset - partition.Lag);
+            // A queue's lag excludes the jobs that finished after its first unfinished one.
+            long? firstJob = group.Jobs is null ? null : partition.Offset;
+            FetchStart start = FetchStart.At(firstJob ?? partition.EndOffset - partition.Lag);
             try
             {
                 FetchAnswer page = await FetchAsync(

@@ -48,13 +48,18 @@ public sealed partial class WiberClient
     /// The request was rejected, or was not confirmed in time, in which case it is safe to retry.
     /// </exception>
     public Task<GroupAssignment> JoinGroupAsync(
-        string group, string member, GroupJoin join, CancellationToken cancellationToken = default) => ChangeAsync(
+        string group, string member, GroupJoin join, CancellationToken cancellationToken = default)
+    {
+        return join is { Queue: true } ? JoinQueueAsync(SendAsync) : SendAsync();
+
+        Task<GroupAssignment> SendAsync() => ChangeAsync(
             HttpMethod.Put,
             MemberPath(group, member),
             join,
             WiberJsonContext.Default.GroupJoin,
             WiberJsonContext.Default.GroupAssignment,
             cancellationToken);
+    }
 
     /// <summary>Sends a heartbeat for a member and returns its assignment.</summary>
     /// <param name="group">The group name.</param>
