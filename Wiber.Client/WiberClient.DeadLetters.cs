@@ -5,15 +5,26 @@ namespace Wiber.Client;
 public sealed partial class WiberClient
 {
     /// <summary>
-    /// Republishes a dead letter to its original topic, where the group that dead-lettered it receives it again, and deletes it
-    /// from the dead-letter topic. If the call fails partway, it is safe to retry: the message is stored once.
+    /// Republishes a dead letter to its original topic and partition, where the group that dead-lettered it receives it again, and
+    /// deletes it from the dead-letter topic. If the call fails partway, it is safe to retry: the message is stored once.
     /// </summary>
     /// <exception cref="WiberApiException">The request was rejected or was not confirmed in time.</exception>
     public async Task<SentBackLetter> SendBackAsync(DeadLetter letter, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(letter);
-        PublishAnswer stored = await PublishAsync(
-            letter.Topic, letter.ToOriginal(), cancellationToken: cancellationToken).ConfigureAwait(false);
+        OutgoingMessage original = letter.ToOriginal();
+        PublishAnswer stored;
+        try
+        {
+            stored = await PublishAsync(
+                letter.Topic, original, partition: letter.Partition, cancellationToken: cancellationToken).ConfigureAwait(false);
+        }
+        catch (WiberApiException error) when (error.Code == "unknown_partition")
+        {
+            // The topic was recreated with fewer partitions.
+            stored = await PublishAsync(letter.Topic, original, cancellationToken: cancellationToken).ConfigureAwait(false);
+        }
+
         Message message = letter.Message;
         try
         {

@@ -124,6 +124,7 @@ public sealed partial class WiberClient
                 if (!before.HasPassed(message))
                 {
                     before.Pass(message);
+                    message.Origin = answered;
                     yield return message;
                 }
             }
@@ -181,7 +182,7 @@ public sealed partial class WiberClient
                 yield return message;
             }
 
-            start = FetchStart.AtCursor(answer.Cursor ?? throw NotOfThisApi(null));
+            start = FetchStart.AtCursor(answer.Cursor ?? throw NotOfThisApi(null)).InHistory(answer.History);
             wait = ReceiveWait;
             if (answer.Complete is not false)
             {

@@ -34,7 +34,7 @@ public readonly record struct FetchStart
     {
         ArgumentNullException.ThrowIfNull(position);
         string cursor = position.ToString();
-        return cursor.Length == 0 ? Earliest : new($"cursor={cursor}");
+        return cursor.Length == 0 ? Earliest : new FetchStart($"cursor={cursor}").InHistory(position.History);
     }
 
     /// <summary>Returns the position of a <see cref="FetchAnswer.Cursor"/>.</summary>
@@ -61,6 +61,9 @@ public readonly record struct FetchStart
     /// The same start in a topic that was not there when it was asked for: then its first message is the first new one.
     /// </summary>
     internal FetchStart InNewTopic() => IsLast || this == Latest ? Earliest : this;
+
+    /// <summary>The same offset or cursor, to be rejected if the cluster has lost it since a <see cref="FetchAnswer.History"/>.</summary>
+    internal FetchStart InHistory(string? history) => history is null ? this : new($"{this}&history={Uri.EscapeDataString(history)}");
 
     /// <summary>Returns the position as a URL query string.</summary>
     public override string ToString() => _query ?? "from=earliest";

@@ -29,6 +29,7 @@ public sealed record Message
     {
         (Topic, Partition, Offset) = (original.Topic, original.Partition, original.Offset);
         _given = original.Facts with { };
+        Origin = original.Origin;
     }
 
     /// <summary>Gets the topic.</summary>
@@ -200,6 +201,12 @@ public sealed record Message
         init => Given.Term = value;
     }
 
+    /// <summary>
+    /// What the offset belongs to, because a topic's name does not identify it: the <see cref="TopicPosition"/> of the response for a
+    /// reader, and a <see cref="Consuming.AssignmentOrigin"/> for a group member. Null if that is unknown.
+    /// </summary>
+    internal object? Origin { get; set; }
+
     private MessageFacts Facts => _encoded?.Facts ?? Given;
 
     private MessageFacts Given => _given ??= new MessageFacts();
@@ -291,6 +298,13 @@ public sealed record FetchAnswer
     /// <summary>Gets the cursor to fetch next, covering all partitions that were read.</summary>
     public string? Cursor { get; init; }
 
+    /// <summary>
+    /// Gets the ID of the cluster's history, which changes when the cluster is restored or recreated, or null if the cluster does not
+    /// report one. <see cref="GetPosition"/> includes it.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? History { get; init; }
+
     /// <summary>Gets false if the node reached its scan limit, so more messages might be available immediately.</summary>
     public bool? Complete { get; init; }
 
@@ -311,7 +325,9 @@ public sealed record FetchAnswer
     {
         if (Cursor is not null)
         {
-            return TopicPosition.Parse(Cursor);
+            var position = TopicPosition.Parse(Cursor);
+            position.History = History;
+            return position;
         }
 
         return new TopicPosition { [partition ?? 0] = NextOffset };

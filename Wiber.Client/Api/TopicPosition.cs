@@ -22,6 +22,12 @@ public sealed class TopicPosition
     /// <summary>Gets the topic number, which changes if the topic is deleted and recreated.</summary>
     public int? TopicNumber { get; private set; }
 
+    /// <summary>
+    /// Gets or sets the <see cref="FetchAnswer.History"/> that the offsets belong to, or null if it is unknown. The string form does not
+    /// include it, so save both. With it, a read fails with <see cref="WiberErrorCodes.UnknownPosition"/> if a restore lost the position.
+    /// </summary>
+    public string? History { get; set; }
+
     /// <summary>Gets or sets the next offset to read in a partition.</summary>
     public long this[int partition]
     {
@@ -61,16 +67,21 @@ public sealed class TopicPosition
         return message.Offset < this[message.Partition];
     }
 
-    /// <summary>Advances this position past a message.</summary>
+    /// <summary>Advances this position past a message. For a streamed message, it also adopts the topic number and history.</summary>
     public void Pass(Message message)
     {
         ArgumentNullException.ThrowIfNull(message);
+        if (message.Origin is TopicPosition origin)
+        {
+            Enter(origin);
+        }
+
         this[message.Partition] = Math.Max(this[message.Partition], message.Offset + 1);
     }
 
     /// <summary>
     /// Resets this position to the beginning if the other position belongs to a different topic with the same name, and adopts
-    /// its topic number.
+    /// its topic number and history.
     /// </summary>
     public void Enter(TopicPosition other)
     {
@@ -81,6 +92,7 @@ public sealed class TopicPosition
         }
 
         TopicNumber = other.TopicNumber ?? TopicNumber;
+        History = other.History ?? History;
     }
 
     /// <summary>

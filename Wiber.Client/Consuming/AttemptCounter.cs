@@ -197,7 +197,7 @@ internal sealed class AttemptCounter(
         FetchedMessage tried, int attempt, string? reason, CancellationToken cancellationToken)
     {
         long offset = tried.Message.Offset;
-        while (true)
+        while (partitions.IsOfThisSession(tried.Owner))
         {
             try
             {
@@ -230,6 +230,8 @@ internal sealed class AttemptCounter(
                 return null;
             }
         }
+
+        return null;
     }
 
     private GroupAttempt Describe(OwnedPartition owner, long offset, int attempt, string? reason) => new()

@@ -67,7 +67,7 @@ internal sealed class MembershipKeeper(
             {
                 if (GroupErrors.IsGivenUp(error))
                 {
-                    partitions.Drop(_ => true);
+                    partitions.EndSession();
                     _mustJoin = true;
                 }
 

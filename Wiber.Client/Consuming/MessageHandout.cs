@@ -191,6 +191,13 @@ internal sealed class PartitionFetcher(
                         wait,
                         owned.Partition.Partition,
                         cancellationToken: owned.Stop.Token).ConfigureAwait(false);
+                    if (answer.GetPosition().TopicNumber is { } number && number != owned.Id.TopicNumber)
+                    {
+                        // The topic was recreated, which the next heartbeat reports, or the node lags.
+                        await Task.Delay(RequestLimits.RetryPause, owned.Stop.Token).ConfigureAwait(false);
+                        continue;
+                    }
+
                     Message[] messages = [.. answer.Messages.Where(message => message.Offset >= next)];
                     lock (partitions.Gate)
                     {
@@ -208,6 +215,7 @@ internal sealed class PartitionFetcher(
                             await window.WaitForRoomAsync(owned.Stop.Token).ConfigureAwait(false);
                         }
 
+                        message.Origin = owned.Origin;
                         await fetched.WriteAsync(new FetchedMessage(owned, message), owned.Stop.Token).ConfigureAwait(false);
                         next = message.Offset + 1;
                     }
@@ -219,7 +227,7 @@ internal sealed class PartitionFetcher(
                         owned.NoteFetched(next);
                     }
 
-                    start = FetchStart.At(next);
+                    start = FetchStart.At(next).InHistory(answer.History);
                     wait = RequestLimits.WaitMax;
                 }
                 catch (WiberApiException error) when (error.IsTransient || GroupErrors.IsNotThereYet(error))
@@ -227,6 +235,11 @@ internal sealed class PartitionFetcher(
                     await Task.Delay(RequestLimits.RetryPause, owned.Stop.Token).ConfigureAwait(false);
                 }
             }
+        }
+        catch (WiberApiException error) when (error.Code == WiberErrorCodes.UnknownPosition)
+        {
+            // The cluster was restored or recreated. The next assignment has the group's offset.
+            partitions.Drop(each => each == owned);
         }
         catch (Exception error) when (error is OperationCanceledException or ChannelClosedException)
         {

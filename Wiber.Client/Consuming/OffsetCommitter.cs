@@ -35,7 +35,7 @@ internal sealed class OffsetCommitter(MemberRequests requests, GroupConsumerOpti
     {
         OwnedPartition? owner = partitions.ToArray().FirstOrDefault(
             each => each.Partition == new PartitionRef(message.Topic, message.Partition));
-        if (owner is null)
+        if (owner is null || (message.Origin is AssignmentOrigin origin && origin != owner.Origin))
         {
             throw NotOwner(message);
         }

@@ -11,6 +11,9 @@ internal sealed class OwnedPartitions(bool isParallel = false)
     // Of partitions that were dropped with messages in hand.
     private readonly Dictionary<PartitionId, Task> _handingBack = [];
 
+    // Counts the consumer's joins. JoinedAt cannot tell them apart, because a recreated cluster reuses log indexes.
+    private int _session;
+
     /// <summary>
     /// Guards which partitions there are, how far each of them is, and what of them is handed out. These change together, so that
     /// nothing is handed out of a partition that is ending.
@@ -48,6 +51,7 @@ internal sealed class OwnedPartitions(bool isParallel = false)
                 var owned = new OwnedPartition(
                     each, assignment.JoinedAt, CancellationTokenSource.CreateLinkedTokenSource(stopping))
                 {
+                    Origin = new AssignmentOrigin(_session, each.TopicNumber),
                     Window = isParallel ? new MessageWindow() : null,
                     Before = before ?? Task.CompletedTask,
                 };
@@ -95,6 +99,19 @@ internal sealed class OwnedPartitions(bool isParallel = false)
         }
     }
 
+    /// <summary>Drops all partitions, because the group does not know this member.</summary>
+    public void EndSession()
+    {
+        lock (Gate)
+        {
+            _session++;
+            Drop(_ => true);
+        }
+    }
+
+    /// <summary>Whether a partition was assigned since the last join.</summary>
+    public bool IsOfThisSession(OwnedPartition owner) => owner.Origin.Session == Volatile.Read(ref _session);
+
     /// <summary>Ends with partitions that are gone, and gives them.</summary>
     public OwnedPartition[] Drop(Func<OwnedPartition, bool> isGone)
     {
@@ -136,6 +153,8 @@ internal sealed class OwnedPartition(AssignedPartition assigned, long joinedAt, 
 
     /// <summary>The join by which it is the consumer's; goes with what is committed for it.</summary>
     public long JoinedAt { get; } = joinedAt;
+
+    public required AssignmentOrigin Origin { get; init; }
 
     /// <summary>Where the group goes on; null to begin where the consumer likes.</summary>
     public long? Start { get; } = assigned.Offset;
@@ -233,6 +252,7 @@ internal sealed class OwnedPartition(AssignedPartition assigned, long joinedAt, 
     public OwnedPartition BeginAgain(long offset, int attempts, CancellationTokenSource stopAgain) =>
         new(assigned with { Offset = offset, Attempts = attempts }, JoinedAt, stopAgain)
         {
+            Origin = Origin,
             Committed = Committed,
             Done = Done,
             _toNote = Math.Max(_toNote, 1),
@@ -282,6 +302,9 @@ internal sealed class OwnedPartition(AssignedPartition assigned, long joinedAt, 
     /// </summary>
     private long? FindDone() => Fetched is { } fetched && (_lastFetched is null || Done > _lastFetched) ? fetched : Done;
 }
+
+/// <summary>The session and topic in which a member received a message. In any other, its offset may be another message's.</summary>
+internal sealed record AssignmentOrigin(int Session, int TopicNumber);
 
 /// <summary>Which partition it is; a topic that is made again under its name has others.</summary>
 internal readonly record struct PartitionId(int TopicNumber, int Partition)

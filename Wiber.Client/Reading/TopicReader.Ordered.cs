@@ -31,7 +31,7 @@ public sealed partial class TopicReader
                 yield break;
             }
 
-            start = FetchStart.AtCursor(answer.Cursor!);
+            start = FetchStart.AtCursor(answer.Cursor!).InHistory(answer.History);
             bool isBehind = answer is { Messages.Count: 0, Held: 0, Complete: not false };
             lastProgress = isBehind ? lastProgress : Environment.TickCount64;
             if (Environment.TickCount64 - lastProgress > CatchUpPatience.TotalMilliseconds)
@@ -74,7 +74,7 @@ public sealed partial class TopicReader
                 yield return message;
             }
 
-            start = answer?.Cursor is { } cursor ? FetchStart.AtCursor(cursor) : start;
+            start = answer?.Cursor is { } cursor ? FetchStart.AtCursor(cursor).InHistory(answer.History) : start;
             if (answer?.Complete is not false)
             {
                 await Task.Delay(OrderedPause, cancellationToken).ConfigureAwait(false);
