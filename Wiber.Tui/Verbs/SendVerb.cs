@@ -1,13 +1,12 @@
 using System.Diagnostics;
 using System.Text;
-using System.Text.Unicode;
 using Wiber.Client;
 using Wiber.Client.Api;
+using Wiber.Client.Importing;
 using Wiber.Client.Messages;
 using Wiber.Client.Text;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
-using Wiber.Tui.Sending;
 
 namespace Wiber.Tui.Verbs;
 
@@ -48,36 +47,39 @@ internal static class SendVerb
     private static async Task<int> RunAsync(CommandContext context, SendOptions options)
     {
         OutgoingMessage template = options.Template(context.Arguments);
+        string topic = context.Arguments.GetRequiredValue(options.Topic);
+        var import = new MessageImport(topic)
+        {
+            Template = template,
+            Acks = options.ReadAcks(context.Arguments),
+            Partition = context.Arguments.GetValue(options.Partition),
+            BinaryRemedy = "specify --content-type",
+        };
         OutgoingMessage? single = context.Arguments.GetValue(options.Text) is { } text
             ? template with { Payload = Encoding.UTF8.GetBytes(text) }
             : context.Arguments.GetValue(options.File) is { } file
-                ? await ReadFileAsync(context, file, template)
+                ? await ReadFileAsync(context, file, import)
                 : context.Arguments.GetValue(options.Null)
                     ? template with { IsPayloadNull = true }
                     : null;
-        if (single is { IsPayloadNull: false } && PayloadCheck.Find(single.Payload.Span, single.ContentType) is { } fault)
+        if (single is not null && import.FindProblem(single) is { } fault)
         {
             throw new CommandException(ExitCode.Usage, $"the message is {fault}");
         }
 
         using WiberClient client = await context.ConnectAsync();
-        var publisher = new ClusterPublisher(
-            client,
-            context.Arguments.GetRequiredValue(options.Topic),
-            options.ReadAcks(context.Arguments),
-            context.Arguments.GetValue(options.Partition));
         if (single is null)
         {
-            ILineFormat format = context.Arguments.GetValue(options.Ndjson) ? new JsonLines(template) : new PayloadLines(template);
-            return await SendLinesAsync(context, publisher, format);
+            return await SendLinesAsync(context, client, import, context.Arguments.GetValue(options.Ndjson));
         }
 
-        IReadOnlyList<PublishAnswer> answers = await publisher.PublishAsync([single], context.CancellationToken);
+        IReadOnlyList<PublishAnswer> answers =
+            await client.PublishAsync(topic, [single], import.Acks, import.Partition, context.CancellationToken);
         Print(context, answers[0]);
         return ExitCode.Done;
     }
 
-    private static async Task<int> SendLinesAsync(CommandContext context, ClusterPublisher publisher, ILineFormat format)
+    private static async Task<int> SendLinesAsync(CommandContext context, WiberClient client, MessageImport import, bool isJson)
     {
         if (context.Streams.IsInputTerminal)
         {
@@ -86,8 +88,10 @@ internal static class SendVerb
 
         long start = Stopwatch.GetTimestamp();
         PublishAnswer? last = null;
-        var sender = new LineSender(publisher, format, async answers =>
+        long count = 0;
+        async Task AcknowledgedAsync(IReadOnlyList<PublishAnswer> answers)
         {
+            count += answers.Count;
             last = answers[^1];
             if (context.IsJson)
             {
@@ -98,30 +102,35 @@ internal static class SendVerb
 
                 await context.Output.FlushAsync(context.CancellationToken);
             }
-        });
+        }
+
         try
         {
-            await sender.SendAsync(context.Streams.Input, new LineBatchOptions(), context.CancellationToken);
+            await import.PublishLinesAsync(client, context.Streams.Input, isJson, AcknowledgedAsync, context.CancellationToken);
+        }
+        catch (MessageImportException error)
+        {
+            throw new CommandException(ExitCode.Failed, error.LocalMessage);
         }
         catch (OperationCanceledException)
         {
-            context.Error.WriteLine($"interrupted: {sender.AcknowledgedCount} messages acknowledged");
+            context.Error.WriteLine($"interrupted: {count} messages acknowledged");
             throw;
         }
 
-        if (sender.AcknowledgedCount == 1 && !context.IsJson)
+        if (count == 1 && !context.IsJson)
         {
             Print(context, last!);
         }
-        else if (sender.AcknowledgedCount != 1)
+        else if (count != 1)
         {
             double seconds = Stopwatch.GetElapsedTime(start).TotalSeconds;
             string where = last is null
                 ? ""
                 : $", the last one at {MessageLine.Of(last with { Id = null }, isForTerminal: true)}";
             context.Error.WriteLine(
-                $"{sender.AcknowledgedCount} messages acknowledged in {seconds:0.0} s "
-                + $"({sender.AcknowledgedCount / seconds:0}/s){where}");
+                $"{count} messages acknowledged in {seconds:0.0} s "
+                + $"({count / seconds:0}/s){where}");
         }
 
         return ExitCode.Done;
@@ -130,7 +139,7 @@ internal static class SendVerb
     private static void Print(CommandContext context, PublishAnswer answer) => context.Output.WriteLine(
         context.IsJson ? JsonLine.Of(answer) : MessageLine.Of(answer, context.Streams.IsOutputTerminal));
 
-    private static async Task<OutgoingMessage> ReadFileAsync(CommandContext context, FileInfo file, OutgoingMessage template)
+    private static async Task<OutgoingMessage> ReadFileAsync(CommandContext context, FileInfo file, MessageImport import)
     {
         if (!file.Exists)
         {
@@ -146,24 +155,13 @@ internal static class SendVerb
         }
 
         byte[] payload = await File.ReadAllBytesAsync(file.FullName, context.CancellationToken);
-        if (template.ContentType is { } said)
-        {
-            // Bytes that nobody calls text stay what they are: they may be a key that only begins like a text.
-            bool isText = PayloadForm.IsText(said) || PayloadForm.IsJson(said);
-            return template with { Payload = isText ? InputText.ToUtf8(payload).ToArray() : payload };
-        }
-
-        if (Utf8.IsValid(payload))
-        {
-            return template with { Payload = payload };
-        }
-
-        if (InputText.FindEncoding(payload) is not UTF8Encoding)
+        OutgoingMessage message = import.CreateMessage(payload);
+        if (message.ContentType != import.Template.ContentType && InputText.FindEncoding(payload) is not UTF8Encoding)
         {
             context.Error.WriteLine(
                 $"wiber: sending {file} as binary data; if it is UTF-16 text, add --content-type text/plain to send it as text");
         }
 
-        return template with { Payload = payload, ContentType = "application/octet-stream" };
+        return message;
     }
 }

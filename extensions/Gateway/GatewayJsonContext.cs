@@ -3,6 +3,7 @@ using Wiber.Client.Api;
 using Wiber.Gateway.Cluster;
 using Wiber.Gateway.Conversations;
 using Wiber.Gateway.DeadLetters;
+using Wiber.Gateway.Importing;
 using Wiber.Gateway.Live.Documents;
 using Wiber.Gateway.Sockets;
 
@@ -32,6 +33,7 @@ namespace Wiber.Gateway;
 [JsonSerializable(typeof(DeadLetterPage))]
 [JsonSerializable(typeof(LetterChoice))]
 [JsonSerializable(typeof(LettersDone))]
+[JsonSerializable(typeof(ImportResult))]
 [JsonSerializable(typeof(TimeFrame))]
 [JsonSerializable(typeof(OrderingFrame))]
 [JsonSerializable(typeof(DeliveriesFrame))]

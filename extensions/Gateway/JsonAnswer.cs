@@ -46,16 +46,22 @@ internal static class JsonAnswer
         }
         catch (IOException error)
         {
-            // After a failed read, Kestrel throws and logs if it reads from the connection again.
-            context.Features.Get<IConnectionLifetimeNotificationFeature>()?.RequestClose();
-            if (error is BadHttpRequestException)
-            {
-                throw;
-            }
-
-            context.Abort();
-            throw new ConnectionAbortedException("the client disconnected", error);
+            throw AbandonBody(context, error);
         }
+    }
+
+    /// <summary>Closes the connection after a failed read of the request body, and returns the exception to throw.</summary>
+    public static Exception AbandonBody(HttpContext context, IOException error)
+    {
+        // After a failed read, Kestrel throws and logs if it reads from the connection again.
+        context.Features.Get<IConnectionLifetimeNotificationFeature>()?.RequestClose();
+        if (error is BadHttpRequestException)
+        {
+            return error;
+        }
+
+        context.Abort();
+        return new ConnectionAbortedException("the client disconnected", error);
     }
 
     /// <summary>Reads a body whole, of a request or of a node's answer to it.</summary>

@@ -116,18 +116,8 @@ public sealed class MessageScriptTests(DashboardFixture fixture) : DashboardTest
     }
 
     [BrowserFact]
-    public async Task A_message_is_published_as_its_line_says()
-    {
-        const string call = """
-            async m => {
-              const { parseMessages } = await import('/assets/js/messages/written.js');
-              const text = '{"messages":[{"topic":"t","offset":1,"key":"k","headers":{"a":"b"},"timestamp":"2026-01-31T12:00:00Z",'
-                + '"clientTimestamp":null,"contentType":"application/json","payload":{"n":1.10}}]}';
-              return m.publishedLine(m.messageJson(parseMessages(text).messages[0]));
-            }
-            """;
-        Assert.Equal(
-            """{"key":"k","headers":{"a":"b"},"contentType":"application/json","payload":{"n":1.10}}""",
-            await CallAsync("messages/outgoing.js", call));
-    }
+    public async Task The_cmdlet_for_a_null_payload_passes_DBNull() => Assert.Equal(
+        "Send-WiberMessage things ([DBNull]::Value) -Key gone",
+        await CallAsync(
+            "messages/commands.js", "m => m.publishCommands('things', { payloadIsNull: true, key: 'gone' }, '{}', {}).powerShell"));
 }

@@ -7,7 +7,7 @@ using static Microsoft.Playwright.Assertions;
 namespace Wiber.BrowserTests;
 
 /// <summary>
-/// Goal: what somebody sees of a topic has an address, can be filtered by all that a message has, taken out, put in and sent again.
+/// Goal: what somebody sees of a topic has an address, can be filtered by all that a message has, and sent again.
 /// Method: a cluster, and pages used as people do, by mouse and by keys alone.
 /// </summary>
 public sealed class MessageViewTests(DashboardFixture fixture) : DashboardTests(fixture)
@@ -189,27 +189,6 @@ public sealed class MessageViewTests(DashboardFixture fixture) : DashboardTests(
     }
 
     [BrowserFact]
-    public async Task Messages_are_taken_out_and_put_in_again()
-    {
-        await Cluster.Client.PublishAsync("out", [Order, OutgoingMessage.Text("=1+1") with { Id = "mine" }]);
-        IPage page = await Browser.OpenAsync("messages/out?from=earliest");
-        await Expect(RowsOf(page)).ToHaveCountAsync(2);
-        string csv = await SaveAsync(page, "csv");
-        Assert.Contains("\"'=1+1\"", await File.ReadAllTextAsync(csv), StringComparison.Ordinal);
-        string lines = await SaveAsync(page, "jsonl");
-        Assert.Equal(2, (await File.ReadAllLinesAsync(lines)).Length);
-
-        await page.GetByRole(AriaRole.Button, new() { Name = "Publish file" }).ClickAsync();
-        await PublishFileAsync(page, "out.jsonl", await File.ReadAllBytesAsync(lines), "2 messages stored.");
-        await PublishFileAsync(page, "price.json", "{\"price\": 2.50}"u8.ToArray(), "1 message stored.");
-        FetchAnswer stored = await Cluster.Client.FetchAsync("in", FetchStart.Earliest, consistency: ReadConsistency.Linearizable);
-        Assert.Equal("""{"id": 12345678901234567890, "price": 1.10}""", stored.Messages[0].GetText());
-        Assert.Equal(Order.Headers!, stored.Messages[0].Headers!);
-        Assert.Equal("mine", stored.Messages[1].Id);
-        Assert.Equal(("{\"price\": 2.50}", "application/json"), (stored.Messages[2].GetText(), stored.Messages[2].ContentType));
-    }
-
-    [BrowserFact]
     public async Task A_message_is_found_opened_and_closed_by_keys_alone()
     {
         await Cluster.Client.PublishAsync("keys", [OutgoingMessage.Text("one"), OutgoingMessage.Text("two")]);
@@ -267,29 +246,6 @@ public sealed class MessageViewTests(DashboardFixture fixture) : DashboardTests(
     private static ILocator FormOf(IPage page) => page.GetByRole(AriaRole.Form, new() { Name = "Message filter" });
 
     private static ILocator RowsOf(IPage page) => page.Locator(".messages tbody tr");
-
-    private static async Task<string> SaveAsync(IPage page, string format)
-    {
-        await page.GetByRole(AriaRole.Button, new() { Name = "Export" }).ClickAsync();
-        await page.GetByLabel("Format").SelectOptionAsync(format);
-        IDownload file = await page.RunAndWaitForDownloadAsync(
-            () => page.GetByRole(AriaRole.Button, new() { Name = "Save as file" }).ClickAsync());
-        Assert.Equal($"out.{format}", file.SuggestedFilename);
-        await page.GetByText("2 messages saved").WaitForAsync();
-        await page.GetByRole(AriaRole.Button, new() { Name = "Close", Exact = true }).ClickAsync();
-        return await file.PathAsync();
-    }
-
-    /// <summary>In the dialog for it, which is open.</summary>
-    private static async Task PublishFileAsync(IPage page, string name, byte[] content, string told)
-    {
-        ILocator form = page.GetByRole(AriaRole.Form, new() { Name = "File to publish" });
-        await form.GetByLabel("Topic").FillAsync("in");
-        await form.GetByLabel("File", new() { Exact = true }).SetInputFilesAsync(
-            new FilePayload { Name = name, MimeType = "", Buffer = content });
-        await page.GetByRole(AriaRole.Button, new() { Name = "Publish file" }).Last.ClickAsync();
-        await form.GetByText(told).WaitForAsync();
-    }
 
     /// <summary>One after the other, so that no request is larger than a node takes.</summary>
     private async Task FillAsync(string topic, int count, Func<int, OutgoingMessage> make)

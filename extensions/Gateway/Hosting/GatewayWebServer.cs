@@ -12,6 +12,7 @@ using Wiber.Gateway.Assets;
 using Wiber.Gateway.Cluster;
 using Wiber.Gateway.Conversations;
 using Wiber.Gateway.DeadLetters;
+using Wiber.Gateway.Importing;
 using Wiber.Gateway.Live;
 using Wiber.Gateway.Live.Feeds;
 using Wiber.Gateway.Logs;
@@ -127,6 +128,7 @@ internal static class GatewayWebServer
         MapRead(app, "/cluster/dead-letters", deadLetters.HandleSummaryAsync);
         MapRead(app, "/cluster/dead-letters/{topic}", deadLetters.HandleListAsync);
         app.MapPost("/cluster/dead-letters/{topic}/{action}", deadLetters.HandleActionAsync);
+        app.MapPost("/cluster/import/{topic}", new ImportEndpoint(gateway).HandleAsync);
         MapRead(app, "/healthz", context => context.Response.WriteAsync("ok\n", context.RequestAborted));
         MapRead(app, "/", assets.HandleAsync);
         MapRead(app, "/assets/{**path}", assets.HandleAsync);

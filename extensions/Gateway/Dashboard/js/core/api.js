@@ -26,6 +26,16 @@ export function post(path, body) {
   return ask('POST', path, body ?? {});
 }
 
+/**
+ * Sends a file's bytes unchanged.
+ * @param {string} path
+ * @param {Blob} file
+ * @param {AbortSignal} signal
+ */
+export function upload(path, file, signal) {
+  return ask('POST', path, file, signal);
+}
+
 export function patch(path, body) {
   return ask('PATCH', path, body);
 }
@@ -53,10 +63,10 @@ async function ask(method, url, body, signal, read = JSON.parse, headers = {}) {
       signal,
       headers: {
         Accept: 'application/json',
-        ...body === undefined ? { 'Wiber-Request': '1' } : { 'Content-Type': 'application/json' },
+        ...body === undefined || body instanceof Blob ? { 'Wiber-Request': '1' } : { 'Content-Type': 'application/json' },
         ...headers,
       },
-      body: body === undefined || typeof body === 'string' ? body : JSON.stringify(body),
+      body: body === undefined || typeof body === 'string' || body instanceof Blob ? body : JSON.stringify(body),
     });
   } catch (error) {
     if (error.name === 'AbortError') {

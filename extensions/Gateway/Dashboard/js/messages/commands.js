@@ -64,7 +64,7 @@ export function publishCommands(topic, message, body, parameters) {
       ['--partition', parameters.partition], ['--acks', parameters.acks]]),
     ...payloadIsNull ? ['--null', sh(topic)] : ['--', sh(topic), sh(payload)]].join(' ') : undefined,
     powerShell: areUnique ? withOptions(withOptions(
-      `Send-WiberMessage ${powerShell(topic)} ${payloadIsNull ? '$null' : isText ? powerShell(payload) : bytes(payload)}`, powerShell, [
+      `Send-WiberMessage ${powerShell(topic)} ${payloadIsNull ? '([DBNull]::Value)' : isText ? powerShell(payload) : bytes(payload)}`, powerShell, [
         ['-Id', id], ['-Sender', sender], ['-Recipient', recipient], ['-ContentType', contentType], ['-Key', key]]), String, [
       ['-Key', keyBase64 && bytes(keyBase64)], ['-Headers', headers.length > 0 && table(headers)],
       ['-Partition', parameters.partition], ['-Acks', parameters.acks]]) : undefined,

@@ -1,6 +1,6 @@
 // Messages as the API takes them. Pure: values in, texts out.
 
-import { holdsJson, memberOf } from './written.js';
+import { holdsJson } from './written.js';
 
 /**
  * The body of a publish. A JSON payload goes as it was typed: numbers would come out of JSON.parse as others.
@@ -23,27 +23,6 @@ export function bodyOf(message) {
 export function messageJson({ payload, ...fields }) {
   const written = isWrittenAsJson({ payload, ...fields }) ? payload : JSON.stringify(payload);
   return `{${[...Object.entries(fields).map(([name, value]) => `${JSON.stringify(name)}:${JSON.stringify(value)}`), `"payload":${written}`].join()}}`;
-}
-
-/** What a line of a file may say of a message; what only a stored message has is passed over. */
-const lineFields = [
-  'id', 'key', 'keyBase64', 'sender', 'recipient', 'headers', 'headerList', 'contentType', 'encoding', 'payloadIsNull', 'timestamp'];
-
-/**
- * A line of JSON as the API takes it, its payload as it was written.
- * @param {string} line a message as somebody wrote it, or as `messageJson` did
- */
-export function publishedLine(line) {
-  const message = JSON.parse(line);
-  const payload = memberOf(line, 'payload');
-  if (payload === undefined) {
-    throw new Error('the "payload" field is missing');
-  }
-
-  // What a stored message calls its timestamp is the leader's.
-  const timestamp = message.offset === undefined ? message.timestamp : message.clientTimestamp;
-  const fields = lineFields.map(name => [name, name === 'timestamp' ? timestamp : message[name]]).filter(([, value]) => !isEmpty(value));
-  return `{${[...fields.map(([name, value]) => `"${name}":${JSON.stringify(value)}`), `"payload":${payload}`].join()}}`;
 }
 
 /**

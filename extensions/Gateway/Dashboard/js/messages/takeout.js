@@ -33,8 +33,8 @@ export function takeOut(view) {
   const ending = new AbortController();
   const conditions = describeConditions(view);
   const form = h('form', { class: 'stack', id: 'take-out', 'aria-label': 'Export options' },
-    h('p', { text: `Exports messages from ${view.topic}${conditions === '' ? '' : ` with ${conditions}`}, starting with the first on this page, `
-      + `${view.from === 'latest' ? 'newest' : 'oldest'} first.` }),
+    h('p', { text: `Exports messages from ${view.topic}${conditions === '' ? '' : ` with ${conditions}`}, from the first on this page `
+      + `${view.from === 'latest' ? 'back to the oldest' : 'to the newest'}. The file lists them oldest first.` }),
     field('Format', format), field('At most', limit), status);
   const dialog = openDialog('Export', [form], [close, start]);
   dialog.addEventListener('close', () => ending.abort());
@@ -53,22 +53,29 @@ export function takeOut(view) {
 
 async function save(view, format, signal, tell) {
   const { type, head, line } = formats[format];
-  const parts = [head];
-  let found = 0;
+  const isBackwards = view.from === 'latest';
+  const lines = [];
   let chars = 0;
-  for await (const { messages } of readOn(view, signal)) {
-    const text = messages.map(line).join('');
-    parts.push(text);
-    found += messages.length;
-    chars += text.length;
-    tell(`${plural(found, 'message')} …`);
-    if (chars > charsMax) {
-      break;
+  let limitReached = '';
+
+  // One message more than the limit shows whether any are left out.
+  reading: for await (const { messages } of readOn({ ...view, limit: view.limit + 1 }, signal)) {
+    for (const message of messages) {
+      limitReached = lines.length === view.limit ? plural(view.limit, 'message') : chars > charsMax ? `${charsMax >> 20} MiB` : '';
+      if (limitReached !== '') {
+        break reading;
+      }
+
+      lines.push(line(message));
+      chars += lines.at(-1).length;
     }
+
+    tell(`${plural(lines.length, 'message')} …`);
   }
 
-  const url = URL.createObjectURL(new Blob(parts, { type }));
+  const url = URL.createObjectURL(new Blob([head, ...isBackwards ? lines.toReversed() : lines], { type }));
   h('a', { href: url, download: `${view.topic.replace(/[^\w.-]/g, '_')}.${format}` }).click();
   URL.revokeObjectURL(url);
-  tell(`${plural(found, 'message')} saved${chars > charsMax ? '; the file size limit was reached' : ''}`);
+  tell(`${plural(lines.length, 'message')} saved.${limitReached === '' ? ''
+    : ` The export was cut at the limit of ${limitReached}: ${isBackwards ? 'older' : 'newer'} messages are missing.`}`);
 }

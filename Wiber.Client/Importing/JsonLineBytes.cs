@@ -2,7 +2,7 @@ using System.Text.Json;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
 
-namespace Wiber.Tui.Sending;
+namespace Wiber.Client.Importing;
 
 /// <summary>
 /// What a line has that is no text: a key of bytes, headers that repeat or are null or bytes, and a payload that is null.

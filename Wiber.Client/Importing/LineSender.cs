@@ -1,8 +1,6 @@
-using Wiber.Client;
 using Wiber.Client.Api;
-using Wiber.Tui.CommandLine;
 
-namespace Wiber.Tui.Sending;
+namespace Wiber.Client.Importing;
 
 /// <summary>
 /// Publishes a stream, a message a line, in order: a batch is sent when the one before it is acknowledged. The first line that
@@ -18,16 +16,17 @@ internal sealed class LineSender(
     public long AcknowledgedCount { get; private set; }
 
     /// <summary>Sends to the end of the input.</summary>
-    /// <exception cref="CommandException">A line was not acknowledged; the message says which.</exception>
+    /// <exception cref="MessageImportException">A line was not acknowledged; the message says which.</exception>
     /// <exception cref="OperationCanceledException">The caller gave up; a batch may have been stored.</exception>
     public async Task SendAsync(Stream input, LineBatchOptions options, CancellationToken cancellationToken)
     {
         LineBatchOptions bounds = options with { LineBytesMax = format.LineBytesMax, Kind = format.Kind };
         try
         {
-            await foreach (IReadOnlyList<InputLine> batch in new LineBatcher(input, bounds).ReadAsync(cancellationToken))
+            var batcher = new LineBatcher(input, bounds);
+            await foreach (IReadOnlyList<InputLine> batch in batcher.ReadAsync(cancellationToken).ConfigureAwait(false))
             {
-                await SendAsync(batch, cancellationToken);
+                await SendAsync(batch, cancellationToken).ConfigureAwait(false);
             }
         }
         catch (LineInputException error)
@@ -54,7 +53,7 @@ internal sealed class LineSender(
 
         if (messages.Count > 0)
         {
-            await PublishAsync(messages, firstLine, lastLine, cancellationToken);
+            await PublishAsync(messages, firstLine, lastLine, cancellationToken).ConfigureAwait(false);
         }
 
         if (fault is not null)
@@ -68,18 +67,24 @@ internal sealed class LineSender(
     {
         try
         {
-            IReadOnlyList<PublishAnswer> answers = await publisher.PublishAsync(messages, cancellationToken);
+            IReadOnlyList<PublishAnswer> answers =
+                await publisher.PublishAsync(messages, cancellationToken).ConfigureAwait(false);
             AcknowledgedCount += answers.Count;
-            await acknowledged(answers);
+            await acknowledged(answers).ConfigureAwait(false);
         }
         catch (WiberApiException error)
         {
             string outcome = error.Code == WiberErrorCodes.OutcomeUnknown ? $" Lines {firstLine} to {lastLine} may have been stored." : "";
-            throw Stopped(firstLine, error.LocalMessage + "." + outcome);
+            throw new MessageImportException(Describe(firstLine, $"{error.Message}.{outcome}"), error)
+            {
+                LocalMessage = Describe(firstLine, $"{error.LocalMessage}.{outcome}"),
+            };
         }
     }
 
-    private CommandException Stopped(long line, string cause)
+    private MessageImportException Stopped(long line, string cause) => new(Describe(line, cause));
+
+    private string Describe(long line, string cause)
     {
         string stored = AcknowledgedCount switch
         {
@@ -87,7 +92,7 @@ internal sealed class LineSender(
             1 => " (the message before it was stored)",
             _ => $" (the {AcknowledgedCount} messages before it were stored)",
         };
-        return new CommandException(ExitCode.Failed, $"line {line} and all later lines were not acknowledged: {cause}{stored}");
+        return $"line {line} and all later lines were not acknowledged: {cause}{stored}";
     }
 }
 

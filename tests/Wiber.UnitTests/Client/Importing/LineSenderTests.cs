@@ -1,9 +1,8 @@
 using System.Text;
 using Wiber.Client.Api;
-using Wiber.Tui.CommandLine;
-using Wiber.Tui.Sending;
+using Wiber.Client.Importing;
 
-namespace Wiber.UnitTests.Tui;
+namespace Wiber.UnitTests.Client.Importing;
 
 /// <summary>
 /// Goal: every line is published once, in order, one batch after the other, and the first that is not acknowledged is named.
@@ -44,10 +43,9 @@ public sealed class LineSenderTests
         var publisher = new FakePublisher { FailAtBatch = 3, Error = new WiberApiException(code, 503, "no room") };
         var sender = new LineSender(publisher, new PayloadLines(Template()), _ => Task.CompletedTask);
 
-        CommandException error = await Assert.ThrowsAsync<CommandException>(
+        MessageImportException error = await Assert.ThrowsAsync<MessageImportException>(
             () => sender.SendAsync(Lines(50), TenLines, CancellationToken.None));
 
-        Assert.Equal(ExitCode.Failed, error.ExitCode);
         Assert.Contains(expected, error.Message);
         Assert.Contains(alsoExpected, error.Message);
         Assert.Equal(maybeStored, error.Message.Contains("may have been stored"));
@@ -62,10 +60,9 @@ public sealed class LineSenderTests
         var sender = new LineSender(publisher, new PayloadLines(Template()), _ => Task.CompletedTask);
         byte[] input = [.. "one\ntwo\n"u8, 0xff, 0xfe, .. "\nfour\n"u8];
 
-        CommandException error = await Assert.ThrowsAsync<CommandException>(
+        MessageImportException error = await Assert.ThrowsAsync<MessageImportException>(
             () => sender.SendAsync(new MemoryStream(input), TenLines, CancellationToken.None));
 
-        Assert.Equal(ExitCode.Failed, error.ExitCode);
         Assert.Contains("line 3 and all later lines", error.Message);
         Assert.Equal(["one", "two"], publisher.Published);
     }

@@ -2,7 +2,7 @@ using System.Text.Json;
 using Wiber.Client.Api;
 using Wiber.Client.Text;
 
-namespace Wiber.Tui.Sending;
+namespace Wiber.Client.Importing;
 
 /// <summary>What a line says of when its message is delivered: <c>delayMs</c> or <c>deliverAt</c>, as the API takes them.</summary>
 internal static class JsonLineDelivery

@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using Wiber.Client.Text;
 
-namespace Wiber.Tui.Sending;
+namespace Wiber.Client.Importing;
 
 /// <summary>A line of the input.</summary>
 /// <param name="Number">Where it begins, from 1.</param>
@@ -67,10 +67,10 @@ internal sealed class LineBatcher(Stream input, LineBatchOptions options)
                 read ??= StartRead(cancellationToken);
 
                 // Lines that wait go out before a failure of the next read is told.
-                if (lines.Count == 0 || (await Task.WhenAny(read, linger) == read && !read.IsFaulted))
+                if (lines.Count == 0 || (await Task.WhenAny(read, linger).ConfigureAwait(false) == read && !read.IsFaulted))
                 {
                     // A read of a terminal or pipe cannot be taken back; it is left behind when the caller gives up.
-                    int length = await read.WaitAsync(cancellationToken);
+                    int length = await read.WaitAsync(cancellationToken).ConfigureAwait(false);
                     read = null;
                     _end += length;
                     _isAtEnd = length == 0;
@@ -149,8 +149,10 @@ internal sealed class LineBatcher(Stream input, LineBatchOptions options)
     {
         try
         {
-            _text ??= options.Kind == LineKind.Bytes ? input : await InputText.ToUtf8Async(input, cancellationToken);
-            return await _text.ReadAsync(free, cancellationToken);
+            _text ??= options.Kind == LineKind.Bytes
+                ? input
+                : await InputText.ToUtf8Async(input, cancellationToken).ConfigureAwait(false);
+            return await _text.ReadAsync(free, cancellationToken).ConfigureAwait(false);
         }
         catch (DecoderFallbackException)
         {

@@ -1,10 +1,8 @@
 using System.Text;
 using Wiber.Client.Api;
-using Wiber.Tui.CommandLine;
-using Wiber.Tui.Sending;
-using Wiber.UnitTests.Client;
+using Wiber.Client.Importing;
 
-namespace Wiber.UnitTests.Tui;
+namespace Wiber.UnitTests.Client.Importing;
 
 /// <summary>
 /// Goal: what people, editors and Windows save is sent as it was meant, or refused with its line, the reason and the way out.
@@ -75,7 +73,7 @@ public sealed class SavedInputTests
         byte[] halfACharacter = [0x3d, 0xd8, .. "x\0"u8];
         byte[] input = [.. Encoding.Unicode.GetPreamble(), .. Encoding.Unicode.GetBytes("a\nb"), .. halfACharacter];
 
-        CommandException error = await Assert.ThrowsAsync<CommandException>(
+        MessageImportException error = await Assert.ThrowsAsync<MessageImportException>(
             () => sender.SendAsync(new PieceStream(input, 2), new LineBatchOptions(), CancellationToken.None));
 
         Assert.StartsWith("line 2 and all later lines were not acknowledged: the input is not valid UTF-16", error.Message);
@@ -94,7 +92,7 @@ public sealed class SavedInputTests
         var sender = new LineSender(
             publisher, new JsonLines(new OutgoingMessage { Payload = default }), _ => Task.CompletedTask);
 
-        CommandException error = await Assert.ThrowsAsync<CommandException>(() => sender.SendAsync(
+        MessageImportException error = await Assert.ThrowsAsync<MessageImportException>(() => sender.SendAsync(
             new MemoryStream(Encoding.Latin1.GetBytes(latin1)), new LineBatchOptions(), CancellationToken.None));
 
         Assert.StartsWith(line, error.Message);

@@ -1,9 +1,8 @@
 using System.IO.Pipelines;
 using System.Text;
-using Wiber.Tui.Sending;
-using Wiber.UnitTests.Client;
+using Wiber.Client.Importing;
 
-namespace Wiber.UnitTests.Tui;
+namespace Wiber.UnitTests.Client.Importing;
 
 /// <summary>
 /// Goal: a stream comes out as its lines, in order, in batches that are bounded when it is fast and prompt when it trickles.

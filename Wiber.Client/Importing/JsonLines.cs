@@ -5,14 +5,15 @@ using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Client.Text;
 
-namespace Wiber.Tui.Sending;
+namespace Wiber.Client.Importing;
 
 /// <summary>
 /// A line is a message in JSON, as the API takes it and as <c>wiber receive --json</c> prints it; what only a stored message has,
 /// such as its offset, is passed over.
 /// </summary>
 /// <param name="template">What a line that does not say otherwise has.</param>
-internal sealed class JsonLines(OutgoingMessage template) : ILineFormat
+/// <param name="binaryRemedy">How the user publishes binary data instead.</param>
+internal sealed class JsonLines(OutgoingMessage template, string binaryRemedy = PayloadCheck.BinaryRemedy) : ILineFormat
 {
     /// <summary>What a payload of the largest size can grow to: each byte may be written as <c>\u0000</c>.</summary>
     private const int EscapedByteChars = 6;
@@ -48,7 +49,9 @@ internal sealed class JsonLines(OutgoingMessage template) : ILineFormat
             OutgoingMessage? message = document.RootElement.ValueKind == JsonValueKind.Object
                 ? Read(document.RootElement, out fault)
                 : Refuse("not a JSON object", out fault);
-            fault ??= message is null or { IsCopy: true } ? null : PayloadCheck.Find(message.Payload.Span, message.ContentType);
+            fault ??= message is null or { IsCopy: true }
+                ? null
+                : PayloadCheck.Find(message.Payload.Span, message.ContentType, binaryRemedy);
             fault ??= message?.Payload.Length > MessageBatchLimits.PayloadBytesMax
                 ? $"a message whose payload exceeds the limit of {MessageBatchLimits.PayloadBytesMax} bytes"
                 : null;
@@ -253,7 +256,8 @@ internal interface ILineFormat
 
 /// <summary>A line is the payload of a message.</summary>
 /// <param name="template">Everything but the payload.</param>
-internal sealed class PayloadLines(OutgoingMessage template) : ILineFormat
+/// <param name="binaryRemedy">How the user publishes binary data instead.</param>
+internal sealed class PayloadLines(OutgoingMessage template, string binaryRemedy = PayloadCheck.BinaryRemedy) : ILineFormat
 {
     public int LineBytesMax => MessageBatchLimits.PayloadBytesMax;
 
@@ -263,7 +267,7 @@ internal sealed class PayloadLines(OutgoingMessage template) : ILineFormat
 
     public OutgoingMessage? Read(ReadOnlyMemory<byte> line, out string? fault)
     {
-        fault = PayloadCheck.Find(line.Span, template.ContentType);
+        fault = PayloadCheck.Find(line.Span, template.ContentType, binaryRemedy);
         return fault is null ? template with { Payload = line } : null;
     }
 }
@@ -274,12 +278,15 @@ internal static class PayloadCheck
     /// <summary>What is said of text that is in no encoding that can be known.</summary>
     public const string NotUtf8 = "not valid UTF-8; if it uses a legacy code page such as Windows-1252, convert it to UTF-8";
 
+    /// <summary>The default advice for a text payload that may be binary data.</summary>
+    public const string BinaryRemedy = "specify a content type";
+
     /// <summary>What is wrong with the payload, or null.</summary>
-    public static string? Find(ReadOnlySpan<byte> payload, string? contentType)
+    public static string? Find(ReadOnlySpan<byte> payload, string? contentType, string binaryRemedy = BinaryRemedy)
     {
         if (PayloadForm.IsText(contentType))
         {
-            return Utf8.IsValid(payload) ? null : $"{NotUtf8}; if it is binary, specify --content-type";
+            return Utf8.IsValid(payload) ? null : $"{NotUtf8}; if it is binary, {binaryRemedy}";
         }
 
         return !PayloadForm.IsJson(contentType) || IsJson(payload) ? null

@@ -1,9 +1,9 @@
 using System.Text;
 using Wiber.Client.Api;
+using Wiber.Client.Importing;
 using Wiber.Client.Messages;
-using Wiber.Tui.Sending;
 
-namespace Wiber.UnitTests.Tui;
+namespace Wiber.UnitTests.Client.Importing;
 
 /// <summary>Messages as JSON lines: those that somebody wrote, and those that were printed of a stored message.</summary>
 public sealed class JsonLinesTests

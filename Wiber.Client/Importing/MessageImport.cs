@@ -1,0 +1,90 @@
+using System.Text.Unicode;
+using Wiber.Client.Api;
+using Wiber.Client.Messages;
+using Wiber.Client.Text;
+
+namespace Wiber.Client.Importing;
+
+/// <summary>Turns files and streams into messages of a topic. <c>wiber send</c> and the dashboard's upload both use it.</summary>
+/// <param name="topic">The topic.</param>
+public sealed class MessageImport(string topic)
+{
+    /// <summary>Gets the values for the fields that the input does not specify. Its payload is ignored.</summary>
+    public OutgoingMessage Template { get; init; } = new() { Payload = default };
+
+    /// <summary>Gets when a message counts as acknowledged, or null for the topic's setting.</summary>
+    public Acks? Acks { get; init; }
+
+    /// <summary>Gets the partition, or null to let the cluster choose.</summary>
+    public int? Partition { get; init; }
+
+    /// <summary>
+    /// Gets how long a line waits for more input to fill its batch. The default is 20 ms. With an infinite time, no read of the
+    /// input is pending when the import stops at a line.
+    /// </summary>
+    public TimeSpan Linger { get; init; } = new LineBatchOptions().Linger;
+
+    /// <summary>Gets the advice that follows "if it is binary," in the error about invalid text.</summary>
+    public string BinaryRemedy { get; init; } = PayloadCheck.BinaryRemedy;
+
+    /// <summary>
+    /// Creates one message from the content of a file. If the template specifies a text or JSON content type, the content is
+    /// converted to UTF-8. Otherwise it stays unchanged, and is application/octet-stream by default unless it is valid UTF-8.
+    /// </summary>
+    /// <exception cref="TextEncodingException">The content is invalid UTF-16.</exception>
+    public OutgoingMessage CreateMessage(ReadOnlyMemory<byte> content) => Template.ContentType switch
+    {
+        null when Utf8.IsValid(content.Span) => Template with { Payload = content },
+        null => Template with { Payload = content, ContentType = "application/octet-stream" },
+        var type when PayloadForm.IsText(type) || PayloadForm.IsJson(type) =>
+            Template with { Payload = InputText.ToUtf8(content.Span).ToArray() },
+
+        // Binary data may begin with the bytes of a BOM.
+        _ => Template with { Payload = content },
+    };
+
+    /// <summary>Checks a message's payload against its content type.</summary>
+    /// <returns>Null, or the end of a sentence that begins with "the message is".</returns>
+    public string? FindProblem(OutgoingMessage message)
+    {
+        ArgumentNullException.ThrowIfNull(message);
+        return message.IsPayloadNull ? null : PayloadCheck.Find(message.Payload.Span, message.ContentType, BinaryRemedy);
+    }
+
+    /// <summary>
+    /// Publishes one message per line, in order, and stops at the first line that is invalid or is not acknowledged. Text can be
+    /// UTF-8 or UTF-16.
+    /// </summary>
+    /// <param name="client">The client to publish with.</param>
+    /// <param name="input">The lines.</param>
+    /// <param name="isJson">
+    /// True if each line, or each item of a JSON array, is a message in JSON; false if each line is a payload.
+    /// </param>
+    /// <param name="acknowledged">Called with the results of each batch, in order.</param>
+    /// <param name="cancellationToken">Stops the import. The batch in flight may still be stored.</param>
+    /// <exception cref="MessageImportException">A line is invalid or was not acknowledged.</exception>
+    public Task PublishLinesAsync(
+        WiberClient client,
+        Stream input,
+        bool isJson,
+        Func<IReadOnlyList<PublishAnswer>, Task> acknowledged,
+        CancellationToken cancellationToken = default)
+    {
+        ILineFormat format = isJson ? new JsonLines(Template, BinaryRemedy) : new PayloadLines(Template, BinaryRemedy);
+        var sender = new LineSender(new ClusterPublisher(client, topic, Acks, Partition), format, acknowledged);
+        return sender.SendAsync(input, new LineBatchOptions { Linger = Linger }, cancellationToken);
+    }
+}
+
+/// <summary>
+/// The exception that is thrown when an import stops at a line. The message states the line, the cause, and how many messages
+/// were stored before it.
+/// </summary>
+public sealed class MessageImportException : Exception
+{
+    internal MessageImportException(string message, WiberApiException? innerException = null)
+        : base(message, innerException) => LocalMessage = message;
+
+    /// <summary>Gets the message for local users. It may identify another cluster, so servers must not forward it.</summary>
+    public string LocalMessage { get; internal init; }
+}
