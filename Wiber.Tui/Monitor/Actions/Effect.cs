@@ -22,7 +22,10 @@ internal abstract record Effect
     public sealed record LoadTopics(int Request) : Effect;
 
     /// <summary>Loads the first groups whose names contain the filter.</summary>
-    public sealed record LoadGroups(int Request, string Filter) : Effect;
+    /// <param name="Request">The number of the request.</param>
+    /// <param name="Filter">The text that the names must contain.</param>
+    /// <param name="Opened">The group whose oldest unfinished job is read too, or null.</param>
+    public sealed record LoadGroups(int Request, string Filter, string? Opened) : Effect;
 
     /// <summary>Reads a page of a topic, and ends the following of another.</summary>
     /// <param name="Request">Comes back with the answer.</param>

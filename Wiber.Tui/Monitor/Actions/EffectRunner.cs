@@ -54,8 +54,7 @@ internal sealed class EffectRunner(NodeRoster roster, WiberClient client, EventQ
                     load.Request, await client.GetTopicsAsync(token)), token));
                 break;
             case Effect.LoadGroups load:
-                Start(token => LoadAsync(load.Request, async () => new MonitorEvent.GroupsLoaded(
-                    load.Request, await DescribeGroupsAsync(load.Filter, token)), token));
+                Start(token => LoadAsync(load.Request, () => LoadGroupsAsync(load, token), token));
                 break;
             case Effect.LoadMessages load:
                 StopFollowing();
@@ -211,11 +210,11 @@ internal sealed class EffectRunner(NodeRoster roster, WiberClient client, EventQ
         return string.Create(CultureInfo.InvariantCulture, $"acknowledged {place} in {ms:0} ms");
     }
 
-    private async Task<IReadOnlyList<GroupDescription>> DescribeGroupsAsync(string filter, CancellationToken cancellationToken)
+    private async Task<MonitorEvent> LoadGroupsAsync(Effect.LoadGroups load, CancellationToken cancellationToken)
     {
         var groups = new List<GroupDescription>();
         IEnumerable<GroupSummary> matching = (await client.GetGroupsAsync(cancellationToken))
-            .Where(summary => summary.Group.Contains(filter, StringComparison.OrdinalIgnoreCase));
+            .Where(summary => summary.Group.Contains(load.Filter, StringComparison.OrdinalIgnoreCase));
         foreach (GroupSummary summary in matching.Take(GroupsPage.GroupsMax))
         {
             try
@@ -229,7 +228,10 @@ internal sealed class EffectRunner(NodeRoster roster, WiberClient client, EventQ
             }
         }
 
-        return groups;
+        Message? oldest = groups.Find(group => group.Group == load.Opened) is { } opened
+            ? await client.FindOldestUnfinishedAsync(opened, cancellationToken)
+            : null;
+        return new MonitorEvent.GroupsLoaded(load.Request, groups, oldest);
     }
 
     private async Task<MonitorEvent> LoadMessagesAsync(Effect.LoadMessages load, CancellationToken cancellationToken)

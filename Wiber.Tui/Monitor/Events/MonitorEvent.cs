@@ -64,7 +64,10 @@ internal abstract record MonitorEvent
 
     public sealed record TopicsLoaded(int Request, IReadOnlyList<TopicDescription> Topics) : MonitorEvent;
 
-    public sealed record GroupsLoaded(int Request, IReadOnlyList<GroupDescription> Groups) : MonitorEvent;
+    /// <param name="Request">The number of the request.</param>
+    /// <param name="Groups">The matching groups.</param>
+    /// <param name="Oldest">The oldest unfinished job of the opened group, or null.</param>
+    public sealed record GroupsLoaded(int Request, IReadOnlyList<GroupDescription> Groups, Message? Oldest = null) : MonitorEvent;
 
     /// <param name="Request">Of which request.</param>
     /// <param name="Answer">A page.</param>

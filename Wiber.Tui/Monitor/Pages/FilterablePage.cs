@@ -80,13 +80,19 @@ internal sealed record GroupPage(GroupDescription Group) : FilterablePage(KeySco
 
     public override int Count => Rows.Count;
 
-    protected override string Name => $"Group {Group.Group}: {Group.State}, {Group.Members.Count} members, lag {Group.Lag}";
+    /// <summary>The oldest unfinished job; null if there is none, or until it is loaded.</summary>
+    public Message? Oldest { get; init; }
+
+    protected override string Name =>
+        $"{(Group.Jobs is null ? "Group" : "Queue")} {Group.Group}: {StateOf(Group)}, {Group.Members.Count} members, lag {Group.Lag}";
 
     protected override string NoRowsText => "The group has no partitions.";
 
-    public GroupPage Show(GroupDescription group)
+    public static string StateOf(GroupDescription group) => group.Paused ? "paused" : group.State;
+
+    public GroupPage Show(GroupDescription group, Message? oldest)
     {
-        GroupPage next = this with { Group = group, Problem = null };
+        GroupPage next = this with { Group = group, Oldest = oldest, Problem = null };
         return next with { Selected = Reselect(Rows, next.Rows, partition => (partition.Topic, partition.Partition)) };
     }
 }

@@ -36,10 +36,10 @@ internal static class BrowseReducer
                 return OpenTopic(state, topics.Rows[topics.Place].Topic, "");
             case GroupsPage { Count: > 0 } groups:
                 string group = groups.Rows[groups.Place].Group;
-                return state.Open(new GroupPage(groups.Rows[groups.Place])) with
+                return LoadGroups(state.Open(new GroupPage(groups.Rows[groups.Place])) with
                 {
                     LastCommand = CommandTexts.Group(state.Cluster, group),
-                };
+                });
             case GroupPage { Count: > 0 } opened:
                 return OpenTopic(state, opened.Rows[opened.Place].Topic, "");
             case TopicPage { Chosen: { } message }:
@@ -89,7 +89,7 @@ internal static class BrowseReducer
             .Update<GroupsPage>(view => view.Show(loaded.Groups))
             .Update<GroupPage>(view =>
                 loaded.Groups.FirstOrDefault(group => group.Group == view.Group.Group) is { } group
-                    ? view.Show(group)
+                    ? view.Show(group, loaded.Oldest)
                     : view with { Problem = "the group no longer exists" }),
         MonitorEvent.MessagesLoaded loaded => Take(state, loaded),
         MonitorEvent.MessageArrived arrived => state.Update<TopicPage>(view =>
@@ -102,7 +102,8 @@ internal static class BrowseReducer
             .Update<TopicsPage>(view =>
                 failed.Request == state.LatestRequest ? view with { Problem = failed.Text, IsLoading = false } : view)
             .Update<GroupsPage>(view =>
-                failed.Request == state.LatestRequest ? view with { Problem = failed.Text, IsLoading = false } : view),
+                failed.Request == state.LatestRequest ? view with { Problem = failed.Text, IsLoading = false } : view)
+            .Update<GroupPage>(view => failed.Request == state.LatestRequest ? view with { Problem = failed.Text } : view),
         _ => state,
     };
 
@@ -140,8 +141,10 @@ internal static class BrowseReducer
         return Step.Of(opened, new Effect.LoadMessages(request, topic, filter, null));
     }
 
-    private static Step LoadGroups(MonitorState state) =>
-        Ask(state, request => new Effect.LoadGroups(request, state.Pages.OfType<GroupsPage>().First().Filter));
+    private static Step LoadGroups(MonitorState state) => Ask(state, request => new Effect.LoadGroups(
+        request,
+        state.Pages.OfType<GroupsPage>().First().Filter,
+        state.Pages.OfType<GroupPage>().FirstOrDefault()?.Group.Group));
 
     private static Step Ask(MonitorState state, Func<int, Effect> load)
     {

@@ -24,6 +24,12 @@ internal static class ListRows
     private static readonly GridColumn[] Groups =
         [new("GROUP"), new("STATE"), new("MEMBERS", true), new("LAG", true), new("TOPICS")];
 
+    private static readonly GridColumn[] GroupsAndQueues =
+    [
+        new("GROUP"), new("STATE"), new("MEMBERS", true, 1), new("LAG", true), new("WAITING", true), new("RUNNING", true),
+        new("RETRYING", true), new("DEAD", true), new("TOPICS"),
+    ];
+
     private static readonly GridColumn[] Partitions =
         [new("TOPIC"), new("PARTITION", true), new("OFFSET", true), new("END", true), new("LAG", true), new("MEMBER")];
 
@@ -36,11 +42,29 @@ internal static class ListRows
     {
         TopicsPage topics => Rows(Topics, topics.Rows, Topic),
         TopicPage topic => Rows(Messages, topic.Messages, Message),
-        GroupsPage groups => Rows(Groups, groups.Rows, Group),
+        GroupsPage groups when groups.Groups.Any(group => group.Jobs is not null) =>
+            Rows(GroupsAndQueues, groups.Rows, group => Group(group, Jobs(group.Jobs))),
+        GroupsPage groups => Rows(Groups, groups.Rows, group => Group(group, [])),
         GroupPage group => Rows(Partitions, group.Rows, Partition),
         CommandsPage commands => Rows(Commands, commands.Commands, binding => Command(binding, state)),
         _ => Rows(Notes, ((NotesPage)list).Rows, Note),
     };
+
+    /// <summary>The lines between a page's heading and its rows.</summary>
+    public static IReadOnlyList<string> Summary(Page? page, DateTimeOffset now)
+    {
+        if (page is not GroupPage group)
+        {
+            return [];
+        }
+
+        string oldest = "oldest unfinished job: " + (group.Oldest is { } job
+            ? $"{TerminalText.Escape(job.Topic)}[{job.Partition}]@{job.Offset}, {ShortText.Of(now - job.Timestamp)} old"
+            : group.Group.Lag == 0 ? "none" : "-");
+        return group.Group.Jobs is { } jobs
+            ? [$"jobs: {jobs.Waiting} waiting, {jobs.Running} running, {jobs.Retrying} retrying, {jobs.Dead} dead", oldest]
+            : [oldest];
+    }
 
     private static GridRows Rows<TRow>(GridColumn[] columns, IReadOnlyList<TRow> rows, Func<TRow, Cell[]> cells) =>
         new(columns, rows.Count, row => cells(rows[row]));
@@ -78,13 +102,22 @@ internal static class ListRows
         new Cell(listed.Preview),
     ];
 
-    private static Cell[] Group(GroupDescription group) =>
+    private static Cell[] Group(GroupDescription group, Cell[] jobs) =>
     [
         new Cell(TerminalText.Escape(group.Group)),
-        new Cell(group.State, group.State == "rebalancing" ? Tone.Warning : Tone.Plain),
+        new Cell(GroupPage.StateOf(group), group.Paused || group.State == "rebalancing" ? Tone.Warning : Tone.Plain),
         new Cell(ShortText.Of(group.Members.Count)),
         Lag(group.Lag),
+        .. jobs,
         new Cell(TerminalText.Escape(string.Join(", ", group.Partitions.Select(partition => partition.Topic).Distinct()))),
+    ];
+
+    private static Cell[] Jobs(QueueJobs? jobs) =>
+    [
+        new Cell(ShortText.Of(jobs?.Waiting)),
+        new Cell(ShortText.Of(jobs?.Running)),
+        new Cell(ShortText.Of(jobs?.Retrying), jobs?.Retrying > 0 ? Tone.Warning : Tone.Plain),
+        new Cell(ShortText.Of(jobs?.Dead), jobs?.Dead > 0 ? Tone.Bad : Tone.Plain),
     ];
 
     private static Cell[] Partition(GroupPartition partition) =>

@@ -14,6 +14,7 @@ internal sealed class PagePanel : View
     private readonly PageText _text;
     private readonly Grid _grid;
     private Page? _page;
+    private int _headRows = 1;
 
     public PagePanel(Look look)
     {
@@ -28,10 +29,18 @@ internal sealed class PagePanel : View
     public PageText Lines => _text;
 
     /// <summary>What rows or lines have of the screen.</summary>
-    public Room Room => new(Frame.Width, Math.Max(1, Frame.Height - (_grid.Visible ? 2 : 1)));
+    public Room Room => new(Frame.Width, Math.Max(1, Frame.Height - _headRows - (_grid.Visible ? 1 : 0)));
 
     public void Show(MonitorState state, Page page)
     {
+        int headRows = 1 + ListRows.Summary(page, state.Now).Count;
+        if (headRows != _headRows)
+        {
+            _headRows = headRows;
+            _head.Height = headRows;
+            _text.Y = _grid.Y = headRows;
+        }
+
         _head.Show(state);
         _text.Show(state);
         _grid.Visible = page is ListPage { Count: > 0 };
@@ -58,6 +67,11 @@ internal sealed class PagePanel : View
             {
                 case ListPage list:
                     WriteHead(0, list.Title, Place(list), isChosen: true);
+                    foreach ((int row, string line) in ListRows.Summary(list, state.Now).Index())
+                    {
+                        Write(0, row + 1, line);
+                    }
+
                     break;
                 case TextPage text:
                     int count = text.Lines(Viewport.Width).Count;

@@ -143,6 +143,7 @@ public sealed class BrowsingTests
 
         Assert.Equal(asked + 1, cluster.Effects.Count(effect => effect is Effect.LoadGroups));
         Assert.Equal(7, Assert.IsType<GroupPage>(cluster.State.Top).Group.Lag);
+        Assert.Equal([null, "billing", "billing"], cluster.Effects.OfType<Effect.LoadGroups>().Select(load => load.Opened));
     }
 
     [Fact]

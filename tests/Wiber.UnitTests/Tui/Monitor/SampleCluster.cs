@@ -167,4 +167,12 @@ internal sealed class SampleCluster
         Members = [],
         Partitions = [new GroupPartition { Topic = "orders", Partition = 0, Offset = 10, EndOffset = 10 + lag, Lag = lag }],
     };
+
+    /// <summary>A paused queue with jobs in every state.</summary>
+    public static GroupDescription Queue(string name) => Group(name, 120) with
+    {
+        Kind = "queue",
+        Paused = true,
+        Jobs = new QueueJobs { Waiting = 110, Running = 8, Retrying = 2, Dead = 1 },
+    };
 }

@@ -47,6 +47,11 @@ public sealed class ScreenTests
         ["message"] = cluster => Topic(cluster).Press(KeyCode.Enter),
         ["groups"] = cluster => cluster.Press('g').Happen(new MonitorEvent.GroupsLoaded(
             cluster.State.LatestRequest, [SampleCluster.Group("audit", 0), SampleCluster.Group("billing", 1_234)])),
+        ["queues"] = cluster => Queues(cluster),
+        ["queue"] = cluster => Queues(cluster).Press(KeyCode.Enter).Happen(new MonitorEvent.GroupsLoaded(
+            cluster.State.LatestRequest,
+            [SampleCluster.Queue("render")],
+            new Message { Topic = "orders", Partition = 0, Offset = 10, Timestamp = cluster.State.Now.AddSeconds(-125) })),
         ["events"] = cluster => cluster.Press('e'),
         ["zoomed-and-filtered"] = cluster => cluster.Press('3', KeyCode.Enter, 'f').Write("leader").Press('T', '/').Write("n1"),
         ["cut-lines"] = cluster => cluster
@@ -130,6 +135,9 @@ public sealed class ScreenTests
         Assert.Contains("9 n9", screen.Draw().Text, StringComparison.Ordinal);
         Assert.Contains("the last one", screen.Text, StringComparison.Ordinal);
     }
+
+    private static SampleCluster Queues(SampleCluster cluster) => cluster.Press('g').Happen(new MonitorEvent.GroupsLoaded(
+        cluster.State.LatestRequest, [SampleCluster.Queue("render"), SampleCluster.Group("shipping", 3)]));
 
     private static SampleCluster Topics(SampleCluster cluster) => cluster.Press('t').Happen(new MonitorEvent.TopicsLoaded(
         cluster.State.LatestRequest, [SampleCluster.Topic("chat", 3), SampleCluster.Topic("orders", 1_200_000, 6)]));
