@@ -27,6 +27,7 @@ return args switch
     ["upgrade", var before, var after] => await UpgradeTrial.RunAsync(before, after),
     ["archive", .. var rest] => await ArchiveTrial.RunAsync(
         megabytes: Number([.. rest.Take(1)], 20_000), nodes: rest is [_, "1"] ? 1 : 3),
+    ["compaction", .. var rest] => await CompactionTrial.RunAsync(keys: Number(rest, 10_000_000)),
     ["full-disk"] => await FullDiskTrial.RunAsync(),
     _ => Usage(),
 };
@@ -75,6 +76,8 @@ static int Usage()
           archive [MEGABYTES] [1|3]
                                  MEGABYTES (20,000) through a topic that keeps 100 MB, beside topics that are kept forever: each of
                                  1 or 3 nodes (3) stays under twice the live data plus four segments (Linux)
+          compaction [KEYS]      KEYS (10,000,000) written twice to a compacted topic: memory and CPU time per message are
+                                 within 1.5 times those of a tenth of the keys
           full-disk              a node whose disk is full: it says so, the others go on, and it comes back (root)
         """);
     return 2;
