@@ -35,10 +35,10 @@ public sealed record StorageStatus
     /// <summary>Gets the bytes received from other nodes for the archive file that is being written.</summary>
     public long FetchedBytes { get; init; }
 
-    /// <summary>Gets the log index of the last reclaim that the node's process has applied, or 0.</summary>
+    /// <summary>Gets the log index of the last reclaim that the node has applied, or 0.</summary>
     public long ReclaimRequestedIndex { get; init; }
 
-    /// <summary>Gets the log index of the last reclaim that the node's process has finished, or 0.</summary>
+    /// <summary>Gets the log index of the last reclaim that the node has finished, or 0.</summary>
     public long ReclaimedIndex { get; init; }
 
     /// <summary>Gets a value indicating whether no part of the archive is missing or known to be corrupt.</summary>

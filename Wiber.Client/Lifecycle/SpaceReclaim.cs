@@ -37,11 +37,6 @@ public sealed class SpaceReclaim(WiberClient client, Action<ProgressReport> repo
             }
 
             report(watch.Progress);
-            if (watch.IsMissed)
-            {
-                await RepeatAsync(watch, cancellationToken).ConfigureAwait(false);
-            }
-
             await Task.Delay(PollInterval, cancellationToken).ConfigureAwait(false);
         }
     }
@@ -76,19 +71,6 @@ public sealed class SpaceReclaim(WiberClient client, Action<ProgressReport> repo
         catch (WiberApiException error) when (error.IsTransient)
         {
             return [];
-        }
-    }
-
-    private async Task RepeatAsync(ReclaimWatch watch, CancellationToken cancellationToken)
-    {
-        try
-        {
-            watch.LatestIndex = await client.RequestReclaimAsync(cancellationToken).ConfigureAwait(false);
-        }
-        catch (WiberApiException error) when (error.IsTransient)
-        {
-            // The restart that lost the request may also have caused an election. The next round repeats it.
-            report(new ProgressReport(error.Detail));
         }
     }
 }
@@ -132,15 +114,7 @@ internal sealed class ReclaimWatch(ClusterStatus before, long index)
     private ClusterStatus _status = before;
     private TimeSpan _elapsed;
 
-    /// <summary>The log index of the last repetition of the request.</summary>
-    public long LatestIndex { get; set; } = index;
-
     public bool IsWaiting => Awaited.Any();
-
-    /// <summary>
-    /// Whether a node is past the request without having applied it, because it restarted or installed a snapshot.
-    /// </summary>
-    public bool IsMissed => Awaited.Any(node => node.AppliedIndex >= LatestIndex && node.Storage?.ReclaimRequestedIndex < _index);
 
     public ProgressReport Progress => new(
         $"waiting for {string.Join(", ", Awaited.Select(node => $"{Name(node)} ({Describe(node)})"))}",

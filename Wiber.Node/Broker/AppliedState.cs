@@ -36,6 +36,7 @@ internal sealed class AppliedState
         _trim = stored.Trim;
         _clusterVersion = stored.ClusterVersion;
         _horizon = stored.Horizon;
+        ReclaimRequestedAt = stored.ReclaimRequestedAt;
         LogBytes = stored.LogBytes;
         Topics = BrokerRestore.Run(stored);
         Ids = new MessageIdIndex(store, Changes.MessageIds);
@@ -109,7 +110,7 @@ internal sealed class AppliedState
     /// <summary>Whether the cluster has at least <see cref="Broker.ClusterVersion.Archive"/>. For any thread.</summary>
     public bool HasArchive => _clusterVersion >= Broker.ClusterVersion.Archive;
 
-    /// <summary>The last <see cref="Archiving.Reclaim"/>. It is not stored. For any thread.</summary>
+    /// <summary>The last <see cref="Archiving.Reclaim"/>. For any thread.</summary>
     public LogIndex ReclaimRequestedAt
     {
         get => new(Volatile.Read(ref _reclaimRequestedAt));
@@ -177,7 +178,7 @@ internal sealed class AppliedState
         Ids.Freeze(Changes.MessageIds);
         Keys.Freeze(Changes.Compaction.Keys);
         _frozen = _applied;
-        return delta;
+        return delta with { ReclaimRequestedAt = ReclaimRequestedAt };
     }
 
     /// <summary>What <see cref="TryFreeze"/> gave is in the store.</summary>

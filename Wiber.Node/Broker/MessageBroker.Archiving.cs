@@ -1,6 +1,4 @@
 using Wiber.Node.Broker.Archiving;
-using Wiber.Node.Broker.Reading;
-using Wiber.Node.Broker.Retention;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
@@ -15,7 +13,7 @@ internal sealed partial class MessageBroker
     /// </summary>
     public bool HasArchive => _state.HasArchive;
 
-    /// <summary>The last <see cref="Reclaim"/> that this process applied; 0 if there was none.</summary>
+    /// <summary>The last <see cref="Reclaim"/> that was applied; 0 if there was none.</summary>
     public LogIndex ReclaimRequestedAt => _state.ReclaimRequestedAt;
 
     /// <summary>Encodes live messages as archive blocks, and stops after <paramref name="bytesMax"/> uncompressed bytes.</summary>
@@ -31,20 +29,17 @@ internal sealed partial class MessageBroker
     public long CountLiveBytes(LogIndex after, LogIndex through) =>
         _state.Topics.ToArray().SelectMany(topic => topic.Partitions).Sum(partition => partition.CountBytes(after, through));
 
-    /// <summary>
-    /// Finds the original of a duplicate, to report its time; null if it is gone or corrupt. The publish has succeeded either way.
-    /// </summary>
-    public StoredMessage? FindOriginal(string topic, int partition, long offset)
+    /// <summary>The last entry whose effects a read can have seen. It waits for an entry that is being applied.</summary>
+    public LogIndex FindVisibleIndex()
     {
-        try
+        lock (_applyGate)
         {
-            return FindMessage(topic, partition, offset);
-        }
-        catch (ArchiveCorruptException)
-        {
-            return null;
+            return AppliedIndex;
         }
     }
+
+    /// <summary>The copies that were made so far omit only messages that are dead at this entry.</summary>
+    public LogIndex FindOmittedAt() => LogIndex.Max(FindVisibleIndex(), _log.Archive.Marks.OmittedAt);
 
     public ArchiveUsage MeasureArchive()
     {
@@ -55,13 +50,6 @@ internal sealed partial class MessageBroker
 
     public StorageUsage MeasureTopics(LogUsage log, ArchiveUsage archive) =>
         StorageUsage.Measure(_state.Topics.ToArray(), log, archive);
-
-    /// <summary>The messages that the limits of the whole log remove, as a command; null if there are none.</summary>
-    /// <param name="limits">The limits.</param>
-    /// <param name="findExpired">Returns the latest timestamp of entries that have an age in milliseconds.</param>
-    /// <param name="sealedThrough">The last entry before the active segment. Later messages always stay.</param>
-    public TrimPartitions? PlanLogRetention(RetentionLimits limits, Func<long, long> findExpired, LogIndex sealedThrough) =>
-        new LogRetentionPlanner(_state.Topics).Plan(limits, findExpired, sealedThrough);
 
     /// <summary>
     /// The last entry whose messages count as removed although the state still has them. Without an archive, a node that installed

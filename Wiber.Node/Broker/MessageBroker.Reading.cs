@@ -3,6 +3,7 @@ using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
+using Wiber.Node.Storage.Archive;
 
 namespace Wiber.Node.Broker;
 
@@ -31,6 +32,21 @@ internal sealed partial class MessageBroker
         // Not for a reader, so it does not count as read.
         var read = new TopicRead { Topic = topic, Partition = partition, MessagesMax = 1, BytesMax = 1 };
         return Find(read, TopicCursor.At(partition, offset)).Messages is [var found] && found.Offset == offset ? found : null;
+    }
+
+    /// <summary>
+    /// Finds the original of a duplicate, to report its time; null if it is gone or corrupt. The publish succeeds either way.
+    /// </summary>
+    public StoredMessage? FindOriginal(string topic, int partition, long offset)
+    {
+        try
+        {
+            return FindMessage(topic, partition, offset);
+        }
+        catch (ArchiveCorruptException)
+        {
+            return null;
+        }
     }
 
     /// <summary>

@@ -152,6 +152,13 @@ internal sealed partial class MessageBroker
     /// <param name="findExpired">Gives the latest time of entries that are so many milliseconds old.</param>
     public TrimPartitions? PlanRetention(Func<long, long> findExpired) => new RetentionPlanner(_state.Topics).Plan(findExpired);
 
+    /// <summary>The messages that the limits of the whole log remove, as a command; null if there are none.</summary>
+    /// <param name="limits">The limits.</param>
+    /// <param name="findExpired">Returns the latest timestamp of entries that have an age in milliseconds.</param>
+    /// <param name="sealedThrough">The last entry before the active segment. Later messages always stay.</param>
+    public TrimPartitions? PlanLogRetention(RetentionLimits limits, Func<long, long> findExpired, LogIndex sealedThrough) =>
+        new LogRetentionPlanner(_state.Topics).Plan(limits, findExpired, sealedThrough);
+
     /// <summary>
     /// The last entry in front of all that hold a message that is still there; up to it, the log may be trimmed without any
     /// message going.

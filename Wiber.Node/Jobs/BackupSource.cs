@@ -29,7 +29,6 @@ internal sealed class BackupSource(
     /// <exception cref="BrokerStoreException">The lookups cannot be copied.</exception>
     public BackupContent Take()
     {
-        // Files from other nodes omit values that were superseded after this node's last entry.
         if (archiver.Status.Wanted > broker.AppliedIndex)
         {
             throw new BackupException($"node {identity.Node} is still catching up; back up another node, or retry later");
@@ -77,13 +76,18 @@ internal sealed class BackupContent : IDisposable
     /// <param name="archive">The archive.</param>
     /// <param name="store">The lookups.</param>
     /// <param name="identity">Whose they are.</param>
-    /// <param name="findLast">The last entry to be in it, asked for behind the copy: the lookups are never ahead of it.</param>
+    /// <param name="findApplied">Returns the last entry to include; null for an offline backup, which has the whole log.</param>
     /// <param name="trim">In a cluster with an archive, the last trim, after which the archive must cover the log; else null.</param>
     /// <exception cref="BackupException">The lookups do not reach up to the log's beginning.</exception>
     /// <exception cref="BrokerStoreFullException">There is no room for a copy now.</exception>
     /// <exception cref="BrokerStoreException">The lookups cannot be copied.</exception>
     public static BackupContent Take(
-        LogStore log, ArchiveStore archive, IBrokerStore store, BrokerStoreIdentity identity, Func<LogIndex> findLast, LogTrim? trim)
+        LogStore log,
+        ArchiveStore archive,
+        IBrokerStore store,
+        BrokerStoreIdentity identity,
+        Func<LogIndex>? findApplied,
+        LogTrim? trim)
     {
         // In this order, the archive reaches the log, and omits only messages that are dead at the last entry.
         LogLink previous = log.Previous;
@@ -92,13 +96,22 @@ internal sealed class BackupContent : IDisposable
         try
         {
             state = store.CreateSnapshot();
-            LogIndex last = findLast();
+            LogIndex last = findApplied?.Invoke() ?? log.LastIndex;
             LogIndex stateIndex = state.Applied.Index;
             if (stateIndex < previous.Index)
             {
                 throw new BackupException(
                     $"node {identity.Node} cannot create a backup yet: it is catching up; back up another node, or retry later "
                     + $"(it has applied entries up to {stateIndex}, but its log starts after entry {previous.Index})");
+            }
+
+            // An offline backup's last entries may be uncommitted, so only the state store proves that a node has caught up.
+            ArchiveMarks marks = pin.View.Marks;
+            if (marks.OmittedAt > last || (findApplied is null && marks.FetchedAt > stateIndex))
+            {
+                throw new BackupException(
+                    $"node {identity.Node} cannot create a backup yet: its archive omits messages that were removed at entry "
+                    + $"{marks.OmittedAt}, but its state is at entry {stateIndex}; back up another node, or let this one catch up");
             }
 
             ArchiveView view = pin.View.Within(previous.Index, last);

@@ -47,7 +47,7 @@ public sealed class OptimizeWiberClusterCommand : ClusterCommand
         WriteObject(nodes, enumerateCollection: true);
         foreach (NodeReclaim node in nodes.Where(node => node.Outcome == NodeReclaim.Down))
         {
-            WriteWarning($"{node.Node} is down and may still have removed messages. Run the cmdlet again after it has started.");
+            WriteWarning($"{node.Node} is down and may still have removed messages. It erases them after it has started.");
         }
 
         foreach (NodeReclaim node in nodes.Where(node => node.Outcome == NodeReclaim.Unfinished))

@@ -18,7 +18,7 @@ internal static class ReclaimVerb
         var verb = new Verb("reclaim", "Remove deleted and expired messages from the files of all nodes now.", """
             Nodes free space by themselves when that is cheap. This command frees all of it, and waits until every running
             node has finished. Afterwards, the payload of a message that was removed before is in no file of those nodes. Readable
-            messages are not affected. A node that is down is listed and skipped; run the command again after it has started. The
+            messages are not affected. A node that is down is listed, and completes the reclaim after it has started. The
             exit code is 3 if a running node did not finish in time. The command requires the admin role.
             With --json: {"freedBytes", "nodes": [{"node", "outcome": "reclaimed|down|unfinished", "freedBytes", "diskBytes",
             "problem"}]}.
@@ -67,7 +67,7 @@ internal static class ReclaimVerb
         foreach (NodeReclaim node in nodes.Where(node => node.Problem is not null))
         {
             context.Error.WriteLine(node.Outcome == NodeReclaim.Down
-                ? $"wiber: {node.Node} is down and may still have removed messages; run wiber reclaim again after it has started"
+                ? $"wiber: {node.Node} is down and may still have removed messages; it erases them after it has started"
                 : $"wiber: {node.Node} did not finish: {node.Problem}; check wiber doctor, then run wiber reclaim again");
         }
 

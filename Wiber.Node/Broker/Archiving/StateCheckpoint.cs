@@ -72,6 +72,27 @@ internal sealed class StateCheckpoint
         Applied = LogIndex.Zero;
     }
 
+    /// <summary>Verifies the whole checkpoint; returns whether it was corrupt.</summary>
+    public bool DeleteIfCorrupt()
+    {
+        if (!_disk.Exists(StorageLayout.Checkpoint))
+        {
+            return false;
+        }
+
+        try
+        {
+            using var stream = new DiskFileStream(_disk.Open(StorageLayout.Checkpoint));
+            SnapshotHeader.Read(stream).CopyContent(stream, Stream.Null);
+            return false;
+        }
+        catch (InvalidSnapshotException)
+        {
+            Delete();
+            return true;
+        }
+    }
+
     /// <summary>
     /// Installs the checkpoint if the broker's state is older than the start of the log, and the log continues the checkpoint.
     /// </summary>

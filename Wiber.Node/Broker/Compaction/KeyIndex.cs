@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 using Wiber.Client.Messages;
-using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Raft;
@@ -13,18 +12,13 @@ namespace Wiber.Node.Broker.Compaction;
 /// checkpoints are in memory. A row counts only while <see cref="LiveOffsets"/> has its message, so each node deletes stale rows
 /// at its own pace. For the applying thread.
 /// </summary>
-internal sealed class KeyIndex(IBrokerStore store, Dictionary<MessageIdKey, KeyPlace> first)
+internal sealed class KeyIndex(IBrokerStore store, Dictionary<KeyHash, KeyPlace> first)
 {
-    /// <summary>A key of at least this size is stored as its SHA-256 hash. Shorter keys cannot be mistaken for one.</summary>
-    private const int HashBytes = SHA256.HashSizeInBytes;
-
-    private const int RowIdBytesMax = sizeof(ushort) + HashBytes;
-
-    private Dictionary<MessageIdKey, KeyPlace> _current = first;
-    private Dictionary<MessageIdKey, KeyPlace>? _writing;
+    private Dictionary<KeyHash, KeyPlace> _current = first;
+    private Dictionary<KeyHash, KeyPlace>? _writing;
 
     /// <summary>Starts to collect the rows of the next checkpoint.</summary>
-    public void Freeze(Dictionary<MessageIdKey, KeyPlace> next) => (_writing, _current) = (_current, next);
+    public void Freeze(Dictionary<KeyHash, KeyPlace> next) => (_writing, _current) = (_current, next);
 
     /// <summary>Releases the frozen rows, which are in the store now.</summary>
     public void Written() => _writing = null;
@@ -35,7 +29,6 @@ internal sealed class KeyIndex(IBrokerStore store, Dictionary<MessageIdKey, KeyP
     public void Add(
         PartitionState partition, LogEntry entry, MessageBatchReader batch, SkippedPositions? skipped, BrokerChanges changes)
     {
-        Span<byte> scratch = stackalloc byte[RowIdBytesMax];
         long offset = partition.EndOffset;
         int headerShare = LogRecordHeader.Bytes / batch.Count;
         while (batch.MoveNext())
@@ -45,40 +38,42 @@ internal sealed class KeyIndex(IBrokerStore store, Dictionary<MessageIdKey, KeyP
                 continue;
             }
 
-            var row = new MessageIdSpan(partition.Topic, RowIdOf(partition, batch.Current.Key, scratch));
+            KeyHash key = KeyHash.Of(partition.Topic, partition.Partition, batch.Current.Key);
             int bytes =
                 batch.Current.IsPayloadNull ? 0 : headerShare + batch.CurrentRange.GetOffsetAndLength(entry.Body.Length).Length;
             var message = new KeyPlace(partition.Partition, offset++, bytes);
-            partition.AddLatest(message, Find(row), changes);
-            _current.GetAlternateLookup<MessageIdSpan>()[row] = message;
+            partition.AddLatest(message, Find(key), changes);
+            _current[key] = message;
         }
     }
 
     /// <summary>The offset of a key's latest message; null if there is none, or if it was removed.</summary>
     public long? FindLatest(PartitionState partition, ReadOnlySpan<byte> key) =>
-        Find(new MessageIdSpan(partition.Topic, RowIdOf(partition, key, stackalloc byte[RowIdBytesMax]))) is { } found
-            && partition.IsLatest(found.Offset)
+        Find(KeyHash.Of(partition.Topic, partition.Partition, key)) is { } found && partition.IsLatest(found.Offset)
             ? found.Offset
             : null;
 
-    private static ReadOnlySpan<byte> RowIdOf(PartitionState partition, ReadOnlySpan<byte> key, Span<byte> scratch)
-    {
-        BinaryPrimitives.WriteUInt16BigEndian(scratch, (ushort)partition.Partition);
-        if (key.Length < HashBytes)
-        {
-            key.CopyTo(scratch[sizeof(ushort)..]);
-            return scratch[..(sizeof(ushort) + key.Length)];
-        }
-
-        SHA256.HashData(key, scratch[sizeof(ushort)..]);
-        return scratch;
-    }
-
-    private KeyPlace? Find(MessageIdSpan row) =>
-        _current.GetAlternateLookup<MessageIdSpan>().TryGetValue(row, out KeyPlace place)
-            || (_writing is not null && _writing.GetAlternateLookup<MessageIdSpan>().TryGetValue(row, out place))
+    private KeyPlace? Find(KeyHash key) =>
+        _current.TryGetValue(key, out KeyPlace place) || (_writing is not null && _writing.TryGetValue(key, out place))
             ? place
-            : store.FindKey(row.Topic, row.Id);
+            : store.FindKey(key);
+}
+
+/// <summary>
+/// Identifies a key of a partition by 128 bits of its SHA-256 hash. Keys themselves never reach the state store, so a deleted one
+/// cannot remain in its free pages, its write-ahead log or its copies.
+/// </summary>
+internal readonly record struct KeyHash(int Topic, ulong High, ulong Low)
+{
+    public static KeyHash Of(int topic, int partition, ReadOnlySpan<byte> key)
+    {
+        Span<byte> hash = stackalloc byte[SHA256.HashSizeInBytes];
+        SHA256.HashData(key, hash);
+        return new KeyHash(
+            topic,
+            BinaryPrimitives.ReadUInt64BigEndian(hash) ^ LogHash.Mix(0, (ulong)partition),
+            BinaryPrimitives.ReadUInt64BigEndian(hash[sizeof(ulong)..]));
+    }
 }
 
 /// <summary>The latest message of a key.</summary>

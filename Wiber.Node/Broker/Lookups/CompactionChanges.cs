@@ -1,6 +1,4 @@
 using Wiber.Node.Broker.Compaction;
-using Wiber.Node.Broker.Duplicates;
-using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Lookups;
@@ -10,11 +8,14 @@ namespace Wiber.Node.Broker.Lookups;
 /// </summary>
 internal sealed class CompactionChanges
 {
+    /// <summary>Keys count double, which halves the largest transaction, and with it the write-ahead log.</summary>
+    private const int RowsPerKey = 2;
+
     private readonly Dictionary<(int Topic, int Partition, long Number), LiveBlock> _blocks = [];
     private readonly List<EmptySpanRow> _emptySpans = [];
 
     /// <summary>The latest message of each key that was written.</summary>
-    public Dictionary<MessageIdKey, KeyPlace> Keys { get; } = new(MessageIdComparer.Instance);
+    public Dictionary<KeyHash, KeyPlace> Keys { get; } = [];
 
     /// <summary>The changed blocks. One without a visible message is to be deleted.</summary>
     public IEnumerable<LiveBlockRow> Blocks =>
@@ -22,10 +23,9 @@ internal sealed class CompactionChanges
 
     public IReadOnlyList<EmptySpanRow> EmptySpans => _emptySpans;
 
-    public int Count => Keys.Count + _blocks.Count + _emptySpans.Count;
+    public int Count => (RowsPerKey * Keys.Count) + _blocks.Count + _emptySpans.Count;
 
-    public void Note(PartitionState partition, LiveBlock block) =>
-        _blocks[(partition.Topic, partition.Partition, block.Number)] = block;
+    public void Note(int topic, int partition, LiveBlock block) => _blocks[(topic, partition, block.Number)] = block;
 
     public void Add(EmptySpanRow span) => _emptySpans.Add(span);
 

@@ -26,7 +26,7 @@ internal interface IBrokerStore : IDisposable
 
     /// <summary>Looks up a row of the <see cref="KeyIndex"/> among the changes written. For the applying thread.</summary>
     /// <exception cref="BrokerStoreException">It cannot be read.</exception>
-    public KeyPlace? FindKey(int topic, ReadOnlySpan<byte> id);
+    public KeyPlace? FindKey(KeyHash key);
 
     /// <summary>
     /// What is written of a partition's block that is not full, or was not when it was written. Called by the applying thread
@@ -115,6 +115,9 @@ internal sealed record BrokerState(
     /// <summary>The state before the first entry.</summary>
     public static readonly BrokerState Empty = new(
         LogHash.Start, Broker.ClusterVersion.First, 0, default, 0, [], [], [], [], [], [], default, [], GroupRows.Empty, []);
+
+    /// <summary>The last <see cref="Archiving.Reclaim"/>; 0 if there was none.</summary>
+    public LogIndex ReclaimRequestedAt { get; init; }
 }
 
 /// <summary>
@@ -168,4 +171,8 @@ internal sealed record BrokerDelta(
     GroupDelta Groups,
     IReadOnlyList<FieldFilterRow> FieldFilters,
     IReadOnlyList<OpenBlockRow> OpenBlocks,
-    CompactionChanges Compaction);
+    CompactionChanges Compaction)
+{
+    /// <inheritdoc cref="BrokerState.ReclaimRequestedAt"/>
+    public LogIndex ReclaimRequestedAt { get; init; }
+}

@@ -175,7 +175,7 @@ internal sealed class SqliteApplierLookup : IDisposable
     private readonly Lock _gate = new();
     private readonly SqliteConnection _connection;
     private readonly SqliteStatement _select;
-    private readonly SqliteStatement _key;
+    private readonly SqliteKeyReader _key;
     private readonly SqliteStatement _openBlock;
     private SqliteTransaction? _snapshot;
 
@@ -183,7 +183,7 @@ internal sealed class SqliteApplierLookup : IDisposable
     {
         _connection = connection;
         _select = new SqliteStatement(connection, "SELECT partition, offset FROM message_id WHERE topic = ? AND id = ?");
-        _key = new SqliteStatement(connection, "SELECT partition, offset, bytes FROM latest_key WHERE topic = ? AND id = ?");
+        _key = new SqliteKeyReader(connection);
         _openBlock = new SqliteStatement(connection, SqliteOpenBlock.Select);
     }
 
@@ -199,16 +199,12 @@ internal sealed class SqliteApplierLookup : IDisposable
         }
     }
 
-    public KeyPlace? FindKey(int topic, ReadOnlySpan<byte> id)
+    public KeyPlace? FindKey(KeyHash key)
     {
         lock (_gate)
         {
             _snapshot ??= _connection.BeginTransaction(deferred: true);
-            KeyPlace? place = _key.Bind(topic).Bind(id).TryRead()
-                ? new KeyPlace((int)_key.GetInt64(0), _key.GetInt64(1), (int)_key.GetInt64(2))
-                : null;
-            _key.Reset();
-            return place;
+            return _key.Find(key);
         }
     }
 

@@ -92,11 +92,11 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
         }
     }
 
-    public KeyPlace? FindKey(int topic, ReadOnlySpan<byte> id)
+    public KeyPlace? FindKey(KeyHash key)
     {
         try
         {
-            return Session.FindKey(topic, id);
+            return Session.FindKey(key);
         }
         catch (SqliteException exception)
         {
@@ -121,6 +121,18 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
 
     public void Write(BrokerDelta delta)
     {
+        if (_session is { IsWalFull: true })
+        {
+            // Waits for the copy whose read transaction prevents the checkpoint.
+            lock (_copyGate)
+            {
+                lock (_writeGate)
+                {
+                    LimitWal();
+                }
+            }
+        }
+
         lock (_writeGate)
         {
             WriteWithBallast(() =>

@@ -1,6 +1,6 @@
 using Microsoft.Data.Sqlite;
 using Wiber.Node.Broker.Compaction;
-using Wiber.Node.Broker.Duplicates;
+using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Lookups;
 
@@ -20,9 +20,8 @@ internal static class SqliteCompactionTables
             visible INTEGER NOT NULL, latest INTEGER NOT NULL, tombstones INTEGER NOT NULL,
             latest_bytes INTEGER NOT NULL, superseded_bytes INTEGER NOT NULL,
             PRIMARY KEY (topic, partition, block)) WITHOUT ROWID;
-        CREATE TABLE IF NOT EXISTS latest_key (
-            topic INTEGER NOT NULL, id BLOB NOT NULL, partition INTEGER NOT NULL, offset INTEGER NOT NULL, bytes INTEGER NOT NULL,
-            PRIMARY KEY (topic, id)) WITHOUT ROWID;
+        CREATE TABLE IF NOT EXISTS key_bucket (id INTEGER PRIMARY KEY, has_children INTEGER NOT NULL, entries BLOB NOT NULL);
+        CREATE TABLE IF NOT EXISTS reclaim (only_row INTEGER PRIMARY KEY CHECK (only_row = 1), requested_at INTEGER NOT NULL);
         """;
 
     /// <summary>Reads the columns of compacted_topic from an outer join.</summary>
@@ -57,7 +56,9 @@ internal sealed class SqliteCompactionWriter(SqliteConnection connection) : IDis
 
     private readonly SqliteStatement _topic = new(connection, "INSERT OR REPLACE INTO compacted_topic VALUES (?, ?, ?, ?)");
     private readonly SqliteStatement _deleteTopic = new(connection, "DELETE FROM compacted_topic WHERE topic = ?");
-    private readonly SqliteStatement _key = new(connection, "INSERT OR REPLACE INTO latest_key VALUES (?, ?, ?, ?, ?)");
+    private readonly SqliteStatement _reclaim = new(
+        connection, "INSERT INTO reclaim VALUES (1, ?1) ON CONFLICT DO UPDATE SET requested_at = ?1 WHERE requested_at < ?1");
+
     private readonly SqliteStatement _block =
         new(connection, "INSERT OR REPLACE INTO live_block VALUES (?, ?, ?, ?, ?, ?, ?, ?)");
     private readonly SqliteStatement _deleteBlock = new(connection, $"DELETE FROM live_block WHERE {OfPartition} AND block = ?3");
@@ -87,14 +88,14 @@ internal sealed class SqliteCompactionWriter(SqliteConnection connection) : IDis
             _deleteSkipped.Bind(span.Topic).Bind(span.Partition).Bind(span.First.Value).Bind(span.End.Value).Run();
         }
 
-        foreach ((MessageIdKey key, KeyPlace place) in SqliteDeltaWriter.InTableOrder(delta.Compaction.Keys))
+        if (delta.ReclaimRequestedAt > LogIndex.Zero)
         {
-            _key.Bind(key.Topic).Bind(key.Id).Bind(place.Partition).Bind(place.Offset).Bind(place.Bytes).Run();
+            _reclaim.Bind(delta.ReclaimRequestedAt.Value).Run();
         }
     }
 
     public void Dispose() => Array.ForEach(
-        [_topic, _deleteTopic, _key, _block, _deleteBlock, _partition, _deleteItems, _deleteSkipped, _deleteFilter],
+        [_topic, _deleteTopic, _reclaim, _block, _deleteBlock, _partition, _deleteItems, _deleteSkipped, _deleteFilter],
         statement => statement.Dispose());
 
     private void WriteSettings(BrokerDelta delta)
@@ -125,13 +126,18 @@ internal sealed class SqliteCompactionWriter(SqliteConnection connection) : IDis
 
     private void WriteBlocks(CompactionChanges changes)
     {
-        foreach ((int topic, int partition, LiveBlock block) in changes.Blocks.Where(row => row.Block.Visible != 0))
+        LiveBlockRow[] rows = [.. changes.Blocks];
+        Array.Sort(rows, static (x, y) =>
+            x.Topic != y.Topic ? x.Topic.CompareTo(y.Topic)
+            : x.Partition != y.Partition ? x.Partition.CompareTo(y.Partition)
+            : x.Block.Number.CompareTo(y.Block.Number));
+        foreach ((int topic, int partition, LiveBlock block) in rows.Where(row => row.Block.Visible != 0))
         {
             _block.Bind(topic).Bind(partition).Bind(block.Number).Bind(block.Visible).Bind(block.Latest).Bind(block.Tombstones)
                 .Bind(block.LatestBytes).Bind(block.SupersededBytes).Run();
         }
 
-        foreach ((int topic, int partition, LiveBlock block) in changes.Blocks.Where(row => row.Block.Visible == 0))
+        foreach ((int topic, int partition, LiveBlock block) in rows.Where(row => row.Block.Visible == 0))
         {
             _deleteBlock.Bind(topic).Bind(partition).Bind(block.Number).Run();
             _deleteFilter.Bind(topic).Bind(partition).Bind(block.Number / BlocksPerFilter).Bind(BlocksPerFilter).Run();

@@ -35,7 +35,7 @@ internal sealed class SqliteDeltaWriter : IDisposable
     private readonly SqliteBlockWriter _blocks;
     private readonly SqliteCompactionWriter _compaction;
     private readonly SqliteIdSweep _idSweep;
-    private readonly SqliteIdSweep _keySweep;
+    private readonly SqliteKeyWriter _keys;
     private readonly SqliteTopicSweep _topicSweep;
 
     public SqliteDeltaWriter(SqliteConnection connection)
@@ -65,18 +65,9 @@ internal sealed class SqliteDeltaWriter : IDisposable
         _groups = new SqliteGroupWriter(connection);
         _blocks = new SqliteBlockWriter(connection);
         _compaction = new SqliteCompactionWriter(connection);
-        _idSweep = SqliteIdSweep.OfMessageIds(connection);
-        _keySweep = SqliteIdSweep.OfKeys(connection);
+        _idSweep = new SqliteIdSweep(connection);
+        _keys = new SqliteKeyWriter(connection);
         _topicSweep = new SqliteTopicSweep(connection);
-    }
-
-    /// <summary>Sorts rows by their primary key, so that those on one page are written one after the other.</summary>
-    public static KeyValuePair<MessageIdKey, T>[] InTableOrder<T>(IEnumerable<KeyValuePair<MessageIdKey, T>> unsorted)
-    {
-        KeyValuePair<MessageIdKey, T>[] rows = [.. unsorted];
-        Array.Sort(rows, static (x, y) =>
-            x.Key.Topic != y.Key.Topic ? x.Key.Topic.CompareTo(y.Key.Topic) : x.Key.Id.AsSpan().SequenceCompareTo(y.Key.Id));
-        return rows;
     }
 
     public void Write(BrokerDelta delta)
@@ -100,7 +91,7 @@ internal sealed class SqliteDeltaWriter : IDisposable
         }
 
         _idSweep.Committed();
-        _keySweep.Committed();
+        _keys.Committed();
         _topicSweep.Committed();
     }
 
@@ -121,7 +112,7 @@ internal sealed class SqliteDeltaWriter : IDisposable
         _blocks.Dispose();
         _compaction.Dispose();
         _idSweep.Dispose();
-        _keySweep.Dispose();
+        _keys.Dispose();
         _topicSweep.Dispose();
     }
 
@@ -170,7 +161,7 @@ internal sealed class SqliteDeltaWriter : IDisposable
         _blocks.Write(delta);
         _compaction.Write(delta);
         _idSweep.Step(delta.Trims.Count > 0, delta.MessageIds.Count);
-        _keySweep.Step(delta.Trims.Any(trim => trim.IsCompacted), delta.Compaction.Keys.Count);
+        _keys.Write(delta);
         _topicSweep.Step(delta);
     }
 
@@ -194,7 +185,11 @@ internal sealed class SqliteDeltaWriter : IDisposable
 
     private void WriteMessageIds(BrokerDelta delta)
     {
-        foreach ((MessageIdKey key, MessagePlace place) in InTableOrder(delta.MessageIds))
+        // Sorted by the primary key, so that the rows of one page are written one after the other.
+        KeyValuePair<MessageIdKey, MessagePlace>[] rows = [.. delta.MessageIds];
+        Array.Sort(rows, static (x, y) =>
+            x.Key.Topic != y.Key.Topic ? x.Key.Topic.CompareTo(y.Key.Topic) : x.Key.Id.AsSpan().SequenceCompareTo(y.Key.Id));
+        foreach ((MessageIdKey key, MessagePlace place) in rows)
         {
             _messageId.Bind(key.Topic).Bind(key.Id).Bind(place.Partition).Bind(place.Offset).Run();
         }

@@ -19,6 +19,9 @@ internal sealed class SqliteSession : IDisposable
     // The same on a disk that is almost full, so that the file is reused and does not grow into the reserve.
     private const long TightWalBytesMax = 128 * 1024;
 
+    // While a copy prevents checkpoints, the log may grow to the size of the database, or to this size if that is more.
+    private const long BlockedWalBytesMin = 2 * WalBytesMax;
+
     private const int CacheKiB = 16 * 1024;
 
     private readonly SqliteConnection _connection;
@@ -73,6 +76,9 @@ internal sealed class SqliteSession : IDisposable
         }
     }
 
+    /// <summary>Whether a reader prevented the last checkpoint, and the write-ahead log must not grow any further.</summary>
+    public bool IsWalFull { get; private set; }
+
     public static SqliteConnection Connect(string path, SqliteOpenMode mode)
     {
         var settings = new SqliteConnectionStringBuilder { DataSource = path, Mode = mode, Pooling = false };
@@ -96,7 +102,7 @@ internal sealed class SqliteSession : IDisposable
     public bool TryFindMessageId(int topic, ReadOnlySpan<byte> id, out MessagePlace place) =>
         _lookup.TryFind(topic, id, out place);
 
-    public KeyPlace? FindKey(int topic, ReadOnlySpan<byte> id) => _lookup.FindKey(topic, id);
+    public KeyPlace? FindKey(KeyHash key) => _lookup.FindKey(key);
 
     public OpenBlockRow? FindOpenBlock(int topic, int partition) => _lookup.FindOpenBlock(topic, partition);
 
@@ -117,12 +123,15 @@ internal sealed class SqliteSession : IDisposable
             _walBytesMax = bytesMax;
         }
 
+        IsWalFull = false;
+
         // A checkpoint that does not fit would take the last free bytes and gain nothing.
         if (new FileInfo(_path + "-wal") is { Exists: true } wal && wal.Length > bytesMax
             && (tightFreeBytes is null || CheckpointGrowthBytes() <= tightFreeBytes))
         {
             _lookup.Refresh();
-            _connection.Execute("PRAGMA wal_checkpoint(PASSIVE)");
+            bool isComplete = _connection.ReadAll("PRAGMA wal_checkpoint(PASSIVE)", row => row.GetInt64(1) == row.GetInt64(2))[0];
+            IsWalFull = !isComplete && wal.Length > Math.Max(BlockedWalBytesMin, new FileInfo(_path).Length);
 
             // A lookup that begins after a complete checkpoint does not use the log, so it does not prevent the restart.
             _lookup.Refresh();

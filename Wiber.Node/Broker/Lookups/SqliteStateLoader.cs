@@ -56,7 +56,10 @@ internal static class SqliteStateLoader
             SqliteRecordProducerTables.LoadHorizon(connection),
             SqliteRecordProducerTables.Load(connection, OfTopics),
             SqliteGroupTables.Load(connection),
-            SqliteCompactionTables.LoadBlocks(connection, OfTopics));
+            SqliteCompactionTables.LoadBlocks(connection, OfTopics))
+        {
+            ReclaimRequestedAt = connection.ReadAll("SELECT requested_at FROM reclaim", row => ReadIndex(row, 0)).SingleOrDefault(),
+        };
     }
 
     /// <summary>What entry the state is after.</summary>

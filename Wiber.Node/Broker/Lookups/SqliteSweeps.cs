@@ -3,8 +3,9 @@ using Microsoft.Data.Sqlite;
 namespace Wiber.Node.Broker.Lookups;
 
 /// <summary>
-/// Deletes the ids or keys of removed messages. Lookups already ignore those rows, so after a trim the sweep scans the table once, a
-/// few rows per transaction. An index by offset would find them faster, but would cost a write for every published id.
+/// Deletes the ids that <see cref="Partitions.PartitionState.RemembersId"/> excludes. Lookups already ignore those rows, so after
+/// a trim the sweep scans the table once, a few rows per transaction. An index by offset would find them faster, but would cost a
+/// write for every published id.
 /// </summary>
 internal sealed class SqliteIdSweep : IDisposable
 {
@@ -25,11 +26,12 @@ internal sealed class SqliteIdSweep : IDisposable
     private Cursor _position;
     private Cursor _nextPosition;
 
-    private SqliteIdSweep(SqliteConnection connection, string table, string stale)
+    public SqliteIdSweep(SqliteConnection connection)
     {
-        string delete = $"DELETE FROM {table} AS swept WHERE (topic, id) > (?, ?)";
+        const string stale = $"{Trimmed} OR ({Expired} AND NOT {Visible})";
+        const string delete = "DELETE FROM message_id AS swept WHERE (topic, id) > (?, ?)";
         _findEnd = new SqliteStatement(
-            connection, $"SELECT topic, id FROM {table} WHERE (topic, id) > (?, ?) ORDER BY topic, id LIMIT 1 OFFSET ?");
+            connection, "SELECT topic, id FROM message_id WHERE (topic, id) > (?, ?) ORDER BY topic, id LIMIT 1 OFFSET ?");
         _deleteTo = new SqliteStatement(connection, $"{delete} AND (topic, id) <= (?, ?) AND ({stale})");
         _deleteRest = new SqliteStatement(connection, $"{delete} AND ({stale})");
 
@@ -39,14 +41,6 @@ internal sealed class SqliteIdSweep : IDisposable
                 + "OR EXISTS (SELECT 1 FROM compacted_partition WHERE expired_before > 0)") is not 0L;
         _position = wasTrimmed ? Cursor.Start : Cursor.End;
     }
-
-    /// <summary>Deletes the ids that <see cref="Partitions.PartitionState.RemembersId"/> excludes.</summary>
-    public static SqliteIdSweep OfMessageIds(SqliteConnection connection) =>
-        new(connection, "message_id", $"{Trimmed} OR ({Expired} AND NOT {Visible})");
-
-    /// <summary>Deletes the keys whose latest message was trimmed, or was a tombstone that expired.</summary>
-    public static SqliteIdSweep OfKeys(SqliteConnection connection) =>
-        new(connection, "latest_key", $"{Trimmed} OR (bytes = 0 AND {Expired})");
 
     /// <summary>Sweeps a piece, within the transaction that writes a change.</summary>
     /// <param name="hasTrims">Whether the change may have made rows stale.</param>
@@ -132,7 +126,6 @@ internal sealed class SqliteTopicSweep : IDisposable
         ("open_block", "partition"),
         ("compacted_partition", "partition"),
         ("live_block", "partition, block"),
-        ("latest_key", "id"),
     ];
 
     private readonly SqliteStatement _next;

@@ -33,10 +33,10 @@ internal sealed partial class PartitionState
         {
             if (previous is { } old && _live!.Supersede(old) is { } block)
             {
-                changes.Compaction.Note(this, block);
+                changes.Compaction.Note(Topic, Partition, block);
             }
 
-            changes.Compaction.Note(this, _live!.Add(message));
+            changes.Compaction.Note(Topic, Partition, _live!.Add(message));
         }
     }
 
@@ -122,7 +122,7 @@ internal sealed partial class PartitionState
     internal void Restore(LiveBlock block) => _live!.Restore(block);
 
     private long RemoveLive(long from, long to, Func<LiveBlock, ulong> select, BrokerChanges changes) =>
-        _live!.Remove(from, to, select, block => changes.Compaction.Note(this, block));
+        _live!.Remove(from, to, select, block => changes.Compaction.Note(Topic, Partition, block));
 
     /// <summary>Joins adjacent empty spans of the offset index, and drops what is recorded about their entries.</summary>
     private void PruneIndex(BrokerChanges changes)

@@ -76,7 +76,7 @@ internal sealed class ArchiveCleaner(ArchiverParts parts, RangeRewriter rewriter
         {
             if (dead.Length > 0)
             {
-                parts.Archive.Remove(dead);
+                parts.Archive.Update(dead, new ArchiveMarks(parts.Broker.FindVisibleIndex()));
             }
 
             return dead.Length > 0;

@@ -14,7 +14,8 @@ namespace Wiber.Node.Jobs.Archiving;
 /// request   0 u64 after   8 u64 through   16 from: i32 topic, i32 partition, u64 after   32 last: i32 topic, i32 partition
 ///          40 u64 minimum applied index
 /// response  per block: its 64-byte description and its stored bytes; then
-///           0 u64 end of the file   8 rest: i32 topic, i32 partition, u64 after   24 u32 1 if there is a rest   28 u32 checksum
+///           0 u64 end of the file   8 rest: i32 topic, i32 partition, u64 after   24 u32 1 if there is a rest
+///          28 u64 omitted at   36 u32 checksum
 /// </code>
 /// </summary>
 /// <param name="Blocks">The blocks with their stored bytes.</param>
@@ -31,8 +32,11 @@ internal sealed record ArchivePage(
     /// <summary>A page exceeds its target by at most one entry, and by the descriptions of its blocks.</summary>
     public const int BytesMax = (2 * TargetBytes) + ArchiveBlock.RawBytesMax;
 
-    private const int TrailerBytes = 32;
-    private const int ChecksumOffset = 28;
+    private const int TrailerBytes = 40;
+    private const int ChecksumOffset = 36;
+
+    /// <summary>The page omits only messages that are dead at this entry.</summary>
+    public LogIndex OmittedAt { get; init; }
 
     public static byte[] EncodeRequest(CopyRequest request)
     {
@@ -84,6 +88,7 @@ internal sealed record ArchivePage(
         BinaryPrimitives.WriteUInt64LittleEndian(trailer, LogIndex.Min(fileEnd, request.Through).Value);
         Write(trailer[8..], result.Rest ?? default);
         BinaryPrimitives.WriteUInt32LittleEndian(trailer[24..], result.Rest is null ? 0u : 1u);
+        BinaryPrimitives.WriteUInt64LittleEndian(trailer[28..], broker.FindOmittedAt().Value);
         BinaryPrimitives.WriteUInt32LittleEndian(trailer[ChecksumOffset..], ChecksumOf(body.WrittenCount, trailer));
         body.Advance(TrailerBytes);
         return body.WrittenMemory;
@@ -118,7 +123,10 @@ internal sealed record ArchivePage(
             rest = rest[(ArchiveBlock.Bytes + block.StoredBytes)..];
         }
 
-        return new ArchivePage(blocks, trailer[24] == 0 ? null : PositionAt(trailer[8..]), IndexAt(trailer));
+        return new ArchivePage(blocks, trailer[24] == 0 ? null : PositionAt(trailer[8..]), IndexAt(trailer))
+        {
+            OmittedAt = IndexAt(trailer[28..]),
+        };
     }
 
     /// <summary>Covers the size of the blocks too, so that a missing block is noticed.</summary>

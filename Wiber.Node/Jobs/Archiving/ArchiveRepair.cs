@@ -75,6 +75,10 @@ internal sealed class ArchiveRepair(ArchiverParts parts, RangeRewriter rewriter)
         {
             _scrubAtMs = nowMs + parts.Options.ScrubIntervalMs;
             view.Files.ToList().ForEach(_unverified.Enqueue);
+            if (parts.Checkpoint.DeleteIfCorrupt())
+            {
+                parts.Logger.LogWarning("ARCHIVE -> the checkpoint of the state store is corrupt; writing a new one");
+            }
         }
 
         for (long bytes = 0; bytes < parts.Options.ScrubBytes && _unverified.TryPeek(out ArchiveFile? file);)

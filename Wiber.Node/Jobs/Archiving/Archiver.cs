@@ -1,5 +1,6 @@
 using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Raft;
+using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
 
 namespace Wiber.Node.Jobs.Archiving;
@@ -17,7 +18,6 @@ internal sealed class Archiver
     private readonly LogRelease _release;
     private readonly ArchiveCleaner _cleaner;
     private (LogIndex At, ulong LastFileId) _reclaim;
-    private ulong _reclaimedAt;
     private ulong _wanted;
 
     public Archiver(ArchiverParts parts)
@@ -37,7 +37,7 @@ internal sealed class Archiver
     public long BacklogBytes => _log.BacklogBytes;
 
     /// <summary>Whether a <see cref="Reclaim"/> is in progress.</summary>
-    public bool IsReclaiming => _parts.Broker.ReclaimRequestedAt.Value > Volatile.Read(ref _reclaimedAt);
+    public bool IsReclaiming => _parts.Broker.ReclaimRequestedAt > _parts.Archive.View.Marks.ReclaimedAt;
 
     /// <summary>Whether slowing the work down would cost space or leave the node without data.</summary>
     public bool IsUrgent => IsReclaiming || _parts.IsSpaceLow || !Status.IsComplete || _cleaner.IsMostlyDead || _log.IsMostlyDead;
@@ -49,7 +49,6 @@ internal sealed class Archiver
             LogIndex wanted = FindWanted();
             return new ArchiveStatus(_parts.Archive.View, wanted, _cleaner.Usage)
             {
-                ReclaimedAt = new LogIndex(Volatile.Read(ref _reclaimedAt)),
                 WrittenBytes = _parts.Archive.WrittenBytes,
                 PinnedBytes = _parts.Archive.PinnedBytes,
                 FetchedBytes = _rewriter.FetchedBytes,
@@ -89,8 +88,7 @@ internal sealed class Archiver
 
         if (isReclaiming && !hasWorked && IsReclaimed())
         {
-            Volatile.Write(ref _reclaimedAt, _reclaim.At.Value);
-            _parts.Logger.LogInformation("ARCHIVE -> reclaimed all space that was dead at entry {Index}", _reclaim.At);
+            CompleteReclaim();
         }
 
         if (!hasWorked)
@@ -120,7 +118,21 @@ internal sealed class Archiver
             _reclaim = (requestedAt, _parts.Archive.View.Files.Select(file => file.Listed.Id).DefaultIfEmpty().Max());
         }
 
-        return _reclaim.At.Value > _reclaimedAt;
+        return _reclaim.At > _parts.Archive.View.Marks.ReclaimedAt;
+    }
+
+    /// <summary>Records the reclaim in the manifest, so that a restart does not repeat it.</summary>
+    private void CompleteReclaim()
+    {
+        try
+        {
+            _parts.Archive.Update([], new ArchiveMarks(_reclaim.At, ReclaimedAt: _reclaim.At));
+            _parts.Logger.LogInformation("ARCHIVE -> reclaimed all space that was dead at entry {Index}", _reclaim.At);
+        }
+        catch (DiskFullException)
+        {
+            _parts.Space?.TryReleaseBallast();
+        }
     }
 
     private bool IsReclaimed() =>
@@ -135,8 +147,8 @@ internal sealed class Archiver
 /// <param name="Usage">The last measurement of live and dead bytes.</param>
 internal sealed record ArchiveStatus(ArchiveView View, LogIndex Wanted, ArchiveUsage Usage)
 {
-    /// <summary>The last <see cref="Reclaim"/> that this process has completed; 0 if there was none.</summary>
-    public LogIndex ReclaimedAt { get; init; }
+    /// <summary>The last <see cref="Reclaim"/> that this node has completed; 0 if there was none.</summary>
+    public LogIndex ReclaimedAt => View.Marks.ReclaimedAt;
 
     /// <inheritdoc cref="ArchiveStore.WrittenBytes"/>
     public long WrittenBytes { get; init; }

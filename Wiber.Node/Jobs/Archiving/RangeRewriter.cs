@@ -12,6 +12,7 @@ namespace Wiber.Node.Jobs.Archiving;
 internal sealed class RangeRewriter(ArchiverParts parts)
 {
     private long _fetchedBytes;
+    private LogIndex _fetchedAt;
 
     /// <summary>The bytes that other nodes have supplied for the file that is being written. For any thread.</summary>
     public long FetchedBytes => Volatile.Read(ref _fetchedBytes);
@@ -32,13 +33,13 @@ internal sealed class RangeRewriter(ArchiverParts parts)
         {
             using ArchiveWriter writer = parts.Archive.CreateWriter(after, through, parts.Pace);
             writer.BytesMax = parts.WritableBytes;
-            var request = new CopyRequest(after, through) { AppliedMin = parts.Broker.ReclaimRequestedAt };
-            if (!tryFill(request, writer))
+            LogIndex reclaimAt = LogIndex.Max(parts.Broker.ReclaimRequestedAt, parts.Archive.View.Marks.ReclaimedAt);
+            if (!tryFill(new CopyRequest(after, through) { AppliedMin = reclaimAt }, writer))
             {
                 return false;
             }
 
-            parts.Archive.Publish(writer);
+            parts.Archive.Publish(writer, new ArchiveMarks(LogIndex.Max(parts.Broker.FindVisibleIndex(), _fetchedAt), _fetchedAt));
             return true;
         }
         catch (DiskFullException exception)
@@ -56,6 +57,7 @@ internal sealed class RangeRewriter(ArchiverParts parts)
         finally
         {
             Volatile.Write(ref _fetchedBytes, 0);
+            _fetchedAt = LogIndex.Zero;
         }
     }
 
@@ -85,6 +87,7 @@ internal sealed class RangeRewriter(ArchiverParts parts)
     {
         while (parts.Fetch(request) is { } page)
         {
+            _fetchedAt = LogIndex.Max(_fetchedAt, page.OmittedAt);
             foreach ((ArchiveBlock block, ReadOnlyMemory<byte> stored) in page.Blocks)
             {
                 if (!request.Includes(block.Partition) || !writer.Accepts(block))

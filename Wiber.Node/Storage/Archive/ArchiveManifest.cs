@@ -9,22 +9,23 @@ namespace Wiber.Node.Storage.Archive;
 /// Lists the files of the archive. Replacing it is the atomic step of every change. The file contains the following twice, so that
 /// one corrupt sector does not lose it.
 /// <code>
-/// 0 magic "WBRARCM1"   8 u32 version   12 i32 files   16 u64 through
-/// 24 per file: u64 id, u64 after, u64 through, i64 bytes; then u32 checksum of all bytes before it
+/// 0 magic "WBRARCM1"   8 u32 version   12 i32 files   16 u64 through   24 u64 omitted at   32 u64 fetched at
+/// 40 u64 reclaimed at   48 per file: u64 id, u64 after, u64 through, i64 bytes; then u32 checksum of the rest
 /// </code>
 /// </summary>
 /// <param name="Through">The archive holds every live message up to this entry.</param>
 /// <param name="Files">The files in log order. A range without live messages has no file.</param>
-internal sealed record ArchiveManifest(LogIndex Through, IReadOnlyList<ListedFile> Files)
+/// <param name="Marks">Which states the files are complete for.</param>
+internal sealed record ArchiveManifest(LogIndex Through, IReadOnlyList<ListedFile> Files, ArchiveMarks Marks)
 {
     public const string Path = $"{StorageLayout.ArchiveFolder}/manifest";
 
     public const string TemporaryPath = Path + StorageLayout.TemporarySuffix;
 
-    public static readonly ArchiveManifest Empty = new(LogIndex.Zero, []);
+    public static readonly ArchiveManifest Empty = new(LogIndex.Zero, [], default);
 
     private const uint FormatVersion = 1;
-    private const int HeaderBytes = 24;
+    private const int HeaderBytes = 48;
     private const int FileBytes = 32;
     private const int BytesMax = 64 * 1024 * 1024;
 
@@ -75,6 +76,9 @@ internal sealed record ArchiveManifest(LogIndex Through, IReadOnlyList<ListedFil
         BinaryPrimitives.WriteUInt32LittleEndian(copy[8..], FormatVersion);
         BinaryPrimitives.WriteInt32LittleEndian(copy[12..], Files.Count);
         BinaryPrimitives.WriteUInt64LittleEndian(copy[16..], Through.Value);
+        BinaryPrimitives.WriteUInt64LittleEndian(copy[24..], Marks.OmittedAt.Value);
+        BinaryPrimitives.WriteUInt64LittleEndian(copy[32..], Marks.FetchedAt.Value);
+        BinaryPrimitives.WriteUInt64LittleEndian(copy[40..], Marks.ReclaimedAt.Value);
         for (int i = 0; i < Files.Count; i++)
         {
             Span<byte> row = copy[(HeaderBytes + (i * FileBytes))..];
@@ -110,15 +114,30 @@ internal sealed record ArchiveManifest(LogIndex Through, IReadOnlyList<ListedFil
             ReadOnlySpan<byte> row = copy[(HeaderBytes + (i * FileBytes))..];
             files[i] = new ListedFile(
                 BinaryPrimitives.ReadUInt64LittleEndian(row),
-                new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(row[8..])),
-                new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(row[16..])),
+                IndexAt(row[8..]),
+                IndexAt(row[16..]),
                 BinaryPrimitives.ReadInt64LittleEndian(row[24..]));
         }
 
+        var marks = new ArchiveMarks(IndexAt(copy[24..]), IndexAt(copy[32..]), IndexAt(copy[40..]));
         return files.Length == BinaryPrimitives.ReadInt32LittleEndian(copy[12..])
-            ? new ArchiveManifest(new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(copy[16..])), files)
+            ? new ArchiveManifest(IndexAt(copy[16..]), files, marks)
             : null;
     }
+
+    private static LogIndex IndexAt(ReadOnlySpan<byte> source) => new(BinaryPrimitives.ReadUInt64LittleEndian(source));
+}
+
+/// <summary>Log indexes that describe what an archive omits. They never decrease.</summary>
+/// <param name="OmittedAt">The archive omits only messages that are dead at this entry. An earlier state can miss some.</param>
+/// <param name="FetchedAt">The same for the messages that other nodes omitted. This node's log may lack that entry.</param>
+/// <param name="ReclaimedAt">The last completed reclaim: no file contains a message that is dead at this entry.</param>
+internal readonly record struct ArchiveMarks(LogIndex OmittedAt, LogIndex FetchedAt = default, LogIndex ReclaimedAt = default)
+{
+    public ArchiveMarks Raise(ArchiveMarks other) => new(
+        LogIndex.Max(OmittedAt, other.OmittedAt),
+        LogIndex.Max(FetchedAt, other.FetchedAt),
+        LogIndex.Max(ReclaimedAt, other.ReclaimedAt));
 }
 
 /// <summary>A file in the <see cref="ArchiveManifest"/>.</summary>

@@ -23,7 +23,10 @@ internal sealed class ArchiveStore : IDisposable
         _hasManifest = manifest is not null;
         manifest ??= ArchiveManifest.Empty;
         _lastId = manifest.Files.Select(file => file.Id).DefaultIfEmpty().Max();
-        _view = new ArchiveView(manifest.Through, [.. manifest.Files.Select(file => ArchiveFile.Open(disk, file))], new BlockCache());
+        _view = new ArchiveView(manifest.Through, [.. manifest.Files.Select(file => ArchiveFile.Open(disk, file))], new BlockCache())
+        {
+            Marks = manifest.Marks,
+        };
     }
 
     public ArchiveView View => _view;
@@ -80,7 +83,7 @@ internal sealed class ArchiveStore : IDisposable
         {
             // Files without a manifest then always mean that it was lost, and are never mistaken for leftovers.
             _disk.SyncFolder("");
-            ArchiveManifest.Empty.Save(_disk);
+            _view.ToManifest().Save(_disk);
             _hasManifest = true;
         }
 
@@ -89,7 +92,7 @@ internal sealed class ArchiveStore : IDisposable
 
     /// <summary>Completes a file and publishes it. It replaces the files in its range, none of which may extend beyond it.</summary>
     /// <exception cref="DiskFullException">The disk is full; the archive is unchanged.</exception>
-    public void Publish(ArchiveWriter writer)
+    public void Publish(ArchiveWriter writer, ArchiveMarks marks)
     {
         ArchiveFile[] added = writer.Complete() is { } file ? [file] : [];
         (_, LogIndex after, LogIndex through, long bytes) = writer.Listed;
@@ -102,17 +105,18 @@ internal sealed class ArchiveStore : IDisposable
         {
             Through = LogIndex.Max(view.Through, through),
             Files = [.. view.Files[..first], .. added, .. view.Files[end..]],
+            Marks = view.Marks.Raise(marks),
         };
         writer.Publish(() => next.ToManifest().Save(_disk));
         Interlocked.Add(ref _writtenBytes, bytes);
         Switch(next);
     }
 
-    /// <summary>Removes files that hold no live message.</summary>
+    /// <summary>Removes files that hold no live message, if any, and raises the marks.</summary>
     /// <exception cref="DiskFullException">The disk is full; the archive is unchanged.</exception>
-    public void Remove(IEnumerable<ArchiveFile> files)
+    public void Update(IEnumerable<ArchiveFile> removed, ArchiveMarks marks)
     {
-        ArchiveView next = _view with { Files = [.. _view.Files.Except(files)] };
+        ArchiveView next = _view with { Files = [.. _view.Files.Except(removed)], Marks = _view.Marks.Raise(marks) };
         next.ToManifest().Save(_disk);
         Switch(next);
     }

@@ -11,6 +11,9 @@ internal sealed record ArchiveView(LogIndex Through, ImmutableArray<ArchiveFile>
 {
     public static readonly ArchiveView Empty = new(LogIndex.Zero, [], new BlockCache());
 
+    /// <inheritdoc cref="ArchiveMarks"/>
+    public ArchiveMarks Marks { get; init; }
+
     /// <summary>The total size of the files.</summary>
     public long Bytes => Files.Sum(file => file.Listed.Bytes);
 
@@ -30,7 +33,7 @@ internal sealed record ArchiveView(LogIndex Through, ImmutableArray<ArchiveFile>
         return this with { Through = through, Files = Files[..count] };
     }
 
-    public ArchiveManifest ToManifest() => new(Through, [.. Files.Select(file => file.Listed)]);
+    public ArchiveManifest ToManifest() => new(Through, [.. Files.Select(file => file.Listed)], Marks);
 
     /// <summary>
     /// Finds the first block of a partition that overlaps the entries from <paramref name="from"/> to <paramref name="to"/> and

@@ -1,5 +1,9 @@
 using System.Buffers.Binary;
+using System.Globalization;
+using System.Text;
+using Wiber.Client.Messages;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Filters;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
@@ -32,6 +36,11 @@ internal sealed class ClientOracle(IReadOnlyList<string> topics, LogModel model)
 
     public static ulong NumberOf(int client, int operation, int position) =>
         ((ulong)client << 48) | ((ulong)operation << 8) | (uint)position;
+
+    /// <summary>A tombstone has no payload, so its number is in the sender field.</summary>
+    public static ulong NumberOf(in MessageView message) => message.IsPayloadNull
+        ? ulong.Parse(message.Sender, CultureInfo.InvariantCulture)
+        : BinaryPrimitives.ReadUInt64LittleEndian(message.Payload);
 
     /// <summary>A client sends a message for the first time.</summary>
     public void Sent(string topic, ulong number) => _sent.Add(number, model.Topics.RoundsOf(topic));
@@ -68,7 +77,7 @@ internal sealed class ClientOracle(IReadOnlyList<string> topics, LogModel model)
 
     /// <summary>Somebody read messages.</summary>
     /// <param name="node">From which node.</param>
-    /// <param name="log">The entry in front of its log, and the last one that it has applied.</param>
+    /// <param name="log">The entry up to which it may lack removed messages, and the last one that it has applied.</param>
     /// <param name="topicName">The topic.</param>
     /// <param name="partition">The partition, which need not be there.</param>
     /// <param name="from">The first offset wanted.</param>
@@ -133,6 +142,10 @@ internal sealed class ClientOracle(IReadOnlyList<string> topics, LogModel model)
             StoredMessage[] messages =
                 [.. topic.Partitions.SelectMany(each => ReadAll(node, previous, broker, topic.Name, each.Partition))];
             TopicReads.Compare(node, broker, topic.Name, messages);
+            for (int partition = 0; previous == LogIndex.Zero && partition < topic.Partitions.Count; partition++)
+            {
+                ReadKeys(node, broker, topic, partition);
+            }
         }
     }
 
@@ -175,6 +188,24 @@ internal sealed class ClientOracle(IReadOnlyList<string> topics, LogModel model)
         return messages;
     }
 
+    /// <summary>A key's current value is its last message, and an older one never takes the place of a removed one.</summary>
+    private void ReadKeys(string node, MessageBroker broker, TopicDescription topic, int partition)
+    {
+        LogIndex at = broker.AppliedIndex;
+        ModelPartition there = model.Topics.All[topic.Number].Partitions[partition];
+        foreach (string key in there.Keys?.All ?? [])
+        {
+            long latest = there.Keys!.FindLatestAt(key, at);
+            long? expected = latest >= there.FirstAt(at) && !there.IsHoleAt(latest, at) ? latest : null;
+            var filter = new MessageFilter { Key = Encoding.UTF8.GetBytes(key) };
+            var read = new TopicRead { Topic = topic.Name, Partition = partition, MessagesMax = 1, BytesMax = 1, Filter = filter };
+            long? found = broker.ReadLast(read, LogPlace.End).Messages is [var message] ? message.Offset : null;
+            Check.That(
+                found == expected,
+                $"{node}: key {key} of {topic.Name}/{partition} is at offset '{found}' after entry {at}, and not at '{expected}'");
+        }
+    }
+
     private static bool IsRemoved(ModelTopic topic, ModelPartition partition, long offset) =>
         topic.DeletedAt is not null || offset < partition.FirstOffset || partition.IsHole(offset);
 
@@ -188,7 +219,7 @@ internal sealed class ClientOracle(IReadOnlyList<string> topics, LogModel model)
 
     private void See(string node, ModelTopic topic, int partition, StoredMessage message)
     {
-        ulong number = BinaryPrimitives.ReadUInt64LittleEndian(message.Open().Payload);
+        ulong number = NumberOf(message.Open());
         Check.That(_sent.ContainsKey(number), $"{node} gave message {number}, which nobody sent");
         CheckPlace($"{node} gave", topic, partition, message.Offset, number);
         _seen.Add((topic.Number, partition, message.Offset));

@@ -1,7 +1,9 @@
 using System.Buffers.Binary;
+using System.Globalization;
 using Wiber.Client;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Publishing;
+using Wiber.Node.Broker;
 using Wiber.Node.Raft;
 using Wiber.Simulation.Runs;
 
@@ -16,6 +18,9 @@ internal sealed record Batch(
 {
     /// <summary>Nodes know a retry by the producer's sequence or, without one, by the messages' ids.</summary>
     public bool HasIds => ProducerId == 0;
+
+    /// <summary>For a compacted topic, the number of keys that all clients share; otherwise 0.</summary>
+    public int SharedKeys { get; init; }
 
     /// <summary>The records of one attempt, one for each partition that gets some of the messages.</summary>
     /// <param name="partitions">How many partitions the topic has, as far as the leader knows.</param>
@@ -41,7 +46,15 @@ internal sealed record Batch(
         {
             BinaryPrimitives.WriteUInt64LittleEndian(payload, number);
             string id = number.ToString("x") + (mutant == Mutant.IdsOfPartitions ? $"-{partition}" : "");
-            var content = new MessageContent { Id = HasIds ? id : null, Key = KeyOf(number), Payload = payload };
+            bool isTombstone = SharedKeys > 0 && LogHash.Mix(1, number) % 5 == 0;
+            var content = new MessageContent
+            {
+                Id = HasIds ? id : null,
+                Key = KeyOf(number),
+                Sender = isTombstone ? number.ToString(CultureInfo.InvariantCulture) : null,
+                Payload = isTombstone ? null : payload,
+                TakesBytes = isTombstone,
+            };
             bool isAdded = writer.TryAdd(content, out MessageBatchError error);
             Checks.Check.That(isAdded, $"a message was not taken into its batch: {error}");
         }
@@ -52,5 +65,8 @@ internal sealed record Batch(
         return new BatchPart(new Proposal(EntryKind.Messages, record, bodyBytes, checksum), numbers);
     }
 
-    private MessageField KeyOf(ulong number) => HasKeys ? (number & 0xff).ToString("x") : null;
+    private MessageField KeyOf(ulong number) =>
+        SharedKeys > 0 ? (LogHash.Mix(0, number) % (ulong)SharedKeys).ToString("x")
+        : HasKeys ? (number & 0xff).ToString("x")
+        : null;
 }

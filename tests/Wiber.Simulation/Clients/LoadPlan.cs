@@ -25,6 +25,7 @@ internal sealed class LoadPlan
             _ => _kafkaUs,
         };
         ReclaimIntervalUs = Interval(random, 1_000_000, 15_000_000);
+        CompactedKeys = random.Next(3) == 0 ? 0 : random.Next(2, 40);
     }
 
     /// <summary>The most partitions that a topic gets.</summary>
@@ -45,6 +46,9 @@ internal sealed class LoadPlan
 
     /// <summary>Between two requests to reclaim space.</summary>
     public int ReclaimIntervalUs { get; }
+
+    /// <summary>The number of keys in the compacted topic; 0 if there is no such topic.</summary>
+    public int CompactedKeys { get; }
 
     /// <summary>Kafka clients in groups.</summary>
     public int KafkaConsumers { get; }

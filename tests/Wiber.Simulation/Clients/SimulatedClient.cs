@@ -1,4 +1,5 @@
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
@@ -18,6 +19,9 @@ internal sealed class SimulatedClient
 {
     private const int AttemptsMax = 12;
     private const int NearEnd = 30;
+
+    /// <summary>Only these clients use it, because every message needs a key.</summary>
+    private const string CompactedTopic = "state";
 
     private readonly World _world;
     private readonly int _number;
@@ -90,7 +94,10 @@ internal sealed class SimulatedClient
             return;
         }
 
-        _topic = _world.Oracle.Topics[_random.Next(_world.Oracle.Topics.Count)];
+        bool mayCompact = _world.Load.CompactedKeys > 0 && _call.Leader is { IsUp: true, Broker.HasArchive: true };
+        _topic = mayCompact && _random.Next(2) == 0
+            ? CompactedTopic
+            : _world.Oracle.Topics[_random.Next(_world.Oracle.Topics.Count)];
         _startedUs = _world.Events.NowUs;
         if (_random.Next(100) < _publishPercent)
         {
@@ -128,7 +135,10 @@ internal sealed class SimulatedClient
             hasIds ? 0 : ++_sequence,
             numbers,
             HasKeys: _random.Next(2) == 0,
-            8 + _random.Next(_random.Next(4) == 0 ? 1_000 : 60));
+            8 + _random.Next(_random.Next(4) == 0 ? 1_000 : 60))
+        {
+            SharedKeys = _topic == CompactedTopic ? _world.Load.CompactedKeys : 0,
+        };
         Array.ForEach(numbers, number => _world.Oracle.Sent(_topic, number));
         _attempts = 0;
         Try(_batch);
@@ -329,7 +339,7 @@ internal sealed class SimulatedClient
         long end = partitions.Count == 0 ? 0 : partitions[partition].EndOffset;
         long from = end == 0 ? 0 : _random.NextInt64(_random.Next(4) == 0 ? 0 : Math.Max(0, end - NearEnd), end);
         ReadResult result = node.Broker.Read(_topic, partition, from, _random.Next(1, 40), _random.Next(1, 4_000));
-        _world.Oracle.Read(node.Name, (node.LogPrevious, applied), _topic, partition, from, result);
+        _world.Oracle.Read(node.Name, (node.IncompleteThrough, applied), _topic, partition, from, result);
         _world.Trace.Mix((ulong)end);
         return applied;
     }
@@ -341,6 +351,7 @@ internal sealed class SimulatedClient
         {
             Partitions = _random.Next(1, _world.Load.PartitionsMax + 1),
             RetentionMessages = _random.Next(2) == 0 ? 0 : _random.Next(1, 300),
+            Compaction = topic == CompactedTopic ? new CompactionConfig(_random.Next(3) == 0, _random.Next(3_000), 0) : null,
         };
         return Proposal.Of(EntryKind.Command, new CreateTopic(topic, config).Encode());
     }

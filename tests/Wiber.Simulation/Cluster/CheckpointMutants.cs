@@ -1,3 +1,4 @@
+using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Simulation.Runs;
 
@@ -14,6 +15,24 @@ internal static class CheckpointMutants
         Mutant.NumbersNotStored => delta with { RecordProducers = [] },
         Mutant.GroupOffsetsNotStored =>
             delta with { Groups = delta.Groups with { Changed = delta.Groups.Changed with { Offsets = [] } } },
+        Mutant.ReclaimNotStored => delta with { ReclaimRequestedAt = default },
+        Mutant.KeysNotStored => Change(delta, changes => changes.Keys.Clear()),
+        Mutant.LatestBitsNotStored => Change(delta, changes => changes.Blocks.ToList().ForEach(
+            row => changes.Note(row.Topic, row.Partition, row.Block with { Latest = 0, Tombstones = 0 }))),
+        Mutant.CompactionProgressNotStored => delta with
+        {
+            Partitions =
+            [
+                .. delta.Partitions.Select(
+                    row => row.Compaction is null ? row : row with { Compaction = default(CompactionProgress) }),
+            ],
+        },
         _ => delta,
     };
+
+    private static BrokerDelta Change(BrokerDelta delta, Action<CompactionChanges> change)
+    {
+        change(delta.Compaction);
+        return delta;
+    }
 }

@@ -141,7 +141,7 @@ internal sealed partial class SimulatedNode
         }
     }
 
-    private void ReadEverything() => TryRead(() => _world.Oracle.ReadAll(Name, LogPrevious, _broker!));
+    private void ReadEverything() => TryRead(() => _world.Oracle.ReadAll(Name, IncompleteThrough, _broker!));
 
     /// <summary>Returns false if the read found the injected corruption.</summary>
     private bool TryRead(Action read)
@@ -183,7 +183,12 @@ internal sealed partial class SimulatedNode
             if (Connect(peer)?.Serve(ArchivePage.EncodeRequest(request)) is { } body && ArchivePage.Decode(body) is { } page)
             {
                 _world.Tally.Add("archive blocks fetched", page.Blocks.Count);
-                return _world.Mutant == Mutant.FetchedBlockDropped ? page with { Blocks = [.. page.Blocks.SkipLast(1)] } : page;
+                return _world.Mutant switch
+                {
+                    Mutant.FetchedBlockDropped => page with { Blocks = [.. page.Blocks.SkipLast(1)] },
+                    Mutant.OmissionsNotReported => page with { OmittedAt = LogIndex.Zero },
+                    _ => page,
+                };
             }
         }
 

@@ -1,4 +1,5 @@
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Jobs;
@@ -127,6 +128,13 @@ internal sealed partial class SimulatedNode
         {
             _world.Tally.Add("retentions proposed");
             Propose(retention);
+        }
+
+        foreach (CompactPartitions compaction in _broker.PlanCompaction(FindExpired, _store!.Segments[^1].First.Previous))
+        {
+            _world.Tally.Add("compactions proposed");
+            _world.Tally.Add("tombstone expiries proposed", compaction.Steps.Count(step => step.ExpireBefore > 0));
+            Propose(compaction);
         }
 
         if (!_broker.HasArchive)

@@ -79,8 +79,11 @@ internal sealed partial class SimulatedNode
 
     public RaftCore Core => _core!;
 
-    /// <summary>The entry in front of the first one that its log holds.</summary>
-    public LogIndex LogPrevious => _store!.PreviousIndex;
+    /// <summary>
+    /// Reads may lack messages up to this entry if a later one removes them. It is 0 when the node would allow a backup.
+    /// </summary>
+    public LogIndex IncompleteThrough =>
+        _broker!.HasArchive && _broker.AppliedIndex >= _archive!.View.Marks.OmittedAt ? LogIndex.Zero : _store!.PreviousIndex;
 
     public LogIndex AppliedIndex => _applier!.AppliedIndex;
 

@@ -45,7 +45,9 @@ internal sealed class MemoryBrokerContents
 
     public SortedDictionary<(int Topic, int Partition), OpenBlockRow> OpenBlocks { get; } = [];
 
-    public Dictionary<MessageIdKey, KeyPlace> Keys { get; } = new(MessageIdComparer.Instance);
+    public Dictionary<KeyHash, KeyPlace> Keys { get; } = [];
+
+    public LogIndex ReclaimRequestedAt { get; set; }
 
     public SortedDictionary<(int Topic, int Partition, long Block), LiveBlockRow> LiveBlocks { get; } = [];
 
@@ -91,6 +93,7 @@ internal sealed class MemoryBrokerContents
         Groups.Apply(delta.Groups);
         ApplyFilters(delta);
         ApplyCompaction(delta.Compaction);
+        ReclaimRequestedAt = delta.ReclaimRequestedAt;
         if (delta.Trims.Count > 0)
         {
             RemoveTrimmed(delta.Trims.ToDictionary(trim => (trim.Topic, trim.Partition)));
@@ -112,11 +115,14 @@ internal sealed class MemoryBrokerContents
         Horizon,
         [.. RecordProducers.Values],
         Groups.ToRows(),
-        [.. LiveBlocks.Values]);
+        [.. LiveBlocks.Values])
+    {
+        ReclaimRequestedAt = ReclaimRequestedAt,
+    };
 
     private void ApplyCompaction(CompactionChanges changes)
     {
-        foreach ((MessageIdKey key, KeyPlace place) in changes.Keys)
+        foreach ((KeyHash key, KeyPlace place) in changes.Keys)
         {
             Keys[key] = place;
         }

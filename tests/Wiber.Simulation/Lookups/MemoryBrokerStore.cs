@@ -70,12 +70,11 @@ internal sealed class MemoryBrokerStore : IBrokerStore
         }
     }
 
-    public KeyPlace? FindKey(int topic, ReadOnlySpan<byte> id)
+    public KeyPlace? FindKey(KeyHash key)
     {
-        var key = new MessageIdKey(topic, id.ToArray());
         lock (_gate)
         {
-            Dictionary<MessageIdKey, KeyPlace> keys =
+            Dictionary<KeyHash, KeyPlace> keys =
                 _unflushed.FindLast(delta => delta.Compaction.Keys.ContainsKey(key))?.Compaction.Keys ?? _flushed.Keys;
             return keys.TryGetValue(key, out KeyPlace place) ? place : null;
         }

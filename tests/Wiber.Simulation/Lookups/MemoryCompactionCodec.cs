@@ -1,6 +1,6 @@
 using Wiber.Node.Broker.Compaction;
-using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Lookups;
+using Wiber.Node.Raft;
 
 namespace Wiber.Simulation.Lookups;
 
@@ -18,6 +18,7 @@ internal static class MemoryCompactionCodec
         WriteRows(contents.Partitions.Values.Select(row => row.Compaction is { } progress
             ? [progress.CompactedBefore, progress.ExpiredBefore, progress.ExpiringBefore, progress.ExpiringSinceUs]
             : Array.Empty<long>()));
+        writer.Write(contents.ReclaimRequestedAt.Value);
         writer.Write((long)contents.LiveBlocks.Count);
         writer.Write((long)contents.Keys.Count);
         foreach ((int topic, int partition, LiveBlock block) in contents.LiveBlocks.Values)
@@ -32,10 +33,11 @@ internal static class MemoryCompactionCodec
             writer.Write(block.SupersededBytes);
         }
 
-        foreach ((MessageIdKey key, KeyPlace place) in contents.Keys.OrderBy(each => each.Key, MemoryBrokerCodec.KeyOrder))
+        foreach ((KeyHash key, KeyPlace place) in contents.Keys.OrderBy(each => (each.Key.Topic, each.Key.High, each.Key.Low)))
         {
             writer.Write(key.Topic);
-            writer.WriteAll(key.Id, writer.Write);
+            writer.Write(key.High);
+            writer.Write(key.Low);
             writer.Write(place.Partition);
             writer.Write(place.Offset);
             writer.Write(place.Bytes);
@@ -61,6 +63,7 @@ internal static class MemoryCompactionCodec
             };
         }
 
+        contents.ReclaimRequestedAt = new LogIndex(reader.ReadUInt64());
         (long blocks, long keys) = (reader.ReadInt64(), reader.ReadInt64());
         for (; blocks > 0; blocks--)
         {
@@ -73,7 +76,7 @@ internal static class MemoryCompactionCodec
         for (; keys > 0; keys--)
         {
             contents.Keys.Add(
-                new MessageIdKey(reader.ReadInt32(), [.. reader.ReadAll(reader.ReadByte)]),
+                new KeyHash(reader.ReadInt32(), reader.ReadUInt64(), reader.ReadUInt64()),
                 new KeyPlace(reader.ReadInt32(), reader.ReadInt64(), reader.ReadInt32()));
         }
     }

@@ -154,4 +154,19 @@ public enum Mutant
 
     /// <summary>A reclaim is reported as complete while deleted messages are still on the disk.</summary>
     ReclaimReportedEarly,
+
+    /// <summary>The state store omits the last reclaim, so a node that restarts does not complete it.</summary>
+    ReclaimNotStored,
+
+    /// <summary>A fetched page does not report at which entry it omitted messages.</summary>
+    OmissionsNotReported,
+
+    /// <summary>The state store omits the key index.</summary>
+    KeysNotStored,
+
+    /// <summary>The state store keeps the bitmaps of compacted partitions without the latest and tombstone bits.</summary>
+    LatestBitsNotStored,
+
+    /// <summary>The state store forgets how far partitions are compacted and their tombstones have expired.</summary>
+    CompactionProgressNotStored,
 }

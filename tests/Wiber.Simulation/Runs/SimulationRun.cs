@@ -265,7 +265,7 @@ public sealed class SimulationRun
                 $"{node.Name} came to rest with another state than {members[0].Name}");
         }
 
-        members.ForEach(node => _world.Oracle.ReadAll(node.Name, node.LogPrevious, node.Broker));
+        members.ForEach(node => _world.Oracle.ReadAll(node.Name, node.IncompleteThrough, node.Broker));
         _world.Oracle.Finish();
         byte[] state = members[0].EndWithState();
         foreach (SimulatedNode node in members.Skip(1))

@@ -240,7 +240,7 @@ public sealed class DeletedMessageTests
             };
         }
 
-        public KeyPlace? FindKey(int topic, ReadOnlySpan<byte> id) => inner.FindKey(topic, id);
+        public KeyPlace? FindKey(KeyHash key) => inner.FindKey(key);
 
         public bool TryFindMessageId(int topic, ReadOnlySpan<byte> id, out MessagePlace place) =>
             inner.TryFindMessageId(topic, id, out place);

@@ -131,7 +131,7 @@ public sealed class LogHashTests
     {
         public BrokerState Load() => inner.Load();
 
-        public KeyPlace? FindKey(int topic, ReadOnlySpan<byte> id) => inner.FindKey(topic, id);
+        public KeyPlace? FindKey(KeyHash key) => inner.FindKey(key);
 
         public bool TryFindMessageId(int topic, ReadOnlySpan<byte> id, out MessagePlace place)
         {

@@ -59,6 +59,11 @@ public sealed class SimulationTests
     [InlineData(Mutant.FetchedBlockDropped, 1)]
     [InlineData(Mutant.ReplacedFileKept, 1)]
     [InlineData(Mutant.ReclaimReportedEarly, 1)]
+    [InlineData(Mutant.ReclaimNotStored, 2)]
+    [InlineData(Mutant.OmissionsNotReported, 5)]
+    [InlineData(Mutant.KeysNotStored, 3)]
+    [InlineData(Mutant.LatestBitsNotStored, 3)]
+    [InlineData(Mutant.CompactionProgressNotStored, 3)]
     public void A_bug_in_the_archive_is_found(Mutant mutant, int firstSeed) => Assert.Contains(
         Enumerable.Range(firstSeed, 100),
         seed => SimulationRun.Run(new SimulationOptions(seed, Ticks, Nodes: 3, mutant)).Failure is not null);

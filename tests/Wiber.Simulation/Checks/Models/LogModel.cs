@@ -1,5 +1,6 @@
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Archiving;
+using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Topics;
@@ -60,6 +61,8 @@ internal sealed class LogModel
     public void CheckState(string node, MessageBroker broker)
     {
         CheckTopics(node, broker);
+        LogIndex reclaim = Offsets.ReclaimAt(broker.AppliedIndex);
+        Check.That(broker.ReclaimRequestedAt == reclaim, $"{node} does not know the reclaim at entry {reclaim}");
         _groups.CheckState(node, broker.AppliedIndex, broker.Groups);
     }
 
@@ -155,7 +158,8 @@ internal sealed class LogModel
         DeleteMessage delete => _topics.Apply(index, delete),
         GroupCommand group => _groups.Apply(index, group),
         RaiseVersion raise => Offsets.Apply(raise),
-        Reclaim => new Expectation(ApplyStatus.Advanced),
+        CompactPartitions compaction => Offsets.Apply(index, compaction),
+        Reclaim => Offsets.Reclaim(index),
         ReserveProducerIds => ReserveIds(entry),
         _ => throw new SimulationException($"nobody expects a {command.GetType().Name} in entry {index}"),
     };

@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using System.Text;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker;
@@ -146,7 +145,7 @@ internal sealed class MessageModel(ModelTopics topics)
         while (batch.MoveNext())
         {
             long offset = baseOffset + batch.Position;
-            if (!partition.HasAt(offset, NumberOf(batch.Current)))
+            if (!partition.HasAt(offset, ClientOracle.NumberOf(batch.Current)))
             {
                 return new Expectation(ApplyStatus.SequenceReused, topic);
             }
@@ -162,12 +161,12 @@ internal sealed class MessageModel(ModelTopics topics)
         var places = new List<(int Partition, long Offset)>();
         while (batch.MoveNext())
         {
-            ulong number = NumberOf(batch.Current);
+            ulong number = ClientOracle.NumberOf(batch.Current);
             bool isKnown = topic.Places.TryGetValue(number, out (int Partition, long Offset) place);
             Check.That(
                 !isKnown || batch.ProducerId == 0,
                 $"entry {index} stores message {number} again, which is in topic {topic.Name} at {place} already");
-            if (isKnown && place.Offset >= topic.Partitions[place.Partition].FirstOffset)
+            if (isKnown && topic.Partitions[place.Partition].RemembersId(place.Offset))
             {
                 places.Add(place);
                 continue;
@@ -175,6 +174,7 @@ internal sealed class MessageModel(ModelTopics topics)
 
             place = (batch.Partition, topic.Partitions[batch.Partition].EndOffset);
             topic.Partitions[batch.Partition].Append(index, number);
+            topic.Partitions[batch.Partition].Keys?.Append(Encoding.UTF8.GetString(batch.Current.Key), batch.Current.IsPayloadNull);
             topic.Places[number] = place;
             _stored.Add(number);
             places.Add(place);
@@ -186,6 +186,4 @@ internal sealed class MessageModel(ModelTopics topics)
 
         return places;
     }
-
-    private static ulong NumberOf(in MessageView message) => BinaryPrimitives.ReadUInt64LittleEndian(message.Payload);
 }

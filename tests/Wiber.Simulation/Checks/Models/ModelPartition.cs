@@ -16,6 +16,9 @@ internal sealed class ModelPartition(LogIndex createdAt)
 
     public LogIndex CreatedAt => createdAt;
 
+    /// <summary>Null unless the partition is compacted.</summary>
+    public ModelKeys? Keys { get; private set; }
+
     public long FirstOffset => _firsts.Current;
 
     public long EndOffset => _numbers.Count;
@@ -24,6 +27,11 @@ internal sealed class ModelPartition(LogIndex createdAt)
     public IReadOnlyList<ulong> Numbers => _numbers;
 
     public bool IsHole(long offset) => _holes.ContainsKey(offset);
+
+    /// <summary>Whether another message with the id of this one is a duplicate.</summary>
+    public bool RemembersId(long offset) => offset >= FirstOffset && !(offset < Keys?.ExpiredBefore && IsHole(offset));
+
+    public void StartCompaction() => Keys ??= new ModelKeys(this);
 
     public long FirstAt(LogIndex index) => _firsts.At(index);
 

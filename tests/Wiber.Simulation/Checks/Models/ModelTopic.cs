@@ -53,6 +53,11 @@ internal sealed class ModelTopic(int number, string name, int round, LogIndex cr
 
             _counts.Set(index, config.Partitions);
         }
+
+        if (config.Compaction is not null)
+        {
+            _partitions.ForEach(partition => partition.StartCompaction());
+        }
     }
 
     public void Delete(LogIndex index) => DeletedAt = index;

@@ -1,4 +1,5 @@
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Raft;
 
@@ -10,6 +11,7 @@ namespace Wiber.Simulation.Checks.Models;
 internal sealed class OffsetModel(ModelTopics topics)
 {
     private readonly Timeline<LogIndex> _trimmed = new(LogIndex.Zero);
+    private readonly Timeline<LogIndex> _reclaims = new(LogIndex.Zero);
     private bool _hasArchive;
 
     /// <summary>How many trims took something away.</summary>
@@ -55,6 +57,31 @@ internal sealed class OffsetModel(ModelTopics topics)
 
         return Trimmed();
     }
+
+    public Expectation Apply(LogIndex index, CompactPartitions compaction)
+    {
+        foreach (CompactionStep step in compaction.Steps)
+        {
+            topics.Find(step.Topic)?.FindPartition(step.Partition)?.Keys?.Compact(index, step.CompactBefore, step.ExpireBefore);
+        }
+
+        return new Expectation(ApplyStatus.Trimmed);
+    }
+
+    /// <summary>A reclaim removes every superseded message.</summary>
+    public Expectation Reclaim(LogIndex index)
+    {
+        _reclaims.Set(index, index);
+        foreach (ModelPartition partition in topics.Present.SelectMany(topic => topic.Partitions))
+        {
+            partition.Keys?.Compact(index, partition.EndOffset, 0);
+        }
+
+        return new Expectation(ApplyStatus.Advanced);
+    }
+
+    /// <summary>The last reclaim as of an entry.</summary>
+    public LogIndex ReclaimAt(LogIndex index) => _reclaims.At(index);
 
     private Expectation Trimmed()
     {

@@ -5,6 +5,7 @@ using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
+using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
 
 namespace Wiber.UnitTests.Broker.Archiving;
@@ -123,6 +124,41 @@ public sealed class ArchiveSpaceTests
         Assert.Equal(_log.LastIndex, _node.Archiver.Status.ReclaimedAt);
         Assert.All(deleted, payload => Assert.False(IsOnDisk(payload)));
         Assert.Equal(archived.Concat(active).Except(deleted), Payloads("t"));
+    }
+
+    [Fact]
+    public void A_restart_completes_an_interrupted_reclaim_and_does_not_repeat_a_completed_one()
+    {
+        Create("t");
+        string[] payloads = Publish("t", 60);
+        _node.Settle();
+        Apply(new DeleteMessage(0, 0, 30));
+        Apply(new Reclaim());
+        _node.Broker.Checkpoint(_node.Store);
+
+        _node.Restart();
+        _node.Work();
+
+        Assert.False(IsOnDisk(payloads[30]));
+        Apply(new DeleteMessage(0, 0, 31));
+        _node.Restart();
+        _node.Work();
+        Assert.Equal((_log.LastIndex.Previous, 0), (_node.Archiver.Status.ReclaimedAt, _node.Archive.WrittenBytes));
+    }
+
+    [Fact]
+    public void A_corrupt_checkpoint_is_replaced_before_it_is_needed()
+    {
+        Create("t");
+        string[] payloads = Publish("t", 60);
+        _node.Settle();
+        _node.Disk.Flip(StorageLayout.Checkpoint, 100, 1);
+        _node.Restart();
+        _node.Settle();
+
+        _node.Restart(losesState: true);
+
+        Assert.Equal(payloads, Payloads("t"));
     }
 
     [Fact]

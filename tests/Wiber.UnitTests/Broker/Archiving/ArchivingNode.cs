@@ -24,7 +24,6 @@ internal sealed class ArchivingNode
 
     private readonly ArchiveOptions _options;
     private readonly int _segmentBytes;
-    private MemoryBrokerStore _store = new();
     private long _nowMs;
     private int _fetches;
 
@@ -45,6 +44,8 @@ internal sealed class ArchivingNode
 
     public ArchiveStore Archive { get; private set; } = null!;
 
+    public MemoryBrokerStore Store { get; private set; } = new();
+
     public MessageBroker Broker { get; private set; } = null!;
 
     public Archiver Archiver { get; private set; } = null!;
@@ -64,11 +65,11 @@ internal sealed class ArchivingNode
     public void Restart(bool losesState = false)
     {
         Disk.RestartProcess();
-        _store = losesState ? new MemoryBrokerStore() : _store;
+        Store = losesState ? new MemoryBrokerStore() : Store;
         Log = LogStore.Open(
             Disk, StoreFixture.Options with { Group = 1, SegmentBytes = _segmentBytes, StartsSegment = Reclaim.IsIn });
         Archive = ArchiveStore.Open(Disk);
-        Broker = new MessageBroker(_store, new StoreLogReader(Log, Archive));
+        Broker = new MessageBroker(Store, new StoreLogReader(Log, Archive));
         var checkpoint = new StateCheckpoint(Disk);
         checkpoint.TryRestore(Broker, Log);
         while (Broker.AppliedIndex < Log.LastIndex)
@@ -76,7 +77,7 @@ internal sealed class ArchivingNode
             Broker.Apply(Log.Read(Broker.AppliedIndex.Next, Log.LastIndex, 1)[0]);
         }
 
-        var parts = new ArchiverParts(Broker, _store, Log, Archive, checkpoint, NullLogger.Instance);
+        var parts = new ArchiverParts(Broker, Store, Log, Archive, checkpoint, NullLogger.Instance);
         Disk.CapacityBytes = CapacityBytes ?? Disk.CapacityBytes;
         DiskSpace? space = CapacityBytes is { } capacity
             ? new DiskSpace("", () => [], () => 1, _ => new Volume(UnusableBytes + capacity - Disk.UsedBytes, UnusableBytes + capacity))
@@ -88,7 +89,7 @@ internal sealed class ArchivingNode
     public void RestartMachine(Survival survival, bool losesState = false)
     {
         Disk.RestartMachine(survival);
-        _store.LoseUnflushed();
+        Store.LoseUnflushed();
         Restart(losesState);
     }
 
@@ -122,7 +123,7 @@ internal sealed class ArchivingNode
     {
         if (Broker.TryFreeze() is { } delta)
         {
-            _store.Write(delta);
+            Store.Write(delta);
             Broker.Written();
         }
 

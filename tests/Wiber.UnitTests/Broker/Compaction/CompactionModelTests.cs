@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Text;
 using Microsoft.Data.Sqlite;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -158,7 +159,7 @@ public sealed class CompactionModelTests : IDisposable
             _broker.Checkpoint(_store);
         }
 
-        Assert.Equal(12, CountRows("latest_key"));
+        Assert.Equal(12 * Unsafe.SizeOf<KeyEntry>(), Query("SELECT sum(length(entries)) FROM key_bucket"));
         Assert.Equal(11, CountRows("message_id"));
         Assert.InRange(CountRows("skipped"), 0, 40);
         Assert.All(["offset_index", "field_filter", "live_block"], table => Assert.InRange(CountRows(table), 1, 4));
@@ -182,6 +183,20 @@ public sealed class CompactionModelTests : IDisposable
         Assert.False(_node.Archiver.IsReclaiming);
         Assert.Equal(501, CountArchived());
         Assert.DoesNotContain(_node.Paths, path => _node.Disk.ReadAll(path).AsSpan().IndexOf("secret"u8) >= 0);
+    }
+
+    [Fact]
+    public void The_state_store_keeps_the_last_reclaim_and_never_contains_a_key()
+    {
+        Publish(0, new TestMessage("value", Key: "secret key"));
+        Apply(_log.AppendCommand(new Reclaim()));
+        _broker.Checkpoint(_store);
+
+        Restart(losesState: false);
+
+        Assert.Equal(_log.LastIndex, _broker.ReclaimRequestedAt);
+        Assert.NotNull(FindLatest(_broker, "secret key"));
+        Assert.Equal(-1, _store.TakeSnapshot().AsSpan().IndexOf("secret key"u8));
     }
 
     [Fact]
@@ -227,7 +242,7 @@ public sealed class CompactionModelTests : IDisposable
 
     private static TestMessage RandomMessage(Random random, int keys)
     {
-        // Long keys are stored as a hash, and repeated ids make the partition skip messages.
+        // Repeated ids make the partition skip messages.
         int key = random.Next(keys);
         bool isTombstone = random.Next(6) == 0;
         return new TestMessage(
@@ -336,11 +351,13 @@ public sealed class CompactionModelTests : IDisposable
     private int CountArchived() =>
         _node.Archive.View.Files.SelectMany(file => file.Blocks.ToArray()).Sum(block => block.MessageCount);
 
-    private long CountRows(string table)
+    private long CountRows(string table) => Query($"SELECT count(*) FROM {table}");
+
+    private long Query(string sql)
     {
         using var connection = new SqliteConnection($"Data Source={Path.Combine(_folder.FullName, "broker.db")};Pooling=False");
         connection.Open();
-        return (long)connection.ExecuteScalar($"SELECT count(*) FROM {table}")!;
+        return (long)connection.ExecuteScalar(sql)!;
     }
 
     /// <summary>What a follower has after a snapshot: its own archive, and the leader's log.</summary>

@@ -191,7 +191,7 @@ public sealed class CheckpointerTests
             }
         }
 
-        public KeyPlace? FindKey(int topic, ReadOnlySpan<byte> id) => null;
+        public KeyPlace? FindKey(KeyHash key) => null;
 
         public bool TryFindMessageId(int topic, ReadOnlySpan<byte> id, out MessagePlace place)
         {

@@ -26,18 +26,17 @@ public sealed class ArchiveClientTests
     }
 
     [Fact]
-    public async Task A_reclaim_is_requested_again_for_a_node_that_passed_it_without_applying_it()
+    public async Task A_reclaim_is_requested_once_and_reports_the_freed_bytes()
     {
         int index = 0;
         await using FakeApiNode node = await FakeApiNode.StartAsync((context, _) =>
         {
-            int seen = index > 1 ? index : 0;
             return FakeApiNode.JsonAsync(context, context.Request.Method == "POST"
                 ? $$"""{"index":{{++index}}}"""
                 : $$"""
                     {"node":"n1","role":"leader","term":1,"appliedIndex":{{index}},
-                     "storage":{"diskBytes":{{(seen > 0 ? 10 : 90)}},"reclaimRequestedIndex":{{seen}},
-                     "reclaimedIndex":{{seen}} } }
+                     "storage":{"diskBytes":{{(index > 0 ? 10 : 90)}},"reclaimRequestedIndex":{{index}},
+                     "reclaimedIndex":{{index}} } }
                     """);
         });
         using var client = new WiberClient([node.Uri], new WiberClientOptions { StatusTimeout = TimeSpan.FromSeconds(30) });
@@ -45,7 +44,7 @@ public sealed class ArchiveClientTests
         IReadOnlyList<NodeReclaim> results = await new SpaceReclaim(client, _ => { }).RunAsync(TimeSpan.FromSeconds(20));
 
         Assert.Equal([new NodeReclaim("n1", NodeReclaim.Reclaimed, 80, 10, null)], results);
-        Assert.Equal(2, index);
+        Assert.Equal(1, index);
     }
 
     [Fact]
@@ -57,7 +56,7 @@ public sealed class ArchiveClientTests
         var watch = new ReclaimWatch(Cluster(done, busy, Node("n3", null)), 5);
 
         watch.Update(Cluster(done, busy, Node("n3", null)), [], TimeSpan.FromMinutes(1));
-        Assert.Equal((true, false, "waiting for n2 (2.0 KiB left)"), (watch.IsWaiting, watch.IsMissed, watch.Progress.Message));
+        Assert.Equal((true, "waiting for n2 (2.0 KiB left)"), (watch.IsWaiting, watch.Progress.Message));
         watch.Update(Cluster(done, Node("n2", null), Node("n3", null)), [], TimeSpan.FromSeconds(65));
         Assert.True(watch.IsWaiting);
         watch.Update(Cluster(done, Node("n2", null), Node("n3", null)), [], TimeSpan.FromMinutes(2));
