@@ -27,6 +27,8 @@ return args switch
     ["upgrade", var before, var after] => await UpgradeTrial.RunAsync(before, after),
     ["archive", .. var rest] => await ArchiveTrial.RunAsync(
         megabytes: Number([.. rest.Take(1)], 20_000), nodes: rest is [_, "1"] ? 1 : 3),
+    ["archive-restart", .. var rest] => await ArchiveRestartTrial.RunAsync(megabytes: Number(rest, 10_000)),
+    ["partition-reads", .. var rest] => await PartitionReadsTrial.RunAsync(batchMessages: Math.Min(Number(rest, 10), 1_000)),
     ["compaction", .. var rest] => await CompactionTrial.RunAsync(keys: Number(rest, 10_000_000)),
     ["full-disk"] => await FullDiskTrial.RunAsync(),
     _ => Usage(),
@@ -74,8 +76,13 @@ static int Usage()
           upgrade OLD NEW        500 messages/s; the nodes, which run program OLD, are replaced by NEW one by one;
                                  then Kafka clients write and read
           archive [MEGABYTES] [1|3]
-                                 MEGABYTES (20,000) through a topic that keeps 100 MB, beside topics that are kept forever: each of
-                                 1 or 3 nodes (3) stays under twice the live data plus four segments (Linux)
+                                 MEGABYTES (20,000) through a topic that keeps 100 MB, beside a slow topic and a compacted one:
+                                 each of 1 or 3 nodes (3) stays under twice the live data plus four segments (Linux)
+          archive-restart [MEGABYTES]
+                                 a killed node with MEGABYTES (10,000) in its archive serves reads and writes within 1 s
+          partition-reads [BATCH]
+                                 a Kafka consumer reads batches of BATCH (10) messages: 100 partitions cost at most twice the CPU
+                                 of one, and 4 bytes read per byte delivered (Linux)
           compaction [KEYS]      KEYS (10,000,000) written twice to a compacted topic: memory and CPU time per message are
                                  within 1.5 times those of a tenth of the keys
           full-disk              a node whose disk is full: it says so, the others go on, and it comes back (root)

@@ -2,6 +2,7 @@ using System.Text;
 using Confluent.Kafka;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
+using Wiber.Client.Lifecycle;
 using Wiber.Client.Processes;
 using Wiber.Testing;
 
@@ -10,13 +11,15 @@ namespace Wiber.Trials;
 /// <summary>
 /// Replaces the nodes of another build one by one under a steady load, each with every build leading in between: no message may be
 /// lost, doubled or moved, whichever builds talk to each other. Cluster.toml gets ports for Kafka clients with the first new node, and
-/// they must serve when the last one is replaced.
+/// they must serve when the last one is replaced. The first new node starts with an empty folder, so it needs a snapshot from a leader
+/// of the old build. After the upgrade, the nodes must archive the old build's log.
 /// </summary>
 internal static class UpgradeTrial
 {
     private const double MessagesPerSecond = 500;
     private const int KafkaMessages = 2_000;
 
+    private static readonly LogOptions SmallSegments = new() { SegmentBytes = 1 << 20 };
     private static readonly TimeSpan KafkaPatience = TimeSpan.FromSeconds(60);
 
     /// <param name="before">The program that all nodes run at first.</param>
@@ -24,7 +27,8 @@ internal static class UpgradeTrial
     public static async Task<int> RunAsync(string before, string after)
     {
         Use(before);
-        await using TestCluster cluster = await TestCluster.StartAsync(profile: TestProfile.Local);
+        await using TestCluster cluster = await TestCluster.StartAsync(log: SmallSegments, profile: TestProfile.Local);
+        await TrimLogAsync(cluster);
         await using PublishLoad load = PublishLoad.Start(cluster, "upgrade", publishers: 8, MessagesPerSecond);
         string bootstrap = "";
         foreach (string id in cluster.NodeIds.ToArray())
@@ -32,10 +36,17 @@ internal static class UpgradeTrial
             await load.WaitForMoreAsync((int)MessagesPerSecond);
             await cluster.Node(id).StopAsync();
             Use(after);
+            if (bootstrap.Length == 0)
+            {
+                // Nodes of the older build may know no such setting; those that run have read the file.
+                bootstrap = AddKafkaPorts(cluster.Config);
+                await RejoinBySnapshotAsync(cluster, id);
+            }
+            else
+            {
+                await cluster.Node(id).StartAsync();
+            }
 
-            // Nodes of the older build may know no such setting; those that run have read the file.
-            bootstrap = bootstrap.Length > 0 ? bootstrap : AddKafkaPorts(cluster.Config);
-            await cluster.Node(id).StartAsync();
             await cluster.WaitForCatchUpAsync();
             foreach (string leader in cluster.NodeIds)
             {
@@ -48,6 +59,9 @@ internal static class UpgradeTrial
         }
 
         List<string> failures = await ProduceAsync(cluster, bootstrap);
+        IReadOnlyList<NodeReclaim> reclaims = await new SpaceReclaim(cluster.Client, _ => { }).RunAsync(TimeSpan.FromMinutes(1));
+        failures.AddRange(reclaims.Where(node => node.Outcome != NodeReclaim.Reclaimed).Select(node => $"{node.Node}: {node.Problem}"));
+        await load.WaitForMoreAsync((int)MessagesPerSecond);
         await load.StopAsync();
         failures.AddRange(Compare(await cluster.ReadAllAsync("n1", load.Topic), bootstrap, load.Topic));
         return await TrialReport.EndAsync(cluster, load, failures);
@@ -55,6 +69,32 @@ internal static class UpgradeTrial
 
     private static void Use(string program) =>
         Environment.SetEnvironmentVariable(NodeExecutable.PathVariable, Path.GetFullPath(program));
+
+    private static async Task TrimLogAsync(TestCluster cluster)
+    {
+        const string topic = "expired";
+        await cluster.Client.CreateTopicAsync(new NewTopic { Topic = topic });
+        OutgoingMessage[] batch = RandomData.CreateMegabyte();
+        for (int megabyte = 0; megabyte < 5; megabyte++)
+        {
+            await cluster.Client.PublishBatchAsync(topic, 0, batch);
+        }
+
+        await cluster.Client.DeleteTopicAsync(topic);
+        await TestCluster.WaitUntilAsync(
+            () => Task.FromResult(cluster.NodeIds.All(id => Directory.GetFiles(LogFolderOf(id)).Length <= 2)), "the log to be trimmed");
+
+        string LogFolderOf(string id) => Path.Combine(cluster.Address(id).DataDirectory, "log");
+    }
+
+    private static async Task RejoinBySnapshotAsync(TestCluster cluster, string id)
+    {
+        await cluster.WipeAsync(id);
+        await cluster.Node(id).StartAsync();
+        await TestCluster.WaitUntilAsync(
+            () => Task.FromResult(cluster.LogLines(id, "SNAPSHOT -> installed the snapshot").Any()), $"{id} to install a snapshot");
+        await cluster.WaitForRoleAsync(id, "voter");
+    }
 
     private static async Task MoveLeaderAsync(TestCluster cluster, string id)
     {
@@ -68,7 +108,7 @@ internal static class UpgradeTrial
     {
         int[] ports = FreePorts.Pick(config.Nodes.Count);
         NodeConfig[] nodes = [.. config.Nodes.Zip(ports, (node, port) => node with { KafkaPort = port })];
-        var changed = new ClusterConfig(config.Name, config.FilePath, config.DataDirectory, config.Raft, nodes);
+        var changed = new ClusterConfig(config.Name, config.FilePath, config.DataDirectory, config.Raft, nodes) { Log = config.Log };
         ClusterConfigWriter.Save(changed, overwrite: true);
         return string.Join(',', nodes.Select(node => node.KafkaAddress));
     }
