@@ -36,7 +36,7 @@ internal sealed partial class BatchApplier
             case var _ when summary.PayloadBytesMax > step.Topic.Config.MessageBytesMax:
                 return Refuse(step, ApplyStatus.MessageTooLarge, batch.Count);
 
-            case var _ when !summary.HasAllKeys && partition.IsCompacted:
+            case var _ when !summary.HasAllKeys && partition.HasKeyIndex:
                 return Refuse(step, ApplyStatus.MissingKey, batch.Count);
         }
 

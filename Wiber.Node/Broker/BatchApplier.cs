@@ -57,7 +57,7 @@ internal sealed partial class BatchApplier(AppliedState state)
             return Refuse(step, ApplyStatus.MessageTooLarge, batch.Count);
         }
 
-        if (!summary.HasAllKeys && partition.IsCompacted)
+        if (!summary.HasAllKeys && partition.HasKeyIndex)
         {
             return Refuse(step, ApplyStatus.MissingKey, batch.Count);
         }
@@ -135,7 +135,7 @@ internal sealed partial class BatchApplier(AppliedState state)
         int storedCount = batch.Count;
         MessageOutcome[]? messages = summary.HasIds ? FindDuplicates(partition, batch, baseOffset, out storedCount) : null;
         SkippedPositions? skipped = messages is null ? null : SkippedPositions.Of(messages);
-        if (partition.IsCompacted)
+        if (partition.HasKeyIndex)
         {
             state.Keys.Add(partition, step.Entry, batch, skipped, state.Changes);
         }

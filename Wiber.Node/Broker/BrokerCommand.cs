@@ -144,7 +144,10 @@ internal sealed class CommandApplier(AppliedState state)
     private ApplyOutcome Apply(LogEntry entry, RaiseVersion raise)
     {
         state.Raise(raise, entry);
-        return ApplyOutcome.OfCommand(entry, ApplyStatus.VersionRaised, "");
+        ClusterHistory history = state.Horizon.History;
+        bool isRestore = state.Horizon.RaisedAt == entry.Index && history.RestoredTo > LogIndex.Zero;
+        return ApplyOutcome.OfCommand(
+            entry, ApplyStatus.VersionRaised, "", groupDigest: isRestore ? history.RemoveRestoredMembers(state, entry) : 0);
     }
 }
 

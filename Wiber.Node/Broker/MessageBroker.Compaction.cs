@@ -19,7 +19,7 @@ internal sealed partial class MessageBroker
     private TopicReadResult? TryReadLatest(TopicRead read, IReadOnlyList<PartitionState> partitions, LogPlace before)
     {
         if (read.MessagesMax != 1 || before != LogPlace.End || !read.Filter.IsKeyOnly
-            || !partitions.All(each => each.IsCompacted))
+            || !partitions.All(each => each.HasKeyIndex))
         {
             return null;
         }

@@ -46,8 +46,7 @@ internal sealed class ManualCommits(GroupConsumer consumer, Func<WiberClient> op
 
             if (finished > message.Offset)
             {
-                Message last = message with { Offset = finished - 1 };
-                Task.Run(() => CommitAsync(last)).GetAwaiter().GetResult();
+                Task.Run(() => CommitAsync(message, finished)).GetAwaiter().GetResult();
             }
         };
     }
@@ -73,13 +72,21 @@ internal sealed class ManualCommits(GroupConsumer consumer, Func<WiberClient> op
             .FirstOrDefault(each => each.Topic == message.Topic && each.Partition == message.Partition)?.Offset ?? 0;
     }
 
-    private async Task CommitAsync(Message message)
+    /// <summary>Without a member, the cluster cannot tell that the topic was recreated or restored since the message was received.</summary>
+    private async Task<bool> IsReplacedAsync(Message message)
+    {
+        FetchAnswer page = await _client.Value.FetchAsync(
+            message.Topic, FetchStart.At(message.Offset), limit: 1, partition: message.Partition).ConfigureAwait(false);
+        return page.Messages is [var stored] && stored.Offset == message.Offset && stored.Timestamp != message.Timestamp;
+    }
+
+    private async Task CommitAsync(Message message, long finished)
     {
         try
         {
             if (!_isLeaving)
             {
-                await consumer.CommitAsync(message).ConfigureAwait(false);
+                await consumer.CommitAsync(message with { Offset = finished - 1 }).ConfigureAwait(false);
                 return;
             }
         }
@@ -89,7 +96,16 @@ internal sealed class ManualCommits(GroupConsumer consumer, Func<WiberClient> op
         }
 
         await _left.Task.ConfigureAwait(false);
-        var offset = new CommitOffset { Topic = message.Topic, Partition = message.Partition, Offset = message.Offset + 1 };
+        if (await IsReplacedAsync(message).ConfigureAwait(false))
+        {
+            throw new WiberApiException(
+                WiberErrorCodes.UnknownPosition,
+                null,
+                $"cannot commit {message.Topic}[{message.Partition}]@{message.Offset}: the topic was recreated or restored after the "
+                + "message was received, and the offset now belongs to another message; receive the messages again");
+        }
+
+        var offset = new CommitOffset { Topic = message.Topic, Partition = message.Partition, Offset = finished };
         CommitAnswer answer = await _client.Value.CommitAsync(consumer.Group, new GroupCommit { Offsets = [offset] }).ConfigureAwait(false);
         if (answer.Refused is [var refused, ..])
         {

@@ -2,6 +2,7 @@ using System.Management.Automation;
 using System.Management.Automation.Runspaces;
 using System.Runtime.CompilerServices;
 using Wiber.Client.Api;
+using Wiber.Client.Consuming;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Errors;
@@ -84,8 +85,9 @@ public sealed class InvokeWiberRequestCommand : AnswerCommand
 /// pipeline is processing. In a handler, it replies to the handler's current message. If a request gets several replies, the requester uses
 /// the first.
 ///
-/// In a handler, a reply that the cluster rejects, or that has an invalid address, is a warning, so that the work is not
-/// repeated. See the LastWarning property of Get-WiberHandler. Use -WarningAction Stop to fail the message instead.
+/// In a handler, a temporary failure is retried until the request times out. A reply that still fails, or that has an invalid address,
+/// is a warning, so that the work is not repeated. See the LastWarning property of Get-WiberHandler. Use -WarningAction Stop to fail
+/// the message instead.
 /// </remarks>
 /// <example>
 /// <code>Receive-WiberMessage prices -Group clerks | ForEach-Object { "$($_.Payload) costs 3" } | Send-WiberReply</code>
@@ -157,16 +159,13 @@ public sealed class SendWiberReplyCommand : AnswerCommand
             return;
         }
 
-        PublishAnswer stored;
-        try
+        string? outcome = null;
+        PublishAnswer? stored = isInHandler
+            ? Await(token => new WorkerReplies(connection.Client).SendAsync(request.Stored, answer, line => outcome = line, token))
+            : Await(token => connection.Client.ReplyAsync(request.Stored, answer, token));
+        if (stored is null)
         {
-            stored = Await(token => connection.Client.ReplyAsync(request.Stored, answer, token));
-        }
-        catch (Exception error) when (isInHandler
-            && error is ArgumentException or WiberApiException { IsTransient: false }
-                or WiberApiException { Code: WiberErrorCodes.DiskFull })
-        {
-            WriteWarning($"The reply to request {place} was rejected: {error.Message}");
+            WriteWarning($"Request {place} {outcome}");
             return;
         }
 

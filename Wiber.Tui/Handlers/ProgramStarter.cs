@@ -32,6 +32,25 @@ internal static partial class ProgramStarter
         : StandardDescriptor.IsGiven(StandardDescriptor.Input) ? Dup(StandardDescriptor.Input)
         : null;
 
+    /// <summary>
+    /// For a Unix process without a standard input: executes the same command line again, with /dev/null as its input. Returns only if
+    /// that fails.
+    /// </summary>
+    public static void RestartWithEmptyInput()
+    {
+        if (Environment.ProcessPath is not { } program)
+        {
+            return;
+        }
+
+        // The first argument is the assembly, which only the dotnet host needs.
+        bool isHosted = Path.GetFileName(program) == "dotnet";
+        string?[] arguments = [program, .. Environment.GetCommandLineArgs().Skip(isHosted ? 0 : 1), null];
+        using SafeHandle empty = File.OpenHandle("/dev/null");
+        SetStandardInput(empty.DangerousGetHandle());
+        _ = Execute(program, arguments);
+    }
+
     /// <exception cref="Win32Exception">The program cannot be started.</exception>
     /// <exception cref="IOException">The input cannot be stored.</exception>
     /// <exception cref="UnauthorizedAccessException">The input needs a temporary file, which cannot be created.</exception>
@@ -39,10 +58,7 @@ internal static partial class ProgramStarter
     {
         if (Original is not { } original)
         {
-            start.RedirectStandardInput = true;
-            Process process = Process.Start(start)!;
-            _ = StreamAsync(process.StandardInput.BaseStream, input);
-            return process;
+            throw new IOException("wiber was started without a standard input; start it with < /dev/null");
         }
 
         lock (Gate)
@@ -97,21 +113,6 @@ internal static partial class ProgramStarter
         }
     }
 
-    private static async Task StreamAsync(Stream pipe, byte[] input)
-    {
-        try
-        {
-            await using (pipe)
-            {
-                await pipe.WriteAsync(input);
-            }
-        }
-        catch (IOException)
-        {
-            // The program closed its input without reading all of it. Its exit code decides the outcome.
-        }
-    }
-
     private static void SetStandardInput(nint handle)
     {
         if (OperatingSystem.IsWindows() ? !SetStdHandle(StandardInputWindows, handle) : Dup2((int)handle, StandardDescriptor.Input) < 0)
@@ -119,6 +120,9 @@ internal static partial class ProgramStarter
             throw new Win32Exception(Marshal.GetLastPInvokeError());
         }
     }
+
+    [LibraryImport("libc", EntryPoint = "execv", StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int Execute(string program, string?[] arguments);
 
     [LibraryImport("libc", EntryPoint = "dup")]
     private static partial int Dup(int descriptor);

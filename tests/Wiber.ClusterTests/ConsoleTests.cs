@@ -105,6 +105,24 @@ public sealed class ConsoleTests : IAsyncLifetime
         Assert.Contains(told, errors, StringComparison.Ordinal);
     }
 
+    [UnixFact("needs /bin/sh to close a standard stream")]
+    public async Task A_program_gets_its_whole_payload_if_wiber_has_no_standard_input_and_is_killed()
+    {
+        await SucceedAsync(null, "up");
+        await SucceedAsync(new string('x', 300_000), "send", "t");
+
+        (_, string output, _) = await ProgramRun.OfAsync(
+            "/bin/sh",
+            [
+                "-c", "exec \"$0\" run t --group g --config \"$1\" -- sh -c 'kill -9 $PPID; wc -c' <&-",
+                ProgramRun.Locate("Wiber.Tui", "wiber"), ConfigPath,
+            ],
+            null,
+            Patience);
+
+        Assert.Equal("300000", output.Trim());
+    }
+
     [Fact]
     public async Task Topics_filters_groups_and_copies_work_from_the_shell()
     {

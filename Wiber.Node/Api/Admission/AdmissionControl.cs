@@ -65,7 +65,7 @@ internal sealed class AdmissionControl(
     {
         Operation operation = _commands.OperationOf(caller, command);
         ThrowIfRejected(Authorize(operation) ?? ValidateName(operation) ?? CommandRules.Validate(command));
-        ThrowIfRejected(_commands.ValidateCompaction(command));
+        ThrowIfRejected(_commands.ValidateCompaction(command) ?? _commands.ValidateSession(command));
         limits.Require(command);
         if (command is Reclaim && broker.ClusterVersion < ClusterVersion.Archive)
         {

@@ -1,5 +1,6 @@
 using System.Text;
 using Wiber.Client.Api;
+using Wiber.Node.Api.Groups;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Topics;
 using Wiber.Node.Broker;
@@ -52,6 +53,15 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
             ? Problem.NotReady(
                 "compacted topics are not available because not all nodes are upgraded yet; upgrade the remaining nodes")
         : null;
+
+    /// <summary>
+    /// Rejects a commit by a member that came with a backup. <see cref="ClusterHistory.RemoveRestoredMembers"/> removes such members,
+    /// but only some time after the first election.
+    /// </summary>
+    public Problem? ValidateSession(BrokerCommand command) =>
+        command is CommitOffsets { Member: { } member } commit && commit.JoinedAt > LogIndex.Zero && commit.JoinedAt <= broker.RestoredTo
+            ? GroupProblems.Of(GroupStatus.UnknownMember, commit.Group, member)
+            : null;
 
     /// <summary>The reason why a change of members cannot be encoded, or null.</summary>
     public static Problem? Validate(MembershipChange change) =>

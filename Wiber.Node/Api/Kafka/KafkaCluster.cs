@@ -59,7 +59,8 @@ internal sealed class KafkaCluster(NodeContext node, ReadGate gate, KafkaEvictio
         {
             // One status says both: the leader of another term must not be named with this one.
             ReplicaStatus status = node.Loop.Status;
-            return new KafkaLeader(FindLeader(status)?.NodeId ?? NoNode, checked((int)status.Term.Value), status.Role == Role.Leader);
+            return new KafkaLeader(
+                FindLeader(status)?.NodeId ?? NoNode, node.Broker.History.EpochOf(status.Term), status.Role == Role.Leader);
         }
     }
 
@@ -137,7 +138,7 @@ internal sealed class KafkaCluster(NodeContext node, ReadGate gate, KafkaEvictio
 
     /// <summary>What a client is told that asks this node for what only the leader has, or knows of another term.</summary>
     /// <param name="leader">Who leads.</param>
-    /// <param name="knownEpoch">The term that the client knows; -1 if it does not say.</param>
+    /// <param name="knownEpoch">The epoch that the client knows; -1 if it does not say.</param>
     public static KafkaError CheckLeader(KafkaLeader leader, int knownEpoch) =>
         !leader.IsHere ? KafkaError.NotLeaderOrFollower
         : knownEpoch < 0 || knownEpoch == leader.Epoch ? KafkaError.None
@@ -162,6 +163,6 @@ internal sealed record KafkaReferral(IReadOnlyList<KafkaAddress> Brokers, KafkaA
 
 /// <summary>Who leads.</summary>
 /// <param name="NodeId">Its number; -1 if nobody is known to lead.</param>
-/// <param name="Epoch">The term.</param>
+/// <param name="Epoch">The leader epoch, see <see cref="ClusterHistory.EpochOf"/>.</param>
 /// <param name="IsHere">Whether it is this node.</param>
 internal readonly record struct KafkaLeader(int NodeId, int Epoch, bool IsHere);

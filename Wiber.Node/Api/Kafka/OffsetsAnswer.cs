@@ -1,6 +1,7 @@
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Kafka.Records;
+using Wiber.Node.Broker;
 using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Storage.Archive;
@@ -48,7 +49,8 @@ internal sealed class OffsetsAnswer(NodeContext node, KafkaCluster cluster)
     }
 
     /// <summary>
-    /// Tells a consumer that comes from another leader how far it may trust what it has. Committed messages never change, so that is all.
+    /// Returns the end of the log that a consumer read under an earlier leader. Committed messages never change, so the log is truncated
+    /// only if the cluster was restored or recreated since.
     /// </summary>
     public async ValueTask<OffsetForLeaderEpochResponse> FindEndsAsync(OffsetForLeaderEpochRequest request, KafkaCall call)
     {
@@ -79,7 +81,18 @@ internal sealed class OffsetsAnswer(NodeContext node, KafkaCluster cluster)
         }
         else if (asked.LeaderEpoch <= leader.Epoch)
         {
-            (answer.LeaderEpoch, answer.EndOffset) = (asked.LeaderEpoch, bounds.Value.EndOffset);
+            ClusterHistory history = node.Broker.History;
+            try
+            {
+                answer.EndOffset = asked.LeaderEpoch < 0 || asked.LeaderEpoch >= history.FirstEpoch ? bounds.Value.EndOffset
+                    : history.IsParentEpoch(asked.LeaderEpoch) ? node.Broker.FindRestoredEnd(topic, asked.Partition)
+                    : bounds.Value.FirstOffset;
+                answer.LeaderEpoch = asked.LeaderEpoch;
+            }
+            catch (ArchiveCorruptException)
+            {
+                answer.ErrorCode = (short)KafkaError.KafkaStorageError;
+            }
         }
 
         return answer;

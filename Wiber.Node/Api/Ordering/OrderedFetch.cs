@@ -18,7 +18,7 @@ internal sealed class OrderedFetch(NodeContext node, OrderedReads reads)
     /// <summary>Reads of the log for one answer; the first that finds nothing ends it.</summary>
     private const int ReadsMax = 64;
 
-    public async Task HandleAsync(HttpContext context, FetchQuery query, OrderQuery order)
+    public async Task HandleAsync(HttpContext context, FetchQuery query, OrderQuery order, ulong? history)
     {
         if (node.Broker.FindTopic(query.Topic) is null && query.WaitMs == 0)
         {
@@ -59,12 +59,13 @@ internal sealed class OrderedFetch(NodeContext node, OrderedReads reads)
             context.Response,
             messages,
             (json, message) => MessageJsonWriter.Write(json, query.Topic, message.Message, message.IsLate),
-            json => WriteEnd(json, next, isComplete, held));
+            json => WriteEnd(json, next, history, isComplete, held));
     }
 
-    private static void WriteEnd(Utf8JsonWriter json, string cursor, bool isComplete, int held)
+    private static void WriteEnd(Utf8JsonWriter json, string cursor, ulong? history, bool isComplete, int held)
     {
         json.WriteString("cursor"u8, cursor);
+        HistoryQuery.Write(json, history);
         json.WriteBoolean("complete"u8, isComplete);
         json.WriteNumber("held"u8, held);
     }

@@ -17,7 +17,7 @@ namespace Wiber.Node.Api.Reading;
 /// <c>order=timestamp</c> by their corrected times, see <see cref="OrderedFetch"/>.
 /// </summary>
 /// <remarks>
-/// Answers <c>{"messages": [...], "nextOffset", "endOffset", "cursor", "complete", "before"}</c>; go on with <c>cursor</c>. Who accepts
+/// Answers <c>{"messages": [...], "nextOffset", "endOffset", "cursor", "history", "complete", "before"}</c>; go on with <c>cursor</c>. Who accepts
 /// <see cref="StoredMessageFrame.MediaType"/> gets the messages as they are stored, unless they are in the order of timestamps.
 /// Errors: 307 not_leader (with consistency=leader), 400 invalid_topic, invalid_argument, 404 unknown_topic,
 /// unknown_partition, 410 unknown_position, 503 no_leader, overloaded, not_ready.
@@ -31,11 +31,13 @@ internal sealed class FetchEndpoint(NodeContext node, ReadGate gate, OrderedRead
         FetchQuery query = FetchQuery.Read(context);
         node.Limits.RequireAnswerRoom();
         await gate.PassAsync(context, query.Consistency);
-        await StartQuery.RequireAsync(
-            node.Broker, gate, (query.Topic, query.Partition), query.Start, query.Order?.Cursor, context.RequestAborted);
+
+        // Read before the check, so that a position is never returned with a history that it was not checked against.
+        ulong? history = node.Broker.HistoryId;
+        await StartQuery.RequireAsync(context, node.Broker, gate, (query.Topic, query.Partition), query.Start, query.Order?.Cursor);
         if (query.Order is { } order)
         {
-            await _orderedFetch.HandleAsync(context, query, order);
+            await _orderedFetch.HandleAsync(context, query, order, history);
             return;
         }
 
@@ -49,19 +51,19 @@ internal sealed class FetchEndpoint(NodeContext node, ReadGate gate, OrderedRead
         }
 
         using LimitUse held = node.Limits.HoldAnswer(result.Messages);
-        await WriteAsync(context, query, result);
+        await WriteAsync(context, query, result, history);
     }
 
-    private static Task WriteAsync(HttpContext context, FetchQuery query, TopicReadResult result) =>
+    private static Task WriteAsync(HttpContext context, FetchQuery query, TopicReadResult result, ulong? history) =>
         EncodedListAnswer.IsWanted(context.Request)
-        ? EncodedListAnswer.WriteAsync(context.Response, result.Messages, json => WriteEnd(json, result))
+        ? EncodedListAnswer.WriteAsync(context.Response, result.Messages, json => WriteEnd(json, result, history))
         : MessageListAnswer.WriteAsync(
             context.Response,
             result.Messages,
             (json, message) => MessageJsonWriter.Write(json, query.Topic, message),
-            json => WriteEnd(json, result));
+            json => WriteEnd(json, result, history));
 
-    private static void WriteEnd(Utf8JsonWriter json, TopicReadResult result)
+    private static void WriteEnd(Utf8JsonWriter json, TopicReadResult result, ulong? history)
     {
         if (result.Next.OnlyPartition is { } one)
         {
@@ -70,6 +72,7 @@ internal sealed class FetchEndpoint(NodeContext node, ReadGate gate, OrderedRead
         }
 
         json.WriteString("cursor"u8, result.Next.ToString());
+        HistoryQuery.Write(json, history);
         json.WriteBoolean("complete"u8, result.IsComplete);
         if (result.Before is { } before)
         {
@@ -128,7 +131,7 @@ internal sealed record FetchQuery
 {
     private static readonly string[] Names =
     [
-        "offset", "cursor", "last", "before", "from", "since", "limit", "waitMs", "partition", "consistency",
+        "offset", "cursor", "last", "before", "from", "since", "limit", "waitMs", "partition", "consistency", HistoryQuery.Name,
         .. FilterQuery.Names, .. OrderQuery.Names,
     ];
 

@@ -60,28 +60,33 @@ internal static class StartQuery
     /// Refuses a start that does not fit to the topic's partitions, and a cursor that this cluster never gave. One of an earlier
     /// topic of the name fits: the topic is read from its first message then.
     /// </summary>
+    /// <param name="context">The request.</param>
     /// <param name="broker">Where the messages are.</param>
     /// <param name="gate">Tells whether the node is behind.</param>
     /// <param name="read">What is to be read.</param>
     /// <param name="start">Where to begin.</param>
     /// <param name="ordered">The cursor, if it is that of an ordered read.</param>
-    /// <param name="aborted">Ends the waiting.</param>
     /// <exception cref="ProblemException">
     /// It names a partition that is not there, or none where it must; or it is of another cluster, or of a node that is ahead.
     /// </exception>
     public static async Task RequireAsync(
+        HttpContext context,
         MessageBroker broker,
         ReadGate gate,
         (string Topic, int? Partition) read,
         StartOffset start,
-        OrderedCursor? ordered,
-        CancellationToken aborted)
+        OrderedCursor? ordered)
     {
+        TopicCursor? position = start.Kind == StartKind.Offset
+            ? TopicCursor.At(read.Partition ?? 0, start.Value)
+            : ordered?.Reached ?? start.Cursor;
+        await HistoryQuery.RequireAsync(context, broker, gate, read.Topic, position);
+
         // Without the topic's number it is a place that a reader chose, which may be yet to come. With it, the reader comes from a node
         // that is ahead of this one, or from another cluster, which only a majority can tell.
-        if ((ordered?.Reached ?? start.Cursor) is { TopicNumber: not null } cursor
+        if (position is { TopicNumber: not null } cursor
             && !broker.HasReached(read.Topic, cursor)
-            && await gate.TryConfirmAsync(aborted)
+            && await gate.TryConfirmAsync(context.RequestAborted)
             && !broker.HasReached(read.Topic, cursor))
         {
             throw new ProblemException(Problem.UnknownPosition(read.Topic));

@@ -29,7 +29,7 @@ internal sealed class StreamEndpoint(NodeContext node, ReadGate gate, OrderedRea
     private const string LastEventId = "Last-Event-ID";
 
     private static readonly string[] Names =
-        ["offset", "cursor", "from", "since", "partition", .. FilterQuery.Names, .. OrderQuery.Names];
+        ["offset", "cursor", "from", "since", "partition", HistoryQuery.Name, .. FilterQuery.Names, .. OrderQuery.Names];
 
     public async Task HandleAsync(HttpContext context)
     {
@@ -48,7 +48,7 @@ internal sealed class StreamEndpoint(NodeContext node, ReadGate gate, OrderedRea
         StartOffset start = ReadStart(context.Request, partition, order?.Cursor);
         gate.RequireState();
         CancellationToken stalled = StalledReads.BeginStream(context.Request, node.Stall);
-        await StartQuery.RequireAsync(node.Broker, gate, (topic, partition), start, order?.Cursor, context.RequestAborted);
+        await StartQuery.RequireAsync(context, node.Broker, gate, (topic, partition), start, order?.Cursor);
         using LimitUse stream = node.Limits.OpenStream();
         using IMessageFeed source = CreateFeed(read, start, order);
 

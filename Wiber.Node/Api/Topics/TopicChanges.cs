@@ -67,6 +67,9 @@ internal sealed class TopicChanges(
     public async Task DeleteAsync(Caller caller, string topic)
     {
         leadership.Require(caller.Request);
+
+        // A delivery in flight names its topic only by name, and must not reach a recreated one.
+        using IDisposable held = await delays.HoldAsync(CancellationToken.None);
         ApplyOutcome outcome = await proposer.ProposeAsync(new DeleteTopic(topic), caller);
         if (outcome.Status != ApplyStatus.TopicDeleted)
         {

@@ -189,7 +189,8 @@ internal sealed class RecordProducer(ProducerKey key)
 /// An id of the time when a topic was deleted the last time. A topic of the same name may follow, and producers go on with their
 /// numbers.
 /// </param>
-internal readonly record struct ProducerHorizon(LogIndex RaisedAt, ulong RaisedId, ulong DeletionId);
+/// <param name="History">The history that began at <paramref name="RaisedAt"/>.</param>
+internal readonly record struct ProducerHorizon(LogIndex RaisedAt, ulong RaisedId, ulong DeletionId, ClusterHistory History);
 
 /// <summary>The numbers of the messages of a batch, one behind the other. After <see cref="int.MaxValue"/> comes 0.</summary>
 internal readonly record struct NumberRange(int First, int Last)

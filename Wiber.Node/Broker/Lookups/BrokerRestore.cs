@@ -36,7 +36,7 @@ internal static class BrokerRestore
             Find(topics, row.Topic, row.Partition).Restore(row.Block);
         }
 
-        topics.HoleCount = state.Holes.Count;
+        topics.HoleCount = topics.ToArray().SelectMany(topic => topic.Partitions).Sum(partition => partition.HoleCount);
 
         // In the order of their last use, which is the order in which they are to be forgotten.
         foreach (ProducerRow row in state.Producers.OrderBy(row => row.LastUsed))

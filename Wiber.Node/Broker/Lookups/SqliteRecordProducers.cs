@@ -15,6 +15,10 @@ internal static class SqliteRecordProducerTables
         CREATE TABLE IF NOT EXISTS producer_horizon (
             only_row INTEGER PRIMARY KEY CHECK (only_row = 1),
             raised_at INTEGER NOT NULL, raised_id INTEGER NOT NULL, deletion_id INTEGER NOT NULL);
+        CREATE TABLE IF NOT EXISTS cluster_history (
+            only_row INTEGER PRIMARY KEY CHECK (only_row = 1),
+            first_epoch INTEGER NOT NULL, epoch_shift INTEGER NOT NULL, restored_to INTEGER NOT NULL,
+            parent_id INTEGER NOT NULL, parent_first_epoch INTEGER NOT NULL);
         CREATE TABLE IF NOT EXISTS partition_producers (
             topic INTEGER NOT NULL, partition INTEGER NOT NULL, forgotten_to INTEGER NOT NULL,
             PRIMARY KEY (topic, partition)) WITHOUT ROWID;
@@ -29,7 +33,7 @@ internal static class SqliteRecordProducerTables
 
     public static ProducerHorizon LoadHorizon(SqliteConnection connection) => connection.ReadAll(
         "SELECT raised_at, raised_id, deletion_id FROM producer_horizon",
-        row => new ProducerHorizon(ReadIndex(row, 0), ReadId(row, 1), ReadId(row, 2))).SingleOrDefault();
+        row => new ProducerHorizon(ReadIndex(row, 0), ReadId(row, 1), ReadId(row, 2), LoadHistory(connection))).SingleOrDefault();
 
     /// <param name="connection">The file.</param>
     /// <param name="ofTopics">Leaves out what belongs to deleted topics.</param>
@@ -60,6 +64,11 @@ internal static class SqliteRecordProducerTables
         return bytes;
     }
 
+    private static ClusterHistory LoadHistory(SqliteConnection connection) => connection.ReadAll(
+        "SELECT first_epoch, epoch_shift, restored_to, parent_id, parent_first_epoch FROM cluster_history",
+        row => new ClusterHistory(row.GetInt32(0), row.GetInt32(1), ReadIndex(row, 2), ReadId(row, 3), row.GetInt32(4)))
+        .SingleOrDefault();
+
     private static NumberedBatch[] ReadBatches(ReadOnlySpan<byte> bytes)
     {
         var batches = new NumberedBatch[bytes.Length / BatchBytes];
@@ -88,6 +97,9 @@ internal sealed class SqliteRecordProducerWriter(SqliteConnection connection) : 
     private readonly SqliteStatement _horizon =
         new(connection, "INSERT OR REPLACE INTO producer_horizon VALUES (1, ?, ?, ?)");
 
+    private readonly SqliteStatement _history =
+        new(connection, "INSERT OR REPLACE INTO cluster_history VALUES (1, ?, ?, ?, ?, ?)");
+
     private readonly SqliteStatement _forgottenTo =
         new(connection, "INSERT OR REPLACE INTO partition_producers VALUES (?, ?, ?)");
 
@@ -102,6 +114,13 @@ internal sealed class SqliteRecordProducerWriter(SqliteConnection connection) : 
         if (delta.Horizon != default)
         {
             _horizon.Bind(delta.Horizon.RaisedAt.Value).Bind(delta.Horizon.RaisedId).Bind(delta.Horizon.DeletionId).Run();
+        }
+
+        ClusterHistory history = delta.Horizon.History;
+        if (history != default)
+        {
+            _history.Bind(history.FirstEpoch).Bind(history.EpochShift).Bind(history.RestoredTo.Value)
+                .Bind(history.ParentId).Bind(history.ParentFirstEpoch).Run();
         }
 
         foreach (PartitionRow row in delta.Partitions)
@@ -128,6 +147,7 @@ internal sealed class SqliteRecordProducerWriter(SqliteConnection connection) : 
     public void Dispose()
     {
         _horizon.Dispose();
+        _history.Dispose();
         _forgottenTo.Dispose();
         _forget.Dispose();
         _producer.Dispose();

@@ -150,7 +150,7 @@ internal sealed partial class PartitionState
     {
         lock (_gate)
         {
-            return new PartitionTrim(Topic, Partition, _trimmedTo, _row.FirstOffset, IsCompacted);
+            return new PartitionTrim(Topic, Partition, _trimmedTo, _row.FirstOffset, HasKeyIndex);
         }
     }
 
@@ -175,6 +175,7 @@ internal sealed partial class PartitionState
         changes.Note(this);
         lock (_gate)
         {
+            AddIfDelayed(entry, storedCount, state);
             if (IsItemDue(entry, state))
             {
                 var item = new OffsetIndexItem(_row.EndOffset, entry.Index, _row.TimestampUsMax, _row.RecordBytes);
@@ -299,7 +300,10 @@ internal sealed partial class PartitionState
     internal void Restore(HoleRow stored)
     {
         Invariant.Require(stored.Offset >= _row.FirstOffset && stored.Offset < _row.EndOffset);
-        _holes.Add(stored.Offset);
+        if (!IsCompacted)
+        {
+            _holes.Add(stored.Offset);
+        }
     }
 
     private RemovedMessages BeginAt(long firstOffset, BrokerChanges changes)

@@ -1,3 +1,4 @@
+using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Partitions;
@@ -13,11 +14,11 @@ namespace Wiber.Node.Broker.Retention;
 /// </summary>
 internal sealed class RetentionPlanner(TopicTable topics)
 {
-    /// <summary>The command for what may go, or nothing if nothing may.</summary>
+    /// <summary>The command for what may go, or null if nothing may. Delayed messages stay, because they were not delivered yet.</summary>
     /// <param name="findExpired">Gives the latest time of entries that are so many milliseconds old.</param>
     /// <remarks>What is over <see cref="BrokerLimits.PartitionsPerTrim"/> is found the next time.</remarks>
     public TrimPartitions? Plan(Func<long, long> findExpired) => TrimPartitions.Of(topics.ToArray()
-        .Where(topic => topic.Config.HasRetention)
+        .Where(topic => topic.Config.HasRetention && topic.Name != PlannedDelivery.WaitingTopic)
         .SelectMany(topic => topic.Partitions.Select(partition => (partition, partition.FindRetained(topic.Config, findExpired)))));
 
     /// <summary>The last entry in front of all that hold a message that is still there.</summary>

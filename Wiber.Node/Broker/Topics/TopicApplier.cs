@@ -104,6 +104,7 @@ internal sealed class TopicApplier(AppliedState state)
             return Outcome(ApplyStatus.MessageDeleted);
         }
 
+        partition.CompactIfDelayed(state);
         if (!partition.IsCompacted && state.Topics.HoleCount == BrokerLimits.HolesMax)
         {
             return Outcome(ApplyStatus.TooManyDeleted);

@@ -60,7 +60,7 @@ internal sealed class DeliveryRound(MessageBroker broker)
 
         _count++;
         _bytes += stored.Bytes;
-        if (FindTopic(planned.Topic) is not { } topic)
+        if (broker.HasLostTarget(stored, planned) || FindTopic(planned.Topic) is not { } topic)
         {
             Homeless.Add(place);
             return;

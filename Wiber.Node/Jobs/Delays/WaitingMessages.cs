@@ -13,9 +13,9 @@ using TopicDescription = Wiber.Node.Broker.Topics.TopicDescription;
 namespace Wiber.Node.Jobs.Delays;
 
 /// <summary>
-/// Keeps the topic of the messages that wait for their time as short as they are. What is done goes from its front, and only what lies
-/// behind others that still wait leaves a hole. Those that wait for long are stored anew at its end: so they hold neither the log, nor
-/// more holes than there may be.
+/// Removes delivered messages from the topic of delayed messages: by a trim at its front, and otherwise one by one. Below
+/// <see cref="ClusterVersion.Archive"/>, it also copies messages that wait for long to the end of the topic, so that they hold neither
+/// the log nor too many holes.
 /// </summary>
 internal sealed class WaitingMessages(MessageBroker broker, ReplicaLoop loop, CancellationToken stopping)
 {
@@ -40,7 +40,7 @@ internal sealed class WaitingMessages(MessageBroker broker, ReplicaLoop loop, Ca
 
         HashSet<long> offsets = [.. done.Select(place => place.Offset)];
         long first = topic.Partitions[0].FirstOffset;
-        while (offsets.Remove(first) || (first < topic.Partitions[0].EndOffset && broker.IsDeleted(topic.Name, topic.Number, 0, first)))
+        while (offsets.Remove(first = broker.FindWaiting(first)))
         {
             first++;
         }
@@ -57,12 +57,12 @@ internal sealed class WaitingMessages(MessageBroker broker, ReplicaLoop loop, Ca
             is ApplyStatus.Trimmed or ApplyStatus.MessageDeleted or ApplyStatus.UnknownOffset or ApplyStatus.UnknownTopic);
     }
 
-    /// <summary>Whether the oldest messages keep too many holes or, without an archive, have held the log for too long.</summary>
+    /// <summary>Whether, without an archive, the oldest messages keep too many holes or have held the log for too long.</summary>
     public bool IsRenewalDue(long nowUs) =>
-        Topic is { Partitions: [PartitionDescription { MessageCount: > 0 } partition, ..] } topic
+        !broker.HasArchive
+        && Topic is { Partitions: [PartitionDescription { MessageCount: > 0 } partition, ..] } topic
         && (partition.EndOffset - partition.FirstOffset - partition.MessageCount >= HolesMax
-            || (!broker.HasArchive
-                && broker.Read(topic.Name, 0, partition.FirstOffset, 1, 1).Messages is [var oldest]
+            || (broker.Read(topic.Name, 0, partition.FirstOffset, 1, 1).Messages is [var oldest]
                 && nowUs - oldest.TimestampUs >= HeldUsMax));
 
     /// <summary>Moves a page of the oldest messages to the end of the topic; returns whether it did.</summary>
@@ -74,11 +74,18 @@ internal sealed class WaitingMessages(MessageBroker broker, ReplicaLoop loop, Ca
         }
 
         ReadResult page = broker.Read(topic.Name, 0, topic.Partitions[0].FirstOffset, PageMessagesMax, PageBytesMax);
-        if (page.Messages.Count > 0)
+
+        // A copy would be newer than a recreated target topic, and so be delivered to it.
+        StoredMessage[] kept =
+        [
+            .. page.Messages.Where(each =>
+                PlannedDelivery.Find(each.Open().Headers.ToArray(), out _) is not { } planned || !broker.HasLostTarget(each, planned)),
+        ];
+        if (kept.Length > 0)
         {
             var copies = new MessageBatchWriter();
             copies.Begin(topic.Name);
-            foreach (StoredMessage stored in page.Messages)
+            foreach (StoredMessage stored in kept)
             {
                 bool isAdded = TryCopy(stored, copies);
                 Invariant.Require(isAdded);

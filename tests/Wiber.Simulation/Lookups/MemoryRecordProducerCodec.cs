@@ -1,3 +1,4 @@
+using Wiber.Node.Broker;
 using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Raft;
@@ -14,6 +15,11 @@ internal static class MemoryRecordProducerCodec
         writer.Write(contents.Horizon.RaisedAt.Value);
         writer.Write(contents.Horizon.RaisedId);
         writer.Write(contents.Horizon.DeletionId);
+        writer.Write(contents.Horizon.History.FirstEpoch);
+        writer.Write(contents.Horizon.History.EpochShift);
+        writer.Write(contents.Horizon.History.RestoredTo.Value);
+        writer.Write(contents.Horizon.History.ParentId);
+        writer.Write(contents.Horizon.History.ParentFirstEpoch);
         writer.WriteAll(contents.RecordProducers.Values, row =>
         {
             writer.Write(row.Key.Topic);
@@ -34,7 +40,12 @@ internal static class MemoryRecordProducerCodec
 
     public static void Read(BinaryReader reader, MemoryBrokerContents contents)
     {
-        contents.Horizon = new ProducerHorizon(new LogIndex(reader.ReadUInt64()), reader.ReadUInt64(), reader.ReadUInt64());
+        contents.Horizon = new ProducerHorizon(
+            new LogIndex(reader.ReadUInt64()),
+            reader.ReadUInt64(),
+            reader.ReadUInt64(),
+            new ClusterHistory(
+                reader.ReadInt32(), reader.ReadInt32(), new LogIndex(reader.ReadUInt64()), reader.ReadUInt64(), reader.ReadInt32()));
         foreach (RecordProducerRow row in reader.ReadAll(() => ReadProducer(reader)))
         {
             contents.RecordProducers.Add((row.Key.Topic, row.Key.Partition, row.Key.ProducerId), row);

@@ -200,7 +200,7 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
     private IEnumerable<PartitionOffset> FindOffsets(OffsetCommitRequest.OffsetCommitRequestTopic topic) =>
         broker.FindTopic(topic.Name) is not { } found
             ? []
-            : topic.Partitions.Where(IsWithinLimits).Select(partition => new PartitionOffset(
+            : topic.Partitions.Where(each => IsWithinLimits(each) && !IsLost(topic.Name, each)).Select(partition => new PartitionOffset(
                 new TopicPartition(found.Number, partition.PartitionIndex),
                 Math.Max(partition.CommittedOffset, 0),
                 TextOf(partition)));
@@ -217,7 +217,18 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
         OffsetCommitRequest.OffsetCommitRequestTopic topic,
         OffsetCommitRequest.OffsetCommitRequestPartition partition,
         Dictionary<TopicPartition, KafkaError> errors) =>
-        IsWithinLimits(partition) ? FindError(topic.Name, partition.PartitionIndex, errors) : KafkaError.OffsetMetadataTooLarge;
+        !IsWithinLimits(partition) ? KafkaError.OffsetMetadataTooLarge
+        : IsLost(topic.Name, partition) ? KafkaError.FencedLeaderEpoch
+        : FindError(topic.Name, partition.PartitionIndex, errors);
+
+    /// <summary>
+    /// Whether an offset was read before a restore, and is past the backup. This fences consumers that assign their partitions
+    /// themselves. Some clients send epoch 0 for an unknown epoch.
+    /// </summary>
+    private bool IsLost(string topic, OffsetCommitRequest.OffsetCommitRequestPartition partition) =>
+        partition.CommittedLeaderEpoch > 0
+        && broker.History.IsParentEpoch(partition.CommittedLeaderEpoch)
+        && partition.CommittedOffset > broker.FindRestoredEnd(topic, partition.PartitionIndex);
 
     private KafkaError FindError(string topic, int partition, Dictionary<TopicPartition, KafkaError> errors) =>
         broker.FindTopic(topic) is { } found

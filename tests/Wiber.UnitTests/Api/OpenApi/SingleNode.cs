@@ -18,7 +18,7 @@ public class SingleNode : IAsyncLifetime
     private static readonly string[] Paths = ["/v1", "/healthz", "/readyz", "/metrics", "/openapi.json"];
 
     private readonly string _folder = Directory.CreateTempSubdirectory("wiber-openapi-").FullName;
-    private readonly CancellationTokenSource _stopping = new();
+    private CancellationTokenSource _stopping = new();
     private NodeSecurity? _security;
     private NodeServices? _services;
     private NodeServer? _server;
@@ -71,6 +71,46 @@ public class SingleNode : IAsyncLifetime
             Limits = Limits,
             Security = Protect(_folder),
         };
+        Http.BaseAddress = address.ClientUri;
+        await StartAsync(cluster);
+        _document = OpenApiDocument.Parse(await Http.GetStringAsync("/openapi.json"));
+    }
+
+    public async Task DisposeAsync()
+    {
+        Http.Dispose();
+        await StopAsync();
+        Directory.Delete(_folder, recursive: true);
+        Assert.Null(_failure);
+    }
+
+    /// <summary>Stops the node and starts it again at the same addresses.</summary>
+    /// <param name="keepsData">False to start with an empty folder.</param>
+    /// <param name="backup">A backup to restore into the empty folder.</param>
+    internal async Task RestartAsync(bool keepsData, string? backup = null)
+    {
+        ClusterConfig cluster = Context.Cluster;
+        await StopAsync();
+        _stopping = new CancellationTokenSource();
+        if (!keepsData)
+        {
+            Directory.Delete(cluster.Nodes[0].DataDirectory, recursive: true);
+            Directory.CreateDirectory(cluster.Nodes[0].DataDirectory);
+        }
+
+        if (backup is not null)
+        {
+            await new OfflineWork(cluster, cluster.Nodes[0], NullLoggerFactory.Instance).RestoreAsync(backup, CancellationToken.None);
+        }
+
+        await StartAsync(cluster);
+    }
+
+    /// <summary>Writes what protects the node.</summary>
+    private protected virtual SecurityOptions Protect(string folder) => new();
+
+    private async Task StartAsync(ClusterConfig cluster)
+    {
         NodeConfig node = cluster.Nodes[0];
         Directory.CreateDirectory(node.DataDirectory);
         NullLoggerFactory loggers = NullLoggerFactory.Instance;
@@ -78,7 +118,7 @@ public class SingleNode : IAsyncLifetime
         _services = NodeServices.Open(
             cluster,
             node,
-            new LiveSettings(cluster, node, () => new ClusterConfig(cluster.Name, cluster.FilePath, "data", raft, [address])
+            new LiveSettings(cluster, node, () => new ClusterConfig(cluster.Name, cluster.FilePath, "data", cluster.Raft, [node])
             {
                 Limits = cluster.Limits,
                 Security = cluster.Security,
@@ -94,14 +134,11 @@ public class SingleNode : IAsyncLifetime
         _server = NodeWebServer.Build(_services.Context, [IPAddress.Loopback], streams, _services.PeerClient, loggers);
         await _server.StartAsync();
         _services.Start();
-        Http.BaseAddress = node.ClientUri;
         await TestCluster.WaitUntilAsync(IsReadyAsync, "the node to be ready");
-        _document = OpenApiDocument.Parse(await Http.GetStringAsync("/openapi.json"));
     }
 
-    public async Task DisposeAsync()
+    private async Task StopAsync()
     {
-        Http.Dispose();
         await _stopping.CancelAsync();
         if (_server is not null)
         {
@@ -119,12 +156,7 @@ public class SingleNode : IAsyncLifetime
         }
 
         _stopping.Dispose();
-        Directory.Delete(_folder, recursive: true);
-        Assert.Null(_failure);
     }
-
-    /// <summary>Writes what protects the node.</summary>
-    private protected virtual SecurityOptions Protect(string folder) => new();
 
     private async Task<bool> IsReadyAsync()
     {

@@ -1,8 +1,10 @@
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Node.Jobs.Delays;
+using Wiber.Node.Raft;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
+using DeleteTopic = Wiber.Node.Broker.Topics.DeleteTopic;
 
 namespace Wiber.UnitTests.Api.Publishing;
 
@@ -125,6 +127,43 @@ public sealed class DelayedMessageTests(SingleNode node) : IClassFixture<SingleN
         await WaitUntilGoneAsync(waiting);
 
         Assert.DoesNotContain(await _client.GetTopicsAsync(), topic => topic.Topic == "gone");
+    }
+
+    [Fact]
+    public async Task A_recreated_topic_does_not_get_the_delayed_messages_of_the_deleted_one()
+    {
+        await _client.CreateTopicAsync(new NewTopic { Topic = "reborn", Partitions = 3 });
+        PublishAnswer[] waiting;
+        using (await node.Context.Delays.HoldAsync(CancellationToken.None))
+        {
+            waiting =
+            [
+                await _client.PublishAsync("reborn", OutgoingMessage.Text("ghost") with { Delay = Soon }, partition: 0),
+                await _client.PublishAsync("reborn", OutgoingMessage.Text("stuck") with { Delay = Soon }, partition: 2),
+            ];
+
+            // A request would wait for the hold.
+            var messages = new WaitingMessages(node.Context.Broker, node.Context.Loop, CancellationToken.None);
+            await messages.ProposeAsync([Proposal.Of(EntryKind.Command, new DeleteTopic("reborn").Encode())]);
+            await _client.PublishAsync("reborn", OutgoingMessage.Text("fresh"));
+        }
+
+        await Task.WhenAll(waiting.Select(WaitUntilGoneAsync));
+
+        Assert.Equal("fresh", Assert.Single(await ReadAsync("reborn", 1)).GetText());
+    }
+
+    [Fact]
+    public async Task Emptying_a_topic_keeps_its_delayed_messages()
+    {
+        using (await node.Context.Delays.HoldAsync(CancellationToken.None))
+        {
+            await _client.PublishAsync("emptied", [OutgoingMessage.Text("now"), OutgoingMessage.Text("later") with { Delay = Soon }]);
+            using HttpResponseMessage emptied = await node.Http.DeleteAsync("/v1/topics/emptied/messages");
+            emptied.EnsureSuccessStatusCode();
+        }
+
+        Assert.Equal("later", Assert.Single(await ReadAsync("emptied", 1)).GetText());
     }
 
     /// <summary>The message in front waits longest: those behind it leave holes, and it would hold the log.</summary>

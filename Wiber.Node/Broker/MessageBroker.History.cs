@@ -1,0 +1,45 @@
+using Wiber.Node.Broker.Reading;
+
+namespace Wiber.Node.Broker;
+
+internal sealed partial class MessageBroker
+{
+    /// <summary>About the distance between two items of an offset index.</summary>
+    private const int SharedEndPageBytes = (int)BrokerLimits.PartitionBytesPerIndexItem;
+
+    public ClusterHistory History => _state.Horizon.History;
+
+    /// <summary>The id of the cluster's history; null until every node is known to accept it in a request.</summary>
+    public ulong? HistoryId => ClusterVersion >= Broker.ClusterVersion.Archive ? _state.Horizon.RaisedId : null;
+
+    /// <summary>
+    /// The offset of the first message that a partition has received since the cluster was restored, or its end. A reader of the parent
+    /// history skips no message if it continues at or before this offset.
+    /// </summary>
+    public long FindRestoredEnd(string topic, int partition)
+    {
+        long offset = _state.Topics.Find(topic)?.FindPartition(partition)?.FindFirstOffsetAfter(History.RestoredTo) ?? 0;
+        var read = new TopicRead
+        {
+            Topic = topic,
+            Partition = partition,
+            MessagesMax = BrokerLimits.ReadMessagesMax,
+            BytesMax = SharedEndPageBytes,
+        };
+        while (true)
+        {
+            TopicReadResult page = Find(read, TopicCursor.At(partition, offset));
+            if (page.Messages.SkipWhile(message => message.Entry.Index <= History.RestoredTo).ToArray() is [var first, ..])
+            {
+                return first.Offset;
+            }
+
+            if (page.Next[partition] <= offset)
+            {
+                return offset;
+            }
+
+            offset = page.Next[partition];
+        }
+    }
+}

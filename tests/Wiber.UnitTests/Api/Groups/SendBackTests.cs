@@ -1,0 +1,39 @@
+using Wiber.Client;
+using Wiber.Client.Api;
+using Wiber.Client.Consuming;
+using Wiber.UnitTests.Api.OpenApi;
+
+namespace Wiber.UnitTests.Api.Groups;
+
+/// <summary>A dead letter returns to the partition that it came from, if that still exists.</summary>
+public sealed class SendBackTests(SingleNode node) : IClassFixture<SingleNode>
+{
+    [Theory]
+    [InlineData("kept", 5)]
+    [InlineData("recreated", 0)]
+    public async Task A_dead_letter_returns_to_its_partition(string topic, int expected)
+    {
+        using var client = new WiberClient([node.Http.BaseAddress!]);
+        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(60));
+        await client.CreateTopicAsync(new NewTopic { Topic = topic, Partitions = 8 });
+        Assert.NotEqual(5, Wiber.Client.Messages.KeyPartition.Of("ana", 8));
+        await client.PublishAsync(topic, OutgoingMessage.Text("x") with { Key = "ana" }, partition: 5);
+        await using (GroupConsumer consumer = await GroupConsumer.JoinAsync(
+            client, topic, new() { Topics = [topic], Retry = new RetryOptions { Attempts = 1 } }))
+        {
+            await using IAsyncEnumerator<Message> messages = consumer.ReceiveAsync(timeout.Token).GetAsyncEnumerator(timeout.Token);
+            await messages.MoveNextAsync();
+            await consumer.FailAsync("no price");
+        }
+
+        if (topic == "recreated")
+        {
+            await client.DeleteTopicAsync(topic);
+        }
+
+        Message letter = Assert.Single((await client.FetchAsync(topic + DeadLetter.TopicSuffix, FetchStart.Earliest)).Messages);
+        SentBackLetter sent = await client.SendBackAsync(DeadLetter.Find(letter)!);
+
+        Assert.Equal((topic, expected, true), (sent.Stored.Topic, sent.Stored.Partition, sent.IsRemoved));
+    }
+}
