@@ -25,7 +25,7 @@ internal sealed class AttemptCounter(
     PartitionFetcher fetcher,
     CancellationToken stopping)
 {
-    private const string Abandoned = "the consumer stopped while processing this message";
+    public const string Abandoned = "the consumer stopped while processing this message";
 
     /// <summary>A crash dead-letters a message only after an attempt that ran alone, even if the limit is one attempt.</summary>
     private const int CrashAttemptsMin = 2;

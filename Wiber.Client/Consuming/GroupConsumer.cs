@@ -2,12 +2,14 @@ using System.Runtime.CompilerServices;
 using System.Threading.Channels;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
+using Wiber.Client.Consuming.Queues;
 
 namespace Wiber.Client.Consuming;
 
 /// <summary>
 /// Represents a member of a consumer group. It joins the group, sends heartbeats, fetches from its assigned partitions,
 /// releases revoked partitions and commits its offsets. It rejoins if its session expires, and continues through node failures.
+/// With <see cref="GroupConsumerOptions.Queue"/>, it leases and acknowledges single messages instead of owning partitions.
 /// <code>
 /// await using var consumer = await GroupConsumer.JoinAsync(client, "billing", new() { Topics = ["orders"] });
 /// await foreach (Message message in consumer.ReceiveAsync(cancellationToken)) ...
@@ -24,7 +26,9 @@ public sealed class GroupConsumer : IAsyncDisposable
     private readonly MessageHandout _handout;
     private readonly AttemptCounter _attempts;
     private readonly ParallelHandler? _parallel;
+    private readonly QueueWorker? _queue;
     private readonly MembershipKeeper _keeper;
+    private readonly IdleMemberWatch _idle;
     private readonly TimeSpan? _timeLimit;
     private Task _keeping = Task.CompletedTask;
     private int _isClosed;
@@ -41,7 +45,10 @@ public sealed class GroupConsumer : IAsyncDisposable
         _attempts = new AttemptCounter(requests, options, _partitions, _committer, fetcher, _stop.Token);
         _handout = new MessageHandout(_fetched.Reader, _partitions, _committer, _attempts, Group, options.Delivery);
         _parallel = isParallel ? new ParallelHandler(_fetched.Reader, _partitions, _attempts, Group, options.Parallel) : null;
-        _keeper = new MembershipKeeper(requests, joined, options.SessionTimeout, _partitions, fetcher, _committer, _attempts);
+        _queue = options.Queue ? new QueueWorker(client, requests, options, _attempts.Report) : null;
+        _keeper = new MembershipKeeper(
+            requests, joined, options.SessionTimeout, _partitions, fetcher, _committer, _attempts, _queue);
+        _idle = new IdleMemberWatch(client, requests, options, _partitions);
     }
 
     /// <summary>Gets the name of the consumer group.</summary>
@@ -50,7 +57,7 @@ public sealed class GroupConsumer : IAsyncDisposable
     /// <summary>Gets the name of this member.</summary>
     public string Member { get; }
 
-    /// <summary>Gets the partitions currently assigned to this consumer.</summary>
+    /// <summary>Gets the partitions currently assigned to this consumer. A queue worker has none.</summary>
     public IReadOnlyList<PartitionRef> Partitions =>
     [
         .. _partitions.ToArray().Select(each => each.Partition)
@@ -72,6 +79,15 @@ public sealed class GroupConsumer : IAsyncDisposable
         }
     }
 
+    /// <summary>
+    /// Determines whether a queue worker is waiting for a job and the queue has none for it right now. Jobs that other workers
+    /// are running, that wait for their key or for a retry, or that belong to a paused queue do not count.
+    /// </summary>
+    /// <exception cref="InvalidOperationException">The consumer is not a queue worker.</exception>
+    public Task<bool> IsQueueDrainedAsync(CancellationToken cancellationToken = default) =>
+        _queue?.IsDrainedAsync(cancellationToken)
+        ?? throw new InvalidOperationException("this consumer is not a queue worker; use HasReached instead");
+
     /// <summary>Joins a consumer group and starts fetching.</summary>
     /// <exception cref="WiberApiException">
     /// The request was rejected, or it was not confirmed in time and <see cref="WiberClientOptions.WaitsForCluster"/> is false.
@@ -87,14 +103,26 @@ public sealed class GroupConsumer : IAsyncDisposable
             () => requests.JoinAsync(cancellationToken), cancellationToken).ConfigureAwait(false);
         var consumer = new GroupConsumer(client, options, requests, joined);
         consumer._keeper.Take(joined, consumer._stop.Token);
-        consumer._keeping = Task.Run(consumer.KeepAsync, CancellationToken.None);
+        try
+        {
+            await consumer._idle.CheckAsync(cancellationToken).ConfigureAwait(false);
+        }
+        catch
+        {
+            await consumer.CloseAsync(RequestLimits.WaitMax).ConfigureAwait(false);
+            throw;
+        }
+
+        consumer._keeping = Task.WhenAll(
+            consumer.RunAsync(consumer._keeper.KeepAsync), consumer.RunAsync(consumer._idle.WatchAsync));
         return consumer;
     }
 
     /// <summary>
     /// Delivers messages, in offset order within each partition, until canceled. Only one caller may enumerate at a time. A
     /// message counts as processed when the next one is requested. If the caller stops or throws before that and has not called
-    /// <see cref="MarkDone"/>, the message is not committed and is redelivered, to this consumer first.
+    /// <see cref="MarkDone"/>, the message is not committed and is redelivered: to this consumer first, or in a queue to any
+    /// worker.
     /// </summary>
     /// <exception cref="WiberApiException">
     /// Another consumer joined under this member name (<c>member_replaced</c>), or the group cannot be consumed (any other
@@ -110,6 +138,16 @@ public sealed class GroupConsumer : IAsyncDisposable
             throw new InvalidOperationException(
                 "ReceiveAsync delivers one message at a time and requires Parallel = 1; use HandleAsync to process messages in "
                     + "parallel");
+        }
+
+        if (_queue is not null)
+        {
+            await foreach (Message job in _queue.ReceiveAsync(cancellationToken).ConfigureAwait(false))
+            {
+                yield return job;
+            }
+
+            yield break;
         }
 
         while (await _handout.FindNextAsync(cancellationToken).ConfigureAwait(false) is { } next)
@@ -156,6 +194,12 @@ public sealed class GroupConsumer : IAsyncDisposable
     {
         ArgumentNullException.ThrowIfNull(handle);
         var handler = new HandlerInvoker(handle, _timeLimit);
+        if (_queue is not null)
+        {
+            await _queue.HandleAsync(handler, ending, cancellationToken).ConfigureAwait(false);
+            return;
+        }
+
         if (_parallel is not null)
         {
             await _parallel.HandleAsync(handler, ending, cancellationToken).ConfigureAwait(false);
@@ -173,9 +217,9 @@ public sealed class GroupConsumer : IAsyncDisposable
     }
 
     /// <summary>
-    /// Marks the most recently delivered message as failed. Its partition pauses, and the message is redelivered after a
-    /// backoff. After the last attempt that <see cref="GroupConsumerOptions.Retry"/> allows, the message is stored as a
-    /// <see cref="DeadLetter"/> and the group moves past it.
+    /// Marks the most recently delivered message as failed. Its partition pauses (in a queue, only its key), and the
+    /// message is redelivered after a backoff. After the last attempt that <see cref="GroupConsumerOptions.Retry"/> allows, the
+    /// message is stored as a <see cref="DeadLetter"/> and the group moves past it.
     /// </summary>
     /// <param name="reason">The reason for the failure. Up to 4,000 bytes are stored.</param>
     /// <param name="cancellationToken">
@@ -188,21 +232,34 @@ public sealed class GroupConsumer : IAsyncDisposable
     public Task<MessageFailure> FailAsync(string reason, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(reason);
-        return _handout.FailAsync(new AttemptError(reason), cancellationToken);
+        var error = new AttemptError(reason);
+        return _queue?.FailAsync(error, cancellationToken) ?? _handout.FailAsync(error, cancellationToken);
     }
 
     /// <summary>Marks the most recently delivered message as processed, without requesting the next one.</summary>
-    public void MarkDone() => _handout.MarkDone();
+    public void MarkDone()
+    {
+        if (_queue is null)
+        {
+            _handout.MarkDone();
+        }
+        else
+        {
+            _queue.MarkDone();
+        }
+    }
 
-    /// <summary>Commits the offsets of all messages processed so far.</summary>
+    /// <summary>Commits the offsets of all messages processed so far, or in a queue acknowledges them.</summary>
     /// <exception cref="WiberApiException">
     /// The whole commit was rejected, or was not confirmed in time. It is safe to retry.
     /// </exception>
-    public Task CommitAsync(CancellationToken cancellationToken = default) => _committer.CommitAsync(cancellationToken);
+    public Task CommitAsync(CancellationToken cancellationToken = default) =>
+        _queue?.CommitAsync(cancellationToken) ?? _committer.CommitAsync(cancellationToken);
 
     /// <summary>
     /// Commits a message and all earlier messages of its partition, whether or not they were processed. Use it for manual
-    /// commits, with <see cref="GroupConsumerOptions.CommitInterval"/> set to null.
+    /// commits, with <see cref="GroupConsumerOptions.CommitInterval"/> set to null. In a queue, it acknowledges only this
+    /// message, which must be the delivered instance, and can be called from any thread.
     /// </summary>
     /// <exception cref="WiberApiException">
     /// The partition was reassigned to another member (<c>not_owner</c>), or the commit was not confirmed in time, in which
@@ -211,12 +268,12 @@ public sealed class GroupConsumer : IAsyncDisposable
     public Task CommitAsync(Message message, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(message);
-        return _committer.CommitAsync(message, cancellationToken);
+        return _queue?.CommitAsync(message, cancellationToken) ?? _committer.CommitAsync(message, cancellationToken);
     }
 
     /// <summary>
-    /// Commits, unless commits are manual, and leaves the group. The partitions are reassigned immediately. If
-    /// <see cref="GroupConsumerOptions.BeforeCommit"/> throws, the consumer still leaves and then rethrows the exception.
+    /// Commits, unless commits are manual, and leaves the group. The partitions or unfinished jobs are reassigned immediately.
+    /// If <see cref="GroupConsumerOptions.BeforeCommit"/> throws, the consumer still leaves and then rethrows the exception.
     /// </summary>
     public ValueTask DisposeAsync() => CloseAsync(Timeout.InfiniteTimeSpan);
 
@@ -239,6 +296,7 @@ public sealed class GroupConsumer : IAsyncDisposable
         await Task.WhenAll(partitions.Select(each => each.Fetching)).ConfigureAwait(false);
         try
         {
+            await (_queue?.CloseAsync(hurry.Token) ?? Task.CompletedTask).ConfigureAwait(false);
             await _committer.CommitLastAsync(partitions, hurry.Token).ConfigureAwait(false);
             await _attempts.TakeBackAsync(partitions, hurry.Token).ConfigureAwait(false);
         }
@@ -260,11 +318,11 @@ public sealed class GroupConsumer : IAsyncDisposable
         }
     }
 
-    private async Task KeepAsync()
+    private async Task RunAsync(Func<CancellationToken, Task> loop)
     {
         try
         {
-            await _keeper.KeepAsync(_stop.Token).ConfigureAwait(false);
+            await Task.Run(() => loop(_stop.Token), CancellationToken.None).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (_stop.IsCancellationRequested)
         {
@@ -275,6 +333,7 @@ public sealed class GroupConsumer : IAsyncDisposable
             // Without heartbeats nothing is the consumer's for long: whoever receives must hear of it, whatever it is.
             _partitions.Drop(_ => true);
             _fetched.Writer.TryComplete(error);
+            _queue?.EndSession(error);
         }
     }
 }
@@ -289,6 +348,13 @@ public sealed record GroupConsumerOptions
 
     /// <summary>Gets the topics to consume. They do not have to exist yet.</summary>
     public required IReadOnlyList<string> Topics { get; init; }
+
+    /// <summary>
+    /// Gets a value indicating whether the group is a queue. Its members lease and acknowledge single messages, so any number of
+    /// them can share a partition. Messages with the same key run one at a time, in order, and others in any order. A leased
+    /// message stays with its worker until it has a result or the session expires, which cancels the handler's token.
+    /// </summary>
+    public bool Queue { get; init; }
 
     /// <summary>
     /// Gets the member name, or null to generate one. A consumer that rejoins under a fixed name keeps its partitions.
@@ -332,7 +398,7 @@ public sealed record GroupConsumerOptions
     /// Gets the auto-commit interval, or null to commit only through
     /// <see cref="GroupConsumer.CommitAsync(CancellationToken)"/>. A message counts as processed when the next one is requested
     /// or <see cref="GroupConsumer.MarkDone"/> is called. With <see cref="Delivery.AtMostOnce"/>, auto-commit stores only the
-    /// start positions of partitions.
+    /// start positions of partitions. A queue acknowledges each processed message at once, unless this is null.
     /// </summary>
     public TimeSpan? CommitInterval { get; init; } = TimeSpan.FromSeconds(1);
 
@@ -354,6 +420,12 @@ public sealed record GroupConsumerOptions
     /// </summary>
     public Action<MessageFailure>? OnFailure { get; init; }
 
+    /// <summary>
+    /// Gets a callback that is called once if the consumer is idle because other members own all partitions. It can run on any
+    /// thread, even before <see cref="GroupConsumer.JoinAsync"/> returns. It is never called in a queue.
+    /// </summary>
+    public Action? OnNoPartitions { get; init; }
+
     /// <summary>Refuses what no consumer can do.</summary>
     /// <exception cref="ArgumentException">It cannot.</exception>
     internal void Require()
@@ -362,6 +434,10 @@ public sealed record GroupConsumerOptions
             ? $"the number of messages processed in parallel must be between 1 and {ParallelMax}, but is {Parallel}"
             : Parallel > 1 && Delivery == Delivery.AtMostOnce
             ? $"at-most-once delivery processes one message at a time, not {Parallel}; use at-least-once delivery instead"
+            : Queue && Delivery == Delivery.AtMostOnce
+            ? "a queue delivers each message at least once; use a consumer group for at-most-once delivery"
+            : Queue && Start != FetchStart.Earliest && Start != FetchStart.Latest
+            ? "a queue can start only at the earliest or the latest message; reset it to move it to another position"
             : TimeLimit < TimeSpan.FromMilliseconds(1) || TimeLimit > TimeLimitMax
             ? $"the time limit must be between 1 ms and 7 days, but is {TimeLimit}"
             : Retry?.FindFault(this);

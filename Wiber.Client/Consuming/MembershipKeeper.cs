@@ -1,6 +1,7 @@
 using System.Buffers;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
+using Wiber.Client.Consuming.Queues;
 
 namespace Wiber.Client.Consuming;
 
@@ -15,7 +16,8 @@ internal sealed class MembershipKeeper(
     OwnedPartitions partitions,
     PartitionFetcher fetcher,
     OffsetCommitter committer,
-    AttemptCounter attempts)
+    AttemptCounter attempts,
+    QueueWorker? queue)
 {
     private const int BeatsPerSession = 3;
 
@@ -34,6 +36,7 @@ internal sealed class MembershipKeeper(
         }
 
         _assignment = assignment;
+        queue?.BeginSession(assignment.JoinedAt);
         foreach (OwnedPartition begun in partitions.Take(assignment, stopping))
         {
             begun.Fetching = Task.Run(() => fetcher.FetchAsync(begun), CancellationToken.None);
@@ -68,6 +71,7 @@ internal sealed class MembershipKeeper(
                 if (GroupErrors.IsGivenUp(error))
                 {
                     partitions.EndSession();
+                    queue?.EndSession();
                     _mustJoin = true;
                 }
 
@@ -150,6 +154,8 @@ internal sealed class MemberRequests(WiberClient client, string group, GroupCons
             Topics = options.Topics,
             SessionTimeoutMs = (int)options.SessionTimeout.TotalMilliseconds,
             Client = options.Client ?? $"{Environment.MachineName}/{Environment.ProcessId}",
+            Queue = options.Queue,
+            From = options.Queue && options.Start == FetchStart.Latest ? "latest" : null,
         };
         return client.JoinGroupAsync(Group, Member, join, cancellationToken);
     }
@@ -166,6 +172,10 @@ internal sealed class MemberRequests(WiberClient client, string group, GroupCons
     /// <exception cref="WiberApiException">Refused, or not confirmed in time.</exception>
     public Task<AttemptAnswer> CountAttemptAsync(GroupAttempt attempt, CancellationToken cancellationToken) =>
         client.CountAttemptAsync(Group, attempt with { Member = Member }, cancellationToken);
+
+    /// <exception cref="WiberApiException">The request was rejected, or was not confirmed in time.</exception>
+    public Task<LeaseResponse> LeaseAsync(LeaseRequest lease, TimeSpan wait, CancellationToken cancellationToken) =>
+        client.LeaseAsync(Group, Member, lease, wait, cancellationToken);
 
     /// <exception cref="WiberApiException">Another one has its name, or it was not confirmed in time.</exception>
     public Task LeaveAsync(long joinedAt, CancellationToken cancellationToken) =>

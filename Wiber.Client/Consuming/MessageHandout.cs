@@ -18,6 +18,9 @@ internal sealed class MessageHandout(
     // Its caller said that it failed, whatever came of that.
     private bool _hasFailed;
 
+    public static InvalidOperationException NoCurrentMessage() => new(
+        "no message is being processed; call FailAsync once, after receiving a message and before marking it as done");
+
     /// <summary>What to hand out next; nothing when the consumer has ended.</summary>
     public async Task<FetchedMessage?> FindNextAsync(CancellationToken cancellationToken)
     {
@@ -74,8 +77,7 @@ internal sealed class MessageHandout(
         FetchedMessage failed;
         lock (partitions.Gate)
         {
-            failed = _unfinished ?? throw new InvalidOperationException(
-                "no message is being processed; call FailAsync once, after receiving a message and before marking it as done");
+            failed = _unfinished ?? throw NoCurrentMessage();
             _hasFailed = true;
         }
 

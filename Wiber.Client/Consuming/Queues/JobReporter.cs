@@ -1,0 +1,206 @@
+using System.Threading.Channels;
+using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
+
+namespace Wiber.Client.Consuming.Queues;
+
+/// <summary>
+/// Reports the results of a session's jobs. One request is in flight at a time, and the results that arrive meanwhile form the
+/// next batch, so a worker does not wait for its acknowledgements. Thread-safe.
+/// </summary>
+/// <param name="session">The session that holds the jobs.</param>
+/// <param name="beforeCommit">See <see cref="GroupConsumerOptions.BeforeCommit"/>.</param>
+internal sealed class JobReporter(QueueSession session, Func<CancellationToken, Task>? beforeCommit)
+{
+    // These three keep a request within the node's body limit of 1 MiB, even with long topic names and escaped reasons.
+    private const int BatchMax = 2_000;
+    private const int FailuresMax = 32;
+    private const int ReasonCharsMax = 4_000;
+
+    private readonly Channel<JobResult> _pending = Channel.CreateUnbounded<JobResult>(new() { SingleReader = true });
+
+    // Completed with the error that ended the reporter.
+    private readonly TaskCompletionSource<Exception> _stopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    // Completed, and replaced, whenever a request has to be repeated.
+    private volatile TaskCompletionSource<Exception> _stalled = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    private enum ResultKind
+    {
+        Acknowledged,
+        Released,
+        Started,
+        Failed,
+        Flush,
+    }
+
+    public void Acknowledge(LeasedJob job) => _pending.Writer.TryWrite(new JobResult(ResultKind.Acknowledged, job));
+
+    /// <summary>Returns a job to the queue without counting an attempt.</summary>
+    public void Release(LeasedJob job) => _pending.Writer.TryWrite(new JobResult(ResultKind.Released, job));
+
+    /// <summary>Waits until the cluster has confirmed all earlier results.</summary>
+    /// <exception cref="WiberApiException">The session has ended, or the results were not confirmed in time.</exception>
+    public Task FlushAsync(CancellationToken cancellationToken) =>
+        ConfirmAsync(new JobResult(ResultKind.Flush, null), _stalled.Task, cancellationToken);
+
+    /// <summary>Records that a suspect is about to run, so that a crash counts as an attempt. Outlasts an outage.</summary>
+    /// <exception cref="WiberApiException">The session has ended, or the request was rejected.</exception>
+    public Task StartAsync(LeasedJob job, CancellationToken cancellationToken) =>
+        ConfirmAsync(new JobResult(ResultKind.Started, job), _stopped.Task, cancellationToken);
+
+    /// <summary>Records a failed attempt, and returns its outcome if the node reports one. Outlasts an outage.</summary>
+    /// <exception cref="WiberApiException">The session has ended, or the request was rejected.</exception>
+    public async Task<FailedJob?> FailAsync(LeasedJob job, string reason, CancellationToken cancellationToken)
+    {
+        var result = new JobResult(ResultKind.Failed, job, reason.Length > ReasonCharsMax ? reason[..ReasonCharsMax] : reason);
+        LeaseResponse? response = await ConfirmAsync(result, _stopped.Task, cancellationToken).ConfigureAwait(false);
+        Message message = job.Message;
+        return response!.Failed.FirstOrDefault(
+            each => (each.Topic, each.Partition, each.Offset) == (message.Topic, message.Partition, message.Offset));
+    }
+
+    /// <summary>Sends results until the session ends or an error stops the consumer.</summary>
+    public async Task RunAsync()
+    {
+        try
+        {
+            var batch = new List<JobResult>();
+            while (await _pending.Reader.WaitToReadAsync(session.Ended).ConfigureAwait(false))
+            {
+                batch.Clear();
+                while (batch.Count < BatchMax && _pending.Reader.TryRead(out JobResult result))
+                {
+                    batch.Add(result);
+                }
+
+                await SendAsync(batch).ConfigureAwait(false);
+            }
+        }
+        catch (Exception error)
+        {
+            _pending.Writer.TryComplete();
+            _stopped.SetResult(error is OperationCanceledException && session.Ended.IsCancellationRequested
+                ? new WiberApiException(
+                    WiberErrorCodes.UnknownMember,
+                    null,
+                    "the worker left the queue or its session expired before the result was confirmed; the job may run again")
+                : error);
+            throw;
+        }
+    }
+
+    private static List<JobRange>? ToRanges(List<JobResult> batch, ResultKind kind)
+    {
+        LeasedJob[] jobs = [.. batch.Where(each => each.Kind == kind).Select(each => each.Job!)];
+        Array.Sort(jobs, (left, right) => PositionOf(left).CompareTo(PositionOf(right)));
+        var ranges = new List<JobRange>();
+        for (int start = 0, end = 1; start < jobs.Length; start = end++)
+        {
+            (int topicNumber, int partition, long offset) = PositionOf(jobs[start]);
+            while (end < jobs.Length && PositionOf(jobs[end]) == (topicNumber, partition, offset + end - start))
+            {
+                end++;
+            }
+
+            ranges.Add(new JobRange
+            {
+                Topic = jobs[start].Message.Topic,
+                TopicNumber = topicNumber,
+                Partition = partition,
+                Offset = offset,
+                Count = end - start,
+            });
+        }
+
+        return ranges.Count > 0 ? ranges : null;
+    }
+
+    private static (int TopicNumber, int Partition, long Offset) PositionOf(LeasedJob job) =>
+        (job.TopicNumber, job.Message.Partition, job.Message.Offset);
+
+    private static JobFailure ToFailure(JobResult result) => new()
+    {
+        Topic = result.Job!.Message.Topic,
+        TopicNumber = result.Job.TopicNumber,
+        Partition = result.Job.Message.Partition,
+        Offset = result.Job.Message.Offset,
+        Reason = result.Reason!,
+    };
+
+    private async Task<LeaseResponse?> ConfirmAsync(JobResult result, Task<Exception> giveUp, CancellationToken cancellationToken)
+    {
+        var confirmed = new TaskCompletionSource<LeaseResponse?>(TaskCreationOptions.RunContinuationsAsynchronously);
+        _pending.Writer.TryWrite(result with { Confirmed = confirmed });
+        await Task.WhenAny(confirmed.Task, giveUp, _stopped.Task).WaitAsync(cancellationToken).ConfigureAwait(false);
+        return confirmed.Task.IsCompleted
+            ? await confirmed.Task.ConfigureAwait(false)
+            : throw await (_stopped.Task.IsCompleted ? _stopped.Task : giveUp).ConfigureAwait(false);
+    }
+
+    private async Task SendAsync(List<JobResult> batch)
+    {
+        LeaseRequest request = session.CreateRequest() with
+        {
+            Acknowledged = ToRanges(batch, ResultKind.Acknowledged),
+            Released = ToRanges(batch, ResultKind.Released),
+            Started = ToRanges(batch, ResultKind.Started),
+        };
+        if (request.Acknowledged is not null && beforeCommit is not null)
+        {
+            await beforeCommit(session.Ended).ConfigureAwait(false);
+        }
+
+        if ((request.Acknowledged ?? request.Released ?? request.Started) is not null
+            && await SendUntilConfirmedAsync(request).ConfigureAwait(false) is { Refused: [var refused, ..] })
+        {
+            throw new WiberApiException(
+                "not_owner",
+                null,
+                $"the result of job {refused.Topic}[{refused.Partition}]@{refused.Offset} was rejected, because this worker "
+                + "does not hold its lease");
+        }
+
+        // Failures are sent separately: the node rejects the whole request if the dead-letter topic is unusable.
+        foreach (JobResult[] failures in batch.Where(each => each.Kind == ResultKind.Failed).Chunk(FailuresMax))
+        {
+            try
+            {
+                request = session.CreateRequest() with { Failed = [.. failures.Select(ToFailure)] };
+                LeaseResponse response = await SendUntilConfirmedAsync(request).ConfigureAwait(false);
+                Array.ForEach(failures, each => each.Confirmed!.SetResult(response));
+            }
+            catch (WiberApiException error)
+            {
+                Array.ForEach(failures, each => each.Confirmed!.SetException(error));
+            }
+        }
+
+        batch.ForEach(each => each.Confirmed?.TrySetResult(null));
+    }
+
+    /// <summary>Repeats the request unchanged, so that it cannot apply to a later lease of the same jobs.</summary>
+    private async Task<LeaseResponse> SendUntilConfirmedAsync(LeaseRequest request)
+    {
+        while (true)
+        {
+            try
+            {
+                return await session.SendAsync(request, TimeSpan.Zero, session.Ended).ConfigureAwait(false);
+            }
+            catch (WiberApiException error) when (QueueSession.IsRetriable(error))
+            {
+                TaskCompletionSource<Exception> stalled = _stalled;
+                _stalled = new(TaskCreationOptions.RunContinuationsAsynchronously);
+                stalled.SetResult(error);
+                await Task.Delay(RequestLimits.RetryPause, session.Ended).ConfigureAwait(false);
+            }
+        }
+    }
+
+    private readonly record struct JobResult(ResultKind Kind, LeasedJob? Job, string? Reason = null)
+    {
+        /// <summary>Completed when the result is confirmed; for a failure, with the response.</summary>
+        public TaskCompletionSource<LeaseResponse?>? Confirmed { get; init; }
+    }
+}

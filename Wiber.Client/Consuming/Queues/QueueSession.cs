@@ -1,0 +1,167 @@
+using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
+
+namespace Wiber.Client.Consuming.Queues;
+
+/// <summary>
+/// Leases jobs for one membership of a queue. Its leases end with it; a worker that rejoins starts a new session.
+/// </summary>
+internal sealed class QueueSession
+{
+    private const int LeaseMax = 1_000;
+
+    /// <summary>
+    /// The share of the session timeout, from the sending of a lease request, in which its jobs may start. The node counts from
+    /// the request's arrival; the rest allows for clock drift.
+    /// </summary>
+    private const double ConfirmedShare = 0.9;
+
+    /// <summary>Prevents a tight loop if the node ends long polls early.</summary>
+    private static readonly TimeSpan EmptyPause = TimeSpan.FromMilliseconds(10);
+
+    private readonly object _gate = new();
+    private readonly MemberRequests _requests;
+    private readonly JobBuffer _buffer;
+    private readonly LeaseRequest _template;
+    private readonly TimeSpan _timeout;
+    private readonly Func<FailedJob, CancellationToken, Task> _reportCrashed;
+    private long _lastLease;
+
+    /// <summary>Starts leasing and reporting.</summary>
+    /// <param name="requests">The member's requests.</param>
+    /// <param name="options">The consumer's options.</param>
+    /// <param name="joinedAt">Identifies the membership.</param>
+    /// <param name="buffer">Receives the jobs, and any error that stops the consumer.</param>
+    /// <param name="reportCrashed">Receives the jobs that the node dead-lettered because they crashed their workers.</param>
+    /// <param name="ended">Canceled when the membership has ended.</param>
+    public QueueSession(
+        MemberRequests requests,
+        GroupConsumerOptions options,
+        long joinedAt,
+        JobBuffer buffer,
+        Func<FailedJob, CancellationToken, Task> reportCrashed,
+        CancellationToken ended)
+    {
+        RetryOptions retry = options.Retry ?? new RetryOptions { Attempts = null };
+        (_requests, _buffer, _reportCrashed, _timeout, Ended) = (requests, buffer, reportCrashed, options.SessionTimeout, ended);
+        _template = new LeaseRequest
+        {
+            JoinedAt = joinedAt,
+            After = 0,
+            Attempts = retry.Attempts,
+            PauseMs = (int)retry.FirstPause.TotalMilliseconds,
+            PauseMsMax = (int)retry.LongestPause.TotalMilliseconds,
+            DeadTopic = retry.DeadLetterTopic,
+        };
+        Results = new JobReporter(this, options.BeforeCommit);
+        Completion = Task.WhenAll(RunAsync(LeaseOnDemandAsync), RunAsync(Results.RunAsync));
+    }
+
+    public CancellationToken Ended { get; }
+
+    public JobReporter Results { get; }
+
+    /// <summary>Completes when the session has ended and has no request in flight.</summary>
+    public Task Completion { get; }
+
+    /// <summary>Creates a request that covers all leases received so far.</summary>
+    public LeaseRequest CreateRequest() => _template with { After = Volatile.Read(ref _lastLease) };
+
+    /// <summary>
+    /// Whether a request should be repeated. Only <see cref="MembershipKeeper"/> decides that the session has ended.
+    /// </summary>
+    public static bool IsRetriable(WiberApiException error) => error.IsTransient || GroupErrors.IsOfEndedSession(error);
+
+    /// <summary>Sends a request once, and adds the jobs of a new lease to the buffer.</summary>
+    public async Task<LeaseResponse> SendAsync(LeaseRequest request, TimeSpan wait, CancellationToken cancellationToken)
+    {
+        Deadline confirmedUntil = Deadline.After(_timeout * ConfirmedShare);
+        LeaseResponse lease = await _requests.LeaseAsync(request, wait, cancellationToken).ConfigureAwait(false);
+        Deadline startBy = Deadline.After(LeasedJob.WaitMax);
+        lock (_gate)
+        {
+            // Concurrent requests can return the same lease.
+            if (lease.Lease > _lastLease)
+            {
+                Volatile.Write(ref _lastLease, lease.Lease);
+                _buffer.Add(lease.Messages.Select((message, i) => new LeasedJob(
+                    message, this, lease.TopicNumber!.Value, lease.Attempts[i], lease.Alone, startBy, confirmedUntil)));
+            }
+        }
+
+        foreach (FailedJob failed in lease.Failed)
+        {
+            if (failed.Dead is not null && request.Failed?.Any(each => IsSameJob(each, failed)) != true)
+            {
+                await _reportCrashed(failed, cancellationToken).ConfigureAwait(false);
+            }
+        }
+
+        return lease;
+    }
+
+    /// <summary>Determines whether the queue has no job for a free slot, after applying all results.</summary>
+    public async Task<bool> IsDrainedAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            await Results.FlushAsync(cancellationToken).ConfigureAwait(false);
+            LeaseRequest request = CreateRequest() with { Max = 1 };
+            if (!_buffer.IsStarved)
+            {
+                return false;
+            }
+
+            await SendAsync(request, TimeSpan.Zero, cancellationToken).ConfigureAwait(false);
+            lock (_gate)
+            {
+                return _lastLease == request.After && _buffer.IsStarved;
+            }
+        }
+        catch (WiberApiException error) when (IsRetriable(error))
+        {
+            return false;
+        }
+    }
+
+    private static bool IsSameJob(JobFailure reported, FailedJob failed) =>
+        (reported.Topic, reported.Partition, reported.Offset) == (failed.Topic, failed.Partition, failed.Offset);
+
+    private async Task RunAsync(Func<Task> loop)
+    {
+        try
+        {
+            await Task.Run(loop, CancellationToken.None).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (Ended.IsCancellationRequested)
+        {
+            // The node releases the jobs of a session that has ended.
+        }
+        catch (Exception error)
+        {
+            _buffer.Complete(error);
+        }
+    }
+
+    private async Task LeaseOnDemandAsync()
+    {
+        TimeSpan wait = _timeout / 4 < RequestLimits.WaitMax ? _timeout / 4 : RequestLimits.WaitMax;
+        while (true)
+        {
+            int demand = await _buffer.WaitForDemandAsync(Ended).ConfigureAwait(false);
+            try
+            {
+                LeaseRequest request = CreateRequest() with { Max = Math.Min(demand, LeaseMax) };
+                if (await SendAsync(request, wait, Ended).ConfigureAwait(false) is { Messages.Count: 0 })
+                {
+                    _buffer.ResetPrefetch();
+                    await Task.Delay(EmptyPause, Ended).ConfigureAwait(false);
+                }
+            }
+            catch (WiberApiException error) when (IsRetriable(error))
+            {
+                await Task.Delay(RequestLimits.RetryPause, Ended).ConfigureAwait(false);
+            }
+        }
+    }
+}

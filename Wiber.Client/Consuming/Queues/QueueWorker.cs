@@ -1,0 +1,279 @@
+using System.Diagnostics;
+using System.Runtime.CompilerServices;
+using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
+
+namespace Wiber.Client.Consuming.Queues;
+
+/// <summary>
+/// The queue mode of <see cref="GroupConsumer"/>: delivers leased jobs, and turns the outcome of each into an acknowledgement, a
+/// failure or a release. The node keeps key order, enforces backoff and counts attempts.
+/// </summary>
+internal sealed class QueueWorker(
+    WiberClient client, MemberRequests requests, GroupConsumerOptions options, Action<MessageFailure> report)
+{
+    private const string SessionLost = "the worker's session expired, so the job was returned to the queue";
+
+    private readonly JobBuffer _buffer = new(options.Parallel);
+    private readonly ManualAcknowledgements? _manual = options.CommitInterval is null ? new() : null;
+    private volatile QueueSession? _session;
+    private CancellationTokenSource? _sessionEnd;
+
+    // The job that ReceiveAsync delivered last, until it has a result.
+    private RunningJob? _current;
+
+    /// <summary>Starts a session, unless one is open. Do not call it concurrently with <see cref="EndSession"/>.</summary>
+    public void BeginSession(long joinedAt)
+    {
+        if (_sessionEnd is null)
+        {
+            // Not disposed: running jobs may still link to its token, and it has no timer.
+            _sessionEnd = new CancellationTokenSource();
+            _session = new QueueSession(requests, options, joinedAt, _buffer, ReportCrashedAsync, _sessionEnd.Token);
+        }
+    }
+
+    /// <summary>Discards the unsent results and cancels the running jobs, which other workers now receive.</summary>
+    /// <param name="error">The error that stops the consumer, or null if it will rejoin.</param>
+    public void EndSession(Exception? error = null)
+    {
+        if (error is not null)
+        {
+            _buffer.Complete(error);
+        }
+
+        _ = _sessionEnd?.CancelAsync();
+        _sessionEnd = null;
+    }
+
+    public async IAsyncEnumerable<Message> ReceiveAsync([EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        if (Interlocked.Exchange(ref _current, null) is { Job: var unfinished })
+        {
+            unfinished.Session.Results.Release(unfinished);
+        }
+
+        while (await StartNextAsync(cancellationToken).ConfigureAwait(false) is { } next)
+        {
+            _current = next;
+            yield return next.Job.Message;
+            MarkDone();
+        }
+    }
+
+    public void MarkDone()
+    {
+        if (Interlocked.Exchange(ref _current, null) is { } done)
+        {
+            Finish(done);
+        }
+    }
+
+    public Task<MessageFailure> FailAsync(AttemptError error, CancellationToken cancellationToken) => FailAsync(
+        Interlocked.Exchange(ref _current, null) ?? throw MessageHandout.NoCurrentMessage(), error, cancellationToken);
+
+    public async Task HandleAsync(HandlerInvoker handler, CancellationToken ending, CancellationToken abort)
+    {
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(ending, abort);
+        Task[] slots =
+        [
+            .. Enumerable.Range(0, options.Parallel).Select(
+                _ => Task.Run(() => RunJobsAsync(handler, stop.Token, abort), CancellationToken.None)),
+        ];
+        await Task.WhenAny(slots).ConfigureAwait(false);
+        await stop.CancelAsync().ConfigureAwait(false);
+        await Task.WhenAll(slots).ConfigureAwait(false);
+    }
+
+    public Task CommitAsync(CancellationToken cancellationToken)
+    {
+        foreach (RunningJob done in _manual?.TakeProcessed() ?? [])
+        {
+            Acknowledge(done);
+        }
+
+        return _session!.Results.FlushAsync(cancellationToken);
+    }
+
+    public Task CommitAsync(Message message, CancellationToken cancellationToken)
+    {
+        if (_manual is null)
+        {
+            throw new InvalidOperationException(
+                "a queue acknowledges jobs automatically; set CommitInterval to null to acknowledge them manually");
+        }
+
+        RunningJob running = _manual.Find(message);
+        if (_manual.TrySettle(running))
+        {
+            running.Duration = Stopwatch.GetElapsedTime(running.StartedAt);
+            Acknowledge(running);
+        }
+
+        return running.Job.Session.Results.FlushAsync(cancellationToken);
+    }
+
+    public Task<bool> IsDrainedAsync(CancellationToken cancellationToken) => _session!.IsDrainedAsync(cancellationToken);
+
+    /// <summary>Sends the remaining results. Leaving the group then releases all other jobs.</summary>
+    public async Task CloseAsync(CancellationToken cancellationToken)
+    {
+        _buffer.Complete();
+        try
+        {
+            await _session!.Results.FlushAsync(cancellationToken).ConfigureAwait(false);
+        }
+        finally
+        {
+            EndSession();
+            await _session!.Completion.ConfigureAwait(false);
+        }
+    }
+
+    private async Task RunJobsAsync(HandlerInvoker handler, CancellationToken stopping, CancellationToken abort)
+    {
+        while (await StartNextAsync(stopping).ConfigureAwait(false) is { } running)
+        {
+            LeasedJob job = running.Job;
+            using var cancel = CancellationTokenSource.CreateLinkedTokenSource(abort, job.Session.Ended);
+            AttemptError? error;
+            try
+            {
+                error = await handler.InvokeAsync(job.Message, cancel.Token).ConfigureAwait(false);
+            }
+            catch (Exception) when (abort.IsCancellationRequested)
+            {
+                job.Session.Results.Release(job);
+                throw;
+            }
+            catch (Exception canceled)
+            {
+                error = new AttemptError(SessionLost, canceled);
+            }
+
+            if (error is null)
+            {
+                Finish(running);
+            }
+            else
+            {
+                await FailAsync(running, error, abort).ConfigureAwait(false);
+            }
+        }
+    }
+
+    private async ValueTask<RunningJob?> StartNextAsync(CancellationToken cancellationToken)
+    {
+        while (await _buffer.TakeAsync(cancellationToken).ConfigureAwait(false) is { } job)
+        {
+            if (!job.IsSuspect || await TryStartSuspectAsync(job, cancellationToken).ConfigureAwait(false))
+            {
+                var running = new RunningJob(job);
+                _manual?.Track(running);
+                return running;
+            }
+        }
+
+        return null;
+    }
+
+    private static async Task<bool> TryStartSuspectAsync(LeasedJob job, CancellationToken cancellationToken)
+    {
+        bool mayStart = false;
+        try
+        {
+            await job.Session.Results.StartAsync(job, cancellationToken).ConfigureAwait(false);
+            mayStart = job.IsHeld;
+        }
+        catch (WiberApiException error) when (GroupErrors.IsOfEndedSession(error))
+        {
+            // Another worker receives the job.
+        }
+        finally
+        {
+            if (!mayStart)
+            {
+                job.Session.Results.Release(job);
+            }
+        }
+
+        return mayStart;
+    }
+
+    private void Finish(RunningJob running)
+    {
+        running.Duration = Stopwatch.GetElapsedTime(running.StartedAt);
+        if (_manual is null)
+        {
+            Acknowledge(running);
+        }
+        else
+        {
+            _manual.MarkProcessed(running);
+        }
+    }
+
+    private void Acknowledge(RunningJob running)
+    {
+        _buffer.RecordDuration(running.Duration);
+        running.Job.Session.Results.Acknowledge(running.Job);
+    }
+
+    private async Task<MessageFailure> FailAsync(RunningJob running, AttemptError error, CancellationToken cancellationToken)
+    {
+        LeasedJob job = running.Job;
+        _manual?.Forget(running);
+        FailedJob? outcome = null;
+        try
+        {
+            outcome = await job.Session.Results.FailAsync(job, error.Reason, cancellationToken).ConfigureAwait(false);
+        }
+        catch (WiberApiException ended) when (GroupErrors.IsOfEndedSession(ended))
+        {
+            // The job has returned to the queue without a backoff.
+        }
+
+        // This includes the request, because the slot was occupied until now.
+        _buffer.RecordDuration(Stopwatch.GetElapsedTime(running.StartedAt));
+        var failure = new MessageFailure(job.Message, error.Reason, outcome?.Attempt ?? job.Attempt)
+        {
+            Pause = outcome is null ? TimeSpan.Zero : outcome.PauseMs is { } pauseMs ? TimeSpan.FromMilliseconds(pauseMs) : null,
+            DeadLetter = outcome?.Dead,
+            Exception = error.Exception,
+        };
+        report(failure);
+        return failure;
+    }
+
+    private async Task ReportCrashedAsync(FailedJob job, CancellationToken cancellationToken)
+    {
+        Message? message = null;
+        try
+        {
+            FetchAnswer page = await client.FetchAsync(
+                job.Topic, FetchStart.At(job.Offset), limit: 1, partition: job.Partition, cancellationToken: cancellationToken)
+                .ConfigureAwait(false);
+            message = page.Messages.FirstOrDefault(each => each.Offset == job.Offset);
+        }
+        catch (WiberApiException)
+        {
+            // The failure is reported with the job's position only.
+        }
+
+        message ??= new Message { Topic = job.Topic, Partition = job.Partition, Offset = job.Offset, IsPayloadNull = true };
+        report(new MessageFailure(message, AttemptCounter.Abandoned, job.Attempt) { DeadLetter = job.Dead });
+    }
+}
+
+/// <summary>A job that was delivered to the application.</summary>
+internal sealed class RunningJob(LeasedJob job)
+{
+    public LeasedJob Job => job;
+
+    public long StartedAt { get; } = Stopwatch.GetTimestamp();
+
+    public TimeSpan Duration { get; set; }
+
+    /// <summary>Whether the job was acknowledged manually or has failed. <see cref="ManualAcknowledgements"/> guards it.</summary>
+    public bool IsSettled { get; set; }
+}
