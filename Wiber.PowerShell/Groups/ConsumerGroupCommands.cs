@@ -9,8 +9,12 @@ using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell.Groups;
 
-/// <summary>Gets consumer groups with their members, committed offsets and lag.</summary>
-/// <remarks>A name that does not exist causes an error. A wildcard pattern that matches nothing does not.</remarks>
+/// <summary>Gets consumer groups and queues with their members, committed offsets and lag.</summary>
+/// <remarks>
+/// A queue has the Kind Queue, and counts its jobs in Waiting, Running, Retrying and Dead.
+///
+/// A name that does not exist causes an error. A wildcard pattern that matches nothing does not.
+/// </remarks>
 /// <example>
 /// <code>Get-WiberConsumerGroup</code>
 /// Lists the groups.

@@ -3,7 +3,7 @@ using Wiber.PowerShell.Messages;
 
 namespace Wiber.PowerShell.Groups;
 
-/// <summary>A consumer group.</summary>
+/// <summary>A consumer group or queue.</summary>
 public sealed class WiberConsumerGroup
 {
     private readonly GroupDescription _group;
@@ -20,8 +20,23 @@ public sealed class WiberConsumerGroup
     /// <summary>Empty, Rebalancing or Stable.</summary>
     public GroupState State => Enum.TryParse(_group.State, ignoreCase: true, out GroupState state) ? state : GroupState.Unknown;
 
-    /// <summary>Wiber, or Kafka if its members are Kafka clients.</summary>
-    public GroupKind Kind => _group.Kind == "kafka" ? GroupKind.Kafka : GroupKind.Wiber;
+    /// <summary>Wiber, Queue, or Kafka if its members are Kafka clients.</summary>
+    public GroupKind Kind => Enum.TryParse(_group.Kind, ignoreCase: true, out GroupKind kind) ? kind : GroupKind.Wiber;
+
+    /// <summary>Whether the group is paused. See Suspend-WiberConsumerGroup.</summary>
+    public bool Paused => _group.Paused;
+
+    /// <summary>The jobs of a queue that are neither running nor retrying; null for other groups.</summary>
+    public long? Waiting => _group.Jobs?.Waiting;
+
+    /// <summary>The jobs of a queue that workers have leased; null for other groups.</summary>
+    public int? Running => _group.Jobs?.Running;
+
+    /// <summary>The jobs of a queue that failed and wait for their next attempt; null for other groups.</summary>
+    public int? Retrying => _group.Jobs?.Retrying;
+
+    /// <summary>The jobs that a queue dead-lettered and that were not sent back; null for other groups.</summary>
+    public long? Dead => _group.Jobs?.Dead;
 
     /// <summary>Messages that are not done, in all partitions.</summary>
     public long Lag => _group.Lag;
@@ -59,6 +74,9 @@ public enum GroupKind
 
     /// <summary>Kafka clients.</summary>
     Kafka,
+
+    /// <summary>Workers of a queue, which lease single messages instead of owning partitions.</summary>
+    Queue,
 }
 
 /// <summary>Whether a consumer group has members, and partitions are changing hands.</summary>

@@ -8,12 +8,13 @@ using Wiber.Client.Reading;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Errors;
+using Wiber.PowerShell.Groups;
 using Wiber.PowerShell.Parameters;
 using Wiber.PowerShell.Pipeline;
 
 namespace Wiber.PowerShell.Messages;
 
-/// <summary>Receives messages from a topic, as a standalone reader or as a member of a consumer group.</summary>
+/// <summary>Receives messages from a topic, as a standalone reader or as a member of a consumer group or queue.</summary>
 /// <remarks>
 /// By default, the cmdlet reads from the first message to the current end of the topic. With -Wait, it returns newly published messages
 /// until the pipeline is stopped. It continues through node failures without losing or repeating a message, and waits for the topic if it
@@ -23,6 +24,9 @@ namespace Wiber.PowerShell.Messages;
 /// automatically. A message counts as processed when the pipeline requests the next one, or has taken the last one it needs. If the
 /// pipeline fails or is stopped while it processes a message, that message is redelivered to the group. Without -Wait, the cmdlet returns
 /// when the group has no more messages to consume.
+///
+/// With -Queue, the cmdlet does the same as a worker of a queue: any number of workers share the messages, even of one partition,
+/// and only messages with the same key keep their order. Without -Wait, it returns when the queue has no message for it.
 ///
 /// If the same pipeline publishes to another topic, those messages are acknowledged before the source message is committed. If one is
 /// rejected, the consumer stops. With -ManualCommit, messages are committed only when you call $_.Commit().
@@ -51,14 +55,19 @@ namespace Wiber.PowerShell.Messages;
 /// <code>Receive-WiberMessage orders -Group audit -ManualCommit | ForEach-Object { if ($_.Offset -ge 0) { $_.Commit() } }</code>
 /// Decides for each message whether to commit it.
 /// </example>
+/// <example>
+/// <code>Receive-WiberMessage orders -Queue packing -ManualCommit | ForEach-Object -Parallel { $_.Payload; $_.Commit() }</code>
+/// Processes the jobs of a queue in parallel, and acknowledges each one when it is done.
+/// </example>
 [Cmdlet(VerbsCommunications.Receive, "WiberMessage", DefaultParameterSetName = Alone)]
 [Alias("rcwm")]
 [OutputType(typeof(WiberMessage))]
-[OutputType(typeof(WiberGroupMessage), ParameterSetName = [InGroup])]
+[OutputType(typeof(WiberGroupMessage), ParameterSetName = [InGroup, InQueue])]
 public sealed class ReceiveWiberMessageCommand : MessageReadCommand
 {
     private const string Alone = "Alone";
     private const string InGroup = "Group";
+    private const string InQueue = "Queue";
 
     private static readonly TimeSpan StopPatience = TimeSpan.FromSeconds(2);
 
@@ -66,6 +75,10 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
 
     // Of a consumer that stays in its group until the parallel script blocks downstream have finished.
     private ManualCommits? _lingering;
+
+    // Leaving a queue releases its unacknowledged jobs, so with -ManualCommit the workers stay until the pipeline ends.
+    private readonly List<GroupConsumer> _workers = [];
+    private ParallelThrottle? _throttle;
 
     /// <summary>Specifies the maximum number of messages to receive. Default: unlimited.</summary>
     [Parameter]
@@ -115,16 +128,26 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
     [NoScriptBlock]
     public string? Group { get; set; }
 
+    /// <summary>Specifies the queue to join. Any number of workers share its messages, even of one partition.</summary>
+    [Parameter(Mandatory = true, ParameterSetName = InQueue)]
+    [ArgumentCompleter(typeof(GroupCompleter))]
+    [ValidateNotNullOrEmpty]
+    [NoScriptBlock]
+    public string? Queue { get; set; }
+
     /// <summary>
-    /// Specifies the member name. A consumer that rejoins with the same name keeps its partitions. Default: a generated name.
+    /// Specifies the member name. A consumer that rejoins a group with the same name keeps its partitions. Default: a generated
+    /// name.
     /// </summary>
     [Parameter(ParameterSetName = InGroup)]
+    [Parameter(ParameterSetName = InQueue)]
     [NoScriptBlock]
     [ArgumentCompleter(typeof(NoCompleter))]
     public string? Member { get; set; }
 
     /// <summary>Disables automatic commits. Call $_.Commit() to commit a message.</summary>
     [Parameter(ParameterSetName = InGroup)]
+    [Parameter(ParameterSetName = InQueue)]
     public SwitchParameter ManualCommit { get; set; }
 
     /// <summary>Commits each message before it enters the pipeline, so that it is never redelivered to the group.</summary>
@@ -133,7 +156,12 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
 
     internal override void ProcessInput() => Guard(Topic, () =>
     {
-        if (Group is null)
+        if (Queue is not null)
+        {
+            RequireNoFilter();
+            ReceiveInQueue();
+        }
+        else if (Group is null)
         {
             ReceiveAlone();
         }
@@ -147,6 +175,7 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
     internal override void DisposeConnections()
     {
         LeaveLingering();
+        Task.Run(() => Task.WhenAll(_workers.Select(each => each.CloseAsync(FindCloseTimeout()).AsTask()))).GetAwaiter().GetResult();
         base.DisposeConnections();
     }
 
@@ -189,29 +218,75 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
             message => Show(message, connection));
     }
 
-    private void ReceiveInGroup()
+    private GroupConsumer Join(ClusterConnection connection)
     {
-        LeaveLingering();
-        bool isParallel = DownstreamCommands.RunInParallel(CommandRuntime);
-        if (isParallel && !ManualCommit && !AtMostOnce)
+        if (DownstreamCommands.RunInParallel(CommandRuntime) && !ManualCommit && !AtMostOnce)
         {
             WriteWarning(
                 "ForEach-Object -Parallel takes messages before it processes them, so they are committed too early and are lost if the "
                 + "pipeline stops or fails. Add -ManualCommit, and call $_.Commit() as the last statement of the script block.");
         }
 
-        ClusterConnection connection = Connect();
+        (string name, string topic) = (Queue ?? Group!, Topic);
         var options = new GroupConsumerOptions
         {
-            Topics = [Topic],
+            Topics = [topic],
+            Queue = Queue is not null,
             Member = Member,
             Start = From ?? FetchStart.Earliest,
             Delivery = AtMostOnce ? Delivery.AtMostOnce : Delivery.AtLeastOnce,
             CommitInterval = ManualCommit ? null : TimeSpan.FromSeconds(1),
             BeforeCommit = token => OpenSenders.FlushAsync(_session, token),
+            OnNoPartitions = () => Warn(ConsumerRules.NoPartitionsWarning(name, topic)),
         };
-        GroupConsumer consumer = Await(token => GroupConsumer.JoinAsync(connection.Client, Group!, options, token));
-        Detail($"member {consumer.Member} of group {consumer.Group}");
+        GroupConsumer consumer = Await(token => GroupConsumer.JoinAsync(connection.Client, name, options, token));
+        Detail($"member {consumer.Member} of {(options.Queue ? "queue" : "group")} {name}");
+        return consumer;
+    }
+
+    private void ReceiveInQueue()
+    {
+        ConsumerRules.RequireQueueStart(From ?? FetchStart.Earliest);
+        ClusterConnection connection = Connect();
+        ParallelThrottle? throttle = _throttle ??= ParallelThrottle.Attach(CommandRuntime);
+        GroupConsumer worker = Join(connection);
+        try
+        {
+            Write(
+                token => IdleEnd.ReadAsync(worker.ReceiveAsync, Timeout, Wait || Timeout is not null ? null : IsEndAsync, token),
+                message => new WiberGroupMessage(
+                    message,
+                    PayloadReader.Read(message, AsJson),
+                    connection.ConfigOrAddresses,
+                    worker.Group,
+                    worker.Member,
+                    ManualCommit ? () => Task.Run(() => worker.CommitAsync(message)).GetAwaiter().GetResult() : null),
+                worker.MarkDone,
+                throttle);
+        }
+        finally
+        {
+            if (ManualCommit)
+            {
+                _workers.Add(worker);
+            }
+            else
+            {
+                Await(_ => worker.CloseAsync(FindCloseTimeout()).AsTask());
+            }
+        }
+
+        // A script block that is still running may acknowledge a job, and so unblock the next one of its key.
+        async Task<bool> IsEndAsync(CancellationToken token) =>
+            throttle?.IsIdle != false && await worker.IsQueueDrainedAsync(token).ConfigureAwait(false);
+    }
+
+    private void ReceiveInGroup()
+    {
+        LeaveLingering();
+        bool isParallel = DownstreamCommands.RunInParallel(CommandRuntime);
+        ClusterConnection connection = Connect();
+        GroupConsumer consumer = Join(connection);
         ManualCommits? commits = ManualCommit ? new ManualCommits(consumer, connection.Reopen, isParallel) : null;
         try
         {
@@ -245,7 +320,10 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
 
     /// <summary>Writes messages until there are enough, and says of the last one that the pipeline has taken it.</summary>
     private void Write(
-        Func<CancellationToken, IAsyncEnumerable<Message>> open, Func<Message, WiberMessage> show, Action? markDone = null)
+        Func<CancellationToken, IAsyncEnumerable<Message>> open,
+        Func<Message, WiberMessage> show,
+        Action? markDone = null,
+        ParallelThrottle? throttle = null)
     {
         long count = 0;
         foreach (Message message in Enumerate(open))
@@ -266,6 +344,11 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
             {
                 markDone?.Invoke();
                 break;
+            }
+
+            if (throttle is not null)
+            {
+                Await(throttle.WaitForSlotAsync);
             }
         }
     }
@@ -292,7 +375,7 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
                     ErrorCategory.InvalidArgument,
                     "Remove the parameter, and filter with Where-Object instead.",
                     EndsPipeline: true),
-                $"-{name} cannot be used with -Group, because a consumer group receives every message of the topic");
+                $"-{name} cannot be used with -{ParameterSetName}, because a consumer group receives every message of the topic");
         }
     }
 }

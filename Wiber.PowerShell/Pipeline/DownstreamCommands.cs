@@ -12,21 +12,24 @@ internal static class DownstreamCommands
     /// Whether the output reaches ForEach-Object -Parallel, also through the function or script that calls the cmdlet. False on an engine
     /// with other internals.
     /// </summary>
-    public static bool RunInParallel(ICommandRuntime runtime)
+    public static bool RunInParallel(ICommandRuntime runtime) => FindParallel(runtime) is not null;
+
+    /// <summary>Returns the ForEach-Object -Parallel command that the output reaches, or null.</summary>
+    public static object? FindParallel(ICommandRuntime runtime)
     {
         for (object? processor = Next(runtime); processor is not null; processor = Next(Read(processor, "CommandRuntime")))
         {
             object? command = Read(processor, "Command");
             if (command?.GetType().Name == "ForEachObjectCommand" && Read(command, "Parallel") is not null)
             {
-                return true;
+                return command;
             }
         }
 
-        return false;
+        return null;
     }
 
     private static object? Next(object? runtime) => Read(Read(runtime, "OutputPipe"), "DownstreamCmdlet");
 
-    private static object? Read(object? target, string property) => target?.GetType().GetProperty(property, Members)?.GetValue(target);
+    public static object? Read(object? target, string property) => target?.GetType().GetProperty(property, Members)?.GetValue(target);
 }

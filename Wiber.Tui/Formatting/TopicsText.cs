@@ -90,7 +90,7 @@ internal static class GroupsText
         {
             table.Add(
                 new Cell(group.Group),
-                State(group.State),
+                State(group.Paused ? "paused" : group.State),
                 Cell.Of(group.MemberCount),
                 Cell.Of(group.OffsetCount),
                 Cell.Of(group.Generation),
@@ -104,7 +104,15 @@ internal static class GroupsText
     public static IEnumerable<string> Of(GroupDescription group, Palette palette)
     {
         string kind = group.Kind == "kafka" ? ", Kafka clients" : "";
-        yield return $"group {group.Group}: {group.State}, generation {group.Generation}, lag {group.Lag}{kind}";
+        bool isQueue = group.Jobs is not null;
+        yield return $"{(isQueue ? "queue" : "group")} {group.Group}: {(group.Paused ? "paused" : group.State)}, "
+            + $"generation {group.Generation}, lag {group.Lag}{kind}";
+        if (group.Jobs is { } jobs)
+        {
+            yield return $"jobs: {jobs.Waiting} waiting, {jobs.Running} running, {jobs.Retrying} retrying, {jobs.Dead} dead"
+                + (jobs.Full ? "; at the limit of tracked jobs, so later jobs wait until some finish" : "");
+        }
+
         var partitions = new TextTable("topic", ">partition", ">offset", ">end", ">lag", "member");
         foreach (GroupPartition partition in group.Partitions)
         {
@@ -122,12 +130,12 @@ internal static class GroupsText
             yield return line;
         }
 
-        var members = new TextTable("member", ">partitions", ">timeout", "client", "topics");
+        var members = new TextTable("member", isQueue ? ">running" : ">partitions", ">timeout", "client", "topics");
         foreach (GroupMemberDescription member in group.Members)
         {
             members.Add(
                 new Cell(member.Member),
-                Cell.Of(member.PartitionCount),
+                Cell.Of(isQueue ? member.Running : member.PartitionCount),
                 new Cell(Quantity.Time(member.SessionTimeoutMs)),
                 Cell.Of(member.Client),
                 new Cell(string.Join(", ", member.Topics)));
@@ -143,5 +151,5 @@ internal static class GroupsText
         }
     }
 
-    private static Cell State(string state) => new(state, state == "rebalancing" ? Tone.Warning : Tone.Plain);
+    private static Cell State(string state) => new(state, state is "rebalancing" or "paused" ? Tone.Warning : Tone.Plain);
 }

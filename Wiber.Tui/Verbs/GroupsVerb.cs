@@ -8,13 +8,14 @@ using Wiber.Tui.Formatting;
 
 namespace Wiber.Tui.Verbs;
 
-/// <summary><c>wiber groups</c>: lists, describes, resets and deletes consumer groups.</summary>
+/// <summary><c>wiber groups</c>: lists, describes, pauses, resets and deletes consumer groups and queues.</summary>
 internal static class GroupsVerb
 {
     private const string ResultNote = """
-        With --json: {"group", "kind": "wiber|kafka", "state": "empty|rebalancing|stable", "generation", "lag", "members": [{"member",
-        "client", "topics", "sessionTimeoutMs", "partitionCount", "revokingCount"}], "partitions": [{"topic", "partition", "offset",
-        "endOffset", "lag", "member", "revoking"}]}.
+        With --json: {"group", "kind": "wiber|queue|kafka", "state": "empty|rebalancing|stable", "generation", "lag", "members":
+        [{"member", "client", "topics", "sessionTimeoutMs", "partitionCount", "revokingCount"}], "partitions": [{"topic",
+        "partition", "offset", "endOffset", "lag", "member", "revoking"}]}. A paused group also has "paused": true, and a queue has
+        "jobs": {"waiting", "running", "retrying", "dead", "full"}.
         """;
 
     public static Verb Create(CommandRunner runner)
@@ -23,15 +24,16 @@ internal static class GroupsVerb
         var reports = new NamedVerbs<GroupReport>(runner, "group", report => report.ToJson(), (report, palette) => report.ToLines(palette));
         return verbs.CreateList(
             "groups",
-            "List, describe, reset and delete consumer groups.",
+            "List, describe, pause, reset and delete consumer groups and queues.",
             """
             Without a subcommand, lists the groups. A group is created when its first member joins: wiber receive TOPIC --group
-            NAME. KIND is kafka if the members are Kafka clients.
-            With --json: {"groups": [{"group", "kind", "state", "generation", "memberCount", "offsetCount"}]}.
+            NAME. KIND is queue if the members join with --queue, and kafka if they are Kafka clients.
+            With --json: {"groups": [{"group", "kind", "state", "generation", "memberCount", "offsetCount", "paused"?}]}.
 
             Examples:
               wiber groups
               wiber groups describe billing
+              wiber groups pause billing
               wiber groups reset billing --topic orders --to earliest
             """,
             async (client, context) =>
@@ -45,7 +47,7 @@ internal static class GroupsVerb
                 "Show a group's members, and its offset and lag in each partition.",
                 $"""
                 LAG is the number of messages that the group has not consumed yet. The last line names the oldest of them: if it stays
-                the same, a worker is stuck.
+                the same, a worker is stuck. For a queue, the output also counts the waiting, running, retrying and dead jobs.
                 {ResultNote}
                 The field "oldestUnfinished" has its topic, partition, offset and timestamp, or is null.
 
@@ -53,6 +55,29 @@ internal static class GroupsVerb
                   wiber groups describe billing
                 """,
                 GroupReport.ReadAsync),
+            CreatePause(
+                runner,
+                verbs,
+                new Verb("pause", "Pause a group or queue.", $"""
+                    The members finish the messages that they are processing, and receive no others until you run wiber groups
+                    resume. Publishing continues. The pause survives restarts. A group of Kafka clients cannot be paused.
+                    {ResultNote}
+
+                    Examples:
+                      wiber groups pause billing
+                    """),
+                (client, group, cancellationToken) => client.PauseGroupAsync(group, cancellationToken)),
+            CreatePause(
+                runner,
+                verbs,
+                new Verb("resume", "Resume a paused group or queue.", $"""
+                    The command also succeeds if the group is not paused.
+                    {ResultNote}
+
+                    Examples:
+                      wiber groups resume billing
+                    """),
+                (client, group, cancellationToken) => client.ResumeGroupAsync(group, cancellationToken)),
             CreateReset(runner, verbs),
             verbs.CreateDelete(
                 "Delete a group and its committed offsets.",
@@ -66,10 +91,26 @@ internal static class GroupsVerb
                 (client, group, cancellationToken) => client.DeleteGroupAsync(group, cancellationToken)));
     }
 
+    private static Verb CreatePause(
+        CommandRunner runner,
+        NamedVerbs<GroupDescription> verbs,
+        Verb verb,
+        Func<WiberClient, string, CancellationToken, Task<GroupDescription>> change)
+    {
+        Argument<string> group = verbs.AddName(verb);
+        runner.Bind(verb, async context =>
+        {
+            using WiberClient client = await context.ConnectAsync();
+            verbs.Print(context, await change(client, context.Arguments.GetRequiredValue(group), context.CancellationToken));
+            return ExitCode.Done;
+        });
+        return verb;
+    }
+
     private static Verb CreateReset(CommandRunner runner, NamedVerbs<GroupDescription> verbs)
     {
         var verb = new Verb("reset", "Reset a group's offsets in a topic.", $"""
-            The group must have no members.
+            The group must have no members. A queue also forgets which jobs were acknowledged, and their attempts.
             {ResultNote}
 
             Examples:

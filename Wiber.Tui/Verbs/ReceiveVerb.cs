@@ -18,7 +18,7 @@ internal static class ReceiveVerb
 
     public static Verb Create(CommandRunner runner)
     {
-        var verb = new Verb("receive", "Print the messages of a topic, follow it, or consume it in a group.", $"""
+        var verb = new Verb("receive", "Print the messages of a topic, follow it, or consume it in a group or queue.", $"""
             By default, prints the topic from the first message to its current end.
 
             With --follow, prints newly published messages until interrupted. On a terminal, it first prints the last {ShownCount}
@@ -28,6 +28,9 @@ internal static class ReceiveVerb
             With --group, shares the partitions with the other members of the group, resumes from the committed offsets, and commits
             the messages it has printed. It runs until interrupted or until --max is reached. If the process dies after printing a
             message but before committing it, the message is redelivered, unless you specify --at-most-once.
+
+            With --queue, does the same as a worker of a queue: any number of workers share the messages, even of one partition, and
+            only messages with the same key keep their order.
 
             {MessagePrinter.Notes}
 
@@ -39,13 +42,14 @@ internal static class ReceiveVerb
               wiber receive chat --from earliest --follow --json | jq -r .payload
               wiber receive sensors --follow --order timestamp --window 2s
               wiber receive orders --group billing
+              wiber receive jobs --queue workers --max 1
             """);
         var topic = new Argument<string>("TOPIC") { Description = "The topic." };
         var from = new Option<FetchStart?>("--from")
         {
             Description = "Where to start: earliest, latest or an offset. An offset requires --partition if the topic has several. With "
-                + "--group, applies only if the group has no committed offset, and partitions added later are read from the start. "
-                + "Default: latest with --follow, otherwise earliest.",
+                + "--group or --queue, applies only if there is no committed offset, and partitions added later are read from the "
+                + "start. Default: latest with --follow, otherwise earliest.",
             HelpName = "earliest|latest|N",
             CustomParser = ParseStart,
         };
@@ -58,18 +62,13 @@ internal static class ReceiveVerb
             CustomParser = result => parseMax(result),
         };
         var follow = new Option<bool>("--follow", "-f") { Description = "Keep printing new messages as they arrive." };
-        var group = new Option<string?>("--group", "-g") { Description = "Consume as a member of this group.", HelpName = "GROUP" };
-        var member = new Option<string?>("--member")
-        {
-            Description = "The member name. A consumer that rejoins with the same name keeps its partitions. Default: a generated name.",
-            HelpName = "NAME",
-        };
+        var membership = new ConsumerArguments();
         var atMostOnce = new Option<bool>("--at-most-once") { Description = "With --group: commit each message before it is printed." };
         Option<string?> consistency = ConsistencyOption.Create();
         var order = new OrderOptions();
         var filters = new FilterOptions();
         verb.Arguments.Add(topic);
-        foreach (Option option in (Option[])[from, since, max, follow, group, member, atMostOnce])
+        foreach (Option option in (Option[])[from, since, max, follow, .. membership.All, atMostOnce])
         {
             verb.Options.Add(option);
         }
@@ -84,24 +83,30 @@ internal static class ReceiveVerb
                 result.AddError("--from and --since cannot be used together; specify only one start position");
             }
 
-            if (result.GetResult(group) is null && (result.GetResult(member) ?? result.GetResult(atMostOnce)) is not null)
+            string? mode = membership.Validate(result, isRequired: false);
+            if (mode != "--group" && result.GetResult(atMostOnce) is not null)
             {
-                result.AddError("--member and --at-most-once require --group");
+                result.AddError("--at-most-once requires --group");
             }
 
-            if (result.GetResult(consistency) is not null && (result.GetResult(follow) ?? result.GetResult(group)) is not null)
+            if (mode == "--queue" && result.GetResult(from)?.Tokens is [{ Value: not ("earliest" or "latest") }])
             {
-                result.AddError("--consistency applies only to a one-time read; it cannot be used with --follow or --group");
+                result.AddError("--from must be earliest or latest for a queue; use wiber groups reset to move it to an offset");
+            }
+
+            if (result.GetResult(consistency) is not null && (mode is not null || result.GetResult(follow) is not null))
+            {
+                result.AddError("--consistency applies only to a one-time read; it cannot be used with --follow, --group or --queue");
             }
 
             order.Check(result);
             bool narrows = filters.All.Concat(order.All).Append(since).Append(follow)
                 .Any(option => result.GetResult(option) is not null);
-            if (result.GetResult(group) is not null && narrows)
+            if (mode is not null && narrows)
             {
                 result.AddError(
-                    "--group cannot be used with --follow, --since, --order or a filter, because a consumer group always receives every "
-                    + "message as it arrives");
+                    $"{mode} cannot be used with --follow, --since, --order or a filter, because a consumer group always receives "
+                    + "every message as it arrives");
             }
         });
         runner.AddKafka(verb);
@@ -109,12 +114,10 @@ internal static class ReceiveVerb
         {
             ParseResult arguments = context.Arguments;
             string name = arguments.GetRequiredValue(topic);
-            if (arguments.GetValue(group) is { } groupName)
+            if (membership.FindName(arguments) is { } groupName)
             {
-                var options = new GroupConsumerOptions
+                GroupConsumerOptions options = membership.Read(context, name) with
                 {
-                    Topics = [name],
-                    Member = arguments.GetValue(member),
                     Start = arguments.GetValue(from) ?? FetchStart.Earliest,
                     Delivery = arguments.GetValue(atMostOnce) ? Delivery.AtMostOnce : Delivery.AtLeastOnce,
                 };
@@ -176,7 +179,7 @@ internal static class ReceiveVerb
         await using var output = new UnforgivingWriter(context.Output);
         options = options with { BeforeCommit = output.FlushAsync };
         await using GroupConsumer consumer = await GroupConsumer.JoinAsync(client, group, options, context.CancellationToken);
-        context.Error.WriteLine($"wiber: member {consumer.Member} of group {group}");
+        context.Error.WriteLine($"wiber: {ConsumerArguments.Describe(consumer, options)}");
         await MessagePrinter.PrintAsync(context, output, consumer.ReceiveAsync, countMax);
 
         // The last one is printed too, though no other is asked for behind it.

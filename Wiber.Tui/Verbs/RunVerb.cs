@@ -10,7 +10,7 @@ using Wiber.Tui.Handlers;
 
 namespace Wiber.Tui.Verbs;
 
-/// <summary><c>wiber run</c>: runs a program for each message of a topic, as a member of a group.</summary>
+/// <summary><c>wiber run</c>: runs a program for each message of a topic, as a member of a group or queue.</summary>
 internal static class RunVerb
 {
     public static Verb Create(CommandRunner runner)
@@ -30,13 +30,16 @@ internal static class RunVerb
             Messages are processed one at a time, or up to N at a time with --parallel. In parallel mode, messages with the same key
             are processed in order, messages without a key in any order, and a failed message blocks only its own key.
 
-            Start several instances to share the partitions. The command runs until you press Ctrl+C, and then gives the program up
-            to 10 seconds to finish the current message.
+            Start several instances to share the work. With --group, each partition is assigned to one of them. With --queue, any
+            number of them share the messages, even of one partition, in the order described for parallel mode.
+
+            The command runs until you press Ctrl+C, and then gives the program up to 10 seconds to finish the current message.
 
             Examples:
               wiber run orders --group billing -- python3 charge.py
               wiber run orders --group billing --attempts 5 --pause 2s -- ./charge --verbose
               wiber run orders --group billing --parallel 8 --time-limit 5m -- ./charge
+              wiber run videos --queue render --attempts 3 -- ./render
               wiber run prices --group clerks --reply -- ./price    reply to: wiber request prices tea
               wiber run orders --group audit --json -- sh -c 'cat >> orders.jsonl'
             """);
@@ -46,12 +49,7 @@ internal static class RunVerb
             Description = "The program and its arguments, after --.",
             Arity = ArgumentArity.OneOrMore,
         };
-        var group = new Option<string>("--group", "-g") { Description = "The consumer group.", HelpName = "GROUP", Required = true };
-        var member = new Option<string?>("--member")
-        {
-            Description = "The member name. A consumer that rejoins with the same name keeps its partitions. Default: a generated name.",
-            HelpName = "NAME",
-        };
+        var membership = new ConsumerArguments();
         var latest = new Option<bool>("--latest")
         {
             Description = "If the group has no committed offset, start with new messages. Default: start with the earliest message.",
@@ -82,17 +80,18 @@ internal static class RunVerb
         var retries = new RetryArguments();
         verb.Arguments.Add(topic);
         verb.Arguments.Add(program);
-        foreach (Option option in (Option[])[group, member, latest, max, parallel, timeLimit, reply, .. retries.All])
+        foreach (Option option in (Option[])[.. membership.All, latest, max, parallel, timeLimit, reply, .. retries.All])
         {
             verb.Options.Add(option);
         }
 
+        verb.Validators.Add(result => membership.Validate(result, isRequired: true));
         retries.AddRules(verb);
         runner.AddKafka(verb);
         runner.Bind(verb, async context =>
         {
             ParseResult arguments = context.Arguments;
-            string groupName = arguments.GetRequiredValue(group);
+            string groupName = membership.FindName(arguments)!;
             var handler = new MessageProgram(
                 arguments.GetRequiredValue(program),
                 groupName,
@@ -101,10 +100,8 @@ internal static class RunVerb
                 arguments.GetValue(reply),
                 context.CancellationToken);
             using var work = new ProgramWork(arguments.GetValue(max) ?? long.MaxValue, context.CancellationToken);
-            var options = new GroupConsumerOptions
+            GroupConsumerOptions options = membership.Read(context, arguments.GetRequiredValue(topic)) with
             {
-                Topics = [arguments.GetRequiredValue(topic)],
-                Member = arguments.GetValue(member),
                 Start = arguments.GetValue(latest) ? FetchStart.Latest : FetchStart.Earliest,
                 Parallel = (int)(arguments.GetValue(parallel) ?? 1),
                 TimeLimit = arguments.GetValue(timeLimit) is > 0 and var limitMs ? TimeSpan.FromMilliseconds((double)limitMs) : null,
@@ -118,7 +115,7 @@ internal static class RunVerb
             using WiberClient client = await context.ConnectAsync();
             await using GroupConsumer consumer = await GroupConsumer.JoinAsync(
                 client, groupName, options, context.CancellationToken);
-            context.Error.WriteLine($"wiber: member {consumer.Member} of group {groupName}; press Ctrl+C to stop");
+            context.Error.WriteLine($"wiber: {ConsumerArguments.Describe(consumer, options)}; press Ctrl+C to stop");
             ReplySender? replies = arguments.GetValue(reply)
                 ? new ReplySender(client, handler, context.Error, context.CancellationToken)
                 : null;

@@ -103,7 +103,15 @@ internal sealed class ConsumerService<T> : IHostedLifecycleService
 
     private async Task ConsumeAsync()
     {
-        GroupConsumerOptions options = _consumer.Options.OfGroup(_consumer.Topic) with { OnFailure = Report };
+        GroupConsumerOptions options = _consumer.Options.OfGroup(_consumer.Topic) with
+        {
+            OnFailure = Report,
+            OnNoPartitions = () => _logger.LogWarning(
+                "This consumer is idle, because other members of group {Group} own all partitions of {Topic}. Add partitions, "
+                + "or set WiberConsumerOptions.Queue to share a partition between workers",
+                _consumer.Group,
+                _consumer.Topic),
+        };
         GroupConsumer consumer =
             await GroupConsumer.JoinAsync(_client, _consumer.Group, options, _receiving.Token).ConfigureAwait(false);
         using IDisposable joined = _states.Join(_consumer.Topic, _consumer.Group);

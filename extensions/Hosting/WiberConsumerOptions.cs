@@ -10,6 +10,12 @@ public sealed record WiberConsumerOptions
     private const int AttemptsMax = 1_000;
 
     /// <summary>
+    /// Gets a value indicating whether the group is a queue, whose workers share the messages even of one partition. Order is
+    /// then kept only among messages with the same key.
+    /// </summary>
+    public bool Queue { get; init; }
+
+    /// <summary>
     /// Gets the number of messages handled concurrently, from 1 to 256. With 1, each partition is handled in order. With more,
     /// order is kept among messages with the same key, and messages without a key are unordered.
     /// </summary>
@@ -53,6 +59,8 @@ public sealed record WiberConsumerOptions
     {
         string? fault = Parallel is < 1 or > ParallelMax
             ? $"Parallel must be between 1 and {ParallelMax}, but is {Parallel}"
+            : Queue && Start != FetchStart.Earliest && Start != FetchStart.Latest
+            ? $"Start must be Earliest or Latest for a queue, but is {Start}"
             : Attempts is < 0 or > AttemptsMax
             ? $"Attempts must be between 1 and {AttemptsMax}, or 0 to retry indefinitely, but is {Attempts}"
             : FirstPause < TimeSpan.Zero || FirstPause > TimeSpan.FromDays(1) || LongestPause > TimeSpan.FromDays(1)
@@ -70,6 +78,7 @@ public sealed record WiberConsumerOptions
     internal GroupConsumerOptions OfGroup(string topic) => new()
     {
         Topics = [topic],
+        Queue = Queue,
         Start = Start,
         SessionTimeout = SessionTimeout,
         Parallel = Parallel,

@@ -84,7 +84,8 @@ internal sealed class JobReporter(QueueSession session, Func<CancellationToken, 
                 ? new WiberApiException(
                     WiberErrorCodes.UnknownMember,
                     null,
-                    "the worker left the queue or its session expired before the result was confirmed; the job may run again")
+                    "the result was not confirmed, so the job may run again: the worker's session expired, or it has left the "
+                    + "queue; acknowledge each job before the consumer or its pipeline ends")
                 : error);
             throw;
         }

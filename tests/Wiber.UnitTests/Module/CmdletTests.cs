@@ -137,7 +137,7 @@ public sealed class CmdletTests
         CmdletDescription receive = Find("Receive-WiberMessage");
         Assert.Equal(4, receive.Description.Count);
         Assert.All(receive.Description, paragraph => Assert.DoesNotContain("\n", paragraph, StringComparison.Ordinal));
-        Assert.Equal(["Alone", "Group"], receive.ParameterSets);
+        Assert.Equal(["Alone", "Group", "Queue"], receive.ParameterSets);
         Assert.True(receive.Parameters.Single(each => each.Name == "Group").PlaceIn("Group")!.IsMandatory);
         Assert.Null(receive.Parameters.Single(each => each.Name == "Group").PlaceIn("Alone"));
     }
