@@ -14,15 +14,16 @@ namespace Wiber.PowerShell.Handlers;
 /// <summary>Registers a script block that processes the messages of a topic in the background.</summary>
 /// <remarks>
 /// The script block runs once for each message, which is available as $_. It runs in a separate runspace, with this module imported and in
-/// the current directory. Use $using:name to access variables of the session. Its output is discarded.
+/// the current directory. Use $using:name to access variables of the session, and $PSScriptRoot for the folder of the script that
+/// defines the block. Get-WiberHandler shows its recent output and warnings.
 ///
 /// A message succeeds if the script block completes without an error, or runs exit 0. It fails after an error, exit with another
 /// code, a non-zero exit code from a native command or from a script that is called last, or -TimeLimit. To accept a script's
 /// exit code, check $LASTEXITCODE or $? after the call. A failed message is retried after a backoff, which blocks its partition.
 /// With -Attempts, a message that fails that many times is moved to the dead-letter topic. See Get-WiberDeadLetter.
 ///
-/// A handler processes one message at a time. Register it several times to share the partitions. It survives node failures, and runs until
-/// you call Unregister-WiberHandler or the session ends.
+/// A handler processes one message at a time, unless you specify -Parallel. It survives node failures, and runs until you call
+/// Unregister-WiberHandler or the session ends.
 /// </remarks>
 /// <example>
 /// <code>Register-WiberHandler orders { $_.Payload | Add-Content orders.txt } -Group billing</code>
@@ -31,6 +32,10 @@ namespace Wiber.PowerShell.Handlers;
 /// <example>
 /// <code>Register-WiberHandler orders { Send-WiberMessage invoices $_.Payload } -Group invoicing -Attempts 5 -Pause 2s</code>
 /// Publishes an invoice for each order. An order that fails five times is dead-lettered.
+/// </example>
+/// <example>
+/// <code>Register-WiberHandler orders { ./charge.ps1 $_.Payload.customer } -Group billing -AsJson -Parallel 8</code>
+/// Processes up to eight JSON orders at a time. Orders with the same key run in order.
 /// </example>
 [Cmdlet(VerbsLifecycle.Register, "WiberHandler", SupportsShouldProcess = true)]
 [OutputType(typeof(WiberHandler))]
@@ -99,6 +104,18 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     [NoScriptBlock]
     public string? DeadLetterTopic { get; set; }
 
+    /// <summary>
+    /// Specifies how many messages to process concurrently, from 1 to 256, each in a separate runspace. Messages with the same key run
+    /// one at a time, in order. The runspaces share the objects of $using: variables.
+    /// </summary>
+    [Parameter]
+    [ValidateRange(1, 256)]
+    public int Parallel { get; set; } = 1;
+
+    /// <summary>Parses JSON payloads into objects. A payload that is not JSON remains text.</summary>
+    [Parameter]
+    public SwitchParameter AsJson { get; set; }
+
     internal override void ProcessInput() => Guard(Topic, () =>
     {
         ClusterConnection connection = Connect();
@@ -112,6 +129,7 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
         {
             Topics = [Topic],
             Start = From,
+            Parallel = Parallel,
             TimeLimit = TimeLimit,
             OnFailure = failures.Add,
             Retry = new RetryOptions
@@ -127,8 +145,14 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
         HandlerRun run;
         try
         {
+            for (int slot = 0; slot < Parallel && !Stopping; slot++)
+            {
+                script.AddRunspace();
+            }
+
+            var settings = new HandlerSettings(Parallel, AsJson);
             GroupConsumer consumer = Await(token => GroupConsumer.JoinAsync(client, Group, options, token));
-            run = HandlerList.Add(id => new HandlerRun(id, Topic, Target, client, consumer, script, failures));
+            run = HandlerList.Add(id => new HandlerRun(id, Topic, Target, client, consumer, script, failures, settings));
         }
         catch
         {
@@ -142,8 +166,13 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     });
 }
 
-/// <summary>Gets the handlers of the current session, with their throughput, failures and lag.</summary>
-/// <remarks>If a topic has no handler, the cmdlet returns nothing for it and does not report an error.</remarks>
+/// <summary>Gets the handlers of the current session, with their throughput, failures, lag and recent output.</summary>
+/// <remarks>
+/// The Output and Warnings properties each hold the last 100 entries that the script block wrote, as text of up to 1,000 characters,
+/// with the time and the message's partition and offset.
+///
+/// If a topic has no handler, the cmdlet returns nothing for it and does not report an error.
+/// </remarks>
 /// <example>
 /// <code>Get-WiberHandler</code>
 /// Gets all handlers of the session.
@@ -151,6 +180,10 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
 /// <example>
 /// <code>Get-WiberHandler orders | Format-List Failures, LastError</code>
 /// Shows the number of failures and the most recent error for the handlers of a topic.
+/// </example>
+/// <example>
+/// <code>(Get-WiberHandler orders).Output</code>
+/// Shows the recent output of the handlers of a topic.
 /// </example>
 [Cmdlet(VerbsCommon.Get, "WiberHandler")]
 [OutputType(typeof(WiberHandler))]

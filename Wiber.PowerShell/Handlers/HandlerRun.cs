@@ -26,6 +26,7 @@ internal sealed class HandlerRun
     private readonly GroupConsumer _consumer;
     private readonly HandlerScript _script;
     private readonly HandlerFailures _failures;
+    private readonly HandlerSettings _settings;
     private readonly Task _handling;
 
     /// <summary>Begins to handle messages.</summary>
@@ -36,6 +37,7 @@ internal sealed class HandlerRun
     /// <param name="consumer">The member.</param>
     /// <param name="script">What to run.</param>
     /// <param name="failures">The failures that the consumer reports.</param>
+    /// <param name="settings">How it passes messages to the script block.</param>
     public HandlerRun(
         int id,
         string topic,
@@ -43,7 +45,8 @@ internal sealed class HandlerRun
         WiberClient client,
         GroupConsumer consumer,
         HandlerScript script,
-        HandlerFailures failures)
+        HandlerFailures failures,
+        HandlerSettings settings)
     {
         Id = id;
         Topic = topic;
@@ -52,6 +55,7 @@ internal sealed class HandlerRun
         _consumer = consumer;
         _script = script;
         _failures = failures;
+        _settings = settings;
         _handling = Task.Run(HandleAsync);
     }
 
@@ -88,7 +92,9 @@ internal sealed class HandlerRun
             DeadLetters = _failures.DeadLetters,
             Lag = lag,
             LastError = _handling.Exception?.InnerException?.Message ?? _failures.LastReason,
-            LastWarning = _script.LastWarning,
+            Warnings = _script.Warnings.ToArray(),
+            Output = _script.Output.ToArray(),
+            Parallel = _settings.Parallel,
             Config = _cluster.ToString(),
         };
     }
@@ -125,12 +131,15 @@ internal sealed class HandlerRun
 
     private async Task RunScriptAsync(Message message, CancellationToken cancellationToken)
     {
-        var given = new WiberGroupMessage(
-            message, PayloadReader.Read(message, asJson: false), _cluster.ToString(), _consumer.Group, _consumer.Member, commit: null);
+        object? payload = PayloadReader.Read(message, _settings.AsJson);
+        var given = new WiberGroupMessage(message, payload, _cluster.ToString(), _consumer.Group, _consumer.Member, commit: null);
         await _script.RunAsync(given, _cluster, cancellationToken).ConfigureAwait(false);
         _rate.Count();
     }
 }
+
+/// <summary>The values of -Parallel and -AsJson.</summary>
+internal sealed record HandlerSettings(int Parallel, bool AsJson);
 
 /// <summary>Counts the failed attempts of a handler. Thread-safe.</summary>
 internal sealed class HandlerFailures

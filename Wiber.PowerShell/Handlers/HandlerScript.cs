@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Globalization;
 using System.Management.Automation;
 using System.Management.Automation.Language;
@@ -11,8 +12,8 @@ using Wiber.PowerShell.Messages;
 namespace Wiber.PowerShell.Handlers;
 
 /// <summary>
-/// A script block that runs for one message after the other, beside the session that it was written in: in a runspace of its own, with
-/// this module, in the same folder. An error ends it, also that of a native program, and is why the message failed.
+/// A handler's script block and the runspaces that run it, one for each concurrent message. Each has this module and the folder of the
+/// registering session. An error, including that of a native program, ends the block and fails the message.
 /// </summary>
 internal sealed class HandlerScript : IDisposable
 {
@@ -25,17 +26,19 @@ internal sealed class HandlerScript : IDisposable
     private readonly Func<Runspace> _open;
     private readonly ScriptBlock _block;
     private readonly List<Task> _abandoned = [];
-    private Runspace? _runspace;
+    private readonly ConcurrentStack<Runspace> _idle = new();
 
     private HandlerScript(Func<Runspace> open, ScriptBlock block)
     {
         _open = open;
         _block = block;
-        _runspace = open();
     }
 
-    /// <summary>The last warning that the block wrote for any message.</summary>
-    public string? LastWarning { get; private set; }
+    /// <summary>The block's recent output.</summary>
+    public HandlerLog Output { get; } = new();
+
+    /// <summary>The block's recent warnings.</summary>
+    public HandlerLog Warnings { get; } = new();
 
     /// <summary>Makes ready what a script block needs.</summary>
     /// <param name="block">The script block.</param>
@@ -57,8 +60,13 @@ internal sealed class HandlerScript : IDisposable
             initial.Variables.Add(new SessionStateVariableEntry(NameOf(i), values[i], "of the session"));
         }
 
-        return new HandlerScript(() => OpenRunspace(initial, folder, token), Compile(text, block.File));
+        // The text is parsed again, because the original block is bound to the session's runspace.
+        return new HandlerScript(
+            () => OpenRunspace(initial, folder, token), Parser.ParseInput(text, block.File, out _, out _).GetScriptBlock());
     }
+
+    /// <summary>Opens a runspace in advance, so that opening it does not count toward an attempt's time limit.</summary>
+    public void AddRunspace() => _idle.Push(_open());
 
     /// <summary>Runs the block for a message, which is <c>$_</c> and the first argument. Returns only if it succeeded.</summary>
     /// <param name="message">The message.</param>
@@ -68,15 +76,9 @@ internal sealed class HandlerScript : IDisposable
     /// <exception cref="OperationCanceledException">The block was stopped.</exception>
     public async Task RunAsync(WiberMessage message, ClusterTarget cluster, CancellationToken cancellationToken)
     {
-        if (_runspace?.RunspaceStateInfo.State != RunspaceState.Opened)
-        {
-            _runspace?.Dispose();
-            _runspace = _open();
-        }
-
-        Runspace runspace = _runspace;
-        var attempt = new ScriptAttempt(_block, message, cluster, cancellationToken);
-        Task<string?> running = Task.Run(() => attempt.Run(runspace), CancellationToken.None);
+        Runspace runspace = TakeRunspace();
+        var attempt = new ScriptAttempt(_block, message, cluster, Output, Warnings, cancellationToken);
+        Task<string?> running = attempt.RunAsync(runspace);
         await ((Task)running).WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!running.IsCompleted)
         {
@@ -89,7 +91,7 @@ internal sealed class HandlerScript : IDisposable
             throw new OperationCanceledException(cancellationToken);
         }
 
-        LastWarning = attempt.LastWarning ?? LastWarning;
+        _idle.Push(runspace);
         if (await running.ConfigureAwait(false) is { } reason)
         {
             cancellationToken.ThrowIfCancellationRequested();
@@ -97,28 +99,35 @@ internal sealed class HandlerScript : IDisposable
         }
     }
 
-    public void Dispose() => _runspace?.Dispose();
-
-    /// <summary>Leaves a stuck runspace behind. Its stop is pending, so the block ends as soon as the call returns.</summary>
-    private async Task AbandonAsync(Runspace runspace, Task running)
+    public void Dispose()
     {
-        _runspace = null;
-        _abandoned.RemoveAll(each => each.IsCompleted);
-        _abandoned.Add(running.ContinueWith(_ => runspace.Dispose(), TaskScheduler.Default));
-        if (_abandoned.Count >= AbandonedMax)
+        while (_idle.TryPop(out Runspace? runspace))
         {
-            await Task.WhenAny(_abandoned).ConfigureAwait(false);
+            runspace.Dispose();
         }
     }
 
-    /// <summary>Parses the text again, because the original block is bound to the session's runspace.</summary>
-    private static ScriptBlock Compile(string text, string? file)
+    /// <summary>Returns an idle runspace, or a replacement for one that was abandoned or closed.</summary>
+    private Runspace TakeRunspace()
     {
-        ScriptBlockAst ast = Parser.ParseInput(text, file, out _, out _);
+        if (_idle.TryPop(out Runspace? runspace) && runspace.RunspaceStateInfo.State == RunspaceState.Opened)
+        {
+            return runspace;
+        }
 
-        // InvokeWithContext rejects begin, process and end blocks.
-        return (ast.EndBlock is { Unnamed: true } ? ast : Parser.ParseInput($"& {{{text}\n}} $args[0]", file, out _, out _))
-            .GetScriptBlock();
+        runspace?.Dispose();
+        return _open();
+    }
+
+    /// <summary>Leaves a stuck runspace behind. Its stop is pending, so the block ends as soon as the call returns.</summary>
+    private Task AbandonAsync(Runspace runspace, Task running)
+    {
+        lock (_abandoned)
+        {
+            _abandoned.RemoveAll(each => each.IsCompleted);
+            _abandoned.Add(running.ContinueWith(_ => runspace.Dispose(), TaskScheduler.Default));
+            return _abandoned.Count >= AbandonedMax ? Task.WhenAny(_abandoned) : Task.CompletedTask;
+        }
     }
 
     private static Runspace OpenRunspace(InitialSessionState initial, string folder, SecureString? token)

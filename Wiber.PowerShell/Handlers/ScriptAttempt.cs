@@ -1,3 +1,4 @@
+using System.Collections.ObjectModel;
 using System.Management.Automation;
 using System.Management.Automation.Language;
 using System.Management.Automation.Runspaces;
@@ -10,10 +11,25 @@ namespace Wiber.PowerShell.Handlers;
 /// One run of a handler's script block. PowerShell returns normally from a pipeline that was stopped or left with <c>exit 1</c>, so the
 /// block is invoked from within the pipeline, where each way to end is visible. The attempt has failed unless success was observed.
 /// </summary>
-internal sealed class ScriptAttempt(ScriptBlock block, WiberMessage message, ClusterTarget cluster, CancellationToken cancellationToken)
+internal sealed class ScriptAttempt(
+    ScriptBlock block,
+    WiberMessage message,
+    ClusterTarget cluster,
+    HandlerLog output,
+    HandlerLog warnings,
+    CancellationToken cancellationToken)
 {
     private const string Stopped = "the script block was stopped before it finished";
     private const string LastExitCode = "LASTEXITCODE";
+
+    // Streams the block's output, which is therefore kept if the block fails or hangs. Returns $? of the block's last statement.
+    private static readonly ScriptBlock Caller = Parser.ParseInput(
+        """
+        param($wiberBlock, $wiberArguments, $wiberWrite)
+        & $wiberBlock @wiberArguments | & { process { $wiberWrite.Invoke($_) } end { $? } }
+        """,
+        out _,
+        out _).GetScriptBlock();
 
     // PowerShell catches the exit of a called script itself, and leaves no trace that tells it from a native error that the block caught.
     [ThreadStatic]
@@ -29,28 +45,28 @@ internal sealed class ScriptAttempt(ScriptBlock block, WiberMessage message, Clu
         }
     };
 
-    /// <summary>The last warning that the block wrote, once it has ended.</summary>
-    public string? LastWarning { get; private set; }
-
-    /// <summary>Runs the block and blocks until it has ended.</summary>
+    /// <summary>Runs the block on the runspace's thread. Blocking pool threads would delay heartbeats.</summary>
     /// <returns>Null if it succeeded, otherwise the reason.</returns>
-    public string? Run(Runspace runspace)
+    public async Task<string?> RunAsync(Runspace runspace)
     {
         using var shell = System.Management.Automation.PowerShell.Create();
         shell.Runspace = runspace;
         shell.AddScript("$args[0].Invoke($ExecutionContext)").AddArgument((Action<EngineIntrinsics>)(engine => Invoke(shell, engine)));
+        Forward(shell.Streams.Warning, warnings);
+        Forward(shell.Streams.Information, output);
+        Forward(shell.Streams.Error, output);
         LastReceived.Note(message, runspace);
         try
         {
-            shell.Invoke();
+            await Task.Factory.FromAsync(shell.BeginInvoke(), shell.EndInvoke).ConfigureAwait(false);
+        }
+        catch (PipelineStoppedException)
+        {
+            // The outcome is Stopped, unless the block had already finished.
         }
         catch (RuntimeException error)
         {
             return Describe(error);
-        }
-        finally
-        {
-            LastWarning = shell.Streams.Warning.LastOrDefault()?.Message;
         }
 
         return _failure;
@@ -68,6 +84,15 @@ internal sealed class ScriptAttempt(ScriptBlock block, WiberMessage message, Clu
         && (command.GetCommandName() is not { } name
             || name.EndsWith(".ps1", StringComparison.OrdinalIgnoreCase)
             || name.AsSpan().ContainsAny('/', '\\'));
+
+    /// <summary>Moves each record of a stream to a log as it is written.</summary>
+    private void Forward<T>(PSDataCollection<T> stream, HandlerLog log) => stream.DataAdded += (_, _) =>
+    {
+        foreach (T record in stream.ReadAll())
+        {
+            log.Add(message, record);
+        }
+    };
 
     /// <summary>Whether the last statement reads the exit status after its last call of a script.</summary>
     private bool ChecksLastStatus()
@@ -103,10 +128,14 @@ internal sealed class ScriptAttempt(ScriptBlock block, WiberMessage message, Clu
 
     private string? InvokeBlock(PSVariableIntrinsics variables)
     {
+        // [CmdletBinding()] param() rejects arguments.
+        object[] arguments = block.Ast is ScriptBlockAst { ParamBlock: { Attributes.Count: > 0, Parameters.Count: 0 } } ? [] : [message];
+        Action<object?> write = value => output.Add(message, value);
+        Collection<PSObject> status;
         _lastExit = 0;
         try
         {
-            block.InvokeWithContext(null, [new PSVariable("_", message)], message);
+            status = Caller.InvokeWithContext(null, [new PSVariable("_", message)], block, arguments, write);
         }
         catch (ExitException exit)
         {
@@ -128,7 +157,7 @@ internal sealed class ScriptAttempt(ScriptBlock block, WiberMessage message, Clu
 
         // As with pwsh -Command, a script that is called last decides the outcome, unless the block checks its status afterwards.
         bool endsWithFailedScript = _lastExit != 0
-            && variables.GetValue("?") is false
+            && status is [{ BaseObject: false }]
             && Equals(variables.GetValue($"global:{LastExitCode}"), _lastExit)
             && !ChecksLastStatus();
         return endsWithFailedScript ? DescribeExit(_lastExit) : null;

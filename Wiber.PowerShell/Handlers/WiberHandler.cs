@@ -37,7 +37,18 @@ public sealed class WiberHandler
     public string? LastError { get; internal init; }
 
     /// <summary>The last warning that the script block wrote, such as for a rejected reply, or null.</summary>
-    public string? LastWarning { get; internal init; }
+    public string? LastWarning => Warnings is [.., var last] ? last.Text : null;
+
+    /// <summary>The last 100 warnings that the script block wrote, oldest first.</summary>
+    public IReadOnlyList<WiberHandlerLogEntry> Warnings { get; internal init; } = [];
+
+    /// <summary>
+    /// The last 100 objects that the script block wrote, oldest first: its output, Write-Host, and errors that it allowed.
+    /// </summary>
+    public IReadOnlyList<WiberHandlerLogEntry> Output { get; internal init; } = [];
+
+    /// <summary>The maximum number of messages that the handler processes concurrently.</summary>
+    public int Parallel { get; internal init; }
 
     /// <summary>The cluster, as -Config takes it: its file, or the addresses of its nodes.</summary>
     public string Config { get; internal init; } = "";

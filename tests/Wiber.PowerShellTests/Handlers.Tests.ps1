@@ -110,14 +110,16 @@ Describe 'A handler' {
         $blocks = [ordered]@{
             before = { if ($LASTEXITCODE -gt 4) { throw 'no' }; & $using:failing }
             around = { if ($LASTEXITCODE -ne 9) { & $using:failing } }
+            named = { end { & $using:failing } }
+            advanced = { [CmdletBinding()] param() $_.Payload.Trim() }
             after = { & $using:failing; if ($LASTEXITCODE -gt 4) { throw 'no' } }
         }
         'x' | Send-WiberMessage checked
         $blocks.Keys | ForEach-Object { Register-WiberHandler checked $blocks[$_] -Group "check-$_" -Attempts 1 } | Out-Null
-        Wait-Until { @(Get-WiberHandler checked | Where-Object Lag -EQ 0).Count -eq 3 } -For 'all handlers'
+        Wait-Until { @(Get-WiberHandler checked | Where-Object Lag -EQ 0).Count -eq $blocks.Count } -For 'all handlers'
         Unregister-WiberHandler checked
 
-        (Get-WiberDeadLetter checked.dead).Group | Sort-Object | Should -Be 'check-around', 'check-before'
+        (Get-WiberDeadLetter checked.dead).Group | Sort-Object | Should -Be 'check-around', 'check-before', 'check-named'
     }
 
     It 'leaves a message that Unregister-WiberHandler interrupts to the group, without counting an attempt' {
@@ -172,6 +174,71 @@ Describe 'A handler' {
 
         Get-WiberDeadLetter members -WarningVariable warnings -WarningAction SilentlyContinue | Should -BeNullOrEmpty
         "$warnings" | Should -BeLike '*Get-WiberDeadLetter members.dead*'
+    }
+
+    It 'processes messages concurrently with -Parallel, each key in order' {
+        $together = [Threading.CountdownEvent]::new(3)
+        $records = [Collections.Concurrent.ConcurrentQueue[object]]::new()
+        0..29 | Send-WiberMessage wide -Key { $_ % 3 } -Payload { @{ number = $_ } }
+        $handler = Register-WiberHandler wide {
+            $number = $_.Payload.number
+            if ($number -lt 3 -and -not (($using:together).Signal() -or ($using:together).Wait(20000))) { throw 'ran alone' }
+            ($using:records).Enqueue(@{ Key = $_.Key; Number = $number; Runspace = [runspace]::DefaultRunspace.Id })
+        } -Group wide -Parallel 3 -AsJson
+        Wait-Until { (Get-WiberHandler wide).Handled -eq 30 } -For 'all messages'
+        $handler.Parallel, (Get-WiberHandler wide).Failures | Should -Be 3, 0
+        Unregister-WiberHandler wide
+
+        foreach ($key in 0..2) {
+            ($records | Where-Object Key -EQ $key).Number | Should -Be (0..29 | Where-Object { $_ % 3 -eq $key })
+        }
+
+        $runspaces = $records.Runspace | Sort-Object -Unique
+        $runspaces | Should -HaveCount 3
+        Get-Runspace | Where-Object Id -In $runspaces | Should -BeNullOrEmpty
+        (Get-WiberConsumerGroup wide).Lag | Should -Be 0
+    }
+
+    It 'stops only the attempt that exceeds -TimeLimit with -Parallel' {
+        'hang', 'a', 'b' | Send-WiberMessage slots
+        Register-WiberHandler slots { if ($_.Payload -eq 'hang') { Start-Sleep 600 } } -Group slots -Parallel 2 -TimeLimit 1s -Attempts 1 | Out-Null
+        Wait-Until { (Get-WiberHandler slots).Lag -eq 0 } -For 'all messages'
+        Unregister-WiberHandler slots
+        (Get-WiberDeadLetter slots.dead).Payload | Should -Be 'hang'
+    }
+
+    It 'keeps the output and warnings of a failed attempt, and has $PSScriptRoot' {
+        'x' | Send-WiberMessage verbose
+        Register-WiberHandler verbose {
+            $PSScriptRoot
+            @{ price = 5 }
+            $null
+            Write-Host 'host'
+            Write-Error 'allowed' -ErrorAction Continue
+            Write-Warning 'first'
+            Write-Warning 'second'
+            throw 'no'
+        } -Group verbose -Attempts 1 | Out-Null
+        Wait-Until { (Get-WiberHandler verbose).DeadLetters } -For 'the dead letter'
+        $handler = Get-WiberHandler verbose
+        Unregister-WiberHandler verbose
+
+        $handler.Output.Text | Should -Be $PSScriptRoot, '@{price=5}', 'host', 'allowed'
+        $handler.Warnings.Text | Should -Be 'first', 'second'
+        $handler.LastWarning | Should -Be 'second'
+        $handler.Warnings | Out-String | Should -Match '\s0\s+0 first'
+    }
+
+    It 'keeps a bounded amount of output, also while the script block runs' {
+        $release = [Threading.ManualResetEventSlim]::new()
+        'x' | Send-WiberMessage chatty
+        Register-WiberHandler chatty { 1..150; 'y' * 5000; $null = ($using:release).Wait(30000) } -Group chatty | Out-Null
+        Wait-Until { (Get-WiberHandler chatty).Output.Text -like 'y*' } -For 'the last line'
+        $output = (Get-WiberHandler chatty).Output.Text
+        $release.Set()
+        Unregister-WiberHandler chatty
+
+        $output | Should -Be (52..150 + ('y' * 999 + [char] 0x2026))
     }
 
     It 'ends with its session' {

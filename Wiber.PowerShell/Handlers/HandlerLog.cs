@@ -1,0 +1,95 @@
+using System.Collections;
+using System.Management.Automation;
+using Wiber.PowerShell.Messages;
+
+namespace Wiber.PowerShell.Handlers;
+
+/// <summary>One object or warning that a handler's script block wrote, as text.</summary>
+public sealed class WiberHandlerLogEntry
+{
+    /// <summary>When the script block wrote it.</summary>
+    public DateTimeOffset Time { get; internal init; }
+
+    /// <summary>The partition of the message that was being processed.</summary>
+    public int Partition { get; internal init; }
+
+    /// <summary>The offset of the message that was being processed.</summary>
+    public long Offset { get; internal init; }
+
+    /// <summary>The text, truncated to 1,000 characters.</summary>
+    public string Text { get; internal init; } = "";
+
+    /// <summary>Returns the text.</summary>
+    public override string ToString() => Text;
+}
+
+/// <summary>A handler's most recent output or warnings, kept as text to bound their size. Thread-safe.</summary>
+internal sealed class HandlerLog
+{
+    private const int EntriesMax = 100;
+    private const int TextCharsMax = 1_000;
+
+    private readonly Queue<WiberHandlerLogEntry> _entries = new();
+
+    /// <summary>Adds a value that the script block wrote while it processed a message. Null is skipped.</summary>
+    public void Add(WiberMessage message, object? value)
+    {
+        if (value is null)
+        {
+            return;
+        }
+
+        var entry = new WiberHandlerLogEntry
+        {
+            Time = DateTimeOffset.Now,
+            Partition = message.Partition,
+            Offset = message.Offset,
+            Text = Truncate(Describe(PSObject.AsPSObject(value))),
+        };
+        lock (_entries)
+        {
+            if (_entries.Count == EntriesMax)
+            {
+                _entries.Dequeue();
+            }
+
+            _entries.Enqueue(entry);
+        }
+    }
+
+    /// <summary>Returns the entries, oldest first.</summary>
+    public WiberHandlerLogEntry[] ToArray()
+    {
+        lock (_entries)
+        {
+            return [.. _entries];
+        }
+    }
+
+    private static string Describe(PSObject value)
+    {
+        try
+        {
+            // A hashtable would print as its type name.
+            return value.BaseObject is IDictionary table
+                ? $"@{{{string.Join("; ", table.Keys.Cast<object>().Select(key => $"{key}={PSObject.AsPSObject(table[key] ?? "")}"))}}}"
+                : value.ToString();
+        }
+        catch (Exception error) when (error is RuntimeException or InvalidOperationException)
+        {
+            // A ToString method that throws, or a collection that another thread changes, must not fail the message.
+            return value.BaseObject.GetType().ToString();
+        }
+    }
+
+    private static string Truncate(string text)
+    {
+        if (text.Length <= TextCharsMax)
+        {
+            return text;
+        }
+
+        int length = char.IsHighSurrogate(text[TextCharsMax - 2]) ? TextCharsMax - 2 : TextCharsMax - 1;
+        return $"{text.AsSpan(0, length)}…";
+    }
+}
