@@ -75,7 +75,8 @@ public sealed partial class WiberClient
         {
             return await send().ConfigureAwait(false);
         }
-        catch (WiberApiException error) when (error.IsOfRequestItself && error.Detail.Contains("$.queue", StringComparison.Ordinal))
+        catch (WiberApiException error)
+            when (error.IsOfRequestItself && error.Detail.Contains("$.queue", StringComparison.Ordinal))
         {
             // Older nodes reject the field as unknown.
             throw NeedsUpgrade(error, "queue mode");

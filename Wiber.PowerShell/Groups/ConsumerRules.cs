@@ -3,7 +3,7 @@ using Wiber.PowerShell.Errors;
 
 namespace Wiber.PowerShell.Groups;
 
-/// <summary>What Receive-WiberMessage and Register-WiberHandler share about -Group and -Queue.</summary>
+/// <summary>The checks and warnings for -Group and -Queue that Receive-WiberMessage and Register-WiberHandler share.</summary>
 internal static class ConsumerRules
 {
     public static string NoPartitionsWarning(string group, string topic) =>
@@ -16,7 +16,9 @@ internal static class ConsumerRules
         if (start != FetchStart.Earliest && start != FetchStart.Latest)
         {
             throw CommandException.InvalidArgument(
-                "-From must be Earliest or Latest for a queue", "Use Reset-WiberConsumerGroup to move a queue to an offset.", start);
+                "-From must be Earliest or Latest for a queue",
+                "Use Reset-WiberConsumerGroup to move a queue to an offset.",
+                start);
         }
     }
 }

@@ -175,7 +175,8 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
     internal override void DisposeConnections()
     {
         LeaveLingering();
-        Task.Run(() => Task.WhenAll(_workers.Select(each => each.CloseAsync(FindCloseTimeout()).AsTask()))).GetAwaiter().GetResult();
+        Task.Run(() => Task.WhenAll(_workers.Select(each => each.CloseAsync(FindCloseTimeout()).AsTask())))
+            .GetAwaiter().GetResult();
         base.DisposeConnections();
     }
 

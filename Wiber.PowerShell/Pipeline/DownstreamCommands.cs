@@ -31,5 +31,6 @@ internal static class DownstreamCommands
 
     private static object? Next(object? runtime) => Read(Read(runtime, "OutputPipe"), "DownstreamCmdlet");
 
-    public static object? Read(object? target, string property) => target?.GetType().GetProperty(property, Members)?.GetValue(target);
+    public static object? Read(object? target, string property) =>
+        target?.GetType().GetProperty(property, Members)?.GetValue(target);
 }

@@ -53,7 +53,8 @@ internal sealed class ParallelThrottle
                 return;
             }
 
-            await _finished.Task.WaitAsync(CheckInterval, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await _finished.Task.WaitAsync(CheckInterval, cancellationToken)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             cancellationToken.ThrowIfCancellationRequested();
         }
     }
@@ -69,7 +70,8 @@ internal sealed class ParallelThrottle
 
     private void OnStateChanged(object? task, PSInvocationStateChangedEventArgs change)
     {
-        if (change.InvocationStateInfo.State is PSInvocationState.Completed or PSInvocationState.Failed or PSInvocationState.Stopped)
+        PSInvocationState state = change.InvocationStateInfo.State;
+        if (state is PSInvocationState.Completed or PSInvocationState.Failed or PSInvocationState.Stopped)
         {
             Interlocked.Decrement(ref _unfinished);
             _finished.TrySetResult();

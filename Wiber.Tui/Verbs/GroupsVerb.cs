@@ -14,8 +14,8 @@ internal static class GroupsVerb
     private const string ResultNote = """
         With --json: {"group", "kind": "wiber|queue|kafka", "state": "empty|rebalancing|stable", "generation", "lag", "members":
         [{"member", "client", "topics", "sessionTimeoutMs", "partitionCount", "revokingCount"}], "partitions": [{"topic",
-        "partition", "offset", "endOffset", "lag", "member", "revoking"}]}. A paused group also has "paused": true, and a queue has
-        "jobs": {"waiting", "running", "retrying", "dead", "full"}.
+        "partition", "offset", "endOffset", "lag", "member", "revoking"}]}. A paused group also has "paused": true, and a queue
+        has "jobs": {"waiting", "running", "retrying", "dead", "full"}.
         """;
 
     public static Verb Create(CommandRunner runner)

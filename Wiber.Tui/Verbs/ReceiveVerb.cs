@@ -29,8 +29,8 @@ internal static class ReceiveVerb
             the messages it has printed. It runs until interrupted or until --max is reached. If the process dies after printing a
             message but before committing it, the message is redelivered, unless you specify --at-most-once.
 
-            With --queue, does the same as a worker of a queue: any number of workers share the messages, even of one partition, and
-            only messages with the same key keep their order.
+            With --queue, does the same as a worker of a queue: any number of workers share the messages, even of one partition,
+            and only messages with the same key keep their order.
 
             {MessagePrinter.Notes}
 
@@ -48,8 +48,8 @@ internal static class ReceiveVerb
         var from = new Option<FetchStart?>("--from")
         {
             Description = "Where to start: earliest, latest or an offset. An offset requires --partition if the topic has several. With "
-                + "--group or --queue, applies only if there is no committed offset, and partitions added later are read from the "
-                + "start. Default: latest with --follow, otherwise earliest.",
+                + "--group or --queue, applies only if there is no committed offset, and partitions added later are read from "
+                + "the start. Default: latest with --follow, otherwise earliest.",
             HelpName = "earliest|latest|N",
             CustomParser = ParseStart,
         };
@@ -96,7 +96,8 @@ internal static class ReceiveVerb
 
             if (result.GetResult(consistency) is not null && (mode is not null || result.GetResult(follow) is not null))
             {
-                result.AddError("--consistency applies only to a one-time read; it cannot be used with --follow, --group or --queue");
+                result.AddError(
+                    "--consistency applies only to a one-time read; it cannot be used with --follow, --group or --queue");
             }
 
             order.Check(result);
@@ -105,8 +106,8 @@ internal static class ReceiveVerb
             if (mode is not null && narrows)
             {
                 result.AddError(
-                    $"{mode} cannot be used with --follow, --since, --order or a filter, because a consumer group always receives "
-                    + "every message as it arrives");
+                    $"{mode} cannot be used with --follow, --since, --order or a filter, because a consumer group always "
+                    + "receives every message as it arrives");
             }
         });
         runner.AddKafka(verb);

@@ -274,6 +274,6 @@ internal sealed class RunningJob(LeasedJob job)
 
     public TimeSpan Duration { get; set; }
 
-    /// <summary>Whether the job was acknowledged manually or has failed. <see cref="ManualAcknowledgements"/> guards it.</summary>
+    /// <summary>Whether the job has a result. Only <see cref="ManualAcknowledgements"/> uses it, under its lock.</summary>
     public bool IsSettled { get; set; }
 }
