@@ -95,7 +95,7 @@ internal sealed partial class MessageBroker
             WaitForRoom(cancellationToken);
             Invariant.Require(entry.Index == AppliedIndex.Next);
             outcome = _applier.Apply(entry);
-            if (_state.Changes.Count >= BrokerLimits.ChangesPerCheckpoint)
+            if (_state.Changes.IsCheckpointDue)
             {
                 _checkpointDue?.Invoke();
             }

@@ -44,6 +44,10 @@ internal sealed class BrokerChanges
         + _forgottenRecordProducers.Count + Groups.Count + _openBlocks.Count + Compaction.Count
         + (_filterBytes / FilterBytesPerRow);
 
+    /// <summary>Rows of compacted topics are spread over many pages, so they wait for a larger transaction.</summary>
+    public bool IsCheckpointDue => Count is >= BrokerLimits.ChangesPerCheckpoint and int count
+        && (count - Compaction.Count >= BrokerLimits.ChangesPerCheckpoint || count >= BrokerLimits.ChangesMax * 3 / 4);
+
     public void Add(OffsetIndexRow item) => _offsetIndex.Add(item);
 
     public void Add(SkippedRow row) => _skipped.Add(row);
