@@ -3,6 +3,7 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Cluster;
 using Wiber.Node.Api.Forwarding;
 using Wiber.Node.Api.Groups;
+using Wiber.Node.Api.Groups.Queues;
 using Wiber.Node.Api.Ordering;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Reading;
@@ -52,16 +53,20 @@ internal sealed class ClientRoutes(
         var groups = new GroupsEndpoint(node.Broker, node.Leadership, proposer, gate);
         var members = new GroupMembersEndpoint(
             node.Broker.Groups, node.Leadership, proposer, gate, node.GroupSessions, node.Stopping);
-        var attempts = new AttemptsEndpoint(
-            node.Broker, node.Leadership, proposer, gate, new DeadLetterWriter(node.Broker, node.Leadership, publisher));
+        var letters = new DeadLetterWriter(node.Broker, node.Leadership, publisher);
+        var attempts = new AttemptsEndpoint(node.Broker, node.Leadership, proposer, gate, letters);
+        var leases = new LeasesEndpoint(node, gate, letters);
         routes.MapGet("/v1/groups", WithoutQuery(groups.HandleListAsync));
         routes.MapGet("/v1/groups/{group}", WithoutQuery(groups.HandleOneAsync));
         routes.MapDelete("/v1/groups/{group}", ToLeader(WithoutQuery(groups.HandleDeleteAsync)));
         routes.MapPost("/v1/groups/{group}/commits", ToLeader(WithoutQuery(groups.HandleCommitAsync)));
         routes.MapPost("/v1/groups/{group}/attempts", ToLeader(WithoutQuery(attempts.HandleAsync)));
         routes.MapPost("/v1/groups/{group}/reset", ToLeader(WithoutQuery(groups.HandleResetAsync)));
+        routes.MapPost("/v1/groups/{group}/pause", ToLeader(WithoutQuery(context => groups.HandlePauseAsync(context, true))));
+        routes.MapPost("/v1/groups/{group}/resume", ToLeader(WithoutQuery(context => groups.HandlePauseAsync(context, false))));
         routes.MapPut("/v1/groups/{group}/members/{member}", ToLeader(WithoutQuery(members.HandleJoinAsync)));
         routes.MapPost("/v1/groups/{group}/members/{member}/heartbeat", ToLeader(members.HandleHeartbeatAsync));
+        routes.MapPost("/v1/groups/{group}/members/{member}/leases", ToLeader(leases.HandleAsync));
         routes.MapDelete("/v1/groups/{group}/members/{member}", ToLeader(members.HandleLeaveAsync));
     }
 

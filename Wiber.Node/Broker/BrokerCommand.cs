@@ -5,6 +5,7 @@ using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.Classic;
+using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
@@ -65,6 +66,9 @@ internal abstract record BrokerCommand
                 BrokerCommandType.CommitClassicOffsets => CommitClassicOffsets.Read(body[PrefixBytes..]),
                 BrokerCommandType.ForgetOffsets => ForgetOffsets.Read(body[PrefixBytes..]),
                 BrokerCommandType.ExpireGroup => ExpireGroup.Read(body[PrefixBytes..]),
+                BrokerCommandType.JoinQueue => JoinGroup.Read(body[PrefixBytes..], isQueue: true),
+                BrokerCommandType.ExchangeJobs => ExchangeJobs.Read(body[PrefixBytes..]),
+                BrokerCommandType.PauseGroup => PauseGroup.Read(body[PrefixBytes..]),
                 _ => null,
             }
             : null;
@@ -99,6 +103,9 @@ internal enum BrokerCommandType : byte
     CommitClassicOffsets = 23,
     ForgetOffsets = 24,
     ExpireGroup = 25,
+    JoinQueue = 30,
+    ExchangeJobs = 31,
+    PauseGroup = 32,
 }
 
 /// <summary>Applies commands. For the applying thread.</summary>

@@ -66,6 +66,7 @@ internal sealed class AdmissionControl(
         Operation operation = _commands.OperationOf(caller, command);
         ThrowIfRejected(Authorize(operation) ?? ValidateName(operation) ?? CommandRules.Validate(command));
         ThrowIfRejected(_commands.ValidateCompaction(command) ?? _commands.ValidateSession(command));
+        ThrowIfRejected(_commands.ValidateGroupVersion(command));
         limits.Require(command);
         if (command is Reclaim && broker.ClusterVersion < ClusterVersion.Archive)
         {

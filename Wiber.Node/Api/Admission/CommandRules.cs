@@ -7,6 +7,7 @@ using Wiber.Node.Broker;
 using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.Classic;
+using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Jobs;
@@ -29,8 +30,9 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
         DeleteTopic delete => new(caller, ClientAction.ManageTopic, delete.Name),
         DeleteMessage delete => new(caller, ClientAction.ManageTopic, broker.FindTopicName(delete.Topic)),
         TrimPartitions { Beginnings: [var first, ..] } => new(caller, ClientAction.ManageTopic, broker.FindTopicName(first.Topic)),
-        ResetOffsets or ForgetOffsets or DeleteGroup => new(caller, ClientAction.ManageGroup, ((GroupCommand)command).Group),
-        JoinGroup or LeaveGroup or ReleasePartitions or CommitOffsets
+        ResetOffsets or ForgetOffsets or DeleteGroup or PauseGroup =>
+            new(caller, ClientAction.ManageGroup, ((GroupCommand)command).Group),
+        JoinGroup or LeaveGroup or ReleasePartitions or CommitOffsets or ExchangeJobs
             or CompleteRebalance or RemoveClassicMembers or ReplaceClassicMember or CommitClassicOffsets =>
             new(caller, ClientAction.Consume, ((GroupCommand)command).Group),
         Reclaim => new(caller, ClientAction.ManageCluster),
@@ -61,6 +63,14 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
     public Problem? ValidateSession(BrokerCommand command) =>
         command is CommitOffsets { Member: { } member } commit && commit.JoinedAt > LogIndex.Zero && commit.JoinedAt <= broker.RestoredTo
             ? GroupProblems.Of(GroupStatus.UnknownMember, commit.Group, member)
+            : null;
+
+    /// <summary>The reason why a command that uses a queue or pauses a group cannot be in the log yet, or null.</summary>
+    public Problem? ValidateGroupVersion(BrokerCommand command) =>
+        command is JoinGroup { IsQueue: true } or ExchangeJobs or PauseGroup && broker.ClusterVersion < ClusterVersion.Archive
+            ? Problem.NotReady(
+                $"{(command is PauseGroup ? "pausing groups" : "queue mode")} is not available because not all nodes are upgraded yet; "
+                + "upgrade and start all nodes, then retry")
             : null;
 
     /// <summary>The reason why a change of members cannot be encoded, or null.</summary>

@@ -1,6 +1,5 @@
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
-using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
@@ -25,19 +24,15 @@ namespace Wiber.Node.Api.Groups;
 internal sealed class AttemptsEndpoint(
     MessageBroker broker, Leadership leadership, LogProposer proposer, ReadGate gate, DeadLetterWriter letters)
 {
-    private const int PauseMsDefault = 1_000;
-    private const int PauseMsMaxDefault = 60_000;
-
-    /// <summary>A day.</summary>
-    private const int PauseMsLimit = 24 * 60 * 60 * 1_000;
-
     public async Task HandleAsync(HttpContext context)
     {
         string group = GroupPath.Group(context);
         GroupAttempt wanted = await SmallBody.ReadAsync(
             context.Request, GroupsJsonContext.Default.GroupAttempt, GroupProblems.Invalid, SmallBody.LargeBytesMax);
-        RequireValid(wanted);
-        string? deadTopic = FindDeadTopic(wanted);
+        GroupPath.RequireMember(wanted.Member, wanted.JoinedAt);
+        GroupProblems.RequireRange(wanted.Attempt, "attempt", 0, int.MaxValue);
+        var retry = RetrySettings.Of(wanted.Attempts, wanted.PauseMs, wanted.PauseMsMax, wanted.DeadTopic);
+        string? deadTopic = retry.FindDeadTopic(wanted.Topic);
         leadership.Require(context.Request);
 
         // A node that began to lead a moment ago may not know the last count.
@@ -58,8 +53,9 @@ internal sealed class AttemptsEndpoint(
         int attempt = Math.Min(wanted.Attempt ?? (counted?.Attempts ?? 0) + 1, AttemptCount.Max + 1);
         bool isBehind = !await CommitAsync(
             context.Request, group, wanted, partition, wanted.Offset, AttemptCount.Write(attempt, counted?.Text ?? ""));
+        int pauseMs = wanted.Reason is null ? 0 : retry.Backoff.AfterMs(attempt);
         AttemptAnswer answer = !IsLast(wanted, attempt) || deadTopic is null
-            ? new AttemptAnswer { Attempt = attempt, PauseMs = isBehind ? null : FindPause(wanted, attempt) }
+            ? new AttemptAnswer { Attempt = attempt, PauseMs = isBehind ? null : pauseMs }
             : await BuryAsync(
                 context.Request,
                 new FailedMessage(group, partition, wanted, Math.Min(attempt, wanted.Attempts!.Value)),
@@ -72,54 +68,6 @@ internal sealed class AttemptsEndpoint(
     /// <summary>An attempt that begins is one too many if those before it were all that there may be.</summary>
     private static bool IsLast(GroupAttempt wanted, int attempt) =>
         wanted.Attempts is { } max && (wanted.Reason is null ? attempt > max : attempt >= max);
-
-    private static int FindPause(GroupAttempt wanted, int attempt)
-    {
-        if (wanted.Reason is null)
-        {
-            return 0;
-        }
-
-        double pauseMs = (wanted.PauseMs ?? PauseMsDefault) * Math.Pow(2, Math.Max(attempt, 1) - 1);
-        return (int)Math.Min(pauseMs, wanted.PauseMsMax ?? Math.Max(PauseMsMaxDefault, wanted.PauseMs ?? 0));
-    }
-
-    private static string? FindDeadTopic(GroupAttempt wanted)
-    {
-        if (wanted.Attempts is null)
-        {
-            return null;
-        }
-
-        bool isDead = wanted.Topic.EndsWith(DeadLetter.TopicSuffix, StringComparison.Ordinal);
-        string? topic = wanted.DeadTopic ?? (isDead ? null : wanted.Topic + DeadLetter.TopicSuffix);
-        return topic is null || TopicName.TryValidate(topic, out _)
-            ? topic
-            : throw new ProblemException(GroupProblems.Invalid(
-                $"\"{topic}\" is not a valid name for the dead-letter topic; specify another name in deadTopic. {TopicName.Rule}"));
-    }
-
-    private static void RequireValid(GroupAttempt wanted)
-    {
-        GroupPath.RequireMember(wanted.Member, wanted.JoinedAt);
-        RequireRange(wanted.Attempt, "attempt", 0, int.MaxValue);
-        RequireRange(wanted.Attempts, "attempts", 1, AttemptCount.Max);
-        RequireRange(wanted.PauseMs, "pauseMs", 0, PauseMsLimit);
-        RequireRange(wanted.PauseMsMax, "pauseMsMax", wanted.PauseMs ?? 0, PauseMsLimit);
-        if (wanted.DeadTopic == wanted.Topic)
-        {
-            throw new ProblemException(GroupProblems.Invalid(
-                "the dead-letter topic must differ from the topic being consumed; specify another name in deadTopic"));
-        }
-    }
-
-    private static void RequireRange(int? value, string field, int min, int max)
-    {
-        if (value < min || value > max)
-        {
-            throw new ProblemException(GroupProblems.Invalid($"{field} must be between {min} and {max}, not {value}"));
-        }
-    }
 
     private TopicPartition FindPartition(GroupAttempt wanted)
     {

@@ -18,6 +18,8 @@ internal static class GroupDocuments
         JoinedAt = (long)assignment.Member.JoinedAt.Value,
         Generation = assignment.Generation,
         SessionTimeoutMs = assignment.Member.SessionTimeoutMs,
+        Queue = assignment.Mode.IsQueue,
+        Paused = assignment.Mode.IsPaused,
         Partitions =
         [
             .. assignment.Partitions.Select(each => new Wiber.Client.Api.Groups.AssignedPartition
@@ -41,6 +43,7 @@ internal static class GroupDocuments
         Generation = group.Generation,
         MemberCount = group.MemberCount,
         OffsetCount = group.OffsetCount,
+        Paused = group.IsPaused,
     };
 
     public static GroupDescription Of(Node.Broker.Groups.GroupDescription group) => new()
@@ -50,6 +53,15 @@ internal static class GroupDocuments
         State = TextOf(group.Phase),
         Generation = group.Generation,
         Lag = group.Partitions.Sum(partition => partition.Lag),
+        Paused = group.IsPaused,
+        Jobs = group.Jobs is not { } jobs ? null : new QueueJobs
+        {
+            Waiting = jobs.Waiting,
+            Running = jobs.Running,
+            Retrying = jobs.Retrying,
+            Dead = jobs.Dead,
+            Full = jobs.IsFull,
+        },
         Members =
         [
             .. group.Members.Select(each => new GroupMemberDescription
@@ -60,6 +72,7 @@ internal static class GroupDocuments
                 SessionTimeoutMs = each.Member.SessionTimeoutMs,
                 PartitionCount = each.PartitionCount,
                 RevokingCount = each.RevokingCount,
+                Running = each.RunningCount,
             }),
         ],
         Partitions =
@@ -77,7 +90,12 @@ internal static class GroupDocuments
         ],
     };
 
-    private static string TextOf(GroupKind kind) => kind == GroupKind.Kafka ? "kafka" : "wiber";
+    private static string TextOf(GroupKind kind) => kind switch
+    {
+        GroupKind.Kafka => "kafka",
+        GroupKind.Queue => "queue",
+        _ => "wiber",
+    };
 
     private static string TextOf(GroupPhase phase) => phase switch
     {
@@ -96,22 +114,25 @@ internal sealed class GroupPartitions(MessageBroker broker)
     /// <summary>
     /// The partition, whether the topic has as many or not; nothing if there is no such topic, or it is not the one that is meant.
     /// </summary>
-    public TopicPartition? Find(CommitOffset wanted)
+    public TopicPartition? Find(string topic, int? topicNumber, int partition)
     {
-        if (!_numbers.TryGetValue(wanted.Topic, out int number))
+        if (!_numbers.TryGetValue(topic, out int number))
         {
-            if (broker.FindTopic(wanted.Topic) is not { } found)
+            if (broker.FindTopic(topic) is not { } found)
             {
                 return null;
             }
 
             number = found.Number;
-            _numbers.Add(wanted.Topic, number);
-            _names.Add(number, wanted.Topic);
+            _numbers.Add(topic, number);
+            _names.Add(number, topic);
         }
 
-        return wanted.TopicNumber is null || wanted.TopicNumber == number ? new TopicPartition(number, wanted.Partition) : null;
+        return topicNumber is null || topicNumber == number ? new TopicPartition(number, partition) : null;
     }
+
+    /// <inheritdoc cref="Find(string, int?, int)"/>
+    public TopicPartition? Find(CommitOffset wanted) => Find(wanted.Topic, wanted.TopicNumber, wanted.Partition);
 
     /// <summary>The name of a topic that was found before.</summary>
     public string NameOf(TopicPartition partition) => _names[partition.Topic];
@@ -128,4 +149,5 @@ internal sealed class GroupPartitions(MessageBroker broker)
 [JsonSerializable(typeof(GroupCommit))]
 [JsonSerializable(typeof(GroupAttempt))]
 [JsonSerializable(typeof(GroupReset))]
+[JsonSerializable(typeof(LeaseRequest))]
 internal sealed partial class GroupsJsonContext : JsonSerializerContext;

@@ -45,7 +45,11 @@ internal sealed class GroupMembersEndpoint(
         SmallBody.RequireNoNull(wanted.Topics, "topics", GroupProblems.Invalid);
         int sessionTimeoutMs = wanted.SessionTimeoutMs ?? SessionTimeoutMsDefault;
         var join = new JoinGroup(
-            group, member, wanted.Client ?? "", sessionTimeoutMs, [.. wanted.Topics.Distinct().Order(StringComparer.Ordinal)]);
+            group, member, wanted.Client ?? "", sessionTimeoutMs, [.. wanted.Topics.Distinct().Order(StringComparer.Ordinal)])
+        {
+            IsQueue = wanted.Queue,
+            StartsAtLatest = wanted.From == "latest",
+        };
         RequireValid(wanted, join);
         leadership.Require(context.Request);
         GroupOutcome outcome = (await proposer.ProposeAsync(join, context.Request)).Group!;
@@ -122,11 +126,28 @@ internal sealed class GroupMembersEndpoint(
             throw new ProblemException(GroupProblems.Invalid($"\"{bad}\" is not a valid topic name; {TopicName.Rule}"));
         }
 
-        if (!join.IsValid)
+        if (join.Topics.Count is < 1 or > GroupLimits.TopicsPerMember)
         {
             throw new ProblemException(GroupProblems.Invalid(
-                $"a member must subscribe to 1 to {GroupLimits.TopicsPerMember} topics, "
-                + $"and its \"client\" field must not exceed {GroupLimits.ClientBytesMax} bytes"));
+                $"a member must subscribe to 1 to {GroupLimits.TopicsPerMember} topics, not {join.Topics.Count}"));
+        }
+
+        if (!GroupCommand.IsText(join.Client, GroupLimits.ClientBytesMax))
+        {
+            throw new ProblemException(GroupProblems.Invalid(
+                $"the field \"client\" must be text of at most {GroupLimits.ClientBytesMax} bytes without NUL characters"));
+        }
+
+        if (wanted.From is not (null or "earliest" or "latest"))
+        {
+            throw new ProblemException(GroupProblems.Invalid(
+                $"the field \"from\" must be \"earliest\" or \"latest\", not \"{wanted.From}\""));
+        }
+
+        if (wanted.From is not null && !wanted.Queue)
+        {
+            throw new ProblemException(GroupProblems.Invalid(
+                "the field \"from\" applies only to queues; omit it, or add \"queue\": true"));
         }
     }
 

@@ -16,7 +16,9 @@ internal static class GroupProblems
         GroupStatus.NotOwner => ProblemCode.NotOwner,
         GroupStatus.UnknownPartition => ProblemCode.UnknownPartition,
         GroupStatus.OffsetOutOfRange => ProblemCode.OffsetOutOfRange,
-        GroupStatus.GroupActive or GroupStatus.OtherKind => ProblemCode.GroupActive,
+        GroupStatus.GroupActive or GroupStatus.OtherKind or GroupStatus.QueueInUse
+            or GroupStatus.PartitionsAssigned => ProblemCode.GroupActive,
+        GroupStatus.NotQueue or GroupStatus.NotPausable => ProblemCode.InvalidArgument,
         GroupStatus.TooManyGroups or GroupStatus.TooManyMembers or GroupStatus.TooManySubscriptions
             or GroupStatus.TooManyPartitions or GroupStatus.TooManyOffsets
             or GroupStatus.TooMuchMetadata => ProblemCode.TooManyInGroup,
@@ -27,6 +29,7 @@ internal static class GroupProblems
     {
         int http = status is GroupStatus.UnknownGroup or GroupStatus.UnknownMember or GroupStatus.UnknownPartition
             ? StatusCodes.Status404NotFound
+            : status is GroupStatus.NotQueue or GroupStatus.NotPausable ? StatusCodes.Status400BadRequest
             : StatusCodes.Status409Conflict;
         return new Problem(http, CodeOf(status), Describe(status, group, member));
     }
@@ -39,6 +42,15 @@ internal static class GroupProblems
 
     public static Problem InvalidName(string name, string kind) => Invalid($"\"{name}\" is not a valid {kind} name; {TopicName.Rule}");
 
+    /// <exception cref="ProblemException">The field is present and out of range.</exception>
+    public static void RequireRange(long? value, string field, long min, long max)
+    {
+        if (value < min || value > max)
+        {
+            throw new ProblemException(Invalid($"{field} must be between {min} and {max}, not {value}"));
+        }
+    }
+
     private static string Describe(GroupStatus status, string group, string? member) => status switch
     {
         GroupStatus.UnknownGroup => $"consumer group \"{group}\" does not exist",
@@ -50,6 +62,15 @@ internal static class GroupProblems
         GroupStatus.OtherKind =>
             $"group \"{group}\" is in use by Kafka clients, and Wiber consumers cannot share it with them; "
             + "stop the Kafka clients, or use another group",
+        GroupStatus.QueueInUse =>
+            $"group \"{group}\" is a queue that has workers or unfinished jobs; "
+            + "consume it in queue mode, use another group, or stop its workers and reset it",
+        GroupStatus.PartitionsAssigned =>
+            $"group \"{group}\" has members that own partitions, so it cannot be used as a queue; stop them, or use another group",
+        GroupStatus.NotQueue => $"group \"{group}\" is not a queue; to lease jobs, join with \"queue\": true",
+        GroupStatus.NotPausable =>
+            $"group \"{group}\" cannot be paused because it belongs to Kafka clients, which assign partitions themselves; "
+            + "pause or stop the clients instead",
         GroupStatus.OffsetOutOfRange => "an offset in the request is past the end of its partition",
         GroupStatus.UnknownPartition => "a partition in the request does not exist",
         GroupStatus.NotOwner => "a partition in the request is not assigned to this member",

@@ -16,6 +16,7 @@ namespace Wiber.Node.Api.Groups;
 /// <summary>
 /// <c>GET /v1/groups</c> and <c>GET /v1/groups/{group}</c>: the consumer groups, as this node has applied them;
 /// <c>POST .../commits</c>: commits offsets; <c>POST .../reset</c>: sets where a group without members goes on;
+/// <c>POST .../pause</c> and <c>.../resume</c>: stop and continue its consumption;
 /// <c>DELETE /v1/groups/{group}</c>: forgets it. Changes are answered by the leader when they are committed.
 /// </summary>
 /// <remarks>
@@ -139,6 +140,19 @@ internal sealed class GroupsEndpoint(MessageBroker broker, Leadership leadership
         await WriteAsync(context, group);
     }
 
+    public async Task HandlePauseAsync(HttpContext context, bool isPaused)
+    {
+        leadership.Require(context.Request);
+        string group = GroupPath.Group(context);
+        GroupOutcome outcome = (await proposer.ProposeAsync(new PauseGroup(group, isPaused), context.Request)).Group!;
+        if (outcome.Status != GroupStatus.PauseSet)
+        {
+            throw new ProblemException(GroupProblems.Of(outcome.Status, group));
+        }
+
+        await WriteAsync(context, group, mayBeDeleted: true);
+    }
+
     public async Task HandleDeleteAsync(HttpContext context)
     {
         leadership.Require(context.Request);
@@ -188,9 +202,11 @@ internal sealed class GroupsEndpoint(MessageBroker broker, Leadership leadership
         };
     }
 
-    private Task WriteAsync(HttpContext context, string group)
+    private Task WriteAsync(HttpContext context, string group, bool mayBeDeleted = false)
     {
+        // Resuming a group without members and offsets deletes it.
         Node.Broker.Groups.GroupDescription found = broker.Groups.DescribeGroup(group)
+            ?? (mayBeDeleted ? new Node.Broker.Groups.GroupDescription(group, GroupPhase.Empty, 0, [], []) : null)
             ?? throw new ProblemException(GroupProblems.Of(GroupStatus.UnknownGroup, group));
         return context.Response.WriteAsJsonAsync(
             GroupDocuments.Of(found), WiberJsonContext.Default.GroupDescription, cancellationToken: context.RequestAborted);

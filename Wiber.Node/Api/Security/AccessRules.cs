@@ -66,6 +66,7 @@ internal static class AccessRules
         [
             "PUT /v1/groups/{group}/members/{member}",
             "POST /v1/groups/{group}/members/{member}/heartbeat",
+            "POST /v1/groups/{group}/members/{member}/leases",
             "DELETE /v1/groups/{group}/members/{member}",
             "POST /v1/groups/{group}/commits",
             "POST /v1/groups/{group}/attempts",
@@ -81,6 +82,8 @@ internal static class AccessRules
         [
             "DELETE /v1/groups/{group}",
             "POST /v1/groups/{group}/reset",
+            "POST /v1/groups/{group}/pause",
+            "POST /v1/groups/{group}/resume",
         ],
         [ClientAction.ManageCluster] =
         [

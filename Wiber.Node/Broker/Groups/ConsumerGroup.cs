@@ -1,6 +1,7 @@
 using System.Text;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker.Groups.Classic;
+using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Groups;
@@ -27,6 +28,19 @@ internal sealed class ConsumerGroup(string name)
     /// <summary>What Kafka clients made of the group, if it is or was last one of theirs; nothing if it is one of Wiber's.</summary>
     public ClassicGroup? Classic { get; set; }
 
+    /// <summary>The jobs of a queue, whose members lease single messages instead of owning partitions; null for other groups.</summary>
+    public JobQueue? Queue { get; set; }
+
+    public bool IsPaused { get; set; }
+
+    /// <summary>Whether consumers that resume from the committed offsets would repeat jobs that were acknowledged.</summary>
+    public bool HasJobs => Queue is { Count: > 0 };
+
+    /// <summary>Whether Kafka clients cannot join. They assign partitions themselves, so they would ignore a pause.</summary>
+    public bool ExcludesKafka => _members.Count > 0 || HasJobs || IsPaused;
+
+    public GroupMode Mode => new(IsPaused, Queue is not null, Queue?.DeadCount ?? 0);
+
     /// <summary>Whether there are members, of whichever kind.</summary>
     public bool IsActive => _members.Count > 0 || Classic is { Members.Count: > 0 };
 
@@ -44,7 +58,7 @@ internal sealed class ConsumerGroup(string name)
     public long MetadataBytes { get; private set; }
 
     /// <summary>There is nothing to know of it.</summary>
-    public bool IsVoid => !IsActive && _offsets.Count == 0;
+    public bool IsVoid => !IsActive && _offsets.Count == 0 && !IsPaused;
 
     public bool IsSubscribed(string topic) => _subscriberCounts.ContainsKey(topic);
 
@@ -113,6 +127,9 @@ internal sealed class ConsumerGroup(string name)
     }
 }
 
+/// <summary>The part of a group's state that exists from <see cref="ClusterVersion.Archive"/> on; otherwise the default.</summary>
+internal readonly record struct GroupMode(bool IsPaused, bool IsQueue, long DeadCount);
+
 /// <summary>A consumer in a group.</summary>
 /// <param name="Name">Unique in its group.</param>
 /// <param name="Client">What it calls itself for people; may be empty.</param>
@@ -135,6 +152,15 @@ internal sealed record GroupMember(
 /// <param name="Metadata">What is kept with it: the consumer's text, and how often the message was tried.</param>
 internal readonly record struct CommittedOffset(long Offset, string Metadata)
 {
+    /// <summary>
+    /// In a queue, the offset before which every message is either finished or in <see cref="ConsumerGroup.Queue"/>; 0 if the queue
+    /// has not scanned the partition since the offset was set.
+    /// </summary>
+    public long ScanOffset { get; init; }
+
+    /// <summary>The offset at which a queue continues to scan.</summary>
+    public long NextToScan => Math.Max(Offset, ScanOffset);
+
     /// <summary>How often the message at the offset was tried; 0 if nobody counts, or none was.</summary>
     public int Attempts => AttemptCount.Read(Metadata).Attempts;
 

@@ -1,4 +1,5 @@
 using Wiber.Node.Broker.Groups.Classic;
+using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Broker.Reading;
@@ -19,6 +20,7 @@ internal sealed class ConsumerGroups
 {
     private readonly Lock _gate = new();
     private readonly ProgressWaiters<(string Group, string Member)> _waiters = new();
+    private readonly ProgressWaiters<string> _queueWaiters = new();
     private GroupTable _table = new();
     private ITopicPartitions _topics = new TopicPartitions(new TopicTable(0));
 
@@ -87,6 +89,26 @@ internal sealed class ConsumerGroups
         string group, string member, LogIndex joinedAt, long generation, CancellationToken cancellationToken) =>
         _waiters.WaitAsync((group, member), generation, () => FindProgress(group, member, joinedAt), cancellationToken);
 
+    /// <summary>Predicts what a command would lease. Returns null and the reason if the command would be rejected.</summary>
+    public QueueOutlook? Foresee(ExchangeJobs command, long nowUs, out GroupStatus problem)
+    {
+        lock (_gate)
+        {
+            GroupStatus? ofMember = _table.FindMemberProblem(command.Group, command.Member, command.JoinedAt);
+            problem = ofMember ?? GroupStatus.NotQueue;
+            return ofMember is null
+                ? new GroupReader(_table, _topics).FindQueue(_table.Find(command.Group)!)?.Foresee(command, nowUs)
+                : null;
+        }
+    }
+
+    /// <summary>Completes when an entry after <paramref name="index"/> has changed a queue.</summary>
+    /// <exception cref="TooManyWaitersException">Too many callers are waiting.</exception>
+    /// <exception cref="OperationCanceledException">The token was canceled.</exception>
+    public Task WaitForQueueAsync(string group, LogIndex index, CancellationToken cancellationToken) =>
+        _queueWaiters.WaitAsync(
+            group, (long)index.Value, () => Read(_ => _table.Find(group)?.Queue?.ChangedAt ?? long.MaxValue), cancellationToken);
+
     /// <summary>What the leader needs to know of every member, to see who is silent.</summary>
     public IReadOnlyList<SessionMember> ListSessions()
     {
@@ -120,7 +142,7 @@ internal sealed class ConsumerGroups
         lock (_gate)
         {
             return _table.Find(group) is { } found
-                ? new ClassicView(found.Generation, found.Classic ?? ClassicGroup.Empty, found.Members.Count > 0)
+                ? new ClassicView(found.Generation, found.Classic ?? ClassicGroup.Empty, found.ExcludesKafka)
                 : null;
         }
     }
@@ -206,6 +228,7 @@ internal sealed class ConsumerGroups
         foreach (GroupEdit edit in step.Edits)
         {
             digest.Add(unchecked((long)edit.Digest));
+            _queueWaiters.Complete(edit.Group.Name, (long)at.Value);
             foreach (string member in edit.Concerned)
             {
                 _waiters.Complete((edit.Group.Name, member), edit.Group.Generation);
@@ -237,7 +260,7 @@ internal sealed class ConsumerGroups
 /// <summary>A group as the coordinator of Kafka clients finds it.</summary>
 /// <param name="Generation">That of its last rebalance.</param>
 /// <param name="State">What the clients made of it; empty if it has none.</param>
-/// <param name="IsTaken">Whether it has consumers of Wiber as members.</param>
+/// <param name="IsTaken">See <see cref="ConsumerGroup.ExcludesKafka"/>.</param>
 internal sealed record ClassicView(long Generation, ClassicGroup State, bool IsTaken);
 
 /// <summary>What consumer groups know of topics: the state after the entry that is being applied, or the last one.</summary>

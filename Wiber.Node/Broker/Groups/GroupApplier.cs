@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using Wiber.Node.Broker.Groups.Classic;
+using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Groups;
@@ -12,6 +13,8 @@ internal sealed class GroupApplier(GroupStep step)
         JoinGroup join => new MembershipApplier(step).Join(join),
         LeaveGroup leave => new MembershipApplier(step).Leave(leave),
         ReleasePartitions release => new MembershipApplier(step).Release(release),
+        PauseGroup pause => new MembershipApplier(step).Pause(pause),
+        ExchangeJobs exchange => QueueApplier.Exchange(step, exchange),
         CommitOffsets commit => new OffsetApplier(step).Commit(commit),
         ResetOffsets reset => new OffsetApplier(step).Reset(reset),
         DeleteGroup delete => new OffsetApplier(step).Delete(delete),
@@ -30,6 +33,11 @@ internal sealed class GroupApplier(GroupStep step)
         foreach (ConsumerGroup group in SortedGroups().Where(group => group.IsSubscribed(topic)))
         {
             GroupEdit edit = step.Edit(group);
+            if (group.Queue is not null)
+            {
+                new OffsetApplier(step).StartQueue(edit, [topic], atLatest: false);
+            }
+
             edit.Rebalance(step.Topics);
             edit.Complete();
         }

@@ -77,6 +77,7 @@ internal abstract record GroupCommand(string Group) : BrokerCommand
 /// shut out.
 /// <code>
 /// text group, text member, text client, i32 session timeout in ms, i32 count of topics; per topic: text name
+/// to join a queue, also: u8 starts at latest
 /// </code>
 /// </summary>
 /// <param name="Group">The group's name; it is made if it is not there.</param>
@@ -89,6 +90,12 @@ internal sealed record JoinGroup(
 {
     private const int TopicBytesMin = sizeof(ushort) + 1;
 
+    /// <summary>Whether the member joins a queue.</summary>
+    public bool IsQueue { get; init; }
+
+    /// <summary>Whether a queue starts at the end of the partitions in which it has no offset.</summary>
+    public bool StartsAtLatest { get; init; }
+
     public override bool IsValid =>
         base.IsValid
         && GroupName.IsValid(Member)
@@ -97,10 +104,10 @@ internal sealed record JoinGroup(
         && Topics.Count is >= 1 and <= GroupLimits.TopicsPerMember
         && Topics.All(GroupName.IsValid);
 
-    private protected override BrokerCommandType Type => BrokerCommandType.JoinGroup;
+    private protected override BrokerCommandType Type => IsQueue ? BrokerCommandType.JoinQueue : BrokerCommandType.JoinGroup;
 
     /// <summary>Reads the fields, or nothing if they are not right.</summary>
-    public static JoinGroup? Read(ReadOnlySpan<byte> fields)
+    public static JoinGroup? Read(ReadOnlySpan<byte> fields, bool isQueue = false)
     {
         var reader = new FieldReader(fields);
         (string group, string member, string client) = (reader.ReadText(), reader.ReadText(), reader.ReadText());
@@ -111,7 +118,12 @@ internal sealed record JoinGroup(
             topics[i] = reader.ReadText();
         }
 
-        return Accept(new JoinGroup(group, member, client, sessionTimeoutMs, topics), reader);
+        var join = new JoinGroup(group, member, client, sessionTimeoutMs, topics)
+        {
+            IsQueue = isQueue,
+            StartsAtLatest = isQueue && reader.ReadFlag(),
+        };
+        return Accept(join, reader);
     }
 
     private protected override void WriteRest(ref FieldWriter writer)
@@ -123,6 +135,11 @@ internal sealed record JoinGroup(
         foreach (string topic in Topics)
         {
             writer.Write(topic);
+        }
+
+        if (IsQueue)
+        {
+            writer.Write((byte)(StartsAtLatest ? 1 : 0));
         }
     }
 }

@@ -1,4 +1,5 @@
 using Wiber.Node.Broker.Groups.Classic;
+using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Raft;
 
@@ -50,8 +51,56 @@ internal sealed class GroupEdit(ConsumerGroup group, LogIndex at, GroupChanges c
         }
     }
 
+    /// <summary>Turns a group without members and jobs into a queue, or back.</summary>
+    public void SetQueue(bool isQueue)
+    {
+        Group.Queue = isQueue ? new JobQueue() : null;
+        NoteMode();
+    }
+
+    public void SetPaused(bool isPaused)
+    {
+        Group.IsPaused = isPaused;
+        _concerned.UnionWith(Group.Members.Keys);
+        NoteMode();
+    }
+
+    public void SetDeadCount(long count)
+    {
+        Group.Queue!.DeadCount = count;
+        NoteMode();
+    }
+
+    public void AddJob(JobId id, JobState state)
+    {
+        Group.Queue!.Add(id, state);
+        changes.Jobs.NoteAdded(Group.Name, id);
+        _digest.Add(id.Offset);
+    }
+
+    public void UpdateJob(Job job, JobState state)
+    {
+        Group.Queue!.Update(job, state);
+        changes.Jobs.NoteChanged(Group.Name, job.Id);
+        _digest.Add(state.Sequence);
+        _digest.Add(((long)state.Attempts << 8) | (byte)state.Phase);
+    }
+
+    public void RemoveJob(Job job)
+    {
+        Group.Queue!.Remove(job);
+        changes.Jobs.NoteRemoved(Group.Name, job.Id);
+        _digest.Add(job.State.Sequence);
+    }
+
+    /// <summary>Sets or removes an offset. Without a scan offset, a queue forgets its jobs in the partition and scans it again.</summary>
     public void SetOffset(TopicPartition partition, CommittedOffset? committed)
     {
+        while (committed is not { ScanOffset: > 0 } && Group.Queue?.FindInPartition(partition)?.Last!.Value is { } job)
+        {
+            RemoveJob(job);
+        }
+
         Group.SetOffset(partition, committed);
         changes.NoteOffset(Group.Name, partition);
         _digest.Add(partition);
@@ -72,8 +121,9 @@ internal sealed class GroupEdit(ConsumerGroup group, LogIndex at, GroupChanges c
     /// </summary>
     public void Rebalance(ITopicPartitions topics)
     {
-        Dictionary<TopicPartition, string> targets =
-            StickyAssignor.Assign(Group.Members.Values, topics.FindTopic, Group.FindOwnership);
+        Dictionary<TopicPartition, string> targets = Group.IsPaused || Group.Queue is not null
+            ? []
+            : StickyAssignor.Assign(Group.Members.Values, topics.FindTopic, Group.FindOwnership);
         foreach (TopicPartition partition in targets.Keys.Union(Group.Ownerships.Keys).Order().ToArray())
         {
             PartitionOwnership? before = Group.FindOwnership(partition);
@@ -91,6 +141,7 @@ internal sealed class GroupEdit(ConsumerGroup group, LogIndex at, GroupChanges c
     /// <summary>To be called once, after all changes.</summary>
     public void Complete()
     {
+        Group.Queue?.ChangedAt = (long)At.Value;
         if (_concerned.Count == 0)
         {
             return;
@@ -140,6 +191,13 @@ internal sealed class GroupEdit(ConsumerGroup group, LogIndex at, GroupChanges c
         }
     }
 
+    private void NoteMode()
+    {
+        GroupMode mode = Group.Mode;
+        changes.NoteGroup(Group.Name);
+        _digest.Add((mode.DeadCount << 2) | (mode.IsQueue ? 2L : 0) | (mode.IsPaused ? 1L : 0));
+    }
+
     private void NoteMember(string member, LogIndex joinedAt)
     {
         Concern(member);
@@ -158,7 +216,9 @@ internal sealed class GroupChanges
     private readonly HashSet<(string Group, TopicPartition Partition)> _offsets = [];
 
     /// <summary>Rows that wait to be written.</summary>
-    public int Count => _groups.Count + _members.Count + _ownerships.Count + _offsets.Count;
+    public int Count => _groups.Count + _members.Count + _ownerships.Count + _offsets.Count + Jobs.Count;
+
+    public JobChanges Jobs { get; } = new();
 
     public void NoteGroup(string group) => _groups.Add(group);
 
@@ -171,7 +231,8 @@ internal sealed class GroupChanges
     /// <summary>Takes down what the noted rows are now, and which of them are gone.</summary>
     public GroupDelta Freeze(GroupTable table)
     {
-        GroupRow? FindGroup(string key) => table.Find(key) is { } group ? new GroupRow(key, group.Generation, group.Classic) : null;
+        GroupRow? FindGroup(string key) =>
+            table.Find(key) is { } group ? new GroupRow(key, group.Generation, group.Classic, group.Mode) : null;
 
         MemberRow? FindMember((string Group, string Member) key) =>
             table.Find(key.Group)?.FindMember(key.Member) is { } member ? new MemberRow(key.Group, member) : null;
@@ -186,17 +247,23 @@ internal sealed class GroupChanges
                 ? new CommittedOffsetRow(key.Group, key.Partition, found)
                 : null;
 
+        JobRow? FindJob((string Group, JobId Id) key) =>
+            table.Find(key.Group)?.Queue?.Find(key.Id) is { } job ? new JobRow(key.Group, key.Id, job.State) : null;
+
         var changed = new GroupRows(
             FindAll<string, GroupRow>(_groups, FindGroup, out List<string> groups),
             FindAll<(string, string), MemberRow>(_members, FindMember, out List<(string, string)> members),
             FindAll<(string, TopicPartition), OwnershipRow>(
                 _ownerships, FindOwnership, out List<(string, TopicPartition)> ownerships),
             FindAll<(string, TopicPartition), CommittedOffsetRow>(
-                _offsets, FindOffset, out List<(string, TopicPartition)> offsets));
-        return new GroupDelta(changed, new GroupKeys(groups, members, ownerships, offsets));
+                _offsets, FindOffset, out List<(string, TopicPartition)> offsets))
+        {
+            Jobs = FindAll<(string, JobId), JobRow>(Jobs.Keys, FindJob, out List<(string, JobId)> jobs),
+        };
+        return new GroupDelta(changed, new GroupKeys(groups, members, ownerships, offsets, jobs));
     }
 
-    private static List<TRow> FindAll<TKey, TRow>(HashSet<TKey> keys, Func<TKey, TRow?> find, out List<TKey> gone)
+    private static List<TRow> FindAll<TKey, TRow>(IReadOnlyCollection<TKey> keys, Func<TKey, TRow?> find, out List<TKey> gone)
         where TRow : struct
     {
         var rows = new List<TRow>(keys.Count);

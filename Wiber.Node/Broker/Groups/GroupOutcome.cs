@@ -1,4 +1,5 @@
 using Wiber.Node.Broker.Groups.Classic;
+using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Groups;
@@ -21,6 +22,9 @@ internal sealed record GroupOutcome(GroupStatus Status, string Group)
 
     /// <summary>The partitions in which a commit lay behind what is committed, and where the group is there.</summary>
     public IReadOnlyList<PartitionOffset> Behind { get; init; } = [];
+
+    /// <summary>The outcome of <see cref="ExchangeJobs"/>, unless the command was rejected.</summary>
+    public QueueOutcome? Queue { get; init; }
 
     /// <summary>A number made from the answer and from everything that changed.</summary>
     public ulong Digest { get; init; }
@@ -72,6 +76,12 @@ internal enum GroupStatus
 
     /// <summary>The group and its offsets are gone.</summary>
     Deleted = 6,
+
+    /// <summary>The group is paused or resumed, as requested.</summary>
+    PauseSet = 7,
+
+    /// <summary>See <see cref="GroupOutcome.Queue"/>.</summary>
+    Exchanged = 8,
 
     /// <summary>There is no such group.</summary>
     UnknownGroup = 20,
@@ -125,6 +135,18 @@ internal enum GroupStatus
 
     /// <summary>The group's generation is another one, or as high as one that was to come.</summary>
     OtherGeneration = 34,
+
+    /// <summary>The group is a queue that has members or jobs, and the command is for groups that assign partitions.</summary>
+    QueueInUse = 35,
+
+    /// <summary>A queue's worker tried to join a group whose members own partitions.</summary>
+    PartitionsAssigned = 36,
+
+    /// <summary>A member that owns partitions tried to lease jobs.</summary>
+    NotQueue = 37,
+
+    /// <summary>The group belongs to Kafka clients.</summary>
+    NotPausable = 38,
 }
 
 /// <summary>A partition of a command for which it did not count, and why.</summary>

@@ -1,4 +1,5 @@
 using Wiber.Node.Broker.Groups.Classic;
+using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Broker.Partitions;
 
 namespace Wiber.Node.Broker.Groups;
@@ -19,6 +20,7 @@ internal sealed class GroupReader(GroupTable table, ITopicPartitions topics)
             {
                 Kind = FindKind(group),
                 ProtocolType = FindProtocolType(group),
+                IsPaused = group.IsPaused,
             }),
     ];
 
@@ -27,6 +29,8 @@ internal sealed class GroupReader(GroupTable table, ITopicPartitions topics)
     public GroupDescription? Describe(string name) => table.Find(name) is { } group
         ? Describe(group, group.Classic is { } classic ? new ClassicReader(classic, topics).FindOwnerships() : group.Ownerships)
         : null;
+
+    public QueueReader? FindQueue(ConsumerGroup group) => group.Queue is { } queue ? new QueueReader(table, topics, group, queue) : null;
 
     public MemberAssignment? FindAssignment(string group, string member)
     {
@@ -46,21 +50,26 @@ internal sealed class GroupReader(GroupTable table, ITopicPartitions topics)
                 .Select(pair => new AssignedPartition(
                     NameOf(pair.Key), pair.Key, FindStart(found, pair.Key), pair.Value.IsRevoking)),
         ];
-        return new MemberAssignment(foundMember, found.Generation, partitions);
+        return new MemberAssignment(foundMember, found.Generation, partitions) { Mode = found.Mode };
     }
 
-    private GroupDescription Describe(ConsumerGroup group, IReadOnlyDictionary<TopicPartition, PartitionOwnership> ownerships) => new(
-        group.Name,
-        FindPhase(group),
-        group.Generation,
-        DescribeMembers(group.Classic is { } classic ? ClassicReader.ListMembers(classic, group.Generation) : group.Members.Values, ownerships),
-        DescribePartitions(group, ownerships))
+    private GroupDescription Describe(ConsumerGroup group, IReadOnlyDictionary<TopicPartition, PartitionOwnership> ownerships)
     {
-        Kind = FindKind(group),
-        ProtocolType = FindProtocolType(group),
-    };
+        IEnumerable<GroupMember> members =
+            group.Classic is { } classic ? ClassicReader.ListMembers(classic, group.Generation) : group.Members.Values;
+        GroupPartitionDescription[] partitions = DescribePartitions(group, ownerships);
+        return new GroupDescription(
+            group.Name, FindPhase(group), group.Generation, DescribeMembers(members, ownerships, group.Queue), partitions)
+        {
+            Kind = FindKind(group),
+            ProtocolType = FindProtocolType(group),
+            IsPaused = group.IsPaused,
+            Jobs = FindQueue(group)?.Count(partitions.Sum(partition => partition.Lag)),
+        };
+    }
 
-    private static GroupKind FindKind(ConsumerGroup group) => group.Classic is null ? GroupKind.Wiber : GroupKind.Kafka;
+    private static GroupKind FindKind(ConsumerGroup group) =>
+        group.Queue is not null ? GroupKind.Queue : group.Classic is null ? GroupKind.Wiber : GroupKind.Kafka;
 
     private static string FindProtocolType(ConsumerGroup group) => group.Classic?.ProtocolType ?? ConsumerProtocol.Type;
 
@@ -71,7 +80,7 @@ internal sealed class GroupReader(GroupTable table, ITopicPartitions topics)
         : GroupPhase.Stable;
 
     private static MemberDescription[] DescribeMembers(
-        IEnumerable<GroupMember> members, IReadOnlyDictionary<TopicPartition, PartitionOwnership> ownerships)
+        IEnumerable<GroupMember> members, IReadOnlyDictionary<TopicPartition, PartitionOwnership> ownerships, JobQueue? queue)
     {
         ILookup<string, PartitionOwnership> byOwner = ownerships.Values.ToLookup(ownership => ownership.Owner);
         ILookup<string?, PartitionOwnership> byTarget =
@@ -84,7 +93,10 @@ internal sealed class GroupReader(GroupTable table, ITopicPartitions topics)
                     member,
                     byOwner[member.Name].Count(),
                     byOwner[member.Name].Count(ownership => ownership.IsRevoking),
-                    byTarget[member.Name].Count())),
+                    byTarget[member.Name].Count())
+                {
+                    RunningCount = queue?.FindHeld(member.Name)?.Count ?? 0,
+                }),
         ];
     }
 
@@ -109,7 +121,7 @@ internal sealed class GroupReader(GroupTable table, ITopicPartitions topics)
             partition,
             committed,
             bounds.EndOffset,
-            Math.Max(0, bounds.EndOffset - next),
+            FindQueue(group)?.CountUnfinished(partition, bounds.FirstOffset, bounds.EndOffset) ?? Math.Max(0, bounds.EndOffset - next),
             ownership);
     }
 
@@ -118,7 +130,7 @@ internal sealed class GroupReader(GroupTable table, ITopicPartitions topics)
     /// written there before a member learned of it is as new to the group as the rest; only of what was there before may a consumer
     /// decide to leave it out.
     /// </summary>
-    private CommittedOffset? FindStart(ConsumerGroup group, TopicPartition partition) =>
+    public CommittedOffset? FindStart(ConsumerGroup group, TopicPartition partition) =>
         FindPosition(group, partition) is { } committed ? committed with { Offset = Math.Min(committed.Offset, EndOf(partition)) }
         : IsLater(group, partition) ? new CommittedOffset(0, "")
         : null;
@@ -171,6 +183,11 @@ internal sealed record GroupDescription(
 
     /// <summary>What kind of clients its members are to Kafka's tools; empty if it never had any.</summary>
     public string ProtocolType { get; init; } = ConsumerProtocol.Type;
+
+    public bool IsPaused { get; init; }
+
+    /// <summary>The jobs of a queue; null for other groups.</summary>
+    public QueueCounts? Jobs { get; init; }
 }
 
 /// <summary>Who divides the partitions of a group.</summary>
@@ -181,6 +198,9 @@ internal enum GroupKind
 
     /// <summary>The members, which are Kafka clients.</summary>
     Kafka,
+
+    /// <summary>Partitions are not assigned: the members lease single messages.</summary>
+    Queue,
 }
 
 /// <summary>A partition that a group consumes or has an offset in, as shown to users.</summary>
@@ -219,6 +239,8 @@ internal sealed record GroupSummary(string Name, GroupPhase Phase, long Generati
 
     /// <summary>What kind of clients its members are to Kafka's tools; empty if it never had any.</summary>
     public string ProtocolType { get; init; } = ConsumerProtocol.Type;
+
+    public bool IsPaused { get; init; }
 }
 
 /// <summary>A partition that a member consumes.</summary>
@@ -234,11 +256,18 @@ internal sealed record AssignedPartition(string Topic, TopicPartition Partition,
 /// <param name="Member">Who it is, and since when.</param>
 /// <param name="Generation">The group's generation; what the member waits to change.</param>
 /// <param name="Partitions">By topic and number.</param>
-internal sealed record MemberAssignment(GroupMember Member, long Generation, IReadOnlyList<AssignedPartition> Partitions);
+internal sealed record MemberAssignment(GroupMember Member, long Generation, IReadOnlyList<AssignedPartition> Partitions)
+{
+    public GroupMode Mode { get; init; }
+}
 
 /// <summary>A member as shown to users.</summary>
 /// <param name="Member">Who it is.</param>
 /// <param name="PartitionCount">Partitions that it consumes.</param>
 /// <param name="RevokingCount">How many of them it is to let go of.</param>
 /// <param name="PendingCount">Partitions that it gets when others let go of them.</param>
-internal sealed record MemberDescription(GroupMember Member, int PartitionCount, int RevokingCount, int PendingCount);
+internal sealed record MemberDescription(GroupMember Member, int PartitionCount, int RevokingCount, int PendingCount)
+{
+    /// <summary>The jobs that a queue's member holds.</summary>
+    public int RunningCount { get; init; }
+}

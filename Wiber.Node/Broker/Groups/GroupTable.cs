@@ -1,4 +1,5 @@
 using Wiber.Client.Configuration;
+using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Raft;
 
@@ -27,6 +28,13 @@ internal sealed class GroupTable
     /// <summary>Bytes of what is kept with the offsets.</summary>
     public long MetadataBytes => _groups.Values.Sum(group => group.MetadataBytes);
 
+    /// <summary>The number of further jobs that a queue can track.</summary>
+    public int FindJobCapacity(JobQueue queue)
+    {
+        int shared = QueueLimits.JobsMax - _groups.Values.Sum(group => group.Queue?.Count ?? 0);
+        return Math.Clamp(Math.Max(shared, QueueLimits.JobsPerQueueMin - queue.Count), 0, QueueLimits.JobsPerQueue - queue.Count);
+    }
+
     /// <summary>Why nothing can be done for a member; nothing if it can.</summary>
     /// <param name="group">The group's name.</param>
     /// <param name="member">The member's name.</param>
@@ -49,7 +57,13 @@ internal sealed class GroupTable
         var table = new GroupTable();
         foreach (GroupRow row in rows.Groups)
         {
-            table.Add(new ConsumerGroup(row.Group) { Generation = row.Generation, Classic = row.Classic });
+            table.Add(new ConsumerGroup(row.Group)
+            {
+                Generation = row.Generation,
+                Classic = row.Classic,
+                IsPaused = row.Mode.IsPaused,
+                Queue = row.Mode.IsQueue ? new JobQueue { DeadCount = row.Mode.DeadCount } : null,
+            });
         }
 
         foreach (MemberRow row in rows.Members)
@@ -67,6 +81,13 @@ internal sealed class GroupTable
         foreach (CommittedOffsetRow row in rows.Offsets)
         {
             table.Get(row.Group).SetOffset(row.Partition, row.Committed);
+        }
+
+        foreach (IGrouping<string, JobRow> jobs in rows.Jobs.GroupBy(row => row.Group, StringComparer.Ordinal))
+        {
+            JobQueue? queue = table.Get(jobs.Key).Queue;
+            Invariant.Require(queue is not null);
+            queue.Restore(jobs.Select(row => (row.Id, row.State)));
         }
 
         return table;

@@ -1,3 +1,5 @@
+using Wiber.Node.Broker.Groups.Queues;
+
 namespace Wiber.Node.Broker.Groups;
 
 /// <summary>Who comes, who goes, and who lets go of what.</summary>
@@ -14,7 +16,7 @@ internal sealed class MembershipApplier(GroupStep step)
             return GroupStep.Refuse(command, GroupStatus.OtherKind);
         }
 
-        if (FindJoinRefusal(group, before, subscription) is { } refusal)
+        if ((FindKindRefusal(group, command, subscription) ?? FindJoinRefusal(group, before, subscription)) is { } refusal)
         {
             return GroupStep.Refuse(command, refusal);
         }
@@ -24,6 +26,17 @@ internal sealed class MembershipApplier(GroupStep step)
         if (group.Classic is not null)
         {
             edit.SetClassic(null);
+        }
+
+        if (command.IsQueue != (group.Queue is not null))
+        {
+            edit.SetQueue(command.IsQueue);
+        }
+
+        if (command.IsQueue)
+        {
+            QueueApplier.ReleaseAll(edit, command.Member, hasCrashed: true, step.TimestampUs);
+            new OffsetApplier(step).StartQueue(edit, subscription, command.StartsAtLatest);
         }
 
         edit.Put(new GroupMember(
@@ -39,6 +52,7 @@ internal sealed class MembershipApplier(GroupStep step)
             return refusal;
         }
 
+        QueueApplier.ReleaseAll(edit, command.Member, hasCrashed: command.Reason == LeaveReason.Expired, step.TimestampUs);
         edit.RemoveMember(command.Member);
         edit.Rebalance(step.Topics);
         GroupOutcome outcome = GroupStep.Done(edit, GroupStatus.Left);
@@ -64,6 +78,43 @@ internal sealed class MembershipApplier(GroupStep step)
         }
 
         return GroupStep.Done(edit, GroupStatus.Released);
+    }
+
+    public GroupOutcome Pause(PauseGroup command)
+    {
+        if (step.Table.Find(command.Group) is not { } group)
+        {
+            return GroupStep.Refuse(command, GroupStatus.UnknownGroup);
+        }
+
+        if (command.IsPaused && group.Classic is not null)
+        {
+            return GroupStep.Refuse(command, GroupStatus.NotPausable);
+        }
+
+        GroupEdit edit = step.Edit(group);
+        if (group.IsPaused != command.IsPaused)
+        {
+            edit.SetPaused(command.IsPaused);
+            edit.Rebalance(step.Topics);
+        }
+
+        GroupOutcome outcome = GroupStep.Done(edit, GroupStatus.PauseSet);
+        step.RemoveIfVoid(group);
+        return outcome;
+    }
+
+    private GroupStatus? FindKindRefusal(ConsumerGroup group, JoinGroup command, string[] subscription)
+    {
+        if (!command.IsQueue)
+        {
+            return group.Queue is not null && (group.IsActive || group.HasJobs) ? GroupStatus.QueueInUse : null;
+        }
+
+        int added = new OffsetApplier(step).ListPartitions(subscription).Count(partition => group.FindOffset(partition) is null);
+        return group.Queue is null && group.IsActive ? GroupStatus.PartitionsAssigned
+            : added > 0 && added > GroupLimits.OffsetsMax - step.Table.OffsetCount ? GroupStatus.TooManyOffsets
+            : null;
     }
 
     private GroupStatus? FindJoinRefusal(ConsumerGroup group, GroupMember? before, string[] subscription)

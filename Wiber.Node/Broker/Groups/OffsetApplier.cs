@@ -17,6 +17,10 @@ internal sealed class OffsetApplier(GroupStep step)
         {
             return refusal;
         }
+        else if (edit.Group.HasJobs)
+        {
+            return GroupStep.Refuse(command, GroupStatus.QueueInUse);
+        }
 
         return Commit(
             edit,
@@ -102,8 +106,42 @@ internal sealed class OffsetApplier(GroupStep step)
             edit.SetOffset(offset.Partition, new CommittedOffset(offset.Offset, offset.Metadata));
         }
 
+        if (edit.Group.Queue is not null)
+        {
+            edit.SetDeadCount(0);
+        }
+
         return GroupStep.Done(edit, GroupStatus.Reset);
     }
+
+    /// <summary>Gives a queue an offset in every partition of these topics, where a consumer of a group would start.</summary>
+    public void StartQueue(GroupEdit edit, IReadOnlyList<string> topics, bool atLatest)
+    {
+        var reader = new GroupReader(step.Table, step.Topics);
+
+        // All are determined first, because an offset in one partition affects the start of partitions that were added later.
+        PartitionOffset[] starts =
+        [
+            .. from partition in ListPartitions(topics)
+               where edit.Group.FindOffset(partition) is not { ScanOffset: > 0 }
+               let fallback = atLatest ? step.Topics.FindBounds(partition)!.Value.EndOffset : 0
+               select new PartitionOffset(partition, reader.FindStart(edit.Group, partition)?.Offset ?? fallback),
+        ];
+        foreach (PartitionOffset start in starts)
+        {
+            var committed = new CommittedOffset(start.Offset, "");
+            if (edit.Group.FindOffset(start.Partition) != committed)
+            {
+                edit.SetOffset(start.Partition, committed);
+            }
+        }
+    }
+
+    /// <summary>The partitions of those topics that exist.</summary>
+    public IEnumerable<TopicPartition> ListPartitions(IReadOnlyList<string> topics) =>
+        from topic in topics.Select(step.Topics.FindTopic).OfType<TopicShape>()
+        from partition in Enumerable.Range(0, topic.PartitionCount)
+        select new TopicPartition(topic.Topic, partition);
 
     public GroupOutcome Delete(DeleteGroup command)
     {
@@ -115,6 +153,11 @@ internal sealed class OffsetApplier(GroupStep step)
         foreach (TopicPartition partition in edit.Group.Offsets.Keys.Order().ToArray())
         {
             edit.SetOffset(partition, null);
+        }
+
+        if (edit.Group.IsPaused)
+        {
+            edit.SetPaused(false);
         }
 
         step.RemoveIfVoid(edit.Group);

@@ -1,5 +1,6 @@
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.Classic;
+using Wiber.Node.Broker.Groups.Queues;
 
 namespace Wiber.Node.Broker.Lookups;
 
@@ -11,13 +12,19 @@ internal sealed record GroupRows(
     IReadOnlyList<CommittedOffsetRow> Offsets)
 {
     public static readonly GroupRows Empty = new([], [], [], []);
+
+    public IReadOnlyList<JobRow> Jobs { get; init; } = [];
 }
 
 /// <summary>A group, as stored.</summary>
 /// <param name="Group">Its name.</param>
 /// <param name="Generation">Its generation.</param>
 /// <param name="Classic">What Kafka clients made of it, if it is one of theirs.</param>
-internal readonly record struct GroupRow(string Group, long Generation, ClassicGroup? Classic = null);
+/// <param name="Mode">Whether it is paused or a queue.</param>
+internal readonly record struct GroupRow(string Group, long Generation, ClassicGroup? Classic = null, GroupMode Mode = default);
+
+/// <summary>An unfinished job of a queue, as stored.</summary>
+internal readonly record struct JobRow(string Group, JobId Id, JobState State);
 
 /// <summary>A member of a group, as stored.</summary>
 internal readonly record struct MemberRow(string Group, GroupMember Member);
@@ -33,7 +40,8 @@ internal sealed record GroupKeys(
     IReadOnlyList<string> Groups,
     IReadOnlyList<(string Group, string Member)> Members,
     IReadOnlyList<(string Group, TopicPartition Partition)> Ownerships,
-    IReadOnlyList<(string Group, TopicPartition Partition)> Offsets);
+    IReadOnlyList<(string Group, TopicPartition Partition)> Offsets,
+    IReadOnlyList<(string Group, JobId Id)> Jobs);
 
 /// <summary>What changed in the groups from one checkpoint to the next.</summary>
 /// <param name="Changed">The rows that are new or other than before.</param>

@@ -17,6 +17,7 @@ internal sealed class SqliteGroupWriter : IDisposable
     private readonly SqliteStatement _removeOwnership;
     private readonly SqliteStatement _removeOffset;
     private readonly SqliteClassicGroups _classic;
+    private readonly SqliteQueues _queues;
 
     public SqliteGroupWriter(SqliteConnection connection)
     {
@@ -29,15 +30,18 @@ internal sealed class SqliteGroupWriter : IDisposable
         _removeOwnership = new SqliteStatement(connection, $"DELETE FROM group_partition {OfPartition}");
         _removeOffset = new SqliteStatement(connection, $"DELETE FROM group_offset {OfPartition}");
         _classic = new SqliteClassicGroups(connection);
+        _queues = new SqliteQueues(connection);
     }
 
     public void Write(GroupDelta delta)
     {
         Remove(delta.Removed);
+        _queues.WriteJobs(delta);
         foreach (GroupRow row in delta.Changed.Groups)
         {
             _group.Bind(row.Group).Bind(row.Generation).Run();
             _classic.Write(row.Group, row.Classic);
+            _queues.WriteMode(row.Group, row.Mode);
         }
 
         foreach ((string group, GroupMember member) in delta.Changed.Members)
@@ -57,6 +61,7 @@ internal sealed class SqliteGroupWriter : IDisposable
         foreach (CommittedOffsetRow row in delta.Changed.Offsets)
         {
             Bind(_offset, row.Group, row.Partition).Bind(row.Committed.Offset).Bind(row.Committed.Metadata).Run();
+            _queues.WriteScanOffset(row.Group, row.Partition, row.Committed.ScanOffset);
         }
     }
 
@@ -72,6 +77,7 @@ internal sealed class SqliteGroupWriter : IDisposable
         }
 
         _classic.Dispose();
+        _queues.Dispose();
     }
 
     private static SqliteStatement Bind(SqliteStatement statement, string group, TopicPartition partition) =>
@@ -83,6 +89,7 @@ internal sealed class SqliteGroupWriter : IDisposable
         {
             _removeGroup.Bind(group).Run();
             _classic.Write(group, null);
+            _queues.WriteMode(group, default);
         }
 
         foreach ((string group, string member) in keys.Members)
@@ -98,6 +105,7 @@ internal sealed class SqliteGroupWriter : IDisposable
         foreach ((string group, TopicPartition partition) in keys.Offsets)
         {
             Bind(_removeOffset, group, partition).Run();
+            _queues.WriteScanOffset(group, partition, 0);
         }
     }
 }

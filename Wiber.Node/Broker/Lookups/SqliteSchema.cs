@@ -96,6 +96,7 @@ internal static class SqliteSchema
         connection.Execute(SqliteRecordProducerTables.Tables);
         connection.Execute(SqliteClassicGroups.Tables);
         connection.Execute(SqliteCompactionTables.Tables);
+        connection.Execute(SqliteQueues.Tables);
     }
 }
 
@@ -123,8 +124,10 @@ internal static class SqliteGroupTables
 
     public static GroupRows Load(SqliteConnection connection) => new(
         connection.ReadAll(
-            "SELECT group_name, generation, state FROM consumer_group LEFT JOIN classic_group USING (group_name)",
-            row => new GroupRow(row.GetString(0), row.GetInt64(1), SqliteClassicGroups.Read(row, 2))),
+            "SELECT group_name, generation, state, paused, queue, dead_count FROM consumer_group "
+                + "LEFT JOIN classic_group USING (group_name) LEFT JOIN group_mode USING (group_name)",
+            row => new GroupRow(
+                row.GetString(0), row.GetInt64(1), SqliteClassicGroups.Read(row, 2), SqliteQueues.ReadMode(row, 3))),
         connection.ReadAll(
             "SELECT group_name, member, client, session_timeout_ms, topics, joined_at, assigned_generation FROM group_member",
             row => new MemberRow(
@@ -143,9 +146,15 @@ internal static class SqliteGroupTables
                 ReadPartition(row),
                 new PartitionOwnership(row.GetString(3), ReadTarget(row), row.GetInt64(5)))),
         connection.ReadAll(
-            "SELECT group_name, topic, partition, offset, metadata FROM group_offset",
+            "SELECT group_name, topic, partition, offset, metadata, ifnull(scan_offset, 0) FROM group_offset "
+                + "LEFT JOIN queue_scan USING (group_name, topic, partition)",
             row => new CommittedOffsetRow(
-                row.GetString(0), ReadPartition(row), new CommittedOffset(row.GetInt64(3), row.GetString(4)))));
+                row.GetString(0),
+                ReadPartition(row),
+                new CommittedOffset(row.GetInt64(3), row.GetString(4)) { ScanOffset = row.GetInt64(5) })))
+    {
+        Jobs = SqliteQueues.LoadJobs(connection),
+    };
 
     private static TopicPartition ReadPartition(SqliteDataReader row) => new(row.GetInt32(1), row.GetInt32(2));
 

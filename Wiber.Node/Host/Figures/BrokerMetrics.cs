@@ -1,5 +1,6 @@
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Metrics;
 using Wiber.Node.Replica;
 
@@ -56,7 +57,33 @@ internal static class BrokerMetrics
                 MetricUnit.Count,
                 $"Consumer groups omitted from the lag metric, which is limited to {GroupLag.SeriesMax} partitions.",
                 () => groups.Omitted),
+            Metric.Gauges(
+                "wiber.group.paused",
+                MetricUnit.Count,
+                "1 for each consumer group or queue that is paused.",
+                () => broker.Groups.ListGroups().Where(group => group.IsPaused)
+                    .Select(group => MetricSample.Of(1, "group", group.Name))),
+            Metric.Gauges(
+                "wiber.queue.jobs",
+                MetricUnit.Count,
+                "Jobs of a queue by state: waiting, running, retrying or dead.",
+                () => broker.Groups.ListGroups().Where(group => group.Kind == GroupKind.Queue)
+                    .SelectMany(group => CountJobs(group.Name, broker.Groups.DescribeGroup(group.Name)?.Jobs))),
         ];
+    }
+
+    private static MetricSample[] CountJobs(string group, QueueCounts? jobs)
+    {
+        MetricSample Sample(string state, long count) =>
+            new(count, MetricSample.Label("group", group), MetricSample.Label("state", state));
+
+        return jobs is null
+            ? []
+            :
+            [
+                Sample("waiting", jobs.Waiting), Sample("running", jobs.Running),
+                Sample("retrying", jobs.Retrying), Sample("dead", jobs.Dead),
+            ];
     }
 }
 

@@ -55,6 +55,8 @@ internal sealed class ClientOracle(IReadOnlyList<string> topics, LogModel model)
         ReadLinearizably(outcome.Entry.Index);
     }
 
+    public QueueModel Queue => model.Queue;
+
     /// <summary>Somebody was shown a state that is the newest.</summary>
     public void ReadLinearizably(LogIndex applied) => Known = LogIndex.Max(Known, applied);
 

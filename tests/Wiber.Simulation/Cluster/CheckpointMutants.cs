@@ -27,6 +27,8 @@ internal static class CheckpointMutants
                     row => row.Compaction is null ? row : row with { Compaction = default(CompactionProgress) }),
             ],
         },
+        Mutant.AcknowledgementsNotStored =>
+            delta with { Groups = delta.Groups with { Removed = delta.Groups.Removed with { Jobs = [] } } },
         _ => delta,
     };
 

@@ -4,6 +4,7 @@ using Wiber.Node.Broker;
 using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.Classic;
+using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Broker.Retention;
@@ -304,6 +305,9 @@ internal static class MemoryGroupCodec
             byte[] classic = row.Classic is null ? [] : ClassicGroupCodec.Encode(row.Classic);
             writer.Write(classic.Length);
             writer.Write(classic);
+            writer.Write(row.Mode.IsPaused);
+            writer.Write(row.Mode.IsQueue);
+            writer.Write(row.Mode.DeadCount);
         });
         writer.WriteAll(rows.Members, row => Write(writer, row));
         writer.WriteAll(rows.Ownerships, row =>
@@ -320,18 +324,59 @@ internal static class MemoryGroupCodec
             Write(writer, row.Partition);
             writer.Write(row.Committed.Offset);
             writer.Write(row.Committed.Metadata);
+            writer.Write(row.Committed.ScanOffset);
         });
+        writer.WriteAll(rows.Jobs, row => Write(writer, row));
     }
 
     public static GroupRows Read(BinaryReader reader) => new(
-        reader.ReadAll(() => new GroupRow(reader.ReadString(), reader.ReadInt64(), ReadClassic(reader))),
+        reader.ReadAll(() => new GroupRow(
+            reader.ReadString(),
+            reader.ReadInt64(),
+            ReadClassic(reader),
+            new GroupMode(reader.ReadBoolean(), reader.ReadBoolean(), reader.ReadInt64()))),
         reader.ReadAll(() => ReadMember(reader)),
         reader.ReadAll(() => new OwnershipRow(
             reader.ReadString(),
             ReadPartition(reader),
             new PartitionOwnership(reader.ReadString(), ReadTarget(reader), reader.ReadInt64()))),
         reader.ReadAll(() => new CommittedOffsetRow(
-            reader.ReadString(), ReadPartition(reader), new CommittedOffset(reader.ReadInt64(), reader.ReadString()))));
+            reader.ReadString(),
+            ReadPartition(reader),
+            new CommittedOffset(reader.ReadInt64(), reader.ReadString()) { ScanOffset = reader.ReadInt64() })))
+    {
+        Jobs = reader.ReadAll(() => ReadJob(reader)),
+    };
+
+    private static void Write(BinaryWriter writer, JobRow row)
+    {
+        JobState state = row.State;
+        writer.Write(row.Group);
+        Write(writer, row.Id.Partition);
+        writer.Write(row.Id.Offset);
+        writer.Write(state.Sequence);
+        writer.Write(state.Key);
+        writer.Write(state.Kibibytes);
+        writer.Write((byte)state.Phase);
+        writer.Write(state.Attempts);
+        writer.Write(state.IsSuspect);
+        writer.Write(state.Holder ?? "");
+        writer.Write(state.Lease.Value);
+        writer.Write(state.TimeUs);
+    }
+
+    private static JobRow ReadJob(BinaryReader reader) => new(
+        reader.ReadString(),
+        new JobId(ReadPartition(reader), reader.ReadInt64()),
+        new JobState(reader.ReadInt64(), reader.ReadInt64(), reader.ReadInt32())
+        {
+            Phase = (JobPhase)reader.ReadByte(),
+            Attempts = reader.ReadInt32(),
+            IsSuspect = reader.ReadBoolean(),
+            Holder = ReadTarget(reader),
+            Lease = new LogIndex(reader.ReadUInt64()),
+            TimeUs = reader.ReadInt64(),
+        });
 
     private static ClassicGroup? ReadClassic(BinaryReader reader) =>
         reader.ReadBytes(reader.ReadInt32()) is { Length: > 0 } classic ? ClassicGroupCodec.Decode(classic) : null;

@@ -2,6 +2,7 @@ using Wiber.Node.Broker;
 using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Raft;
@@ -253,14 +254,22 @@ internal sealed class MemoryGroupContents
         Comparer<(string Group, TopicPartition Partition)>.Create(static (x, y) =>
             CompareNames(x.Group, y.Group) is var order and not 0 ? order : x.Partition.CompareTo(y.Partition));
 
+    private static readonly Comparer<(string Group, JobId Id)> JobOrder =
+        Comparer<(string Group, JobId Id)>.Create(static (x, y) => CompareNames(x.Group, y.Group) is var order and not 0
+            ? order
+            : (x.Id.Partition, x.Id.Offset).CompareTo((y.Id.Partition, y.Id.Offset)));
+
     private readonly SortedDictionary<string, GroupRow> _groups = new(StringComparer.Ordinal);
     private readonly SortedDictionary<(string Group, string Member), MemberRow> _members = new(MemberOrder);
     private readonly SortedDictionary<(string Group, TopicPartition Partition), OwnershipRow> _ownerships = new(PartitionOrder);
     private readonly SortedDictionary<(string Group, TopicPartition Partition), CommittedOffsetRow> _offsets =
         new(PartitionOrder);
 
+    private readonly SortedDictionary<(string Group, JobId Id), JobRow> _jobs = new(JobOrder);
+
     public void Apply(GroupDelta delta)
     {
+        Remove(_jobs, delta.Removed.Jobs);
         Remove(_groups, delta.Removed.Groups);
         Remove(_members, delta.Removed.Members);
         Remove(_ownerships, delta.Removed.Ownerships);
@@ -289,9 +298,17 @@ internal sealed class MemoryGroupContents
         {
             _offsets[(row.Group, row.Partition)] = row;
         }
+
+        foreach (JobRow row in rows.Jobs)
+        {
+            _jobs[(row.Group, row.Id)] = row;
+        }
     }
 
-    public GroupRows ToRows() => new([.. _groups.Values], [.. _members.Values], [.. _ownerships.Values], [.. _offsets.Values]);
+    public GroupRows ToRows() => new([.. _groups.Values], [.. _members.Values], [.. _ownerships.Values], [.. _offsets.Values])
+    {
+        Jobs = [.. _jobs.Values],
+    };
 
     private static int CompareNames(string x, string y) => string.CompareOrdinal(x, y);
 

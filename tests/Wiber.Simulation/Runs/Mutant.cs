@@ -169,4 +169,16 @@ public enum Mutant
 
     /// <summary>The state store forgets how far partitions are compacted and their tombstones have expired.</summary>
     CompactionProgressNotStored,
+
+    /// <summary>The leader's scan for a queue omits a message.</summary>
+    ScanSkipsJob,
+
+    /// <summary>The leader's scan for a queue omits the keys.</summary>
+    ScanOmitsKeys,
+
+    /// <summary>A repeated request claims to have received the lease of a lost response.</summary>
+    LostLeaseNotRepeated,
+
+    /// <summary>The state store keeps the rows of finished jobs.</summary>
+    AcknowledgementsNotStored,
 }

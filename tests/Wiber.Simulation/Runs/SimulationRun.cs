@@ -43,6 +43,7 @@ public sealed class SimulationRun
     private readonly List<GroupConsumer> _consumers = [];
     private readonly List<KafkaProducer> _producers = [];
     private readonly List<KafkaConsumer> _kafkaConsumers = [];
+    private readonly List<QueueWorker> _workers = [];
     private readonly TopicKeeper _keeper;
     private readonly LogModel _model = new();
     private long _tick;
@@ -100,6 +101,11 @@ public sealed class SimulationRun
         {
             // Seldom in a group that consumers of Wiber want as well.
             _kafkaConsumers.Add(new KafkaConsumer(_world, random.Next(8) == 0 ? "group0" : "kafka", number, _nodes));
+        }
+
+        for (int number = 0; options.Seed % 3 == 0 && number < 3; number++)
+        {
+            _workers.Add(new QueueWorker(_world, $"worker{number}", _nodes));
         }
 
         _keeper = new TopicKeeper(_world, _nodes);
@@ -171,6 +177,7 @@ public sealed class SimulationRun
         _consumers.ForEach(consumer => consumer.Step());
         _producers.ForEach(producer => producer.Step());
         _kafkaConsumers.ForEach(consumer => consumer.Step());
+        _workers.ForEach(worker => worker.Step());
         _keeper.Step();
         while (_world.Events.RunNext(_tick * World.TickUs))
         {

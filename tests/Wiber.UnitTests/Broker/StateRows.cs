@@ -20,11 +20,13 @@ internal static class StateRows
                 row => $"{row.Key} {row.LastUsed} {string.Join(' ', row.Batches.OrderBy(batch => batch.Sequence))}")),
             .. Sort(state.RecordProducers.Select(row => $"{row with { Batches = [] }} {string.Join(' ', row.Batches)}")),
             .. Sort(state.Groups.Groups.Select(row =>
-                $"{row.Group} {row.Generation} {(row.Classic is null ? "" : Convert.ToHexString(ClassicGroupCodec.Encode(row.Classic)))}")),
+                $"{row.Group} {row.Generation} {row.Mode} "
+                + (row.Classic is null ? "" : Convert.ToHexString(ClassicGroupCodec.Encode(row.Classic))))),
             .. Sort(state.Groups.Members.Select(
                 row => $"{row with { Member = row.Member with { Topics = [] } }} {string.Join(' ', row.Member.Topics)}")),
             .. Sort(state.Groups.Ownerships),
             .. Sort(state.Groups.Offsets),
+            .. Sort(state.Groups.Jobs),
         ]);
 
     private static IEnumerable<string> Sort<T>(IEnumerable<T> rows) =>

@@ -67,4 +67,15 @@ public sealed class SimulationTests
     public void A_bug_in_the_archive_is_found(Mutant mutant, int firstSeed) => Assert.Contains(
         Enumerable.Range(firstSeed, 100),
         seed => SimulationRun.Run(new SimulationOptions(seed, Ticks, Nodes: 3, mutant)).Failure is not null);
+
+    /// <summary>Every third seed has a queue.</summary>
+    [Theory]
+    [InlineData(Mutant.ScanSkipsJob, 3, "is lost")]
+    [InlineData(Mutant.ScanOmitsKeys, 3, "of its key is unfinished")]
+    [InlineData(Mutant.LostLeaseNotRepeated, 3, "never received it")]
+    [InlineData(Mutant.AcknowledgementsNotStored, 3, "")]
+    public void A_bug_in_a_queue_is_found(Mutant mutant, int firstSeed, string failure) => Assert.Contains(
+        Enumerable.Range(0, 100),
+        i => SimulationRun.Run(new SimulationOptions(firstSeed + (3 * i), Ticks, Nodes: 3, mutant)).Failure?
+            .Contains(failure, StringComparison.Ordinal) == true);
 }

@@ -14,6 +14,11 @@ internal sealed class ClassicApplier(GroupStep step)
         step.AddIfNew(group);
         GroupEdit edit = step.Edit(group);
         group.Generation = command.Generation;
+        if (group.Queue is not null)
+        {
+            edit.SetQueue(false);
+        }
+
         edit.SetClassic(command.State);
         return GroupStep.Done(edit, GroupStatus.Joined);
     }
@@ -124,7 +129,7 @@ internal sealed class ClassicApplier(GroupStep step)
     {
         int more = command.State.Members.Count - (group.Classic?.Members.Count ?? 0);
         long moreBytes = command.State.DataBytes - (group.Classic?.DataBytes ?? 0);
-        return group.Members.Count > 0 ? GroupStatus.OtherKind
+        return group.ExcludesKafka ? GroupStatus.OtherKind
             : command.Generation <= group.Generation ? GroupStatus.OtherGeneration
             : group.IsVoid && step.Table.Groups.Count >= GroupLimits.GroupsMax ? GroupStatus.TooManyGroups
             : more > 0 && step.Table.MemberCount + more > GroupLimits.MembersMax ? GroupStatus.TooManyMembers

@@ -58,7 +58,7 @@ internal sealed class GroupModel(ModelTopics topics)
     /// <summary>The first node to apply an entry shows what it made of it.</summary>
     public void Follow(LogIndex index, ConsumerGroups groups)
     {
-        string[] names = [.. groups.ListGroups().Select(group => group.Name)];
+        string[] names = [.. groups.ListGroups().Select(group => group.Name).Where(name => name != QueueModel.Name)];
         Check.That(
             names.SequenceEqual(_groups.Keys),
             $"after entry {index} there are groups {string.Join(", ", names)}, and not {string.Join(", ", _groups.Keys)}");

@@ -21,6 +21,7 @@ internal static class GroupText
     private static void Append(StringBuilder text, GroupDescription group)
     {
         text.Append(CultureInfo.InvariantCulture, $"{group.Name} {group.Kind} {group.Phase} {group.Generation}:");
+        text.Append(CultureInfo.InvariantCulture, $" {group.IsPaused} {group.Jobs?.Running} {group.Jobs?.Retrying}");
         foreach (GroupMember member in group.Members.Select(each => each.Member))
         {
             text.Append(CultureInfo.InvariantCulture, $" {member.Name}@{member.JoinedAt}/{member.AssignedGeneration}");

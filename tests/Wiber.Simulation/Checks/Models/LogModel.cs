@@ -25,6 +25,7 @@ internal sealed class LogModel
         Messages = new MessageModel(Topics);
         Offsets = new OffsetModel(Topics);
         _groups = new GroupModel(Topics);
+        Queue = new QueueModel(Topics);
     }
 
     public ModelTopics Topics { get; } = new();
@@ -32,6 +33,8 @@ internal sealed class LogModel
     public MessageModel Messages { get; }
 
     public OffsetModel Offsets { get; }
+
+    public QueueModel Queue { get; }
 
     /// <summary>What an entry, which is applied somewhere, comes to.</summary>
     public Expectation this[LogIndex index] => _expected[(int)index.Value - 1];
@@ -43,6 +46,7 @@ internal sealed class LogModel
         if (isFirst)
         {
             _expected.Add(Expect(entry));
+            Queue.NoteStored(entry, _expected[^1]);
         }
 
         // That nodes are equal is seen by their hashes; what a trim did to each partition is not in those.
@@ -92,10 +96,12 @@ internal sealed class LogModel
         {
             CheckTopics(node, broker);
             _groups.Follow(index, broker.Groups);
+            Queue.Follow(index, broker.Groups);
         }
         else if (expected.Group is not null)
         {
             _groups.Follow(index, broker.Groups);
+            Queue.Follow(index, broker.Groups);
         }
         else if (expected.Topic is { } topic)
         {
@@ -156,6 +162,7 @@ internal sealed class LogModel
         AlterTopic alter => ChangeTopics(_topics.Apply(index, alter)),
         DeleteTopic delete => NoteOldProducers(entry, ChangeTopics(_topics.Apply(index, delete))),
         DeleteMessage delete => _topics.Apply(index, delete),
+        GroupCommand { Group: QueueModel.Name } queue => Queue.Apply(index, queue),
         GroupCommand group => _groups.Apply(index, group),
         RaiseVersion raise => Offsets.Apply(raise),
         CompactPartitions compaction => Offsets.Apply(index, compaction),

@@ -160,6 +160,32 @@ public sealed class OpenApiAnswerTests(SingleNode node) : IClassFixture<SingleNo
     }
 
     [Fact]
+    public async Task Queues_respond_as_documented()
+    {
+        const string Leases = "POST /v1/groups/{group}/members/{member}/leases";
+        await Wiber.Testing.TestCluster.WaitUntilAsync(
+            () => Task.FromResult(node.Context.Broker.ClusterVersion >= Node.Broker.ClusterVersion.Archive), "cluster version 3");
+        await CheckAsync("POST /v1/topics/{topic}/messages", "/v1/topics/chores/messages", 200, """{"payload":"sweep"}""");
+        JsonElement joined = await CheckAsync(
+            "PUT /v1/groups/{group}/members/{member}", "/v1/groups/work/members/w", 200, """{"topics":["chores"],"queue":true}""");
+        string session = $"\"joinedAt\":{joined.GetProperty("joinedAt")}";
+        JsonElement leased = await CheckAsync(Leases, "/v1/groups/work/members/w/leases", 200, $$"""{"after":0,{{session}},"max":1}""");
+        await CheckAsync("POST /v1/groups/{group}/pause", "/v1/groups/work/pause", 200);
+        await CheckAsync(
+            Leases,
+            "/v1/groups/work/members/w/leases",
+            200,
+            $$"""
+            {"after":{{leased.GetProperty("lease")}},{{session}},"attempts":1,
+             "failed":[{"topic":"chores","partition":0,"offset":0,"reason":"x"}],
+             "acknowledged":[{"topic":"chores","partition":0,"offset":9}]}
+            """);
+        await CheckAsync("POST /v1/groups/{group}/resume", "/v1/groups/work/resume", 200);
+        await CheckAsync("POST /v1/groups/{group}/pause", "/v1/groups/none/pause", 404);
+        await CheckAsync(Leases, "/v1/groups/work/members/x/leases", 404, $$"""{"after":0,{{session}},"max":1}""");
+    }
+
+    [Fact]
     public async Task The_cluster_answers_as_the_document_says()
     {
         await CheckAsync("GET /v1/status", "/v1/status", 200);

@@ -11,13 +11,13 @@ internal static class GroupProbe
         string.Join('\n', broker.Groups.ListGroups().Select(group => Describe(broker.Groups.DescribeGroup(group.Name)!)));
 
     public static string DescribeGroup(this ApplyOutcome outcome) => outcome.Group is { } group
-        ? $"{group with { Refused = [] }} {string.Join(' ', group.Refused)}"
+        ? $"{group with { Refused = [] }} {string.Join(' ', group.Refused)} {string.Join(' ', group.Queue?.Jobs ?? [])}"
         : $"{outcome.GroupDigest}";
 
     private static string Describe(GroupDescription group) => string.Join(
         '\n',
         [
-            $"{group.Name} {group.Kind} {group.Phase} {group.Generation}",
+            $"{group.Name} {group.Kind} {group.Phase} {group.Generation} {group.IsPaused} {group.Jobs}",
             .. group.Members.Select(member =>
                 $"{member with { Member = member.Member with { Topics = [] } }} {string.Join(' ', member.Member.Topics)}"),
             .. group.Partitions.Select(partition => partition.ToString()),

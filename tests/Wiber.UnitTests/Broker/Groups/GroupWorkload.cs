@@ -1,6 +1,7 @@
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.Classic;
+using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
 using Wiber.UnitTests.Broker.Topics;
@@ -18,6 +19,7 @@ internal sealed class GroupWorkload(TestLog log, int seed)
     private readonly Random _random = new(seed);
     private readonly TopicWorkload _topics = new(log, seed);
     private readonly List<BrokerCommand> _said = [];
+    private readonly List<JobId> _scanned = [];
 
     /// <summary>Appends the next entry.</summary>
     /// <param name="leader">A broker that has applied all entries so far.</param>
@@ -38,6 +40,11 @@ internal sealed class GroupWorkload(TestLog log, int seed)
     private GroupCommand Draw(MessageBroker leader)
     {
         string group = _random.GetItems(Groups, 1)[0];
+        if (_random.Next(3) == 0)
+        {
+            return DrawQueue(leader, _random.Next(10) == 0 ? group : "queue");
+        }
+
         if (_random.Next(5) == 0)
         {
             return DrawClassic(leader, group);
@@ -74,6 +81,41 @@ internal sealed class GroupWorkload(TestLog log, int seed)
             default:
                 return new ResetOffsets(group, Anywhere(leader));
         }
+    }
+
+    /// <summary>A command of a queue's worker, whether the group is a queue or not. Some of its results are for others' jobs.</summary>
+    private GroupCommand DrawQueue(MessageBroker leader, string group)
+    {
+        string member = Members[_random.Next(2)];
+        var command = new ExchangeJobs(group, member, LogIndex.Zero, new LogIndex(leader.AppliedIndex.Value))
+        {
+            Max = _random.Next(6),
+            IsolatesSuspects = _random.Next(2) == 0,
+            Backoff = new RetryBackoff(_random.Next(2) * 1_000, 1_000),
+        };
+        QueueOutlook? outlook = leader.Groups.Foresee(command, log.TimestampUs, out _);
+        switch (_random.Next(20))
+        {
+            case 0:
+                return new LeaveGroup(group, member, LogIndex.Zero, LeaveReason.Expired);
+            case 1 or 2 when outlook?.IsPaused == true || _random.Next(4) == 0:
+                return new PauseGroup(group, outlook?.IsPaused == false);
+            case < 15 when outlook is null:
+                return new JoinGroup(group, member, "", 10_000, ["a", "b", "c"]) { IsQueue = true, StartsAtLatest = member == "m1" };
+        }
+
+        JobId[] reported = _scanned.Count > 0 ? _random.GetItems([.. _scanned.TakeLast(40)], 12) : [];
+        JobScan? scan = outlook?.Backlogs is [var backlog, ..] ? leader.ScanJobs(group, backlog, _random.Next(1, 8)) : null;
+        _scanned.AddRange(
+            from run in scan?.Runs ?? []
+            from i in Enumerable.Range(0, run.Count)
+            select new JobId(new TopicPartition(scan!.Topic, run.Partition), run.Offset + i));
+        return command with
+        {
+            Results = [.. reported.Skip(3).Select(id => new JobResult(id, 1, (JobResultKind)_random.Next(1, 5)))],
+            Failures = [.. reported.Take(3).Select(id => new FailedAttempt(id, _random.Next(3)))],
+            Scan = scan,
+        };
     }
 
     /// <summary>Something of Kafka clients, whether the group is theirs or not.</summary>

@@ -1,0 +1,95 @@
+using Wiber.Client.Api.Groups;
+using Wiber.Node.Api.Json;
+using Wiber.Node.Api.Problems;
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.Groups.Queues;
+using Wiber.Node.Raft;
+
+namespace Wiber.Node.Api.Groups.Queues;
+
+/// <summary>A validated <see cref="LeaseRequest"/>, and its translation into a command.</summary>
+internal sealed class JobRequest
+{
+    private readonly LeaseRequest _wanted;
+
+    /// <exception cref="ProblemException">A field is out of range.</exception>
+    public JobRequest(string group, string member, LeaseRequest wanted)
+    {
+        _wanted = wanted;
+        GroupProblems.RequireRange(wanted.JoinedAt, "joinedAt", 1, long.MaxValue);
+        GroupProblems.RequireRange(wanted.After, "after", 0, long.MaxValue);
+        GroupProblems.RequireRange(wanted.Max, "max", 0, QueueLimits.JobsPerLease);
+        SmallBody.RequireNoNull(wanted.Failed ?? [], "failed", GroupProblems.Invalid);
+        long count = Count(wanted.Acknowledged, "acknowledged") + Count(wanted.Released, "released")
+            + Count(wanted.Started, "started") + (wanted.Failed?.Count ?? 0);
+        if (count > QueueLimits.ResultsPerCommand)
+        {
+            throw new ProblemException(GroupProblems.Invalid(
+                $"the request reports {count} jobs, which exceeds the limit of {QueueLimits.ResultsPerCommand}; split it"));
+        }
+
+        Retry = RetrySettings.Of(wanted.Attempts, wanted.PauseMs, wanted.PauseMsMax, wanted.DeadTopic);
+        Poll = new ExchangeJobs(group, member, new LogIndex((ulong)wanted.JoinedAt), new LogIndex((ulong)wanted.After))
+        {
+            Max = wanted.Max,
+            IsolatesSuspects = wanted.Attempts is not null,
+            Backoff = Retry.Backoff,
+        };
+    }
+
+    public RetrySettings Retry { get; }
+
+    /// <summary>The command without the results.</summary>
+    public ExchangeJobs Poll { get; }
+
+    /// <summary>Creates the command with the results. It omits those of topics that were deleted or recreated.</summary>
+    /// <param name="broker">Resolves the topics.</param>
+    /// <param name="failures">The failures that are in the command, in its order.</param>
+    public ExchangeJobs ToCommand(MessageBroker broker, out List<JobFailure> failures)
+    {
+        var partitions = new GroupPartitions(broker);
+        IEnumerable<JobResult> Resolve(IReadOnlyList<JobRange>? ranges, JobResultKind kind) =>
+            from range in ranges ?? []
+            let partition = partitions.Find(range.Topic, range.TopicNumber, range.Partition)
+            where partition is not null
+            select new JobResult(new JobId(partition.Value, range.Offset), range.Count ?? 1, kind);
+
+        failures = [];
+        var attempts = new List<FailedAttempt>();
+        foreach (JobFailure failure in _wanted.Failed ?? [])
+        {
+            if (partitions.Find(failure.Topic, failure.TopicNumber, failure.Partition) is { } partition)
+            {
+                int attemptsMax = Retry.FindDeadTopic(failure.Topic) is null ? 0 : Retry.Attempts!.Value;
+                failures.Add(failure);
+                attempts.Add(new FailedAttempt(new JobId(partition, failure.Offset), attemptsMax));
+            }
+        }
+
+        return Poll with
+        {
+            Results =
+            [
+                .. Resolve(_wanted.Started, JobResultKind.Started),
+                .. Resolve(_wanted.Acknowledged, JobResultKind.Acknowledged),
+                .. Resolve(_wanted.Released, JobResultKind.Released),
+            ],
+            Failures = attempts,
+        };
+    }
+
+    private static long Count(IReadOnlyList<JobRange>? ranges, string field)
+    {
+        SmallBody.RequireNoNull(ranges ?? [], field, GroupProblems.Invalid);
+        long count = 0;
+        foreach (JobRange range in ranges ?? [])
+        {
+            GroupProblems.RequireRange(range.Offset, "offset", 0, long.MaxValue - QueueLimits.ResultsPerCommand);
+            GroupProblems.RequireRange(range.Count, "count", 1, QueueLimits.ResultsPerCommand);
+            count += range.Count ?? 1;
+        }
+
+        return count;
+    }
+}

@@ -1,0 +1,127 @@
+using System.Text.Json;
+using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
+using Wiber.Node.Api.Json;
+using Wiber.Node.Api.Limits;
+using Wiber.Node.Api.Reading;
+using Wiber.Node.Broker.Reading;
+
+namespace Wiber.Node.Api.Groups.Queues;
+
+/// <summary>
+/// <c>POST /v1/groups/{group}/members/{member}/leases?waitMs=</c>: reports the results of a queue's jobs and leases more. On the leader.
+/// </summary>
+/// <remarks>
+/// Responds with a <see cref="LeaseResponse"/>, whose messages are encoded like those of a fetch. Errors: 307 not_leader, 400
+/// invalid_argument, 404 unknown_member, 409 member_replaced, 503 no_leader, not_ready, overloaded, 504 outcome_unknown.
+/// </remarks>
+internal sealed class LeasesEndpoint(NodeContext node, ReadGate gate, DeadLetterWriter letters)
+{
+    private readonly Lock _gate = new();
+    private readonly Dictionary<string, QueueDispatcher> _dispatchers = new(StringComparer.Ordinal);
+
+    public async Task HandleAsync(HttpContext context)
+    {
+        (string group, string member) = (GroupPath.Group(context), GroupPath.Member(context));
+        Query.AllowOnly(context.Request, "waitMs");
+        int waitMs = (int)(Query.Number(context.Request, "waitMs", 0, ApiLimits.WaitMsMax) ?? 0);
+        LeaseRequest wanted = await SmallBody.ReadAsync(
+            context.Request, GroupsJsonContext.Default.LeaseRequest, GroupProblems.Invalid, SmallBody.LargeBytesMax);
+        var request = new JobRequest(group, member, wanted);
+        node.Leadership.Require(context.Request);
+        if (wanted.Max > 0)
+        {
+            node.Limits.RequireAnswerRoom();
+        }
+
+        QueueDispatcher dispatcher = Enter(group);
+        LeaseResult result;
+        try
+        {
+            result = await new LeaseExchange(node, gate, letters, dispatcher, request, context).RunAsync(waitMs);
+        }
+        finally
+        {
+            Exit(group, dispatcher);
+        }
+
+        using LimitUse held = node.Limits.HoldAnswer(result.Messages);
+        await (EncodedListAnswer.IsWanted(context.Request)
+            ? EncodedListAnswer.WriteAsync(context.Response, result.Messages, json => WriteEnd(json, result))
+            : MessageListAnswer.WriteAsync(
+                context.Response,
+                result.Messages,
+                (json, message) => MessageJsonWriter.Write(json, result.Topic!.Value.Name, message),
+                json => WriteEnd(json, result)));
+    }
+
+    private static void WriteEnd(Utf8JsonWriter json, LeaseResult result)
+    {
+        json.WriteNumber("lease"u8, result.Lease);
+        json.WriteString("topic"u8, result.Topic?.Name);
+        if (result.Topic is { } topic)
+        {
+            json.WriteNumber("topicNumber"u8, topic.Number);
+        }
+        else
+        {
+            json.WriteNull("topicNumber"u8);
+        }
+
+        json.WritePropertyName("attempts"u8);
+        JsonSerializer.Serialize(json, result.Attempts, WiberJsonContext.Default.IReadOnlyListInt32);
+        json.WriteBoolean("alone"u8, result.IsAlone);
+        json.WriteBoolean("paused"u8, result.IsPaused);
+        json.WritePropertyName("failed"u8);
+        JsonSerializer.Serialize(json, result.Failed, WiberJsonContext.Default.IReadOnlyListFailedJob);
+        json.WritePropertyName("refused"u8);
+        JsonSerializer.Serialize(json, result.Rejected, WiberJsonContext.Default.IReadOnlyListJobRange);
+    }
+
+    private QueueDispatcher Enter(string group)
+    {
+        lock (_gate)
+        {
+            if (!_dispatchers.TryGetValue(group, out QueueDispatcher? dispatcher))
+            {
+                dispatcher = new QueueDispatcher(node.Broker, node.Proposer);
+                _dispatchers.Add(group, dispatcher);
+            }
+
+            dispatcher.UserCount++;
+            return dispatcher;
+        }
+    }
+
+    private void Exit(string group, QueueDispatcher dispatcher)
+    {
+        lock (_gate)
+        {
+            if (--dispatcher.UserCount == 0)
+            {
+                _dispatchers.Remove(group);
+                dispatcher.Dispose();
+            }
+        }
+    }
+}
+
+/// <summary>The content of a <see cref="LeaseResponse"/>, with the messages as they are stored.</summary>
+internal sealed class LeaseResult
+{
+    public long Lease { get; set; }
+
+    public (string Name, int Number)? Topic { get; set; }
+
+    public List<StoredMessage> Messages { get; } = [];
+
+    public List<int> Attempts { get; } = [];
+
+    public bool IsAlone { get; set; }
+
+    public bool IsPaused { get; set; }
+
+    public List<FailedJob> Failed { get; } = [];
+
+    public List<JobRange> Rejected { get; } = [];
+}

@@ -1,0 +1,141 @@
+using Wiber.Node.Api.Admission;
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.Groups.Queues;
+
+namespace Wiber.Node.Api.Groups.Queues;
+
+/// <summary>
+/// Coordinates the concurrent lease requests of one queue on the leader. It lets a scan continue after scans that are not applied
+/// yet, so that requests are pipelined, and keeps idle workers from all proposing for the same job. It only saves work: the state
+/// machine rejects a scan that does not fit, and decides every lease.
+/// </summary>
+internal sealed class QueueDispatcher(MessageBroker broker, LogProposer proposer) : IDisposable
+{
+    private const int ScanJobsMin = 256;
+
+    /// <summary>Long polls that wake at every change of the queue. The others take over a slot when one ends.</summary>
+    private const int WatchersMax = 16;
+
+    private readonly SemaphoreSlim _proposing = new(1);
+    private readonly Lock _gate = new();
+    private readonly Dictionary<int, long[]> _scannedTo = [];
+    private readonly HashSet<JobScan> _scans = new(ReferenceEqualityComparer.Instance);
+    private int _claimed;
+    private int _nextBacklog;
+
+    public SemaphoreSlim Watchers { get; } = new(WatchersMax);
+
+    /// <summary>The number of requests that use this dispatcher; guarded by its owner.</summary>
+    public int UserCount { get; set; }
+
+    /// <summary>Proposes a command with the scan that it needs, or returns null if it would change nothing.</summary>
+    /// <param name="command">The command, without a scan.</param>
+    /// <param name="foresee">Returns the current outlook.</param>
+    /// <param name="isRepeated">Whether the request has already tried in vain, so that it scans further and yields to no other.</param>
+    /// <param name="request">The request.</param>
+    public async Task<GroupOutcome?> TryExchangeAsync(
+        ExchangeJobs command, Func<QueueOutlook> foresee, bool isRepeated, HttpRequest request)
+    {
+        Task<GroupOutcome> applying;
+        await _proposing.WaitAsync(request.HttpContext.RequestAborted);
+        try
+        {
+            QueueOutlook outlook = foresee();
+            JobScan? scan = Scan(command, outlook, isRepeated);
+            bool hasResults = command.Results.Count + command.Failures.Count > 0;
+            bool hasJobs = outlook.AvailableCount > (isRepeated ? 0 : Volatile.Read(ref _claimed));
+            if (scan is null && !hasResults && !hasJobs && !outlook.HasUnreceived)
+            {
+                return null;
+            }
+
+            // The entry is queued before the first await, so scans reach the log in the order in which they were read.
+            applying = ProposeAsync(command with { Scan = scan }, request);
+        }
+        finally
+        {
+            _proposing.Release();
+        }
+
+        return await applying;
+    }
+
+    public void Dispose()
+    {
+        _proposing.Dispose();
+        Watchers.Dispose();
+    }
+
+    private JobScan? Scan(ExchangeJobs command, QueueOutlook outlook, bool isRepeated)
+    {
+        _nextBacklog = (_nextBacklog + 1) % Math.Max(1, outlook.Backlogs.Count);
+        for (int i = 0; i < outlook.Backlogs.Count; i++)
+        {
+            TopicBacklog backlog = outlook.Backlogs[(_nextBacklog + i) % outlook.Backlogs.Count];
+            long capacity;
+            lock (_gate)
+            {
+                capacity = outlook.Capacity - _scans.Sum(scan => scan.JobCount);
+                long ready = backlog.ReadyCount + _scans.Where(scan => scan.Topic == backlog.Topic).Sum(scan => scan.JobCount);
+                if (capacity <= 0 || ready - _claimed >= command.Max)
+                {
+                    continue;
+                }
+
+                if (_scannedTo.TryGetValue(backlog.Topic, out long[]? ahead) && ahead.Length == backlog.ScanOffsets.Count)
+                {
+                    backlog = backlog with { ScanOffsets = [.. ahead.Zip(backlog.ScanOffsets, Math.Max)] };
+                }
+            }
+
+            int wanted = isRepeated ? QueueLimits.JobsPerScan : Math.Max(ScanJobsMin, command.Max);
+            if (broker.ScanJobs(command.Group, backlog, (int)Math.Min(wanted, capacity)) is { } scan)
+            {
+                NoteScanned(backlog, scan);
+                return scan;
+            }
+        }
+
+        return null;
+    }
+
+    private void NoteScanned(TopicBacklog backlog, JobScan scan)
+    {
+        long[] offsets = [.. backlog.ScanOffsets];
+        foreach (ScannedRange range in scan.Ranges.Where(range => range.Partition < offsets.Length))
+        {
+            offsets[range.Partition] = range.To;
+        }
+
+        lock (_gate)
+        {
+            _scannedTo[scan.Topic] = offsets;
+            _scans.Add(scan);
+        }
+    }
+
+    private async Task<GroupOutcome> ProposeAsync(ExchangeJobs command, HttpRequest request)
+    {
+        GroupOutcome? outcome = null;
+        Interlocked.Add(ref _claimed, command.Max);
+        try
+        {
+            outcome = (await proposer.ProposeAsync(command, request)).Group!;
+            return outcome;
+        }
+        finally
+        {
+            Interlocked.Add(ref _claimed, -command.Max);
+            lock (_gate)
+            {
+                // The scans after one that was not applied will not be applied either: start again from the replicated offsets.
+                if (command.Scan is { } scan && _scans.Remove(scan) && (_scans.Count == 0 || outcome?.Queue?.IsScanApplied != true))
+                {
+                    _scans.Clear();
+                    _scannedTo.Clear();
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,172 @@
+using System.Runtime.InteropServices;
+
+namespace Wiber.Node.Broker.Groups.Queues;
+
+/// <summary>
+/// The unfinished jobs of a queue before its scan offsets, indexed by partition, key, holder and availability. Every index follows
+/// from the jobs' states, so only those are stored. Changed through <see cref="GroupEdit"/>.
+/// </summary>
+internal sealed class JobQueue
+{
+    private readonly Dictionary<JobId, Job> _jobs = [];
+    private readonly Dictionary<TopicPartition, LinkedList<Job>> _byPartition = [];
+    private readonly Dictionary<string, LinkedList<Job>> _byHolder = new(StringComparer.Ordinal);
+    private readonly Dictionary<(int Topic, long Key), Job> _lastOfKey = [];
+    private readonly Dictionary<int, AvailableJobs> _byTopic = [];
+
+    public int Count => _jobs.Count;
+
+    public int RunningCount => _byHolder.Values.Sum(held => held.Count);
+
+    public int RetryingCount => _byTopic.Values.Sum(topic => topic.Retrying.Count);
+
+    /// <summary>Jobs that were dead-lettered since the last reset, minus those that were sent back.</summary>
+    public long DeadCount { get; set; }
+
+    /// <summary>The index of the last entry that changed the queue. It only wakes long polls, and is not stored.</summary>
+    public long ChangedAt { get; set; }
+
+    public Job? Find(JobId id) => _jobs.GetValueOrDefault(id);
+
+    /// <summary>The jobs of a partition by offset, or null if there are none.</summary>
+    public LinkedList<Job>? FindInPartition(TopicPartition partition) => _byPartition.GetValueOrDefault(partition);
+
+    /// <summary>The jobs of a member, oldest lease first, or null if there are none.</summary>
+    public LinkedList<Job>? FindHeld(string member) => _byHolder.GetValueOrDefault(member);
+
+    public AvailableJobs? FindAvailable(int topic) => _byTopic.GetValueOrDefault(topic);
+
+    /// <summary>Adds a job whose sequence is higher than those of all others.</summary>
+    public void Add(JobId id, JobState state) => Index(Link(id, state));
+
+    /// <summary>Adds the stored jobs to an empty queue.</summary>
+    public void Restore(IEnumerable<(JobId Id, JobState State)> stored)
+    {
+        Job[] jobs = [.. stored.OrderBy(job => job.State.Sequence).Select(job => Link(job.Id, job.State))];
+        foreach (Job job in jobs.OrderBy(job => job.State.Lease))
+        {
+            Index(job);
+        }
+    }
+
+    public void Update(Job job, JobState state)
+    {
+        if (job.State.Holder is { } holder && holder == state.Holder)
+        {
+            // It keeps its position among the holder's jobs.
+            job.State = state;
+            return;
+        }
+
+        Unindex(job);
+        job.State = state;
+        Index(job);
+    }
+
+    /// <summary>Removes a job, which makes the next job of its key available.</summary>
+    public void Remove(Job job)
+    {
+        Unindex(job);
+        _jobs.Remove(job.Id);
+        Unlist(_byPartition, job.Id.Partition, job.InPartition);
+        (Job? previous, Job? next) = (job.PreviousOfKey, job.NextOfKey);
+        previous?.NextOfKey = next;
+        if (next is not null)
+        {
+            next.PreviousOfKey = previous;
+            Index(next);
+        }
+        else if (previous is not null)
+        {
+            _lastOfKey[KeyOf(job)] = previous;
+        }
+        else if (job.State.Key != 0)
+        {
+            _lastOfKey.Remove(KeyOf(job));
+        }
+    }
+
+    private static (int Topic, long Key) KeyOf(Job job) => (job.Id.Partition.Topic, job.State.Key);
+
+    private static TValue GetOrAdd<TKey, TValue>(Dictionary<TKey, TValue> values, TKey key)
+        where TKey : notnull
+        where TValue : class, new() => CollectionsMarshal.GetValueRefOrAddDefault(values, key, out _) ??= new TValue();
+
+    private static void Unlist<TKey>(Dictionary<TKey, LinkedList<Job>> lists, TKey key, LinkedListNode<Job> node)
+        where TKey : notnull
+    {
+        LinkedList<Job> list = node.List!;
+        list.Remove(node);
+        if (list.Count == 0)
+        {
+            lists.Remove(key);
+        }
+    }
+
+    private Job Link(JobId id, JobState state)
+    {
+        var job = new Job(id, state);
+        _jobs.Add(id, job);
+        GetOrAdd(_byPartition, id.Partition).AddLast(job.InPartition);
+        if (state.Key != 0)
+        {
+            ref Job? last = ref CollectionsMarshal.GetValueRefOrAddDefault(_lastOfKey, KeyOf(job), out _);
+            last?.NextOfKey = job;
+            job.PreviousOfKey = last;
+            last = job;
+        }
+
+        return job;
+    }
+
+    private void Index(Job job)
+    {
+        if (job.State.Holder is { } holder)
+        {
+            job.InHolder = GetOrAdd(_byHolder, holder).AddLast(job);
+        }
+        else if (job.PreviousOfKey is null)
+        {
+            GetOrAdd(_byTopic, job.Id.Partition.Topic).SetOf(job).Add(job);
+        }
+    }
+
+    private void Unindex(Job job)
+    {
+        if (job.State.Holder is { } holder)
+        {
+            Unlist(_byHolder, holder, job.InHolder!);
+            job.InHolder = null;
+        }
+        else if (job.PreviousOfKey is null)
+        {
+            AvailableJobs available = _byTopic[job.Id.Partition.Topic];
+            available.SetOf(job).Remove(job);
+            if (available.Ready.Count + available.Suspects.Count + available.Retrying.Count == 0)
+            {
+                _byTopic.Remove(job.Id.Partition.Topic);
+            }
+        }
+    }
+}
+
+/// <summary>The jobs of a topic that are not leased and do not wait for an earlier job with their key.</summary>
+internal sealed class AvailableJobs
+{
+    private static readonly Comparer<Job> BySequence =
+        Comparer<Job>.Create(static (x, y) => x.State.Sequence.CompareTo(y.State.Sequence));
+
+    private static readonly Comparer<Job> ByTime = Comparer<Job>.Create(static (x, y) =>
+        x.State.TimeUs != y.State.TimeUs ? x.State.TimeUs.CompareTo(y.State.TimeUs) : BySequence.Compare(x, y));
+
+    public SortedSet<Job> Ready { get; } = new(BySequence);
+
+    /// <summary>Ordered by the time of the crash.</summary>
+    public SortedSet<Job> Suspects { get; } = new(ByTime);
+
+    /// <summary>Ordered by the end of the backoff.</summary>
+    public SortedSet<Job> Retrying { get; } = new(ByTime);
+
+    public SortedSet<Job> SetOf(Job job) =>
+        job.State.Phase == JobPhase.Retrying ? Retrying : job.State.IsSuspect ? Suspects : Ready;
+}

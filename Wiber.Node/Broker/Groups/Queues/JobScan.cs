@@ -1,0 +1,97 @@
+namespace Wiber.Node.Broker.Groups.Queues;
+
+/// <summary>
+/// The next messages of a topic, as far as a queue needs to know them. It applies only if every range starts at the queue's scan
+/// offset, so a scan that is duplicated or follows a lost one changes nothing.
+/// <code>
+/// i32 topic, i32 sent back,
+/// i32 count; per range: i32 partition, i64 from, i64 to
+/// i32 count; per run: i32 partition, i64 offset, i32 count, i64 key, i32 KiB
+/// </code>
+/// </summary>
+/// <param name="Topic">The topic's number.</param>
+/// <param name="Ranges">The offsets that were scanned, in the order of the partitions.</param>
+/// <param name="Runs">The jobs among them, in log order. Other offsets were removed, or sent back to another group.</param>
+/// <param name="SentBackCount">The number of jobs that are dead letters sent back to this queue.</param>
+internal sealed record JobScan(int Topic, IReadOnlyList<ScannedRange> Ranges, IReadOnlyList<JobRun> Runs, int SentBackCount)
+{
+    private const int ItemBytesMin = sizeof(int) + (2 * sizeof(long));
+
+    public long JobCount => Runs.Sum(run => (long)run.Count);
+
+    /// <summary>Whether it is within the limits, and the runs of each partition ascend within its range.</summary>
+    public bool IsValid
+    {
+        get
+        {
+            var left = new Dictionary<int, ScannedRange>(Ranges.Count);
+            if (Ranges.Count > BrokerLimits.PartitionsPerTopic
+                || JobCount > QueueLimits.JobsPerScan
+                || SentBackCount < 0
+                || !Ranges.All(range => range.From >= 0 && range.From < range.To && left.TryAdd(range.Partition, range)))
+            {
+                return false;
+            }
+
+            foreach (JobRun run in Runs)
+            {
+                if (!left.TryGetValue(run.Partition, out ScannedRange range)
+                    || run.Count < 1 || run.Kibibytes < 0 || run.Offset < range.From || run.Offset > range.To - run.Count)
+                {
+                    return false;
+                }
+
+                left[run.Partition] = range with { From = run.Offset + run.Count };
+            }
+
+            return true;
+        }
+    }
+
+    public static JobScan Read(ref FieldReader reader)
+    {
+        (int topic, int sentBack) = (reader.ReadInt32(), reader.ReadInt32());
+        var ranges = new ScannedRange[reader.ReadCount(BrokerLimits.PartitionsPerTopic, ItemBytesMin)];
+        for (int i = 0; i < ranges.Length; i++)
+        {
+            ranges[i] = new ScannedRange(reader.ReadInt32(), reader.ReadInt64(), reader.ReadInt64());
+        }
+
+        var runs = new JobRun[reader.ReadCount(QueueLimits.JobsPerScan, ItemBytesMin)];
+        for (int i = 0; i < runs.Length; i++)
+        {
+            runs[i] = new JobRun(reader.ReadInt32(), reader.ReadInt64(), reader.ReadInt32(), reader.ReadInt64(), reader.ReadInt32());
+        }
+
+        return new JobScan(topic, ranges, runs, sentBack);
+    }
+
+    public void Write(ref FieldWriter writer)
+    {
+        writer.Write(Topic);
+        writer.Write(SentBackCount);
+        writer.Write(Ranges.Count);
+        foreach (ScannedRange range in Ranges)
+        {
+            writer.Write(range.Partition);
+            writer.Write(range.From);
+            writer.Write(range.To);
+        }
+
+        writer.Write(Runs.Count);
+        foreach (JobRun run in Runs)
+        {
+            writer.Write(run.Partition);
+            writer.Write(run.Offset);
+            writer.Write(run.Count);
+            writer.Write(run.Key);
+            writer.Write(run.Kibibytes);
+        }
+    }
+}
+
+/// <summary>The offsets of a partition from <paramref name="From"/> up to, but not including, <paramref name="To"/>.</summary>
+internal readonly record struct ScannedRange(int Partition, long From, long To);
+
+/// <summary>Jobs at consecutive offsets that have the same key and size; see <see cref="JobState"/>.</summary>
+internal readonly record struct JobRun(int Partition, long Offset, int Count, long Key, int Kibibytes);

@@ -1,0 +1,143 @@
+using System.Text;
+using Wiber.Client.Api;
+using Wiber.Client.Messages;
+using Wiber.Node.Broker.Groups.Queues;
+using Wiber.Node.Broker.Reading;
+
+namespace Wiber.Node.Broker;
+
+internal sealed partial class MessageBroker
+{
+    private const int ScanBytesMax = QueueLimits.KibibytesPerLease * 1024;
+
+    /// <summary>Sizes the reads of a lease. Larger messages only take more reads.</summary>
+    private const int BytesPerJobGuess = 4 * 1024;
+
+    private static readonly byte[] SentBackToHeader = Encoding.UTF8.GetBytes(DeadLetterHeaders.SentBackTo);
+    private static readonly byte[] SentBackTopicHeader = Encoding.UTF8.GetBytes(DeadLetterHeaders.SentBackTopic);
+
+    /// <summary>Reads the keys and sizes of a topic's next messages for a queue. Returns null if there are none.</summary>
+    public JobScan? ScanJobs(string group, TopicBacklog backlog, int jobsMax)
+    {
+        TopicCursor from = TopicCursor.Start;
+        for (int partition = 0; partition < backlog.ScanOffsets.Count; partition++)
+        {
+            from[partition] = backlog.ScanOffsets[partition];
+        }
+
+        TopicReadResult read = Find(new TopicRead { Topic = backlog.Name, MessagesMax = jobsMax, BytesMax = ScanBytesMax }, from);
+        if (read.Next.TopicNumber != backlog.Topic)
+        {
+            return null;
+        }
+
+        ScannedRange[] ranges =
+        [
+            .. Enumerable.Range(0, read.Next.LastPartition + 1)
+                .Select(partition => new ScannedRange(partition, from[partition], read.Next[partition]))
+                .Where(range => range.From < range.To),
+        ];
+        var runs = new List<JobRun>();
+        int sentBackCount = 0;
+        foreach (StoredMessage stored in read.Messages)
+        {
+            MessageView message = stored.Open();
+            string? addressee = message.Has(MessageFields.Headers) ? FindAddressee(message, backlog.Name) : null;
+            if (addressee is null || addressee == group)
+            {
+                sentBackCount += addressee is null ? 0 : 1;
+                AddToRuns(runs, new JobRun(stored.Partition, stored.Offset, 1, HashKey(message), (stored.Bytes + 1023) / 1024));
+            }
+        }
+
+        return ranges.Length > 0 ? new JobScan(backlog.Topic, ranges, runs, sentBackCount) : null;
+    }
+
+    /// <summary>Reads the messages of a lease. An item is null if its message was removed.</summary>
+    public StoredMessage?[] ReadJobs(string topic, IReadOnlyList<LeasedJob> jobs)
+    {
+        var messages = new StoredMessage?[jobs.Count];
+        int[] order = [.. Enumerable.Range(0, jobs.Count).OrderBy(i => jobs[i].Id.Partition.Partition)];
+        JobId IdAt(int position) => jobs[order[position]].Id;
+
+        for (int position = 0; position < order.Length;)
+        {
+            JobId first = IdAt(position);
+            int count = 1;
+            while (position + count < order.Length && IdAt(position + count) == first with { Offset = first.Offset + count })
+            {
+                count++;
+            }
+
+            int partition = first.Partition.Partition;
+            int bytesMax = count * BytesPerJobGuess;
+            TopicReadResult read = Read(
+                new TopicRead { Topic = topic, Partition = partition, MessagesMax = count, BytesMax = bytesMax },
+                TopicCursor.At(partition, first.Offset));
+            if (read.Next.TopicNumber != first.Partition.Topic)
+            {
+                break;
+            }
+
+            foreach (StoredMessage message in read.Messages.TakeWhile(message => message.Offset < first.Offset + count))
+            {
+                messages[order[position + (int)(message.Offset - first.Offset)]] = message;
+            }
+
+            // If the read ended at one of its limits, continue after the offsets that it covered.
+            position += read.IsComplete ? count : (int)Math.Clamp(read.Next[partition] - first.Offset, 0, count);
+        }
+
+        return messages;
+    }
+
+    private static void AddToRuns(List<JobRun> runs, JobRun job)
+    {
+        if (runs is [.., var last] && job == last with { Offset = last.Offset + last.Count, Count = 1 })
+        {
+            runs[^1] = last with { Count = last.Count + 1 };
+        }
+        else
+        {
+            runs.Add(job);
+        }
+    }
+
+    /// <summary>FNV-1a, but never 0. The hashes are stored, so the function must not change.</summary>
+    private static long HashKey(in MessageView message)
+    {
+        if (!message.Has(MessageFields.Key))
+        {
+            return 0;
+        }
+
+        ulong hash = 0xcbf29ce484222325;
+        foreach (byte each in message.Key)
+        {
+            hash = unchecked((hash ^ each) * 0x100000001b3);
+        }
+
+        return hash == 0 ? 1 : unchecked((long)hash);
+    }
+
+    /// <summary>The group that a dead letter was sent back to in this topic, or null for any other message.</summary>
+    private static string? FindAddressee(in MessageView message, string topic)
+    {
+        string? group = null;
+        bool isOtherTopic = false;
+        MessageHeaderReader headers = message.Headers;
+        while (headers.MoveNext())
+        {
+            if (headers.Name.SequenceEqual(SentBackToHeader) && !headers.IsNull)
+            {
+                group = Encoding.UTF8.GetString(headers.Value);
+            }
+            else if (headers.Name.SequenceEqual(SentBackTopicHeader) && !headers.IsNull)
+            {
+                isOtherTopic = !Ascii.Equals(headers.Value, topic);
+            }
+        }
+
+        return isOtherTopic ? null : group;
+    }
+}

@@ -1,0 +1,250 @@
+using System.Text;
+using Wiber.Client.Messages;
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.Groups.Queues;
+using Wiber.Node.Broker.Lookups;
+using Wiber.Node.Raft;
+
+namespace Wiber.Simulation.Checks.Models;
+
+/// <summary>
+/// Checks the leases of the queue after each entry: a job has one holder, the jobs of a key are leased in log order, attempts are
+/// counted once, no finished job returns, and no job is lost. It does not predict which available jobs a lease takes.
+/// </summary>
+internal sealed class QueueModel(ModelTopics topics)
+{
+    public const string Name = "queue";
+
+    private readonly Dictionary<string, LogIndex> _members = new(StringComparer.Ordinal);
+
+    /// <summary>Every stored message that is not finished, in log order.</summary>
+    private readonly List<ModelJob> _jobs = [];
+    private readonly HashSet<JobId> _stored = [];
+    private readonly Dictionary<JobId, LogIndex> _finishedAt = [];
+    private readonly List<JobId> _justFinished = [];
+    private readonly Dictionary<LogIndex, (JobId Id, LogIndex Lease)[]> _heldAfter = [];
+    private ExchangeJobs? _exchange;
+    private bool _exists;
+    private bool _isPaused;
+
+    /// <summary>Whether a job was acknowledged by an entry or an earlier one.</summary>
+    public bool IsFinishedAt(JobId id, LogIndex index) => _finishedAt.TryGetValue(id, out LogIndex at) && at <= index;
+
+    /// <summary>The jobs that the member of an exchange held after its entry, under leases up to a given one.</summary>
+    public IEnumerable<JobId> FindHeld(LogIndex entry, LogIndex upTo) =>
+        _heldAfter[entry].Where(job => job.Lease <= upTo).Select(job => job.Id);
+
+    public void NoteStored(LogEntry entry, Expectation expected)
+    {
+        if (expected is not { Status: ApplyStatus.Stored, Topic: { } topic, Places: { } places }
+            || !MessageBatchReader.TryOpen(entry.Body.Span, out MessageBatchReader batch, out _))
+        {
+            return;
+        }
+
+        while (batch.MoveNext())
+        {
+            (int partition, long offset) = places[batch.Position];
+            var id = new JobId(new TopicPartition(topic.Number, partition), offset);
+            if (_stored.Add(id))
+            {
+                _jobs.Add(new ModelJob(id, batch.Current.Has(MessageFields.Key) ? Encoding.UTF8.GetString(batch.Current.Key) : null));
+            }
+        }
+    }
+
+    public Expectation Apply(LogIndex index, GroupCommand command)
+    {
+        GroupStatus status = command switch
+        {
+            JoinGroup join => Join(index, join.Member),
+            LeaveGroup leave => FindRefusal(leave.Member, leave.JoinedAt) ?? Leave(leave.Member, leave.Reason == LeaveReason.Expired),
+            PauseGroup pause => _exists ? Pause(pause.IsPaused) : GroupStatus.UnknownGroup,
+            ExchangeJobs exchange => FindRefusal(exchange.Member, exchange.JoinedAt) ?? Exchange(exchange),
+            _ => throw new SimulationException($"unexpected {command.GetType().Name} for the queue in entry {index}"),
+        };
+        return new Expectation(ApplyStatus.OfGroup) { Group = status };
+    }
+
+    /// <summary>Compares the queue of the first node that has applied an entry with the model, and learns the new leases.</summary>
+    public void Follow(LogIndex index, ConsumerGroups groups)
+    {
+        IReadOnlyDictionary<TopicPartition, CommittedOffset>? offsets = groups.FindOffsets(Name);
+        _exists = offsets is not null;
+        _jobs.RemoveAll(job => topics.Find(job.Id.Partition.Topic) is null);
+        if (offsets is not null)
+        {
+            CheckJobs(index, offsets, ReadJobs(groups, offsets));
+        }
+
+        if (_exchange is { } exchange)
+        {
+            _heldAfter[index] = [.. _jobs.Where(job => job.Holder == exchange.Member).Select(job => (job.Id, job.Lease))];
+        }
+
+        _exchange = null;
+        _justFinished.Clear();
+    }
+
+    /// <summary>Reads the rows that a checkpoint would store.</summary>
+    private Dictionary<JobId, JobState> ReadJobs(ConsumerGroups groups, IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets)
+    {
+        var wanted = new GroupChanges();
+        foreach (JobId id in _jobs.Select(job => job.Id).Where(id => IsScanned(offsets, id)).Concat(_justFinished))
+        {
+            wanted.Jobs.NoteChanged(Name, id);
+        }
+
+        IReadOnlyList<JobRow> rows = groups.Freeze(wanted).Changed.Jobs;
+        return rows.ToDictionary(row => row.Id, row => row.State);
+    }
+
+    private static bool IsScanned(IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets, JobId id) =>
+        offsets.TryGetValue(id.Partition, out CommittedOffset committed) && id.Offset < committed.NextToScan;
+
+    private void CheckJobs(
+        LogIndex index, IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets, Dictionary<JobId, JobState> tracked)
+    {
+        foreach (JobId id in _justFinished)
+        {
+            _finishedAt.Add(id, index);
+            Check.That(!tracked.ContainsKey(id), $"{id} is still in the queue after its acknowledgement in entry {index}");
+        }
+
+        var unfinishedKeys = new Dictionary<(int Topic, string Key), JobId>();
+        foreach (ModelJob job in _jobs)
+        {
+            if (tracked.TryGetValue(job.Id, out JobState state))
+            {
+                Check.That(offsets[job.Id.Partition].Offset <= job.Id.Offset, $"entry {index} commits past the unfinished {job.Id}");
+                CheckJob(index, job, state);
+            }
+            else if (IsRemoved(job.Id) && job.Holder is null)
+            {
+                continue;
+            }
+            else
+            {
+                Check.That(!IsScanned(offsets, job.Id), $"{job.Id} is lost after entry {index}: it is neither finished nor tracked");
+            }
+
+            if (job.Key is { } key && !unfinishedKeys.TryAdd((job.Id.Partition.Topic, key), job.Id))
+            {
+                Check.That(
+                    job.Holder is null,
+                    $"{job.Id} is leased after entry {index}, but {unfinishedKeys[(job.Id.Partition.Topic, key)]} of its key is unfinished");
+            }
+        }
+
+        _jobs.RemoveAll(job => !tracked.ContainsKey(job.Id) && IsRemoved(job.Id));
+    }
+
+    private void CheckJob(LogIndex index, ModelJob job, JobState state)
+    {
+        if (job.Holder is null && state.Holder is not null)
+        {
+            Check.That(
+                state.Holder == _exchange?.Member && state.Lease == index && !_isPaused,
+                $"entry {index} must not lease {job.Id} to {state.Holder}");
+            (job.Holder, job.Lease, job.IsAlone) = (state.Holder, index, state.Phase == JobPhase.Alone);
+        }
+
+        Check.That(
+            (job.Holder, job.Lease) == (state.Holder, state.Lease),
+            $"{job.Id} is leased to {state.Holder} after entry {index}, but {job.Holder} holds it");
+        Check.That(job.Attempts == state.Attempts, $"{job.Id} has {state.Attempts} attempts after entry {index}, not {job.Attempts}");
+        Check.That(
+            !job.IsAlone || _jobs.Count(other => other.Holder == job.Holder) == 1, $"the suspect {job.Id} is not alone in entry {index}");
+    }
+
+    private bool IsRemoved(JobId id)
+    {
+        ModelPartition partition = topics.Find(id.Partition.Topic)!.Partitions[id.Partition.Partition];
+        return id.Offset < partition.FirstOffset || partition.IsHole(id.Offset);
+    }
+
+    private GroupStatus? FindRefusal(string member, LogIndex joinedAt) =>
+        !_exists ? GroupStatus.UnknownGroup
+        : !_members.TryGetValue(member, out LogIndex current) ? GroupStatus.UnknownMember
+        : current != joinedAt ? GroupStatus.Fenced
+        : null;
+
+    private GroupStatus Join(LogIndex index, string member)
+    {
+        Leave(member, hasCrashed: true);
+        _members[member] = index;
+        return GroupStatus.Joined;
+    }
+
+    private GroupStatus Leave(string member, bool hasCrashed)
+    {
+        _members.Remove(member);
+        foreach (ModelJob job in _jobs.Where(job => job.Holder == member))
+        {
+            job.Release(isAttempt: hasCrashed && job.IsStarted);
+        }
+
+        return GroupStatus.Left;
+    }
+
+    private GroupStatus Pause(bool isPaused)
+    {
+        _isPaused = isPaused;
+        return GroupStatus.PauseSet;
+    }
+
+    private GroupStatus Exchange(ExchangeJobs command)
+    {
+        _exchange = command;
+        Dictionary<JobId, ModelJob> held =
+            _jobs.Where(job => job.Holder == command.Member && job.Lease <= command.After).ToDictionary(job => job.Id);
+        foreach (JobResult result in command.Results.Where(result => held.ContainsKey(result.First)))
+        {
+            ModelJob job = held[result.First];
+            switch (result.Kind)
+            {
+                case JobResultKind.Started:
+                    job.IsStarted = job.IsAlone;
+                    break;
+                case JobResultKind.Released:
+                    job.Release(isAttempt: false);
+                    break;
+                default:
+                    _jobs.Remove(job);
+                    _justFinished.Add(job.Id);
+                    break;
+            }
+        }
+
+        foreach (FailedAttempt failure in command.Failures)
+        {
+            held.GetValueOrDefault(failure.Job)?.Release(isAttempt: true);
+        }
+
+        return GroupStatus.Exchanged;
+    }
+
+    private sealed class ModelJob(JobId id, string? key)
+    {
+        public JobId Id => id;
+
+        public string? Key => key;
+
+        public string? Holder { get; set; }
+
+        public LogIndex Lease { get; set; }
+
+        public int Attempts { get; private set; }
+
+        public bool IsAlone { get; set; }
+
+        public bool IsStarted { get; set; }
+
+        public void Release(bool isAttempt)
+        {
+            Attempts += isAttempt ? 1 : 0;
+            (Holder, Lease, IsAlone, IsStarted) = (null, LogIndex.Zero, false, false);
+        }
+    }
+}
