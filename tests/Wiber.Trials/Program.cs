@@ -1,5 +1,6 @@
 using Wiber.Trials;
 using Wiber.Trials.Soak;
+using Wiber.Trials.Workers;
 
 return args switch
 {
@@ -21,6 +22,9 @@ return args switch
     ["soak", .. var rest] when SoakOptions.Parse(rest) is { } options => await SoakTrial.RunAsync(options),
     ["partitions", .. var rest] when PartitionsOptions.Parse(rest) is { } options => await PartitionsTrial.RunAsync(options),
     ["requests", .. var rest] when RequestsTrial.Parse(rest) is var (options, profile) => await RequestsTrial.RunAsync(options, profile),
+    ["workers", .. var rest] when WorkersOptions.Parse(rest) is { } options => await WorkersTrial.RunAsync(options),
+    [HostedWorker.Command, var folder, var worker, var mode, var parallel] =>
+        await HostedWorker.RunAsync(folder, worker, mode, parallel),
     ["delays", .. var rest] => await DelaysTrial.RunAsync(messages: Number(rest, 1_000)),
     ["test-clusters", .. var rest] => await TestClustersTrial.RunAsync(times: Number(rest, 20)),
     ["starts", .. { Length: > 0 } folders] => await StartsTrial.RunAsync(folders),
@@ -70,6 +74,9 @@ static int Usage()
           requests [--seconds N] [--seed N] [--first N] [--episodes N] [--plaintext]
                                  generated HTTP and Kafka requests with odd values for N (1,800) seconds, against three nodes with
                                  512 MiB of heap each: no node stops, no internal error, no out-of-memory error
+          workers group|queue [--jobs N] [--seed N]
+                                 N (10,000) jobs of 1 ms to 30 s on eight workers of all three kinds, while workers are stopped,
+                                 killed and added and leaders are killed: no job is lost or out of order (bash 5)
           delays [MESSAGES]      MESSAGES (1,000) that are due 20 ms apart, over a restart of all nodes: each within 100 ms
           test-clusters [TIMES]  clusters of Wiber.Client.Testing, TIMES (20) and one to begin with: each within a second
           starts FOLDER ...      builds of the programs, in turns: a cluster's start, its memory, and how long commands take
