@@ -36,11 +36,34 @@ internal sealed class MessageArguments
     public bool TryGet(string parameter, out object? value) => _given.TryGetValue(parameter, out value);
 
     /// <summary>The same with what each script block gives for an object of the pipeline.</summary>
+    /// <param name="input">The pipeline object.</param>
+    /// <param name="warnOnce">Receives the parameter and a warning if a script block returns no value.</param>
     /// <exception cref="CommandException">A script block failed, or gave several values for one part.</exception>
-    public MessageArguments For(object? input) => Scripts.Count == 0
-        ? this
-        : new MessageArguments(_given.ToDictionary(
-            each => each.Key, each => each.Value is ScriptBlock script ? Run(each.Key, script, input) : each.Value));
+    public MessageArguments For(object? input, Action<string, string> warnOnce)
+    {
+        if (Scripts.Count == 0)
+        {
+            return this;
+        }
+
+        var values = new Dictionary<string, object?>(_given);
+        foreach (string parameter in Scripts)
+        {
+            var script = (ScriptBlock)_given[parameter]!;
+            values[parameter] = Run(parameter, script, input);
+
+            // A missing payload is an error, which is reported later.
+            if (values[parameter] is null && parameter != MessageTemplate.PayloadParameter)
+            {
+                warnOnce(
+                    $"-{parameter}",
+                    $"-{parameter} {{{script}}} returned no value for at least one object, which is sent without -{parameter}. "
+                    + "Check the property names and the input.");
+            }
+        }
+
+        return new MessageArguments(values);
+    }
 
     /// <summary>Whether it is a list where one value is wanted. Bytes are one key, and headers may be listed.</summary>
     private static bool IsTooMany(string parameter, object? value) =>

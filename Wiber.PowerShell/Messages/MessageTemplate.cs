@@ -68,7 +68,25 @@ internal sealed class MessageTemplate(PayloadWriter payloads, Action<string, str
                 + "Use -Payload { $_ } to send the whole object.");
         }
 
+        RequireNoLostBytes(row, nameof(Message.Payload), input);
+        if (!given.TryGet(nameof(Message.Key), out _))
+        {
+            RequireNoLostBytes(row, nameof(Message.Key), input);
+        }
+
         return WithPayload(parts, row.Payload);
+    }
+
+    /// <summary>Export-Csv writes a byte array as its type name, which must not be sent in place of the data.</summary>
+    private static void RequireNoLostBytes(MessageRow row, string column, object? input)
+    {
+        if (Argument.Base(row[column]) is "System.Byte[]")
+        {
+            throw CommandException.InvalidArgument(
+                $"the {column} column contains \"System.Byte[]\" instead of the data, because Export-Csv cannot save bytes",
+                "Save binary messages with Export-Clixml, and read them with Import-Clixml.",
+                input);
+        }
     }
 
     /// <summary>Headers of a table; null for none.</summary>
@@ -143,13 +161,26 @@ internal sealed class MessageTemplate(PayloadWriter payloads, Action<string, str
             DeliverAt = DeliveryArgument.ReadTime(given),
         };
 
-        // In a file the list is only the name of its type.
-        return HeaderArgument.AddTo(message, given.TryGet(nameof(Message.Headers), out object? headers) ? headers
-            : Find(nameof(Message.HeaderList)) is { } list && Argument.Base(list) is not string ? list
-            : ReadTable(row?[nameof(Message.Headers)]));
+        return HeaderArgument.AddTo(
+            message,
+            given.TryGet(nameof(Message.Headers), out object? headers)
+                ? headers
+                : ChooseHeaders(Find(nameof(Message.HeaderList)), row?[nameof(Message.Headers)]));
     }
 
-    /// <summary>In a file headers can only stand as text, and that only as JSON: Export-Csv writes of a table no more than its type.</summary>
+    /// <summary>Prefers the list, which also has binary, null and repeated headers. In a CSV row, both are JSON.</summary>
+    private object? ChooseHeaders(object? list, object? table)
+    {
+        if (Argument.Base(list) is not string cell)
+        {
+            return list ?? ReadTable(table);
+        }
+
+        object? texts = Argument.Base(ReadTable(table));
+        return HeaderText.ReadList(cell, texts) ?? texts;
+    }
+
+    /// <summary>Parses a table of headers that is given as JSON text.</summary>
     private object? ReadTable(object? value)
     {
         if (Argument.Base(value) is not string text)

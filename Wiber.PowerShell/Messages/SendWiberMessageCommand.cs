@@ -20,11 +20,13 @@ namespace Wiber.PowerShell.Messages;
 /// sends a null payload (a tombstone), which Kafka applications treat as a deletion of the key.
 ///
 /// If an object has a Payload property, its value is the payload, and the properties Key, Id, Sender, Recipient, ContentType, Headers,
-/// ClientTimestamp and Topic are applied to the message. This lets you send the rows of a CSV file. A warning lists the properties that are
-/// not sent. A message received from another topic is copied with its ID, so copying it again creates no duplicate. The Config property
+/// ClientTimestamp and Topic are applied to the message. This lets you send the rows of a CSV file, including messages that Export-Csv
+/// saved. A warning lists the properties that are not sent.
+/// A message received from another topic is copied with its ID, so copying it again creates no duplicate. The Config property
 /// selects the cluster only for objects from this module.
 ///
 /// To set a different key, ID, payload or other field for each message, pass a script block, in which $_ is the pipeline object.
+/// If it returns no value, the field is omitted, with a warning.
 ///
 /// -Delay and -At schedule a message for later delivery. The message is acknowledged when it is stored in the topic wiber.delayed, where it
 /// waits. Use Get-WiberMessage to list the waiting messages, and Remove-WiberMessage to cancel one.
@@ -290,7 +292,7 @@ public sealed class SendWiberMessageCommand : ClusterCommand
     /// <summary>Makes the message and finds its lane; neither if it is not to be sent.</summary>
     private (OutgoingMessage? Message, SendLane? Lane) Make()
     {
-        MessageArguments given = OrRefuse(() => _given.For(PipelineObject));
+        MessageArguments given = OrRefuse(() => _given.For(PipelineObject, WarnOnce));
 
         // Any object may have a property Config; only those of this module mean a cluster by it.
         object? config = given.TryGet(nameof(Config), out object? one) ? one : IsOfWiber ? Config : null;

@@ -48,10 +48,22 @@ public class WiberMessage
     public string? ContentType => Stored.ContentType;
 
     /// <summary>Its headers. Of a name that it has several times, the last value that is text.</summary>
-    public IReadOnlyDictionary<string, string> Headers => Stored.Headers ?? EmptyHeaders;
+    public IReadOnlyDictionary<string, string> Headers
+    {
+        get
+        {
+            // The table replaces the stored one, so that a script's changes to it are sent with a copy of the message.
+            if (Stored.Headers is { } headers and not HeaderTable)
+            {
+                Stored = Stored with { Headers = new HeaderTable(headers) };
+            }
+
+            return Stored.Headers ?? new HeaderTable([]);
+        }
+    }
 
     /// <summary>All its headers in their order, also where names repeat or values are null or bytes.</summary>
-    public IReadOnlyList<WiberHeader> HeaderList => [.. Stored.GetHeaders().Select(header => new WiberHeader(header))];
+    public IReadOnlyList<WiberHeader> HeaderList => new HeaderCollection(Stored.GetHeaders());
 
     /// <summary>When the leader accepted it.</summary>
     public DateTimeOffset? Timestamp => Stored.Timestamp;
@@ -79,9 +91,7 @@ public class WiberMessage
     /// <summary>The cluster, as -Config takes it: its file, or the addresses of its nodes.</summary>
     public string Config { get; }
 
-    internal Message Stored { get; }
-
-    private static IReadOnlyDictionary<string, string> EmptyHeaders { get; } = new Dictionary<string, string>();
+    internal Message Stored { get; private set; }
 
     /// <summary>The beginning of the payload on one line, without what would disturb a terminal.</summary>
     public string Preview

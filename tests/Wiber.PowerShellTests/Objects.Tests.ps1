@@ -42,8 +42,24 @@ Describe 'A script block' {
         $read.Payload | Should -Be '1;c1', '2;c2'
     }
 
+    It 'that returns no value for -<_> causes one warning' -ForEach @(
+        'Key', 'Id', 'Sender', 'Recipient', 'Headers', 'ContentType', 'ClientTimestamp', 'Delay', 'At', 'Partition'
+    ) {
+        $parameter = $_
+        foreach ($block in { $_.Misspelled }, { }, { '' }) {
+            $arguments = @{ $parameter = $block }
+            $warnings = @(Get-Warning { $orders | Select-Object -First 2 | Send-WiberMessage valueless @arguments })
+            $warnings | Should -HaveCount 1
+            $warnings[0] | Should -BeLike "-$parameter {$block} returned no value*"
+        }
+    }
+
+    It 'that returns 0 or $false causes no warning' {
+        Get-Warning { 1 | Send-WiberMessage valueless -Key { $false } -Partition { 0 } } | Should -BeNullOrEmpty
+    }
+
     It 'that gives nothing leaves the part out' {
-        1..2 | Send-WiberMessage keyless -Key { if ($_ -eq 1) { 'k' } else { $null } }
+        1..2 | Send-WiberMessage keyless -Key { if ($_ -eq 1) { 'k' } else { $null } } -WarningAction Ignore
         $read = Receive-WiberMessage keyless
         $read[0].Key | Should -Be 'k'
         $read[1].Key | Should -BeNullOrEmpty
@@ -296,6 +312,46 @@ Describe 'A table of a file' {
         Receive-WiberMessage exported | Export-Csv $file
         Import-Csv $file | Send-WiberMessage imported -WarningAction Ignore
         (Receive-WiberMessage imported).Payload | Should -Be 'a', 'b'
+    }
+
+    It 'keeps the headers of messages through Export-Csv and Import-Csv' {
+        Send-WiberMessage headed 'text' -Headers ([ordered]@{ source = 'wéb, "1"'; Empty = '' })
+        $list = @{ Name = 'a'; Value = [byte[]] (0, 255) }, @{ Name = 'a'; Value = 'x' }, @{ Name = 'b'; Value = $null }
+        Send-WiberMessage headed 'list' -Headers ($list | ForEach-Object { [pscustomobject] $_ })
+        Send-WiberMessage headed 'none'
+        $original = Receive-WiberMessage headed
+        $original | Export-Csv $file
+        $saved = Import-Csv $file
+        $saved[0].Headers | Should -BeExactly '{"source":"wéb, \"1\"","Empty":""}'
+
+        Get-Warning { $saved | Send-WiberMessage headed-copy } | Should -BeNullOrEmpty
+        $copies = Receive-WiberMessage headed-copy
+        $copies | ForEach-Object { $_.HeaderList -join '|' } | Should -Be 'source=wéb, "1"|Empty=', 'a=base64:AP8=|a=x|b=(null)', ''
+
+        $original[0] | Select-Object Headers, Payload | ConvertTo-Csv | ConvertFrom-Csv | Send-WiberMessage headed-selected
+        (Receive-WiberMessage headed-selected).Headers.source | Should -Be 'wéb, "1"'
+
+        $saved[0].Headers = '{"source":"edited"}'
+        { $saved[0] | Send-WiberMessage headed-edited -ErrorAction Stop } | Should -Throw '*Headers and HeaderList differ*'
+        $saved[0].HeaderList = '[{"name":'
+        { $saved[0] | Send-WiberMessage headed-edited -ErrorAction Stop } | Should -Throw '*HeaderList column is invalid*'
+        $saved[0].HeaderList = ''
+        $saved[0] | Send-WiberMessage headed-edited
+        (Receive-WiberMessage headed-edited).Headers.source | Should -Be 'edited'
+    }
+
+    It 'is rejected where Export-Csv lost the bytes of a <_>' -ForEach 'Key', 'Payload' {
+        $parts = @{ Key = 'k'; Payload = 'p' }
+        $parts[$_] = [byte[]] (0, 255)
+        $row = [pscustomobject] $parts | ConvertTo-Csv | ConvertFrom-Csv
+        { $row | Send-WiberMessage lost-bytes -ErrorAction Stop } | Should -Throw "*the $_ column*cannot save bytes*"
+    }
+
+    It 'with CR line ends is split' {
+        Set-Content $file "Key,Payload`rk1,a`rk2,b`r" -NoNewline
+        Import-Csv $file | Send-WiberMessage returns
+        Get-Content $file | Send-WiberMessage returns
+        (Receive-WiberMessage returns).Payload | Should -Be 'a', 'b', 'Key,Payload', 'k1,a', 'k2,b'
     }
 
     It 'says how topics are made and changed' {
