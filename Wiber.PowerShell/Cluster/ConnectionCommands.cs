@@ -217,7 +217,7 @@ public sealed class WaitWiberClusterCommand : ClusterCommand
     [DurationTransformation]
     [ValidateDuration(0, 86_400_000)]
     [ArgumentCompleter(typeof(WaitCompleter))]
-    public TimeSpan Timeout { get; set; } = TimeSpan.FromSeconds(30);
+    public object Timeout { get; set; } = TimeSpan.FromSeconds(30);
 
     /// <summary>Waits for all nodes, not only for a leader.</summary>
     [Parameter]
@@ -231,7 +231,7 @@ public sealed class WaitWiberClusterCommand : ClusterCommand
     {
         ClusterConnection connection = Connect();
         var wait = new ClusterWait(connection.Client, missing => Progress("Waiting for the cluster", missing));
-        var status = Await(token => wait.WaitAsync(Timeout, _ => AllNodes, token));
+        var status = Await(token => wait.WaitAsync((TimeSpan)Timeout, _ => AllNodes, token));
         if (PassThru)
         {
             WriteObject(WiberCluster.Of(status, connection.ConfigOrAddresses));

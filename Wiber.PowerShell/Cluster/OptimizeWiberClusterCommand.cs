@@ -32,7 +32,7 @@ public sealed class OptimizeWiberClusterCommand : ClusterCommand
     [DurationTransformation]
     [ValidateDuration(0, 86_400_000)]
     [ArgumentCompleter(typeof(WaitCompleter))]
-    public TimeSpan Timeout { get; set; } = TimeSpan.FromMinutes(10);
+    public object Timeout { get; set; } = TimeSpan.FromMinutes(10);
 
     internal override void ProcessInput()
     {
@@ -43,7 +43,7 @@ public sealed class OptimizeWiberClusterCommand : ClusterCommand
         }
 
         var reclaim = new SpaceReclaim(connection.Client, ProgressOf("Reclaiming disk space"));
-        IReadOnlyList<NodeReclaim> nodes = Await(token => reclaim.RunAsync(Timeout, token));
+        IReadOnlyList<NodeReclaim> nodes = Await(token => reclaim.RunAsync((TimeSpan)Timeout, token));
         WriteObject(nodes, enumerateCollection: true);
         foreach (NodeReclaim node in nodes.Where(node => node.Outcome == NodeReclaim.Down))
         {

@@ -69,7 +69,7 @@ public sealed class StartWiberClusterCommand : ClusterCommand
     [DurationTransformation]
     [ValidateDuration(1_000, 3_600_000)]
     [ArgumentCompleter(typeof(WaitCompleter))]
-    public TimeSpan Timeout { get; set; } = TimeSpan.FromSeconds(15);
+    public object Timeout { get; set; } = TimeSpan.FromSeconds(15);
 
     /// <summary>Returns the cluster.</summary>
     [Parameter]
@@ -178,7 +178,7 @@ public sealed class StartWiberClusterCommand : ClusterCommand
     {
         Progress($"Starting cluster {config.Name}", $"starting {string.Join(", ", config.Nodes.Select(node => node.Id))}");
         IReadOnlyList<StartedNode> nodes = Await(
-            new ClusterControl(config, new NodeProcessOptions { StartTimeout = Timeout }).StartAsync);
+            new ClusterControl(config, new NodeProcessOptions { StartTimeout = (TimeSpan)Timeout }).StartAsync);
         ClusterControl.ThrowIfOtherCluster(nodes);
         foreach (StartedNode node in nodes)
         {
@@ -204,6 +204,6 @@ public sealed class StartWiberClusterCommand : ClusterCommand
         bool hasMajority = nodes.Count(node => node.Error is null) > nodes.Count / 2;
         var wait = new ClusterWait(
             connection.Client, missing => Progress($"Starting cluster {connection.Config!.Name}", missing));
-        return Await(token => wait.ForLeaderAsync(hasMajority ? Timeout : TimeSpan.Zero, token));
+        return Await(token => wait.ForLeaderAsync(hasMajority ? (TimeSpan)Timeout : TimeSpan.Zero, token));
     }
 }

@@ -6,7 +6,9 @@ using System.Security;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
+using Wiber.Client.Processes;
 using Wiber.PowerShell.Completion;
+using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Parameters;
 using Wiber.PowerShell.Pipeline;
 
@@ -41,7 +43,7 @@ public abstract class ClusterCommand : WiberCommand
     [DurationTransformation]
     [ValidateDuration(100, 3_600_000)]
     [ArgumentCompleter(typeof(WaitCompleter))]
-    public TimeSpan RequestTimeout { get; set; } = TimeSpan.FromSeconds(10);
+    public object RequestTimeout { get; set; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
     /// Specifies the API token, if the cluster requires one. Default: $env:WIBER_TOKEN, then the file named by $env:WIBER_TOKEN_FILE.
@@ -113,7 +115,7 @@ public abstract class ClusterCommand : WiberCommand
 
     internal WiberClientOptions ClientOptions => new()
     {
-        CallTimeout = RequestTimeout,
+        CallTimeout = (TimeSpan)RequestTimeout,
         Report = Detail,
         Token = Reveal(Token),
     };
@@ -133,6 +135,14 @@ public abstract class ClusterCommand : WiberCommand
             Environment.GetEnvironmentVariable(ClusterConfig.PathVariable) is { Length: > 0 } named
                 ? named
                 : ClusterConfig.DefaultFileName));
+
+    internal override string SuggestRemedy(Failure failure) =>
+        failure.Category is ErrorCategory.ConnectionError or ErrorCategory.OperationTimeout
+        && _target is not null
+        && _connections.GetValueOrDefault(_target.ToString())?.Config is { } config
+        && LocalCluster.IsStopped(config)
+            ? $" - no node of {config.FilePath} is running; start the cluster with Start-WiberCluster -Config '{config.FilePath}'"
+            : "";
 
     internal override void DisposeConnections()
     {

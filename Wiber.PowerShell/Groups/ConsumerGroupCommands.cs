@@ -161,7 +161,7 @@ public sealed class ResetWiberConsumerGroupCommand : ClusterCommand
     [Parameter(Mandatory = true, ParameterSetName = ToTime)]
     [InstantTransformation]
     [ArgumentCompleter(typeof(AgeCompleter))]
-    public DateTimeOffset? Since { get; set; }
+    public object? Since { get; set; }
 
     /// <summary>Returns the updated group.</summary>
     [Parameter]
@@ -170,7 +170,7 @@ public sealed class ResetWiberConsumerGroupCommand : ClusterCommand
     internal override void ProcessInput() => Guard(Group, () =>
     {
         ClusterConnection connection = Connect();
-        string place = To ?? Since!.Value.ToString("u", CultureInfo.InvariantCulture);
+        string place = To ?? ((DateTimeOffset)Since!).ToString("u", CultureInfo.InvariantCulture);
         if (!ShouldProcess($"group {Group} in topic {Topic} to {place}, cluster of {connection.ConfigOrAddresses}", "Reset"))
         {
             return;
@@ -184,7 +184,7 @@ public sealed class ResetWiberConsumerGroupCommand : ClusterCommand
             Partition = Partition,
             To = isOffset ? null : To?.ToLowerInvariant(),
             Offset = isOffset ? offset : null,
-            Time = Since,
+            Time = (DateTimeOffset?)Since,
         };
         GroupDescription group = Await(token => connection.Client.ResetGroupAsync(Group, reset, token));
         if (PassThru)

@@ -64,7 +64,7 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     [Parameter]
     [FetchStartTransformation]
     [ArgumentCompleter(typeof(StartCompleter))]
-    public FetchStart From { get; set; } = FetchStart.Earliest;
+    public object From { get; set; } = FetchStart.Earliest;
 
     /// <summary>Specifies the number of failed attempts after which a message is dead-lettered. Default: unlimited.</summary>
     [Parameter]
@@ -79,14 +79,14 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     [DurationTransformation]
     [ValidateDuration(0, 86_400_000)]
     [ArgumentCompleter(typeof(WaitCompleter))]
-    public TimeSpan Pause { get; set; } = TimeSpan.FromSeconds(1);
+    public object Pause { get; set; } = TimeSpan.FromSeconds(1);
 
     /// <summary>Specifies the maximum backoff between two attempts, in seconds or as a duration such as 500ms or 2m.</summary>
     [Parameter]
     [DurationTransformation]
     [ValidateDuration(0, 86_400_000)]
     [ArgumentCompleter(typeof(WaitCompleter))]
-    public TimeSpan LongestPause { get; set; } = TimeSpan.FromMinutes(1);
+    public object LongestPause { get; set; } = TimeSpan.FromMinutes(1);
 
     /// <summary>
     /// Specifies how long one attempt may take, in seconds or as a duration such as 90s or 5m. At the limit, the script block and the
@@ -96,7 +96,7 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     [DurationTransformation]
     [ValidateDuration(1, 604_800_000)]
     [ArgumentCompleter(typeof(WaitCompleter))]
-    public TimeSpan? TimeLimit { get; set; }
+    public object? TimeLimit { get; set; }
 
     /// <summary>Specifies the dead-letter topic. Default: the topic name followed by .dead.</summary>
     [Parameter]
@@ -128,15 +128,15 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
         var options = new GroupConsumerOptions
         {
             Topics = [Topic],
-            Start = From,
+            Start = (FetchStart)From,
             Parallel = Parallel,
-            TimeLimit = TimeLimit,
+            TimeLimit = (TimeSpan?)TimeLimit,
             OnFailure = failures.Add,
             Retry = new RetryOptions
             {
                 Attempts = Attempts,
-                FirstPause = Pause,
-                LongestPause = LongestPause > Pause ? LongestPause : Pause,
+                FirstPause = (TimeSpan)Pause,
+                LongestPause = (TimeSpan)((TimeSpan)LongestPause > (TimeSpan)Pause ? LongestPause : Pause),
                 DeadLetterTopic = DeadLetterTopic,
             },
         };

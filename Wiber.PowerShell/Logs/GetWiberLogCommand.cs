@@ -58,7 +58,7 @@ public sealed class GetWiberLogCommand : ClusterCommand
     [DurationTransformation]
     [ValidateDuration(0, 86_400_000)]
     [ArgumentCompleter(typeof(WaitCompleter))]
-    public TimeSpan? Timeout { get; set; }
+    public object? Timeout { get; set; }
 
     internal override void ProcessInput()
     {
@@ -66,7 +66,7 @@ public sealed class GetWiberLogCommand : ClusterCommand
         if (Wait)
         {
             foreach (WiberLogLine line in Enumerate(token => IdleEnd.ReadAsync(
-                ending => LogLines.FollowAsync(nodes, Tail, ending), Timeout, null, token)))
+                ending => LogLines.FollowAsync(nodes, Tail, ending), (TimeSpan?)Timeout, null, token)))
             {
                 WriteObject(line);
             }

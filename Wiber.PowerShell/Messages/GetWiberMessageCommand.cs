@@ -116,19 +116,19 @@ public abstract class MessageReadCommand : ClusterCommand
     [Parameter]
     [FetchStartTransformation]
     [ArgumentCompleter(typeof(StartCompleter))]
-    public FetchStart? From { get; set; }
+    public object? From { get; set; }
 
     /// <summary>Starts with the first message at or after this time. Specify a timestamp, or an age such as 90s or 2h.</summary>
     [Parameter]
     [InstantTransformation]
     [ArgumentCompleter(typeof(AgeCompleter))]
-    public DateTimeOffset? Since { get; set; }
+    public object? Since { get; set; }
 
     /// <summary>Gets only messages before this time. Specify a timestamp, or an age such as 90s or 2h.</summary>
     [Parameter]
     [InstantTransformation]
     [ArgumentCompleter(typeof(AgeCompleter))]
-    public DateTimeOffset? Until { get; set; }
+    public object? Until { get; set; }
 
     /// <summary>Reads only this partition. Default: all partitions, in the order in which messages were stored.</summary>
     [Parameter]
@@ -202,7 +202,8 @@ public abstract class MessageReadCommand : ClusterCommand
     /// <summary>True for a parameter that the user gave.</summary>
     internal bool IsGiven(string parameter) => MyInvocation.BoundParameters.ContainsKey(parameter);
 
-    internal FetchStart Start(FetchStart fallback) => From ?? (Since is { } time ? FetchStart.Since(time) : fallback);
+    internal FetchStart Start(FetchStart fallback) =>
+        (FetchStart?)From ?? (Since is DateTimeOffset time ? FetchStart.Since(time) : fallback);
 
     internal TopicReader OpenReader(ClusterConnection connection, TimestampOrder? order = null)
     {
@@ -216,7 +217,7 @@ public abstract class MessageReadCommand : ClusterCommand
             Id = Id,
             Headers = MessageTemplate.ReadHeaders(Headers),
             Text = Text,
-            Until = Until,
+            Until = (DateTimeOffset?)Until,
         };
         return new TopicReader(new ClusterSource(connection.Client, Topic, Partition, filter, Consistency, order), Warn);
     }

@@ -102,7 +102,7 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
     [DurationTransformation]
     [ValidateDuration(0, 86_400_000)]
     [ArgumentCompleter(typeof(WaitCompleter))]
-    public TimeSpan? Timeout { get; set; }
+    public object? Timeout { get; set; }
 
     /// <summary>
     /// Specifies the order of the messages. Log is the order in which they were stored. Timestamp sorts by sender timestamp, corrected for
@@ -119,7 +119,7 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
     [DurationTransformation]
     [ValidateDuration(0, 60_000)]
     [ArgumentCompleter(typeof(WaitCompleter))]
-    public TimeSpan Window { get; set; } = TimeSpan.FromSeconds(5);
+    public object Window { get; set; } = TimeSpan.FromSeconds(5);
 
     /// <summary>Specifies the consumer group to join.</summary>
     [Parameter(Mandatory = true, ParameterSetName = InGroup)]
@@ -180,6 +180,8 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
         base.DisposeConnections();
     }
 
+    private TimeSpan? IdleTimeout => (TimeSpan?)Timeout;
+
     private TimeSpan FindCloseTimeout() => StopToken.IsCancellationRequested ? StopPatience : System.Threading.Timeout.InfiniteTimeSpan;
 
     private void LeaveLingering()
@@ -200,7 +202,7 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
         }
 
         ClusterConnection connection = ConnectToLeader();
-        TopicReader reader = OpenReader(connection, isByTime ? new TimestampOrder { Window = Window } : null);
+        TopicReader reader = OpenReader(connection, isByTime ? new TimestampOrder { Window = (TimeSpan)Window } : null);
         bool waits = Wait || Timeout is not null;
         FetchStart start = Start(Wait ? FetchStart.Latest : FetchStart.Earliest);
         if (waits && start == FetchStart.Latest)
@@ -211,8 +213,8 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
         Write(
             token => (waits, isByTime) switch
             {
-                (true, false) => IdleEnd.ReadAsync(ending => reader.FollowAsync(start, ending), Timeout, null, token),
-                (true, true) => IdleEnd.ReadAsync(ending => reader.FollowOrderedAsync(start, ending), Timeout, null, token),
+                (true, false) => IdleEnd.ReadAsync(ending => reader.FollowAsync(start, ending), IdleTimeout, null, token),
+                (true, true) => IdleEnd.ReadAsync(ending => reader.FollowOrderedAsync(start, ending), IdleTimeout, null, token),
                 (false, false) => reader.ReadAsync(start, token),
                 (false, true) => reader.ReadOrderedAsync(start, token),
             },
@@ -234,7 +236,7 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
             Topics = [topic],
             Queue = Queue is not null,
             Member = Member,
-            Start = From ?? FetchStart.Earliest,
+            Start = (FetchStart?)From ?? FetchStart.Earliest,
             Delivery = AtMostOnce ? Delivery.AtMostOnce : Delivery.AtLeastOnce,
             CommitInterval = ManualCommit ? null : TimeSpan.FromSeconds(1),
             BeforeCommit = token => OpenSenders.FlushAsync(_session, token),
@@ -247,14 +249,15 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
 
     private void ReceiveInQueue()
     {
-        ConsumerRules.RequireQueueStart(From ?? FetchStart.Earliest);
+        ConsumerRules.RequireQueueStart((FetchStart?)From ?? FetchStart.Earliest);
         ClusterConnection connection = Connect();
         ParallelThrottle? throttle = _throttle ??= ParallelThrottle.Attach(CommandRuntime);
         GroupConsumer worker = Join(connection);
         try
         {
             Write(
-                token => IdleEnd.ReadAsync(worker.ReceiveAsync, Timeout, Wait || Timeout is not null ? null : IsEndAsync, token),
+                token => IdleEnd.ReadAsync(
+                    worker.ReceiveAsync, IdleTimeout, Wait || Timeout is not null ? null : IsEndAsync, token),
                 message => new WiberGroupMessage(
                     message,
                     PayloadReader.Read(message, AsJson),
@@ -294,7 +297,7 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
             Write(
                 token => IdleEnd.ReadAsync(
                     consumer.ReceiveAsync,
-                    Timeout,
+                    IdleTimeout,
                     Wait || Timeout is not null ? null : ending => GroupEnd.IsReachedAsync(connection.Client, consumer, ending),
                     token),
                 message => new WiberGroupMessage(

@@ -196,7 +196,7 @@ public sealed class RestartWiberNodeCommand : NodeCommand
     [DurationTransformation]
     [ValidateDuration(0, 86_400_000)]
     [ArgumentCompleter(typeof(WaitCompleter))]
-    public TimeSpan Timeout { get; set; } = TimeSpan.FromSeconds(30);
+    public object Timeout { get; set; } = TimeSpan.FromSeconds(30);
 
     internal override string ActionName => "Restart";
 
@@ -217,7 +217,7 @@ public sealed class RestartWiberNodeCommand : NodeCommand
             }
 
             var wait = new ClusterWait(connection.Client, missing => Progress($"Restarting {id}", missing));
-            return Await(token => wait.WaitAsync(Timeout, node => node.Id == id, token));
+            return Await(token => wait.WaitAsync((TimeSpan)Timeout, node => node.Id == id, token));
         }
         catch (Exception error) when (FailureCatalog.Find(error) is { } failure)
         {

@@ -6,6 +6,9 @@ using Wiber.Client.Text;
 
 namespace Wiber.PowerShell.Parameters;
 
+// A parameter for a duration, time or start position has the type object. Pester mocks and proxy functions copy a parameter's
+// type but not its transformation, so a TimeSpan parameter would reject 12h there. The help shows the transformed type.
+
 /// <summary>Takes a duration as a number of seconds, a text such as 500ms, 90s or 7d, or a TimeSpan.</summary>
 [AttributeUsage(AttributeTargets.Property)]
 public sealed class DurationTransformationAttribute : ArgumentTransformationAttribute

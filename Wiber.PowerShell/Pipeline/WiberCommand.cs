@@ -159,7 +159,7 @@ public abstract class WiberCommand : PSCmdlet, IDisposable
     {
         var record = new ErrorRecord(error, failure.Id, failure.Category, target ?? (error as CommandException)?.Target)
         {
-            ErrorDetails = new ErrorDetails(MessageOf(error)) { RecommendedAction = failure.Action },
+            ErrorDetails = new ErrorDetails(MessageOf(error) + SuggestRemedy(failure)) { RecommendedAction = failure.Action },
         };
         if (failure.EndsPipeline)
         {
@@ -168,6 +168,9 @@ public abstract class WiberCommand : PSCmdlet, IDisposable
 
         WriteError(record);
     }
+
+    /// <summary>Returns text to append to the error message. PowerShell's default error view hides the recommended action.</summary>
+    internal virtual string SuggestRemedy(Failure failure) => "";
 
     private static string MessageOf(Exception error) => error switch
     {

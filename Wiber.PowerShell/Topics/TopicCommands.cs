@@ -27,7 +27,7 @@ public abstract class TopicSettingsCommand : ClusterCommand
     [Parameter]
     [DurationTransformation]
     [ArgumentCompleter(typeof(AgeCompleter))]
-    public TimeSpan? Retention { get; set; }
+    public object? Retention { get; set; }
 
     /// <summary>
     /// Deletes the oldest messages of a partition once the newer ones reach this size, such as 10GB. 0 means no limit. Default: unchanged,
@@ -69,7 +69,7 @@ public abstract class TopicSettingsCommand : ClusterCommand
     [Parameter]
     [DurationTransformation]
     [ArgumentCompleter(typeof(AgeCompleter))]
-    public TimeSpan? TombstoneRetention { get; set; }
+    public object? TombstoneRetention { get; set; }
 
     /// <summary>
     /// Keeps every message of a compacted topic for at least this long. Default: unchanged, or 0 for a new topic.
@@ -77,7 +77,7 @@ public abstract class TopicSettingsCommand : ClusterCommand
     [Parameter]
     [DurationTransformation]
     [ArgumentCompleter(typeof(AgeCompleter))]
-    public TimeSpan? CompactionLag { get; set; }
+    public object? CompactionLag { get; set; }
 
     /// <summary>Receives the pipeline object, whose properties supply omitted settings. Do not specify this parameter directly.</summary>
     [Parameter(ValueFromPipeline = true, DontShow = true)]
@@ -89,14 +89,15 @@ public abstract class TopicSettingsCommand : ClusterCommand
         var settings = new TopicSettings
         {
             Partitions = Partitions ?? ReadColumn<int>(nameof(Partitions)),
-            RetentionMs = (long?)(Retention ?? ReadColumn<TimeSpan>(nameof(Retention)))?.TotalMilliseconds,
+            RetentionMs = (long?)((TimeSpan?)Retention ?? ReadColumn<TimeSpan>(nameof(Retention)))?.TotalMilliseconds,
             RetentionBytes = RetentionBytes ?? ReadColumn<long>(nameof(RetentionBytes)),
             RetentionMessages = RetentionMessages ?? ReadColumn<long>(nameof(RetentionMessages)),
             MessageBytesMax = MessageBytesMax ?? ReadColumn<int>(nameof(MessageBytesMax)),
             Acks = (Acks ?? ReadColumn<Acks>(nameof(Acks)))?.ToString().ToLowerInvariant(),
             TombstoneRetentionMs =
-                (long?)(TombstoneRetention ?? ReadColumn<TimeSpan>(nameof(TombstoneRetention)))?.TotalMilliseconds,
-            CompactionLagMs = (long?)(CompactionLag ?? ReadColumn<TimeSpan>(nameof(CompactionLag)))?.TotalMilliseconds,
+                (long?)((TimeSpan?)TombstoneRetention ?? ReadColumn<TimeSpan>(nameof(TombstoneRetention)))?.TotalMilliseconds,
+            CompactionLagMs =
+                (long?)((TimeSpan?)CompactionLag ?? ReadColumn<TimeSpan>(nameof(CompactionLag)))?.TotalMilliseconds,
         };
         return MyInvocation.BoundParameters.ContainsKey(nameof(Compact))
             ? settings with { CleanupPolicy = Compact ? CleanupPolicies.CompactWith(settings) : CleanupPolicies.Delete }
@@ -240,7 +241,7 @@ public sealed class SetWiberTopicCommand : TopicSettingsCommand
 
     private bool MayDropMessages(ClusterConnection connection, string name)
     {
-        bool dropsMessages = Retention > TimeSpan.Zero || RetentionBytes > 0 || RetentionMessages > 0;
+        bool dropsMessages = (TimeSpan?)Retention > TimeSpan.Zero || RetentionBytes > 0 || RetentionMessages > 0;
         return !dropsMessages || Force || MayLoseData(
             $"Messages in {name} (cluster of {connection.ConfigOrAddresses}) that exceed the new retention limits will be deleted.",
             "Change the retention?");

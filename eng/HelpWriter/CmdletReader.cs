@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Management.Automation;
 using System.Reflection;
+using Wiber.Client.Api;
 using Wiber.Client.Text;
 
 namespace Wiber.PowerShell.Help;
@@ -62,7 +63,7 @@ internal static class CmdletReader
     private static ParameterDescription Read(PropertyInfo property, DocComments comments) => new()
     {
         Name = property.Name,
-        Type = property.PropertyType,
+        Type = ReadType(property),
         Text = comments.OfProperty(property),
         Default = ReadDefault(property, comments.OfProperty(property)),
         Aliases = ReadAliases(property),
@@ -71,6 +72,13 @@ internal static class CmdletReader
             .. property.GetCustomAttributesData().Where(data => data.AttributeType.Name == ParameterAttribute).Select(ReadPlace),
         ],
     };
+
+    /// <summary>The type that the parameter's transformation returns, or else its declared type.</summary>
+    private static Type ReadType(PropertyInfo property) =>
+        FindAttribute(property, "DurationTransformationAttribute") is not null ? typeof(TimeSpan)
+        : FindAttribute(property, "InstantTransformationAttribute") is not null ? typeof(DateTimeOffset)
+        : FindAttribute(property, "FetchStartTransformationAttribute") is not null ? typeof(FetchStart)
+        : property.PropertyType;
 
     private static IReadOnlyList<string> ReadAliases(MemberInfo member) =>
     [

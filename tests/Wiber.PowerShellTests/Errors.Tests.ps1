@@ -75,6 +75,21 @@ Describe 'An error' {
         }
     }
 
+    It 'of <_> names the file and the remedy if the local cluster is stopped' -ForEach @(
+        'Get-WiberTopic', 'Send-WiberMessage a b', 'Receive-WiberMessage a', 'Receive-WiberMessage a -Group g', 'Get-WiberTime'
+        'Register-WiberHandler a { } -Group g', 'Wait-WiberCluster -Timeout 0'
+    ) {
+        $command = "$_ -Config `$env:WIBER_TEST_DOWN -RequestTimeout 100ms -ErrorAction Stop"
+        $seen = try { & ([scriptblock]::Create($command)) } catch { $_ }
+        "$seen" | Should -BeLike "*no node of $env:WIBER_TEST_DOWN is running*Start-WiberCluster -Config '$env:WIBER_TEST_DOWN'"
+    }
+
+    It 'does not suggest a start while a node is running' {
+        $seen = try { Invoke-WiberRequest nobody x -TimeoutSeconds 1 -ErrorAction Stop } catch { $_ }
+        $seen.CategoryInfo.Category | Should -Be 'OperationTimeout'
+        "$seen" | Should -Not -BeLike '*Start-WiberCluster*'
+    }
+
     It 'of one thing does not keep the others from their turn' {
         $errors = $null
         $found = 'there', 'nope', 'there' | Get-WiberTopic -ErrorAction SilentlyContinue -ErrorVariable errors

@@ -43,7 +43,7 @@ Describe 'Killing the leader' {
         $told = 1..3 | ForEach-Object {
             if ($_ -eq 2) {
                 $leader | Stop-WiberNode -Force
-                Start-Sleep -Milliseconds 100
+                Wait-Until { Get-WiberNode | Where-Object Role -EQ Leader | Where-Object Id -NE $leader.Id } -For 'the next leader'
             }
 
             $_

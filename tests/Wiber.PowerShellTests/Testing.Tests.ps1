@@ -5,10 +5,14 @@ BeforeAll {
 }
 
 Describe 'The recipe of the manual' {
-    It 'starts a cluster, kills its leader on order, and leaves nothing behind' -Tag NotOnWine {
+    It 'starts a cluster, kills its leader on order, and leaves nothing behind; fails if messages are missing' -Tag NotOnWine {
         $page = Get-Content (Join-Path $PSScriptRoot '..' '..' 'docs' 'guides' 'testing.md') -Raw
         $file = Join-Path $TestDrive 'Orders.Tests.ps1'
-        Set-Content $file ([regex]::Match($page, '(?s)```powershell\r?\n(BeforeAll.*?)```').Groups[1].Value)
+        $recipe = [regex]::Match($page, '(?s)```powershell\r?\n(BeforeAll.*?)```').Groups[1].Value
+
+        # The same test again on the same cluster, for a program that sends too few messages.
+        $lossy = $recipe.Substring($recipe.IndexOf('Describe')) -creplace 'orders', 'lossy' -replace '1\.\.200', '1..3' -replace '30s', '1s'
+        Set-Content $file $recipe, $lossy
 
         # Where Install-PSResource puts modules, they are found by name.
         $modules = Split-Path (Split-Path (Split-Path (Get-ModulePath)))
@@ -18,9 +22,9 @@ Describe 'The recipe of the manual' {
             `$ProgressPreference = 'SilentlyContinue'
             Import-Module '$pester'
             `$result = Invoke-Pester '$file' -PassThru -Output Detailed
-            "passed `$(`$result.PassedCount) failed `$(`$result.FailedCount)"
+            "passed `$(`$result.PassedCount) failed `$(`$result.FailedCount): `$(`$result.Failed.ErrorRecord)"
 "@
-        $said[-1] | Should -Be 'passed 1 failed 0' -Because ($said -join "`n")
+        $said[-1] | Should -Match '^passed 1 failed 1: only [0-3] orders arrived' -Because ($said -join "`n")
     }
 }
 
