@@ -62,8 +62,11 @@ public readonly record struct FetchStart
     /// </summary>
     internal FetchStart InNewTopic() => IsLast || this == Latest ? Earliest : this;
 
-    /// <summary>The same offset or cursor, to be rejected if the cluster has lost it since a <see cref="FetchAnswer.History"/>.</summary>
-    internal FetchStart InHistory(string? history) => history is null ? this : new($"{this}&history={Uri.EscapeDataString(history)}");
+    /// <summary>
+    /// The same offset or cursor, to be rejected if the cluster has lost it since a <see cref="FetchAnswer.History"/>.
+    /// </summary>
+    internal FetchStart InHistory(string? history) =>
+        history is null ? this : new($"{this}&history={Uri.EscapeDataString(history)}");
 
     /// <summary>Returns the position as a URL query string.</summary>
     public override string ToString() => _query ?? "from=earliest";

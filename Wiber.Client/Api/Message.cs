@@ -202,8 +202,8 @@ public sealed record Message
     }
 
     /// <summary>
-    /// What the offset belongs to, because a topic's name does not identify it: the <see cref="TopicPosition"/> of the response for a
-    /// reader, and a <see cref="Consuming.AssignmentOrigin"/> for a group member. Null if that is unknown.
+    /// What the offset belongs to, because a topic's name does not identify it: the <see cref="TopicPosition"/> of the response
+    /// for a reader, and a <see cref="Consuming.AssignmentOrigin"/> for a group member. Null if that is unknown.
     /// </summary>
     internal object? Origin { get; set; }
 
@@ -299,8 +299,8 @@ public sealed record FetchAnswer
     public string? Cursor { get; init; }
 
     /// <summary>
-    /// Gets the ID of the cluster's history, which changes when the cluster is restored or recreated, or null if the cluster does not
-    /// report one. <see cref="GetPosition"/> includes it.
+    /// Gets the ID of the cluster's history, which changes when the cluster is restored or recreated, or null if the cluster does
+    /// not report one. <see cref="GetPosition"/> includes it.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? History { get; init; }

@@ -23,8 +23,9 @@ public sealed class TopicPosition
     public int? TopicNumber { get; private set; }
 
     /// <summary>
-    /// Gets or sets the <see cref="FetchAnswer.History"/> that the offsets belong to, or null if it is unknown. The string form does not
-    /// include it, so save both. With it, a read fails with <see cref="WiberErrorCodes.UnknownPosition"/> if a restore lost the position.
+    /// Gets or sets the <see cref="FetchAnswer.History"/> that the offsets belong to, or null if it is unknown. The string form
+    /// does not include it, so save both. With it, a read fails with <see cref="WiberErrorCodes.UnknownPosition"/> if a restore
+    /// lost the position.
     /// </summary>
     public string? History { get; set; }
 
@@ -67,7 +68,9 @@ public sealed class TopicPosition
         return message.Offset < this[message.Partition];
     }
 
-    /// <summary>Advances this position past a message. For a streamed message, it also adopts the topic number and history.</summary>
+    /// <summary>
+    /// Advances this position past a message. For a streamed message, it also adopts the topic number and history.
+    /// </summary>
     public void Pass(Message message)
     {
         ArgumentNullException.ThrowIfNull(message);

@@ -303,7 +303,9 @@ internal sealed class OwnedPartition(AssignedPartition assigned, long joinedAt, 
     private long? FindDone() => Fetched is { } fetched && (_lastFetched is null || Done > _lastFetched) ? fetched : Done;
 }
 
-/// <summary>The session and topic in which a member received a message. In any other, its offset may be another message's.</summary>
+/// <summary>
+/// The session and topic in which a member received a message. In any other, its offset may be another message's.
+/// </summary>
 internal sealed record AssignmentOrigin(int Session, int TopicNumber);
 
 /// <summary>Which partition it is; a topic that is made again under its name has others.</summary>

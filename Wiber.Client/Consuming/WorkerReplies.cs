@@ -4,8 +4,8 @@ using Wiber.Client.Api;
 namespace Wiber.Client.Consuming;
 
 /// <summary>
-/// Sends the replies of a worker. The work is already done by then, so a failed reply is retried or reported, and never thrown: an
-/// exception would make the consumer repeat the work. This class is thread-safe.
+/// Sends the replies of a worker. The work is already done by then, so a failed reply is retried or reported, and never thrown:
+/// an exception would make the consumer repeat the work. This class is thread-safe.
 /// </summary>
 /// <param name="client">The client.</param>
 public sealed class WorkerReplies(WiberClient client)
@@ -46,7 +46,8 @@ public sealed class WorkerReplies(WiberClient client)
     /// <param name="request">The request, as received.</param>
     /// <param name="reply">The reply.</param>
     /// <param name="report">
-    /// Receives a line at the first retry, and one if the reply is abandoned. Each continues a sentence that starts with the request.
+    /// Receives a line at the first retry, and one if the reply is abandoned. Each continues a sentence that starts with the
+    /// request.
     /// </param>
     /// <param name="cancellationToken">The token to stop retrying.</param>
     /// <returns>The position of the reply, or null if it was rejected or the request timed out.</returns>

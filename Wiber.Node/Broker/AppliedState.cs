@@ -139,8 +139,8 @@ internal sealed class AppliedState
             // Two leaders may ask for the same, and producers may have begun between the two.
             if (_horizon.RaisedAt <= command.RestoredTo)
             {
-                _horizon = new ProducerHorizon(
-                    entry.Index, ProducerIdBlock.Of(entry).First, _horizon.DeletionId, ClusterHistory.Begin(_horizon, command, entry));
+                var history = ClusterHistory.Begin(_horizon, command, entry);
+                _horizon = new ProducerHorizon(entry.Index, ProducerIdBlock.Of(entry).First, _horizon.DeletionId, history);
             }
         }
     }

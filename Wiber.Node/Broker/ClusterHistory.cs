@@ -6,16 +6,18 @@ using Wiber.Node.Raft;
 namespace Wiber.Node.Broker;
 
 /// <summary>
-/// How a cluster's history began. A bootstrap or a restore begins a new history, in which topic numbers, offsets and terms are reused
-/// for other data. The first <see cref="RaiseVersion"/> of a history records this; its <see cref="ProducerHorizon.RaisedId"/> is the
-/// history's id. All values are 0 if the history began below <see cref="ClusterVersion.Archive"/>.
+/// How a cluster's history began. A bootstrap or a restore begins a new history, in which topic numbers, offsets and terms are
+/// reused for other data. The first <see cref="RaiseVersion"/> of a history records this; its
+/// <see cref="ProducerHorizon.RaisedId"/> is the history's id. All values are 0 if the history began below
+/// <see cref="ClusterVersion.Archive"/>.
 /// </summary>
 /// <param name="FirstEpoch">The first Kafka leader epoch of this history.</param>
 /// <param name="EpochShift">The difference between a Kafka leader epoch and its Raft term.</param>
 /// <param name="RestoredTo">The last entry that this history shares with the parent history; 0 if it has no parent.</param>
 /// <param name="ParentId">The id of the history that the backup was taken from.</param>
 /// <param name="ParentFirstEpoch">The <paramref name="FirstEpoch"/> of that history.</param>
-internal readonly record struct ClusterHistory(int FirstEpoch, int EpochShift, LogIndex RestoredTo, ulong ParentId, int ParentFirstEpoch)
+internal readonly record struct ClusterHistory(
+    int FirstEpoch, int EpochShift, LogIndex RestoredTo, ulong ParentId, int ParentFirstEpoch)
 {
     /// <summary>2020-01-01, in seconds since 1970.</summary>
     private const long EpochOriginSeconds = 1_577_836_800;
@@ -31,11 +33,12 @@ internal readonly record struct ClusterHistory(int FirstEpoch, int EpochShift, L
             return default;
         }
 
-        // Kafka clients ignore a leader whose epoch is lower than one they know, and the terms of a lost history are unknown. A cluster
-        // has fewer elections than seconds, so the clock gives a higher epoch.
+        // Kafka clients ignore a leader whose epoch is lower than one they know, and the terms of a lost history are unknown. A
+        // cluster has fewer elections than seconds, so the clock gives a higher epoch.
         long seconds = Math.Min((entry.Header.TimestampUs / 1_000_000) - EpochOriginSeconds, FirstEpochMax);
         int first = (int)Math.Max(seconds, parent.History.EpochOf(entry.Term));
-        return new ClusterHistory(first, first - (int)entry.Term.Value, command.RestoredTo, parent.RaisedId, parent.History.FirstEpoch);
+        return new ClusterHistory(
+            first, first - (int)entry.Term.Value, command.RestoredTo, parent.RaisedId, parent.History.FirstEpoch);
     }
 
     /// <summary>The Kafka leader epoch of a term.</summary>
@@ -45,8 +48,8 @@ internal readonly record struct ClusterHistory(int FirstEpoch, int EpochShift, L
     public bool IsParentEpoch(int epoch) => RestoredTo > LogIndex.Zero && epoch >= ParentFirstEpoch && epoch < FirstEpoch;
 
     /// <summary>
-    /// Removes the group members that came with the backup. They may still be running, at offsets that the backup does not have. They
-    /// rejoin, and resume from the offsets in the backup.
+    /// Removes the group members that came with the backup. They may still be running, at offsets that the backup does not have.
+    /// They rejoin, and resume from the offsets in the backup.
     /// </summary>
     /// <returns>A digest of the changes.</returns>
     public ulong RemoveRestoredMembers(AppliedState state, LogEntry entry)
@@ -57,11 +60,13 @@ internal readonly record struct ClusterHistory(int FirstEpoch, int EpochShift, L
             .Select(member => new LeaveGroup(member.Group, member.Member, member.JoinedAt, LeaveReason.Left));
         IEnumerable<GroupCommand> kafkaMembers = state.Groups.ListClassic()
             .Order(StringComparer.Ordinal)
-            .Select(group => new RemoveClassicMembers(group, [.. state.Groups.FindClassic(group)!.State.Members.Select(each => each.Id)]));
+            .Select(group => new RemoveClassicMembers(
+                group, [.. state.Groups.FindClassic(group)!.State.Members.Select(each => each.Id)]));
         ulong digest = 0;
         foreach (GroupCommand command in members.Concat(kafkaMembers))
         {
-            digest = LogHash.Mix(digest, state.Groups.Apply(command, entry.Index, state.Changes.Groups, entry.Header.TimestampUs).Digest);
+            GroupOutcome outcome = state.Groups.Apply(command, entry.Index, state.Changes.Groups, entry.Header.TimestampUs);
+            digest = LogHash.Mix(digest, outcome.Digest);
         }
 
         return digest;

@@ -13,8 +13,8 @@ internal sealed partial class MessageBroker
     public ulong? HistoryId => ClusterVersion >= Broker.ClusterVersion.Archive ? _state.Horizon.RaisedId : null;
 
     /// <summary>
-    /// The offset of the first message that a partition has received since the cluster was restored, or its end. A reader of the parent
-    /// history skips no message if it continues at or before this offset.
+    /// The offset of the first message that a partition has received since the cluster was restored, or its end. A reader of the
+    /// parent history skips no message if it continues at or before this offset.
     /// </summary>
     public long FindRestoredEnd(string topic, int partition)
     {

@@ -72,7 +72,9 @@ internal sealed class ManualCommits(GroupConsumer consumer, Func<WiberClient> op
             .FirstOrDefault(each => each.Topic == message.Topic && each.Partition == message.Partition)?.Offset ?? 0;
     }
 
-    /// <summary>Without a member, the cluster cannot tell that the topic was recreated or restored since the message was received.</summary>
+    /// <summary>
+    /// Without a member, the cluster cannot tell that the topic was recreated or restored since the message was received.
+    /// </summary>
     private async Task<bool> IsReplacedAsync(Message message)
     {
         FetchAnswer page = await _client.Value.FetchAsync(
@@ -101,8 +103,8 @@ internal sealed class ManualCommits(GroupConsumer consumer, Func<WiberClient> op
             throw new WiberApiException(
                 WiberErrorCodes.UnknownPosition,
                 null,
-                $"cannot commit {message.Topic}[{message.Partition}]@{message.Offset}: the topic was recreated or restored after the "
-                + "message was received, and the offset now belongs to another message; receive the messages again");
+                $"cannot commit {message.Topic}[{message.Partition}]@{message.Offset}: the topic was recreated or restored "
+                + "after the message was received, so the offset belongs to another message; receive the messages again");
         }
 
         var offset = new CommitOffset { Topic = message.Topic, Partition = message.Partition, Offset = finished };

@@ -85,9 +85,9 @@ public sealed class InvokeWiberRequestCommand : AnswerCommand
 /// pipeline is processing. In a handler, it replies to the handler's current message. If a request gets several replies, the requester uses
 /// the first.
 ///
-/// In a handler, a temporary failure is retried until the request times out. A reply that still fails, or that has an invalid address,
-/// is a warning, so that the work is not repeated. See the LastWarning property of Get-WiberHandler. Use -WarningAction Stop to fail
-/// the message instead.
+/// In a handler, a temporary failure is retried until the request times out. A reply that still fails, or that has an invalid
+/// address, is a warning, so that the work is not repeated. See the LastWarning property of Get-WiberHandler. Use -WarningAction
+/// Stop to fail the message instead.
 /// </remarks>
 /// <example>
 /// <code>Receive-WiberMessage prices -Group clerks | ForEach-Object { "$($_.Payload) costs 3" } | Send-WiberReply</code>
@@ -161,7 +161,8 @@ public sealed class SendWiberReplyCommand : AnswerCommand
 
         string? outcome = null;
         PublishAnswer? stored = isInHandler
-            ? Await(token => new WorkerReplies(connection.Client).SendAsync(request.Stored, answer, line => outcome = line, token))
+            ? Await(token => new WorkerReplies(connection.Client)
+                .SendAsync(request.Stored, answer, line => outcome = line, token))
             : Await(token => connection.Client.ReplyAsync(request.Stored, answer, token));
         if (stored is null)
         {

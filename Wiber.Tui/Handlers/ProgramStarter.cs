@@ -33,8 +33,8 @@ internal static partial class ProgramStarter
         : null;
 
     /// <summary>
-    /// For a Unix process without a standard input: executes the same command line again, with /dev/null as its input. Returns only if
-    /// that fails.
+    /// For a Unix process without a standard input: executes the same command line again, with /dev/null as its input. Returns
+    /// only if that fails.
     /// </summary>
     public static void RestartWithEmptyInput()
     {

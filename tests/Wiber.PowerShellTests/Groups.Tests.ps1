@@ -116,6 +116,15 @@ Describe 'A member' {
         (Receive-WiberMessage manual -Group deciding).Payload | Should -Be 4
     }
 
+    It 'rejects $_.Commit() for a message of a topic that was recreated since' {
+        1..2 | Send-WiberMessage reborn
+        $stale = Receive-WiberMessage reborn -Group late -ManualCommit
+        Remove-WiberTopic reborn -Confirm:$false
+        3..5 | Send-WiberMessage reborn
+        { $stale[1].Commit() } | Should -Throw '*recreated*'
+        (Receive-WiberMessage reborn -Group late).Payload | Should -Be 3, 4, 5
+    }
+
     It 'warns if ForEach-Object -Parallel follows, unless it commits manually' {
         function Get-Work { Receive-WiberMessage ahead @args -WarningVariable +script:warnings -WarningAction SilentlyContinue }
         $script:warnings = @()

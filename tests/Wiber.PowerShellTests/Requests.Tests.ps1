@@ -39,6 +39,41 @@ Describe 'A request' {
         { Send-WiberReply 'far too long' -To (Receive-WiberMessage $topic) -ErrorAction Stop } | Should -Throw
     }
 
+    It 'is processed once if its reply fails temporarily' {
+        $probe = [Net.Sockets.TcpListener]::new([ipaddress]::Loopback, 0)
+        $probe.Start()
+        $address = "http://127.0.0.1:$($probe.LocalEndpoint.Port)"
+        $probe.Stop()
+        $node = [Net.HttpListener]::new()
+        $node.Prefixes.Add("$address/")
+        $node.Start()
+        try {
+            Send-WiberMessage flaky x -Headers @{ 'reply-to' = 'replies'; 'correlation-id' = '1' }
+            Register-WiberHandler flaky { Send-WiberReply 3 -Config $using:address -RequestTimeout 500ms } -Group flaky -Attempts 1 | Out-Null
+
+            # The node is overloaded for longer than one call retries.
+            $outage = [Diagnostics.Stopwatch]::new()
+            $next = $node.GetContextAsync()
+            $deadline = (Get-Date).AddSeconds(60)
+            while (((Get-WiberHandler flaky).Lag -ne 0 -or -not $outage.IsRunning) -and (Get-Date) -lt $deadline) {
+                if (-not $next.Wait(100)) { continue }
+                $outage.Start()
+                $isUp = $outage.ElapsedMilliseconds -gt 1500 -and $next.Result.Request.Url.AbsolutePath -like '*/messages'
+                $body = $isUp ? '{"topic":"replies","partition":0,"offset":0,"id":"r","duplicate":false}' : '{"status":503,"code":"overloaded"}'
+                $next.Result.Response.StatusCode = $isUp ? 200 : 503
+                $next.Result.Response.Close([Text.Encoding]::UTF8.GetBytes($body), $false)
+                $next = $node.GetContextAsync()
+            }
+
+            $handler = Get-WiberHandler flaky
+            $handler.Lag, $handler.LastError, $handler.LastWarning | Should -Be 0, $null, $null
+        }
+        finally {
+            Unregister-WiberHandler flaky
+            $node.Close()
+        }
+    }
+
     It 'is answered by a pipeline, which knows what it works on' {
         Invoke-WiberRequest sums 41 -TimeoutSeconds 1 -ErrorAction SilentlyContinue -ErrorVariable late
         $late[0].FullyQualifiedErrorId | Should -BeLike 'NoAnswer,*'

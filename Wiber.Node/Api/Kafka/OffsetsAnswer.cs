@@ -49,8 +49,8 @@ internal sealed class OffsetsAnswer(NodeContext node, KafkaCluster cluster)
     }
 
     /// <summary>
-    /// Returns the end of the log that a consumer read under an earlier leader. Committed messages never change, so the log is truncated
-    /// only if the cluster was restored or recreated since.
+    /// Returns the end of the log that a consumer read under an earlier leader. Committed messages never change, so the log is
+    /// truncated only if the cluster was restored or recreated since.
     /// </summary>
     public async ValueTask<OffsetForLeaderEpochResponse> FindEndsAsync(OffsetForLeaderEpochRequest request, KafkaCall call)
     {

@@ -17,10 +17,10 @@ namespace Wiber.Node.Api.Reading;
 /// <c>order=timestamp</c> by their corrected times, see <see cref="OrderedFetch"/>.
 /// </summary>
 /// <remarks>
-/// Answers <c>{"messages": [...], "nextOffset", "endOffset", "cursor", "history", "complete", "before"}</c>; go on with <c>cursor</c>. Who accepts
-/// <see cref="StoredMessageFrame.MediaType"/> gets the messages as they are stored, unless they are in the order of timestamps.
-/// Errors: 307 not_leader (with consistency=leader), 400 invalid_topic, invalid_argument, 404 unknown_topic,
-/// unknown_partition, 410 unknown_position, 503 no_leader, overloaded, not_ready.
+/// Answers <c>{"messages": [...], "nextOffset", "endOffset", "cursor", "history", "complete", "before"}</c>; go on with
+/// <c>cursor</c>. Who accepts <see cref="StoredMessageFrame.MediaType"/> gets the messages as they are stored, unless they are in
+/// the order of timestamps. Errors: 307 not_leader (with consistency=leader), 400 invalid_topic, invalid_argument, 404
+/// unknown_topic, unknown_partition, 410 unknown_position, 503 no_leader, overloaded, not_ready.
 /// </remarks>
 internal sealed class FetchEndpoint(NodeContext node, ReadGate gate, OrderedReads ordered)
 {
@@ -34,7 +34,8 @@ internal sealed class FetchEndpoint(NodeContext node, ReadGate gate, OrderedRead
 
         // Read before the check, so that a position is never returned with a history that it was not checked against.
         ulong? history = node.Broker.HistoryId;
-        await StartQuery.RequireAsync(context, node.Broker, gate, (query.Topic, query.Partition), query.Start, query.Order?.Cursor);
+        await StartQuery.RequireAsync(
+            context, node.Broker, gate, (query.Topic, query.Partition), query.Start, query.Order?.Cursor);
         if (query.Order is { } order)
         {
             await _orderedFetch.HandleAsync(context, query, order, history);

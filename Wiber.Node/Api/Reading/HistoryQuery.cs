@@ -9,8 +9,8 @@ using Wiber.Node.Raft;
 namespace Wiber.Node.Api.Reading;
 
 /// <summary>
-/// The <c>history</c> field of a response, and the parameter by which a reader returns it with its position. It is not a part of the
-/// cursor, because released clients parse cursors. See <see cref="ClusterHistory"/>.
+/// The <c>history</c> field of a response, and the parameter by which a reader returns it with its position. It is not a part of
+/// the cursor, because released clients parse cursors. See <see cref="ClusterHistory"/>.
 /// </summary>
 internal static class HistoryQuery
 {
@@ -26,7 +26,8 @@ internal static class HistoryQuery
 
     /// <summary>Rejects a position of another history, unless it is in the backup that this cluster was restored from.</summary>
     /// <exception cref="ProblemException">The position is of another history, or this node cannot tell yet.</exception>
-    public static async Task RequireAsync(HttpContext context, MessageBroker broker, ReadGate gate, string topic, TopicCursor? position)
+    public static async Task RequireAsync(
+        HttpContext context, MessageBroker broker, ReadGate gate, string topic, TopicCursor? position)
     {
         if (Read(context.Request) is not { } history || position is null || history == broker.HistoryId)
         {
@@ -60,6 +61,7 @@ internal static class HistoryQuery
         TopicDescription? known = broker.FindTopic(topic);
         return (position.TopicNumber is { } number && number != known?.Number)
             || (known is not null && known.Partitions.All(
-                each => position[each.Partition] == 0 || position[each.Partition] <= broker.FindRestoredEnd(topic, each.Partition)));
+                each => position[each.Partition] == 0
+                    || position[each.Partition] <= broker.FindRestoredEnd(topic, each.Partition)));
     }
 }

@@ -5,8 +5,8 @@ using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Partitions;
 
-// Any number of delayed messages can be delivered while an earlier one waits, and a hole for each would be unbounded state. With an
-// archive, their partition is therefore compacted without keys: it records only the offsets that still wait.
+// Any number of delayed messages can be delivered while an earlier one waits, and a hole for each would be unbounded state. With
+// an archive, their partition is therefore compacted without keys: it records only the offsets that still wait.
 internal sealed partial class PartitionState
 {
     /// <summary>The offset index of delayed messages is pruned once per this many offsets; replicated.</summary>
@@ -27,8 +27,8 @@ internal sealed partial class PartitionState
     }
 
     /// <summary>
-    /// In a partition of delayed messages, replaces the holes with live offsets once the cluster has an archive. Stored holes are ignored
-    /// from then on.
+    /// In a partition of delayed messages, replaces the holes with live offsets once the cluster has an archive. Stored holes are
+    /// ignored from then on.
     /// </summary>
     public void CompactIfDelayed(AppliedState state)
     {
@@ -52,7 +52,9 @@ internal sealed partial class PartitionState
         }
     }
 
-    /// <summary>Records the live offsets of an entry of delayed messages. The caller holds the lock, and moves the end next.</summary>
+    /// <summary>
+    /// Records the live offsets of an entry of delayed messages. The caller holds the lock, and moves the end next.
+    /// </summary>
     private void AddIfDelayed(LogEntry entry, int storedCount, AppliedState state)
     {
         CompactIfDelayed(state);

@@ -14,7 +14,9 @@ namespace Wiber.Node.Broker.Retention;
 /// </summary>
 internal sealed class RetentionPlanner(TopicTable topics)
 {
-    /// <summary>The command for what may go, or null if nothing may. Delayed messages stay, because they were not delivered yet.</summary>
+    /// <summary>
+    /// The command for what may go, or null if nothing may. Delayed messages stay, because they were not delivered yet.
+    /// </summary>
     /// <param name="findExpired">Gives the latest time of entries that are so many milliseconds old.</param>
     /// <remarks>What is over <see cref="BrokerLimits.PartitionsPerTrim"/> is found the next time.</remarks>
     public TrimPartitions? Plan(Func<long, long> findExpired) => TrimPartitions.Of(topics.ToArray()

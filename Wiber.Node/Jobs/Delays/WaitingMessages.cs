@@ -14,8 +14,8 @@ namespace Wiber.Node.Jobs.Delays;
 
 /// <summary>
 /// Removes delivered messages from the topic of delayed messages: by a trim at its front, and otherwise one by one. Below
-/// <see cref="ClusterVersion.Archive"/>, it also copies messages that wait for long to the end of the topic, so that they hold neither
-/// the log nor too many holes.
+/// <see cref="ClusterVersion.Archive"/>, it also copies messages that wait for long to the end of the topic, so that they hold
+/// neither the log nor too many holes.
 /// </summary>
 internal sealed class WaitingMessages(MessageBroker broker, ReplicaLoop loop, CancellationToken stopping)
 {
@@ -79,7 +79,8 @@ internal sealed class WaitingMessages(MessageBroker broker, ReplicaLoop loop, Ca
         StoredMessage[] kept =
         [
             .. page.Messages.Where(each =>
-                PlannedDelivery.Find(each.Open().Headers.ToArray(), out _) is not { } planned || !broker.HasLostTarget(each, planned)),
+                PlannedDelivery.Find(each.Open().Headers.ToArray(), out _) is not { } planned
+                || !broker.HasLostTarget(each, planned)),
         ];
         if (kept.Length > 0)
         {

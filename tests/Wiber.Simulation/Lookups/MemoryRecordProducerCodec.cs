@@ -45,7 +45,11 @@ internal static class MemoryRecordProducerCodec
             reader.ReadUInt64(),
             reader.ReadUInt64(),
             new ClusterHistory(
-                reader.ReadInt32(), reader.ReadInt32(), new LogIndex(reader.ReadUInt64()), reader.ReadUInt64(), reader.ReadInt32()));
+                reader.ReadInt32(),
+                reader.ReadInt32(),
+                new LogIndex(reader.ReadUInt64()),
+                reader.ReadUInt64(),
+                reader.ReadInt32()));
         foreach (RecordProducerRow row in reader.ReadAll(() => ReadProducer(reader)))
         {
             contents.RecordProducers.Add((row.Key.Topic, row.Key.Partition, row.Key.ProducerId), row);

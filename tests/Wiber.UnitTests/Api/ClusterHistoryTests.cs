@@ -12,8 +12,8 @@ using Wiber.UnitTests.Api.OpenApi;
 namespace Wiber.UnitTests.Api;
 
 /// <summary>
-/// A client that outlives a restore, or the recreation of its cluster or topic, neither skips messages nor commits a stale offset. The
-/// new history always grows past the client's position, so that the offset alone looks valid.
+/// A client that outlives a restore, or the recreation of its cluster or topic, neither skips messages nor commits a stale
+/// offset. The new history always grows past the client's position, so that the offset alone looks valid.
 /// </summary>
 public sealed class ClusterHistoryTests : IAsyncLifetime
 {
@@ -46,7 +46,8 @@ public sealed class ClusterHistoryTests : IAsyncLifetime
         using var stop = new CancellationTokenSource();
         await using GroupConsumer consumer = await GroupConsumer.JoinAsync(
             _client, "g", new() { Topics = ["t"], CommitInterval = TimeSpan.FromMilliseconds(50) });
-        Task handling = consumer.HandleAsync((message, _) => Task.Run(() => done.Enqueue(message.GetText()), stop.Token), stop.Token);
+        Task handling = consumer.HandleAsync(
+            (message, _) => Task.Run(() => done.Enqueue(message.GetText()), stop.Token), stop.Token);
         await WaitForCommitAsync(2);
         await BackupAsync();
         await SendAsync("lost", 3);
@@ -66,7 +67,8 @@ public sealed class ClusterHistoryTests : IAsyncLifetime
     [InlineData(false)]
     public async Task A_manual_commit_does_not_reach_a_recreated_topic(bool recreatesCluster)
     {
-        await using GroupConsumer consumer = await GroupConsumer.JoinAsync(_client, "g", new() { Topics = ["t"], CommitInterval = null });
+        await using GroupConsumer consumer = await GroupConsumer.JoinAsync(
+            _client, "g", new() { Topics = ["t"], CommitInterval = null });
         Message stale = await ReceiveUntilAsync(consumer.ReceiveAsync, "old1");
 
         await (recreatesCluster ? _node.RestartAsync(keepsData: false) : _client.DeleteTopicAsync("t"));
@@ -85,8 +87,10 @@ public sealed class ClusterHistoryTests : IAsyncLifetime
         await BackupAsync();
         await SendAsync("lost", 1);
         var lost = new TopicPosition();
-        lost.Pass(await ReceiveUntilAsync(token => _client.ReceiveAsync("t", FetchStart.Earliest, cancellationToken: token), "lost0"));
-        var reader = new TopicReader(new ClusterSource(_client, "t", order: new TimestampOrder { Window = TimeSpan.Zero }), _ => { });
+        lost.Pass(await ReceiveUntilAsync(
+            token => _client.ReceiveAsync("t", FetchStart.Earliest, cancellationToken: token), "lost0"));
+        var reader = new TopicReader(
+            new ClusterSource(_client, "t", order: new TimestampOrder { Window = TimeSpan.Zero }), _ => { });
         await using IAsyncEnumerator<Message> ordered = reader.FollowOrderedAsync(FetchStart.At(2), default).GetAsyncEnumerator();
         Assert.True(await ordered.MoveNextAsync());
 
@@ -117,7 +121,8 @@ public sealed class ClusterHistoryTests : IAsyncLifetime
         Assert.Equal(5, await FindEndAsync(lostEpoch));
 
         // Epochs of a new history come from the clock, and this one has had more elections than seconds.
-        await WaitAsync(() => DateTimeOffset.UtcNow > new DateTimeOffset(2020, 1, 1, 0, 0, 0, default).AddSeconds(lostEpoch + 1), "time");
+        DateTimeOffset later = new DateTimeOffset(2020, 1, 1, 0, 0, 0, TimeSpan.Zero).AddSeconds(lostEpoch + 1);
+        await WaitAsync(() => DateTimeOffset.UtcNow > later, "the clock to pass the epoch");
         await _node.RestartAsync(keepsData: false, Backup);
         await SendAsync("new", 4);
 
@@ -133,7 +138,8 @@ public sealed class ClusterHistoryTests : IAsyncLifetime
         Assert.Equal(0, await FindEndAsync(lostEpoch));
     }
 
-    private static Task WaitAsync(Func<bool> condition, string what) => TestCluster.WaitUntilAsync(() => Task.FromResult(condition()), what);
+    private static Task WaitAsync(Func<bool> condition, string what) =>
+        TestCluster.WaitUntilAsync(() => Task.FromResult(condition()), what);
 
     private static async Task AssertUnknownAsync(Func<Task> read) =>
         Assert.Equal(WiberErrorCodes.UnknownPosition, (await Assert.ThrowsAsync<WiberApiException>(read)).Code);
@@ -145,12 +151,14 @@ public sealed class ClusterHistoryTests : IAsyncLifetime
     }
 
     private Task<IReadOnlyList<PublishAnswer>> SendAsync(string prefix, int count) =>
-        _client.PublishAsync("t", [.. Enumerable.Range(0, count).Select(i => OutgoingMessage.Text($"{prefix}{i}"))], partition: 0);
+        _client.PublishAsync(
+            "t", [.. Enumerable.Range(0, count).Select(i => OutgoingMessage.Text($"{prefix}{i}"))], partition: 0);
 
     private Task<BackupSummary> BackupAsync() => _client.BackupAsync(BackupFile.ForNew(Backup, "openapi", DateTimeOffset.UtcNow));
 
     private Task WaitForCommitAsync(long offset) => WaitAsync(
-        () => _node.Context.Broker.Groups.FindOffsets("g")?.Values.Any(each => each.Offset == offset) == true, $"a commit of {offset}");
+        () => _node.Context.Broker.Groups.FindOffsets("g")?.Values.Any(each => each.Offset == offset) == true,
+        $"a commit of {offset}");
 
     private async Task<T> CallAsync<T>(short key, short version, Action<KafkaWriter, short> write)
         where T : IKafkaMessage<T>
@@ -182,12 +190,16 @@ public sealed class ClusterHistoryTests : IAsyncLifetime
     }
 
     private async Task<int> FindEpochAsync() =>
-        (await CallAsync<MetadataResponse>(MetadataRequest.ApiKey, 9, new MetadataRequest { Topics = [new() { Name = "t" }] }.Write))
+        (await CallAsync<MetadataResponse>(
+            MetadataRequest.ApiKey, 9, new MetadataRequest { Topics = [new() { Name = "t" }] }.Write))
         .Topics[0].Partitions[0].LeaderEpoch;
 
     private async Task<long> FindEndAsync(int epoch)
     {
-        var request = new OffsetForLeaderEpochRequest { Topics = [new() { Topic = "t", Partitions = [new() { LeaderEpoch = epoch }] }] };
+        var request = new OffsetForLeaderEpochRequest
+        {
+            Topics = [new() { Topic = "t", Partitions = [new() { LeaderEpoch = epoch }] }],
+        };
         return (await CallAsync<OffsetForLeaderEpochResponse>(OffsetForLeaderEpochRequest.ApiKey, 3, request.Write))
             .Topics[0].Partitions[0].EndOffset;
     }

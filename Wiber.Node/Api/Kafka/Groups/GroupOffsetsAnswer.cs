@@ -200,10 +200,11 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
     private IEnumerable<PartitionOffset> FindOffsets(OffsetCommitRequest.OffsetCommitRequestTopic topic) =>
         broker.FindTopic(topic.Name) is not { } found
             ? []
-            : topic.Partitions.Where(each => IsWithinLimits(each) && !IsLost(topic.Name, each)).Select(partition => new PartitionOffset(
-                new TopicPartition(found.Number, partition.PartitionIndex),
-                Math.Max(partition.CommittedOffset, 0),
-                TextOf(partition)));
+            : topic.Partitions.Where(each => IsWithinLimits(each) && !IsLost(topic.Name, each))
+                .Select(partition => new PartitionOffset(
+                    new TopicPartition(found.Number, partition.PartitionIndex),
+                    Math.Max(partition.CommittedOffset, 0),
+                    TextOf(partition)));
 
     private static string TextOf(OffsetCommitRequest.OffsetCommitRequestPartition partition) =>
         partition.CommittedOffset < 0

@@ -1,6 +1,7 @@
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Consuming;
+using Wiber.Client.Messages;
 using Wiber.UnitTests.Api.OpenApi;
 
 namespace Wiber.UnitTests.Api.Groups;
@@ -16,12 +17,13 @@ public sealed class SendBackTests(SingleNode node) : IClassFixture<SingleNode>
         using var client = new WiberClient([node.Http.BaseAddress!]);
         using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(60));
         await client.CreateTopicAsync(new NewTopic { Topic = topic, Partitions = 8 });
-        Assert.NotEqual(5, Wiber.Client.Messages.KeyPartition.Of("ana", 8));
+        Assert.NotEqual(5, KeyPartition.Of("ana", 8));
         await client.PublishAsync(topic, OutgoingMessage.Text("x") with { Key = "ana" }, partition: 5);
         await using (GroupConsumer consumer = await GroupConsumer.JoinAsync(
             client, topic, new() { Topics = [topic], Retry = new RetryOptions { Attempts = 1 } }))
         {
-            await using IAsyncEnumerator<Message> messages = consumer.ReceiveAsync(timeout.Token).GetAsyncEnumerator(timeout.Token);
+            await using IAsyncEnumerator<Message> messages =
+                consumer.ReceiveAsync(timeout.Token).GetAsyncEnumerator(timeout.Token);
             await messages.MoveNextAsync();
             await consumer.FailAsync("no price");
         }

@@ -100,7 +100,8 @@ public class SingleNode : IAsyncLifetime
 
         if (backup is not null)
         {
-            await new OfflineWork(cluster, cluster.Nodes[0], NullLoggerFactory.Instance).RestoreAsync(backup, CancellationToken.None);
+            await new OfflineWork(cluster, cluster.Nodes[0], NullLoggerFactory.Instance)
+                .RestoreAsync(backup, CancellationToken.None);
         }
 
         await StartAsync(cluster);

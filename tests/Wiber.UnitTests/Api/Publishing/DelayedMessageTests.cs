@@ -158,7 +158,8 @@ public sealed class DelayedMessageTests(SingleNode node) : IClassFixture<SingleN
     {
         using (await node.Context.Delays.HoldAsync(CancellationToken.None))
         {
-            await _client.PublishAsync("emptied", [OutgoingMessage.Text("now"), OutgoingMessage.Text("later") with { Delay = Soon }]);
+            await _client.PublishAsync(
+                "emptied", [OutgoingMessage.Text("now"), OutgoingMessage.Text("later") with { Delay = Soon }]);
             using HttpResponseMessage emptied = await node.Http.DeleteAsync("/v1/topics/emptied/messages");
             emptied.EnsureSuccessStatusCode();
         }
