@@ -111,7 +111,8 @@ internal sealed class BackupContent : IDisposable
             {
                 throw new BackupException(
                     $"node {identity.Node} cannot create a backup yet: its archive omits messages that were removed at entry "
-                    + $"{marks.OmittedAt}, but its state is at entry {stateIndex}; back up another node, or let this one catch up");
+                    + $"{marks.OmittedAt}, but its state is at entry {stateIndex}; "
+                    + "back up another node, or let this one catch up");
             }
 
             ArchiveView view = pin.View.Within(previous.Index, last);

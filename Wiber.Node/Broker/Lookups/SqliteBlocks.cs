@@ -217,11 +217,22 @@ internal sealed class SqliteApplierLookup : IDisposable
         }
     }
 
-    /// <summary>Something was written: the next lookup must see it.</summary>
-    public void Refresh()
+    /// <summary>Keeps lookups from seeing the next transaction until <see cref="Refresh"/> supplies its summaries.</summary>
+    public void Pin()
     {
         lock (_gate)
         {
+            _snapshot ??= _connection.BeginTransaction(deferred: true);
+            _key.Pin();
+        }
+    }
+
+    /// <summary>Something was written: the next lookup must see it.</summary>
+    public void Refresh(params IReadOnlyList<BucketSummary> written)
+    {
+        lock (_gate)
+        {
+            _key.Update(written);
             _snapshot?.Dispose();
             _snapshot = null;
         }

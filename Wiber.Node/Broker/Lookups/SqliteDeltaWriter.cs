@@ -70,6 +70,9 @@ internal sealed class SqliteDeltaWriter : IDisposable
         _topicSweep = new SqliteTopicSweep(connection);
     }
 
+    /// <inheritdoc cref="SqliteKeyWriter.Written"/>
+    public IReadOnlyList<BucketSummary> WrittenBuckets => _keys.Written;
+
     public void Write(BrokerDelta delta)
     {
         _connection.Execute("BEGIN IMMEDIATE");

@@ -5,35 +5,68 @@ using Wiber.Node.Broker.Compaction;
 
 namespace Wiber.Node.Broker.Lookups;
 
-/// <summary>Looks up keys in the trie of <see cref="KeyBucket"/> rows.</summary>
+/// <summary>
+/// Looks up keys in the trie of <see cref="KeyBucket"/> rows. Its cache of summaries must always match the read transaction of
+/// the connection.
+/// </summary>
 internal sealed class SqliteKeyReader(SqliteConnection connection) : IDisposable
 {
     public const string Select = "SELECT has_children, entries FROM key_bucket WHERE id = ?";
 
+    /// <summary>16 MiB, in which the top three levels of a topic do not collide.</summary>
+    private const int CacheSlots = 1 << 18;
+
     private readonly SqliteStatement _select = new(connection, Select);
+    private BucketSummary[]? _cache;
 
     public KeyPlace? Find(KeyHash key)
     {
-        KeyPlace? place = null;
-        bool hasChildren = true;
-        for (int bits = KeyBucket.TopBits; hasChildren && place is null; bits += KeyBucket.BitsPerLevel)
+        for (int bits = KeyBucket.TopBits; ; bits += KeyBucket.BitsPerLevel)
         {
-            hasChildren = false;
-            if (_select.Bind(KeyBucket.Of(key.Topic, bits, key.High).Id).TryRead())
+            long id = KeyBucket.Of(key.Topic, bits, key.High).Id;
+            ref BucketSummary summary = ref SlotOf(id);
+            if ((summary.Id != id || summary.MayContain(key.Low)) && Read(id, key, ref summary) is { } place)
             {
-                ReadOnlySpan<KeyEntry> entries = KeyEntry.Cast(_select.GetBlob(1));
-                int position = entries.BinarySearch(KeyEntry.Of(key, default));
-                place = position >= 0 ? entries[position].Place : null;
-                hasChildren = position < 0 && _select.GetInt64(0) != 0;
+                return place;
             }
 
-            _select.Reset();
+            if (!summary.HasChildren)
+            {
+                return null;
+            }
         }
+    }
 
-        return place;
+    /// <summary>Starts the read transaction, which SQLite defers until the first read.</summary>
+    public void Pin() => _select.Bind(0L).Run();
+
+    /// <summary>Caches the summaries of the buckets that a transaction has written.</summary>
+    public void Update(IReadOnlyList<BucketSummary> written)
+    {
+        foreach (BucketSummary summary in written)
+        {
+            SlotOf(summary.Id) = summary;
+        }
     }
 
     public void Dispose() => _select.Dispose();
+
+    private ref BucketSummary SlotOf(long id) =>
+        ref (_cache ??= new BucketSummary[CacheSlots])[((ulong)id + LogHash.Mix(0, (ulong)KeyBucket.TopicOf(id))) % CacheSlots];
+
+    private KeyPlace? Read(long id, KeyHash key, ref BucketSummary summary)
+    {
+        bool exists = _select.Bind(id).TryRead();
+        ReadOnlySpan<KeyEntry> entries = exists ? KeyEntry.Cast(_select.GetBlob(1)) : [];
+        if (summary.Id != id)
+        {
+            summary = new BucketSummary(id, exists && _select.GetInt64(0) != 0, entries);
+        }
+
+        KeyPlace? place = entries.BinarySearch(KeyEntry.Of(key, default)) is >= 0 and int found ? entries[found].Place : null;
+        _select.Reset();
+        return place;
+    }
 }
 
 /// <summary>
@@ -56,13 +89,19 @@ internal sealed class SqliteKeyWriter(SqliteConnection connection) : IDisposable
     private readonly SqliteStatement _latest =
         new(connection, "SELECT latest FROM live_block WHERE topic = ? AND partition = ? AND block = ?");
 
+    private readonly List<BucketSummary> _written = [];
+
     // It is unknown whether an earlier process completed its sweep.
     private (int Rounds, long After) _sweep = (HasRemovedKeys(connection) ? 1 : 0, 0);
     private (int Rounds, long After) _nextSweep;
 
+    /// <summary>The buckets to which the last call added keys. A sweep only removes keys, so summaries remain valid.</summary>
+    public IReadOnlyList<BucketSummary> Written => _written;
+
     /// <summary>Call it after the live blocks of the change are written.</summary>
     public void Write(BrokerDelta delta)
     {
+        _written.Clear();
         foreach (int topic in delta.DeletedTopics)
         {
             _delete.Bind(KeyBucket.FirstIdOf(topic)).Bind(KeyBucket.FirstIdOf(topic + 1L)).Run();
@@ -135,6 +174,7 @@ internal sealed class SqliteKeyWriter(SqliteConnection connection) : IDisposable
             }
 
             Save(bucket.Id, hasChildren, merged.AsSpan(0, total));
+            _written.Add(new BucketSummary(bucket.Id, hasChildren, merged.AsSpan(0, total)));
             ArrayPool<KeyEntry>.Shared.Return(merged);
             entries = entries[count..];
         }

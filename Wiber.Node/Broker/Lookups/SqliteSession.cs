@@ -140,8 +140,13 @@ internal sealed class SqliteSession : IDisposable
 
     public void Write(BrokerDelta delta)
     {
+        if (delta.Compaction.Keys.Count > 0)
+        {
+            _lookup.Pin();
+        }
+
         _writer.Write(delta);
-        _lookup.Refresh();
+        _lookup.Refresh(_writer.WrittenBuckets);
     }
 
     /// <summary>

@@ -58,7 +58,8 @@ internal static class SqliteStateLoader
             SqliteGroupTables.Load(connection),
             SqliteCompactionTables.LoadBlocks(connection, OfTopics))
         {
-            ReclaimRequestedAt = connection.ReadAll("SELECT requested_at FROM reclaim", row => ReadIndex(row, 0)).SingleOrDefault(),
+            ReclaimRequestedAt =
+                connection.ReadAll("SELECT requested_at FROM reclaim", row => ReadIndex(row, 0)).SingleOrDefault(),
         };
     }
 

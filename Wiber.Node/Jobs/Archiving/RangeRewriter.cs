@@ -39,7 +39,8 @@ internal sealed class RangeRewriter(ArchiverParts parts)
                 return false;
             }
 
-            parts.Archive.Publish(writer, new ArchiveMarks(LogIndex.Max(parts.Broker.FindVisibleIndex(), _fetchedAt), _fetchedAt));
+            LogIndex omittedAt = LogIndex.Max(parts.Broker.FindVisibleIndex(), _fetchedAt);
+            parts.Archive.Publish(writer, new ArchiveMarks(omittedAt, _fetchedAt));
             return true;
         }
         catch (DiskFullException exception)

@@ -23,7 +23,8 @@ internal sealed class ArchiveStore : IDisposable
         _hasManifest = manifest is not null;
         manifest ??= ArchiveManifest.Empty;
         _lastId = manifest.Files.Select(file => file.Id).DefaultIfEmpty().Max();
-        _view = new ArchiveView(manifest.Through, [.. manifest.Files.Select(file => ArchiveFile.Open(disk, file))], new BlockCache())
+        _view = new ArchiveView(
+            manifest.Through, [.. manifest.Files.Select(file => ArchiveFile.Open(disk, file))], new BlockCache())
         {
             Marks = manifest.Marks,
         };

@@ -174,7 +174,8 @@ internal sealed class MessageModel(ModelTopics topics)
 
             place = (batch.Partition, topic.Partitions[batch.Partition].EndOffset);
             topic.Partitions[batch.Partition].Append(index, number);
-            topic.Partitions[batch.Partition].Keys?.Append(Encoding.UTF8.GetString(batch.Current.Key), batch.Current.IsPayloadNull);
+            topic.Partitions[batch.Partition].Keys?.Append(
+                Encoding.UTF8.GetString(batch.Current.Key), batch.Current.IsPayloadNull);
             topic.Places[number] = place;
             _stored.Add(number);
             places.Add(place);

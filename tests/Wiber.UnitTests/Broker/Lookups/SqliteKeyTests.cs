@@ -46,17 +46,35 @@ public sealed class SqliteKeyTests : IDisposable
         KeyHash[] keys =
         [
             .. Enumerable.Range(0, 12_000).Select(
-                each => new KeyHash(each % 2, (ulong)_random.NextInt64() >> (8 * (each % 5)), (ulong)each)),
+                each => new KeyHash(each % 2, (ulong)_random.NextInt64() >> (8 * (each % 5)), LogHash.Mix(0, (ulong)each))),
         ];
         for (int round = 0; round < 30; round++)
         {
             Write(_random.GetItems(keys, _random.Next(1, 2_000)));
+            Assert.DoesNotContain(_random.GetItems(keys, 200), key => _store.FindKey(key) != FindExpected(key));
         }
 
+        // The installed copy has no cached summaries.
+        using var snapshot = new MemoryStream(_store.TakeSnapshot());
+        _store.Install(SnapshotHeader.Read(snapshot), snapshot);
         Assert.DoesNotContain(keys, key => _store.FindKey(key) != FindExpected(key));
         _broker.Apply(_log.AppendCommand(new DeleteTopic("first")));
         _broker.Checkpoint(_store);
         Assert.DoesNotContain(keys, key => _store.FindKey(key) != (key.Topic == 0 ? null : FindExpected(key)));
+    }
+
+    [Fact]
+    public void A_key_that_moves_down_is_found_between_the_commit_and_the_update_of_the_summaries()
+    {
+        KeyHash[] keys = [.. Enumerable.Range(0, 200).Select(each => new KeyHash(0, (ulong)each << 47, (ulong)each))];
+        Write(keys[..1]);
+        using var lookup = new SqliteApplierLookup(SqliteSession.Connect(StorePath, SqliteOpenMode.ReadOnly));
+        lookup.Refresh(new BucketSummary(KeyBucket.Of(0, KeyBucket.TopBits, 0).Id, false, [KeyEntry.Of(keys[0], default)]));
+
+        lookup.Pin();
+        Write(keys[1..]);
+
+        Assert.Equal(_expected[keys[0]], lookup.FindKey(keys[0]));
     }
 
     [Fact]
