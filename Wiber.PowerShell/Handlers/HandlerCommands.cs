@@ -6,6 +6,7 @@ using Wiber.Client.Consuming;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Errors;
+using Wiber.PowerShell.Groups;
 using Wiber.PowerShell.Parameters;
 using Wiber.PowerShell.Pipeline;
 
@@ -22,6 +23,9 @@ namespace Wiber.PowerShell.Handlers;
 /// exit code, check $LASTEXITCODE or $? after the call. A failed message is retried after a backoff, which blocks its partition.
 /// With -Attempts, a message that fails that many times is moved to the dead-letter topic. See Get-WiberDeadLetter.
 ///
+/// With -Group, each partition is assigned to one handler. With -Queue, any number of handlers share the messages, even of one
+/// partition; only messages with the same key keep their order, and a failed message blocks only its key.
+///
 /// A handler processes one message at a time, unless you specify -Parallel. It survives node failures, and runs until you call
 /// Unregister-WiberHandler or the session ends.
 /// </remarks>
@@ -37,7 +41,11 @@ namespace Wiber.PowerShell.Handlers;
 /// <code>Register-WiberHandler orders { ./charge.ps1 $_.Payload.customer } -Group billing -AsJson -Parallel 8</code>
 /// Processes up to eight JSON orders at a time. Orders with the same key run in order.
 /// </example>
-[Cmdlet(VerbsLifecycle.Register, "WiberHandler", SupportsShouldProcess = true)]
+/// <example>
+/// <code>Register-WiberHandler orders { $_.Payload | Add-Content packed.txt } -Queue packing -Attempts 3</code>
+/// Adds a worker to a queue. Run it in several sessions or on several machines to share the jobs.
+/// </example>
+[Cmdlet(VerbsLifecycle.Register, "WiberHandler", SupportsShouldProcess = true, DefaultParameterSetName = nameof(Group))]
 [OutputType(typeof(WiberHandler))]
 public sealed class RegisterWiberHandlerCommand : ClusterCommand
 {
@@ -54,11 +62,18 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     public ScriptBlock ScriptBlock { get; set; } = null!;
 
     /// <summary>Specifies the consumer group that the handler joins.</summary>
-    [Parameter(Mandatory = true)]
+    [Parameter(Mandatory = true, ParameterSetName = nameof(Group))]
     [ArgumentCompleter(typeof(GroupCompleter))]
     [ValidateNotNullOrEmpty]
     [NoScriptBlock]
     public string Group { get; set; } = "";
+
+    /// <summary>Specifies the queue that the handler joins. Its workers share the messages, even of one partition.</summary>
+    [Parameter(Mandatory = true, ParameterSetName = nameof(Queue))]
+    [ArgumentCompleter(typeof(GroupCompleter))]
+    [ValidateNotNullOrEmpty]
+    [NoScriptBlock]
+    public string? Queue { get; set; }
 
     /// <summary>Specifies where the group starts if it has no committed offset: Earliest or Latest. Default: Earliest.</summary>
     [Parameter]
@@ -118,20 +133,29 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
 
     internal override void ProcessInput() => Guard(Topic, () =>
     {
+        if (Queue is not null)
+        {
+            ConsumerRules.RequireQueueStart((FetchStart)From);
+        }
+
         ClusterConnection connection = Connect();
-        if (!ShouldProcess($"topic {Topic} for group {Group}, cluster of {connection.ConfigOrAddresses}", "Register handler"))
+        string consumers = Queue is null ? $"group {Group}" : $"queue {Queue}";
+        if (!ShouldProcess($"topic {Topic} for {consumers}, cluster of {connection.ConfigOrAddresses}", "Register handler"))
         {
             return;
         }
 
         var failures = new HandlerFailures();
+        var idle = new PendingWarning(ConsumerRules.NoPartitionsWarning(Group, Topic));
         var options = new GroupConsumerOptions
         {
             Topics = [Topic],
+            Queue = Queue is not null,
             Start = (FetchStart)From,
             Parallel = Parallel,
             TimeLimit = (TimeSpan?)TimeLimit,
             OnFailure = failures.Add,
+            OnNoPartitions = idle.Raise,
             Retry = new RetryOptions
             {
                 Attempts = Attempts,
@@ -151,8 +175,8 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
             }
 
             var settings = new HandlerSettings(Parallel, AsJson);
-            GroupConsumer consumer = Await(token => GroupConsumer.JoinAsync(client, Group, options, token));
-            run = HandlerList.Add(id => new HandlerRun(id, Topic, Target, client, consumer, script, failures, settings));
+            GroupConsumer consumer = Await(token => GroupConsumer.JoinAsync(client, Queue ?? Group, options, token));
+            run = HandlerList.Add(id => new HandlerRun(id, Topic, Target, client, consumer, script, failures, settings) { Idle = idle });
         }
         catch
         {
@@ -162,6 +186,7 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
         }
 
         // The handler goes on, whatever the pipeline does with this.
+        run.Idle.WriteOnce(this);
         WriteObject(Await(run.DescribeAsync));
     });
 }
@@ -200,6 +225,7 @@ public sealed class GetWiberHandlerCommand : WiberCommand
         var pattern = new NamePattern(Topic);
         foreach (HandlerRun run in HandlerList.Find(Session.Id).Where(each => pattern.IsMatch(each.Topic)))
         {
+            run.Idle.WriteOnce(this);
             WriteObject(Await(run.DescribeAsync));
         }
     }

@@ -1,3 +1,4 @@
+using System.Management.Automation;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Consuming;
@@ -62,6 +63,9 @@ internal sealed class HandlerRun
     public int Id { get; }
 
     public string Topic { get; }
+
+    /// <summary>The warning that the handler has no partition.</summary>
+    public required PendingWarning Idle { get; init; }
 
     /// <summary>What it did so far.</summary>
     /// <param name="cancellationToken">Gives up asking for the lag.</param>
@@ -140,6 +144,22 @@ internal sealed class HandlerRun
 
 /// <summary>The values of -Parallel and -AsJson.</summary>
 internal sealed record HandlerSettings(int Parallel, bool AsJson);
+
+/// <summary>A warning that is raised in the background, and written by the next cmdlet that shows the handler.</summary>
+internal sealed class PendingWarning(string text)
+{
+    private int _isRaised;
+
+    public void Raise() => Volatile.Write(ref _isRaised, 1);
+
+    public void WriteOnce(Cmdlet cmdlet)
+    {
+        if (Interlocked.Exchange(ref _isRaised, 0) == 1)
+        {
+            cmdlet.WriteWarning(text);
+        }
+    }
+}
 
 /// <summary>Counts the failed attempts of a handler. Thread-safe.</summary>
 internal sealed class HandlerFailures
