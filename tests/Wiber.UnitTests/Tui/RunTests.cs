@@ -56,6 +56,30 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
     }
 
     [Fact]
+    public async Task A_queue_is_consumed_described_paused_and_reset()
+    {
+        await _client.PublishAsync(
+            "jobs", [OutgoingMessage.Text("good"), OutgoingMessage.Text("bad"), OutgoingMessage.Text("rest")]);
+
+        ConsoleRun run = await ConsoleRun.OfAsync(
+            ["run", "jobs", "--config", _config, "--queue", "q", "--attempts", "1", "--max", "2", "--", "grep", "-q", "good"]);
+
+        Assert.True(run.ExitCode == 0, run.Error);
+        Assert.StartsWith("queue q: paused", await SucceedAsync("groups", "pause", "q"), StringComparison.Ordinal);
+        Assert.Matches(@"(?m)^q +paused .* queue", await SucceedAsync("groups"));
+        Assert.Matches(
+            @"(?s)jobs: 1 waiting, 0 running, 0 retrying, 1 dead.*oldest unfinished message: jobs\[0\]@2",
+            await SucceedAsync("groups", "describe", "q"));
+        await SucceedAsync("groups", "resume", "q");
+        Assert.EndsWith("rest\n", await SucceedAsync("receive", "jobs", "--queue", "q", "--max", "1"), StringComparison.Ordinal);
+        Assert.Equal(0, (await _client.GetGroupAsync("q")).Lag);
+        Assert.Contains(
+            "jobs: 3 waiting",
+            await SucceedAsync("groups", "reset", "q", "--topic", "jobs", "--to", "earliest"),
+            StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Programs_of_several_keys_run_at_a_time()
     {
         await _client.CreateTopicAsync(new NewTopic { Topic = "beside", Partitions = 1 });

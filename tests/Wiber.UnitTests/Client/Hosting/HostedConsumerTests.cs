@@ -60,6 +60,34 @@ public sealed class HostedConsumerTests(SingleNode node) : IClassFixture<SingleN
     }
 
     [Fact]
+    public async Task Two_consumers_share_a_partition_in_a_queue_and_one_is_reported_as_idle_in_a_group()
+    {
+        await SendAsync("jobs", "\"a\"", "\"b\"");
+        using IHost host = await StartAsync(services =>
+        {
+            for (int instance = 0; instance < 2; instance++)
+            {
+                services.AddWiberConsumer<string>("jobs", "crowded", (_, _, _) => Task.CompletedTask);
+                services.AddWiberConsumer<string>(
+                    "jobs",
+                    "workers",
+                    (value, _, _) => Task.WhenAll(RecordAsync(value), WaitAsync(() => _handled.Count == 2, "the other worker")),
+                    new() { Queue = true });
+            }
+        });
+
+        await WaitAsync(() => _handled.Count == 2 && _log.Entries.Any(IsIdleWarning), "both jobs and the warning");
+        await host.StopAsync();
+
+        Assert.Equal(["a", "b"], _handled.Order(StringComparer.Ordinal));
+        Assert.Equal(0, (await _client.GetGroupAsync("workers")).Lag);
+        Assert.Contains("crowded", Assert.Single(_log.Entries, IsIdleWarning).Text, StringComparison.Ordinal);
+
+        static bool IsIdleWarning((string Text, Exception?) entry) =>
+            entry.Text.Contains("WiberConsumerOptions.Queue", StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Baggage_reaches_the_handler()
     {
         using (Activity sending = new Activity("send").AddBaggage("tenant", "ana").Start())

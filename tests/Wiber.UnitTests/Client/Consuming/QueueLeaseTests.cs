@@ -1,0 +1,112 @@
+using System.Collections.Concurrent;
+using System.Text.Json;
+using Microsoft.AspNetCore.Http;
+using Wiber.Client;
+using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
+using Wiber.Client.Consuming;
+using Wiber.Client.Consuming.Queues;
+using Wiber.UnitTests.Client.Failover;
+
+namespace Wiber.UnitTests.Client.Consuming;
+
+/// <summary>When a queue worker leases and starts jobs, with nodes that respond late or do not know queues.</summary>
+public sealed class QueueLeaseTests
+{
+    private const string Assignment =
+        """{"group":"q","member":"m","joinedAt":1,"generation":1,"sessionTimeoutMs":1000,"partitions":[],"queue":true}""";
+
+    private static readonly GroupConsumerOptions Options = new()
+    {
+        Topics = ["t"],
+        Queue = true,
+        SessionTimeout = TimeSpan.FromSeconds(1),
+    };
+
+    [Theory]
+    [InlineData(100, 5_000, 0)]
+    [InlineData(10, 5_000, 20)]
+    [InlineData(0, 3, 3)]
+    [InlineData(0, 5_000, PrefetchLimit.JobsMax)]
+    public void The_prefetch_follows_the_duration_and_number_of_finished_jobs(int durationMs, int finished, int expected)
+    {
+        var prefetch = new PrefetchLimit(slots: 4);
+        for (int job = 0; job < finished; job++)
+        {
+            prefetch.Record(TimeSpan.FromMilliseconds(durationMs));
+        }
+
+        Assert.Equal(expected, prefetch.Count);
+    }
+
+    [Fact]
+    public async Task A_job_that_arrives_after_the_session_could_have_expired_is_released_without_starting()
+    {
+        var released = new TaskCompletionSource<LeaseRequest>();
+        await using FakeApiNode node = await FakeApiNode.StartAsync(async (context, body) =>
+        {
+            if (!context.Request.Path.Value!.EndsWith("/leases", StringComparison.Ordinal))
+            {
+                await Task.Delay(20);
+                await FakeApiNode.JsonAsync(context, Assignment);
+                return;
+            }
+
+            LeaseRequest request = JsonSerializer.Deserialize(body, WiberJsonContext.Default.LeaseRequest)!;
+            bool isFirst = request is { After: 0, Max: > 0 };
+            if (request is not { Released: null, Acknowledged: null })
+            {
+                released.TrySetResult(request);
+            }
+
+            await Task.Delay(isFirst ? Options.SessionTimeout : TimeSpan.FromMilliseconds(20));
+            await RespondAsync(context, isFirst ? 7 : request.After, hasJob: isFirst);
+        });
+        using var client = new WiberClient([node.Uri]);
+        await using GroupConsumer worker = await GroupConsumer.JoinAsync(client, "q", Options);
+        var started = new ConcurrentQueue<Message>();
+        _ = worker.HandleAsync((message, _) => Task.Run(() => started.Enqueue(message), CancellationToken.None));
+
+        LeaseRequest result = await released.Task.WaitAsync(TimeSpan.FromSeconds(30));
+
+        Assert.Empty(started);
+        Assert.Equal((7, 5), (result.After, Assert.Single(result.Released!).Offset));
+    }
+
+    [Fact]
+    public async Task An_older_node_is_named_as_the_reason_why_queues_and_pausing_fail()
+    {
+        await using FakeApiNode node = await FakeApiNode.StartAsync((context, _) => HttpMethods.IsPut(context.Request.Method)
+            ? FakeApiNode.JsonAsync(
+                context,
+                """{"code":"invalid_argument","detail":"the body is not the JSON object that is wanted here at $.queue"}""",
+                400)
+            : FakeApiNode.ProblemAsync(context, 404, "unknown_path"));
+        using var client = new WiberClient([node.Uri]);
+
+        WiberApiException join = await Assert.ThrowsAsync<WiberApiException>(() => GroupConsumer.JoinAsync(client, "q", Options));
+        WiberApiException pause = await Assert.ThrowsAsync<WiberApiException>(() => client.PauseGroupAsync("q"));
+
+        Assert.EndsWith("does not support queue mode; upgrade all nodes", join.Detail, StringComparison.Ordinal);
+        Assert.EndsWith("does not support pausing a group; upgrade all nodes", pause.Detail, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_client_of_Apache_Kafka_rejects_queue_mode()
+    {
+        await using FakeApiNode bridge = await FakeApiNode.StartAsync((context, _) => FakeApiNode.JsonAsync(context, Assignment));
+        using var client = new WiberClient([bridge.Uri], new WiberClientOptions { Kafka = "broker:9092" });
+
+        var error = await Assert.ThrowsAsync<WiberApiException>(() => GroupConsumer.JoinAsync(client, "q", Options));
+
+        Assert.Equal(WiberErrorCodes.NeedsWiber, error.Code);
+    }
+
+    private static Task RespondAsync(HttpContext context, long lease, bool hasJob)
+    {
+        string jobs = hasJob
+            ? """ "messages":[{"topic":"t","partition":0,"offset":5,"payload":"x"}],"attempts":[1],"topic":"t","topicNumber":0 """
+            : """ "messages":[],"attempts":[] """;
+        return FakeApiNode.JsonAsync(context, $$"""{"lease":{{lease}},{{jobs}},"failed":[],"refused":[]}""");
+    }
+}
