@@ -200,11 +200,18 @@ internal sealed class ClientOracle(IReadOnlyList<string> topics, LogModel model)
             long latest = there.Keys!.FindLatestAt(key, at);
             long? expected = latest >= there.FirstAt(at) && !there.IsHoleAt(latest, at) ? latest : null;
             var filter = new MessageFilter { Key = Encoding.UTF8.GetBytes(key) };
-            var read = new TopicRead { Topic = topic.Name, Partition = partition, MessagesMax = 1, BytesMax = 1, Filter = filter };
+            var read = new TopicRead
+            {
+                Topic = topic.Name,
+                Partition = partition,
+                MessagesMax = 1,
+                BytesMax = 1,
+                Filter = filter,
+            };
             long? found = broker.ReadLast(read, LogPlace.End).Messages is [var message] ? message.Offset : null;
             Check.That(
                 found == expected,
-                $"{node}: key {key} of {topic.Name}/{partition} is at offset '{found}' after entry {at}, and not at '{expected}'");
+                $"{node}: key {key} of {topic.Name}/{partition} is at offset '{found}' after entry {at}, not at '{expected}'");
         }
     }
 
