@@ -39,13 +39,15 @@ public sealed class ClusterHistoryTests : IAsyncLifetime
         Directory.Delete(_folder, recursive: true);
     }
 
-    [Fact]
-    public async Task A_worker_resumes_from_the_offsets_in_the_backup()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_worker_resumes_from_the_offsets_in_the_backup(bool isQueue)
     {
         var done = new ConcurrentQueue<string>();
         using var stop = new CancellationTokenSource();
         await using GroupConsumer consumer = await GroupConsumer.JoinAsync(
-            _client, "g", new() { Topics = ["t"], CommitInterval = TimeSpan.FromMilliseconds(50) });
+            _client, "g", new() { Topics = ["t"], Queue = isQueue, CommitInterval = TimeSpan.FromMilliseconds(50) });
         Task handling = consumer.HandleAsync(
             (message, _) => Task.Run(() => done.Enqueue(message.GetText()), stop.Token), stop.Token);
         await WaitForCommitAsync(2);
