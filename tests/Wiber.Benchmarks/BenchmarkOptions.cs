@@ -17,12 +17,14 @@ internal sealed record BenchmarkOptions
                                      wiber-baseline, which is another build; kafka-mock, which is a Kafka client and next to no server;
                                      kafka; nats; nats-sync, which syncs every write; rabbitmq; etcd (all); one that is not installed is skipped
           --floor                    in A and B also measure the least that three synced copies cost
-          --workloads A,B,...        A one in flight, B 64 producers, C 4,096 outstanding, D read back, E leader kill, F cold start (all)
+          --workloads A,B,...        A one in flight, B 64 producers, C 4,096 outstanding, D read back, E leader kill, F cold start,
+                                     H empty jobs through a queue, I eight workers against one (all)
           --sizes 256,1024           bytes of a payload for A to D; E has the first
           --rounds N                 how often everything is measured; tables have the medians (3)
-          --seconds N                how long A, B and C take each (10)
+          --seconds N                how long A, B, C and I take each (10)
           --warm-up N                seconds of load of each kind before anything but F is measured (20)
           --messages N               how many messages D reads back; fewer where storing them takes over 30 s (5,000,000)
+          --jobs N                   how many jobs H measures; its backlog is five times as many (200,000)
           --kills N                  how often E kills the leader in each round (5)
           --markdown FILE            write the tables with the machine and the settings to a file too
           --quick                    only Wiber and the floor, fractions of a second each: whether it works, not how fast it is
@@ -35,7 +37,7 @@ internal sealed record BenchmarkOptions
           NATS_SERVER                the nats-server to measure (that on the PATH); nats-sync needs 2.10 or later
         """;
 
-    public static readonly string[] AllWorkloads = ["A", "B", "C", "D", "E", "F"];
+    public static readonly string[] AllWorkloads = ["A", "B", "C", "D", "E", "F", "H", "I"];
 
     public IReadOnlyList<string> Systems { get; init; } = SystemNames.All;
 
@@ -53,6 +55,8 @@ internal sealed record BenchmarkOptions
     public TimeSpan WarmUp { get; init; } = TimeSpan.FromSeconds(20);
 
     public long ReadBackMessages { get; init; } = 5_000_000;
+
+    public long Jobs { get; init; } = 200_000;
 
     public int Kills { get; init; } = 5;
 
@@ -77,6 +81,7 @@ internal sealed record BenchmarkOptions
                     Duration = TimeSpan.FromSeconds(0.3),
                     WarmUp = TimeSpan.FromSeconds(0.1),
                     ReadBackMessages = 5_000,
+                    Jobs = 1_000,
                     Kills = 1,
                 };
                 continue;
@@ -105,6 +110,7 @@ internal sealed record BenchmarkOptions
                 "--seconds" => options with { Duration = TimeSpan.FromSeconds(Number(name, value, 0.1, 3600)) },
                 "--warm-up" => options with { WarmUp = TimeSpan.FromSeconds(Number(name, value, 0.1, 3600)) },
                 "--messages" => options with { ReadBackMessages = (long)Number(name, value, 1, 100_000_000) },
+                "--jobs" => options with { Jobs = (long)Number(name, value, 2, 10_000_000) },
                 "--kills" => options with { Kills = (int)Number(name, value, 1, 100) },
                 "--markdown" => options with { MarkdownFile = value },
                 _ => throw new ArgumentException($"there is no option {name}"),

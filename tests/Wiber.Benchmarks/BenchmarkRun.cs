@@ -78,11 +78,12 @@ internal sealed class BenchmarkRun(BenchmarkOptions options, IReadOnlyList<IBenc
 
                 await cluster.ReviveAsync(cancellationToken);
                 await WarmUpAsync(cluster, cancellationToken);
-                foreach (IWorkload workload in Workloads().Where(workload => system.Measures(workload.Letter)))
+                foreach (IWorkload workload in Workloads().Where(
+                    workload => system.Measures(workload.Letter) && (workload.Variant is null || system.Name == SystemNames.Wiber)))
                 {
                     await using IBenchmarkTopic topic = await cluster.CreateTopicAsync(NextTopic(), cancellationToken);
                     Measurement measured = await workload.RunAsync(cluster, topic, cancellationToken);
-                    Add(system.Name, workload, measured);
+                    Add(workload.Variant is { } variant ? SystemNames.Variant(variant) : system.Name, workload, measured);
                 }
             },
             cancellationToken);
@@ -160,6 +161,7 @@ internal sealed class BenchmarkRun(BenchmarkOptions options, IReadOnlyList<IBenc
                 new PipelineWorkload(bytes, options.Duration),
                 new ReadBackWorkload(bytes, options.ReadBackMessages),
             ]),
+            .. QueueWorkload.Create(options.Jobs, options.Duration),
             new LeaderKillWorkload(options.PayloadBytes[0], options.Kills),
         ];
         return all.Where(workload => options.Workloads.Contains(workload.Letter));

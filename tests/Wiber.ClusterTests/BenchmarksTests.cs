@@ -22,7 +22,7 @@ public sealed class BenchmarksTests
 
             Assert.True(run.ExitCode == 0, run.Output + run.Errors);
             string written = await File.ReadAllTextAsync(report);
-            foreach (char workload in "ABCDEF")
+            foreach (char workload in "ABCDEFHI")
             {
                 Assert.Contains($"\n{workload}: ", run.Output, StringComparison.Ordinal);
                 Assert.Contains($"\n## {workload}: ", written, StringComparison.Ordinal);

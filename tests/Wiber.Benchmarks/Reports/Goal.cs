@@ -1,4 +1,5 @@
 using Wiber.Benchmarks.Systems;
+using Wiber.Benchmarks.Workloads;
 
 namespace Wiber.Benchmarks.Reports;
 
@@ -55,6 +56,9 @@ internal sealed record Goal(
         OfWiber("E", "time to an acknowledgement, worst", "ms", 100, figures => figures.Times[^1].TotalMilliseconds),
         OfWiber("F", "time to an acknowledgement, median", "ms", 150, figures => figures.MedianTime.TotalMilliseconds),
         OfWiber("F", "memory of three idle nodes", "MB", 110, figures => figures.IdleBytes / Megabyte),
+        Speed("H", SystemNames.Wiber, 2, SystemNames.RabbitMq),
+        Speed("H", SystemNames.Variant(QueueWorkload.Backlog), 1, SystemNames.Wiber),
+        Speed("I", SystemNames.Wiber, 7, SystemNames.Variant(QueueWorkload.OneWorker)),
     ];
 
     /// <summary>The limit is the most that the figure may be, and not the least.</summary>
@@ -69,12 +73,12 @@ internal sealed record Goal(
     /// <summary>Whether a figure is good enough.</summary>
     public bool IsMetBy(double figure) => IsMost ? figure <= Limit : figure >= Limit;
 
-    private static Goal Speed(string workload, string system, double limit) => new(
+    private static Goal Speed(string workload, string system, double limit, string other = SystemNames.Nats) => new(
         workload,
-        $"speed of `{system}` / `{SystemNames.Nats}`",
+        $"speed of `{system}` / `{other}`",
         "x",
         limit,
-        systems => Ratio(systems, system, SystemNames.Nats, figures => figures.MessagesPerSecond));
+        systems => Ratio(systems, system, other, figures => figures.MessagesPerSecond));
 
     private static Goal OfKafka(string workload, double limit) => new(
         workload,

@@ -57,6 +57,9 @@ internal static class MarkdownReport
             "| E | time from a SIGKILL of the leader, at 2,000 messages/s, to the first acknowledgement of a later publish; "
                 + $"kills per round: {options.Kills} |",
             "| F | time from starting three servers with empty data folders to the first acknowledged message |",
+            $"| H | {options.Jobs:N0} stored jobs, after half as many as a warm-up; `{QueueWorkload.Backlog}` has "
+                + $"{QueueWorkload.BacklogFactor * options.Jobs:N0} more waiting |",
+            $"| I | jobs for {options.Duration.TotalSeconds:0.#} s; each worker has its own client and runs one job at a time |",
             "",
             "| Column | Meaning |",
             "|---|---|",

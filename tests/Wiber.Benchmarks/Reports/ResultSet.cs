@@ -16,7 +16,7 @@ internal sealed class ResultSet
 
     /// <summary>Acknowledged messages of a system that could not be read back.</summary>
     public long CountLost(string system) => _results.Values
-        .SelectMany(systems => systems.GetValueOrDefault(system) ?? [])
+        .SelectMany(systems => systems.Where(row => row.Key.Split(',')[0] == system).SelectMany(row => row.Value))
         .Sum(measured => measured.LostCount ?? 0);
 
     public void Add(WorkloadKey workload, string system, Measurement measured)

@@ -18,6 +18,9 @@ internal static class SystemNames
     /// <summary>No system: the least that three synced copies cost.</summary>
     public const string Floor = "floor";
 
+    /// <summary>Returns the row name of a workload's variant.</summary>
+    public static string Variant(string variant) => $"{Wiber}, {variant}";
+
     /// <summary>All systems.</summary>
     public static readonly string[] All =
         [Wiber, WiberHttp, WiberKafka, WiberArchive, WiberBaseline, KafkaMock, Kafka, Nats, NatsSync, RabbitMq, Etcd];

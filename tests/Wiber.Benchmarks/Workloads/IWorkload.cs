@@ -11,6 +11,9 @@ internal interface IWorkload
     /// <summary>What it does, in a few words.</summary>
     public string Title { get; }
 
+    /// <summary>Gets the name of a variant, which runs only on Wiber and has its own row in the table; otherwise null.</summary>
+    public string? Variant => null;
+
     /// <summary>Bytes of each payload.</summary>
     public int PayloadBytes { get; }
 

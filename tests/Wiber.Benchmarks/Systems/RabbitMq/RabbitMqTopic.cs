@@ -7,7 +7,7 @@ using Wiber.Benchmarks.Load;
 namespace Wiber.Benchmarks.Systems.RabbitMq;
 
 /// <summary>A quorum queue, through a channel with publisher confirms.</summary>
-internal sealed class RabbitMqTopic(RabbitMqCluster cluster, string name) : IBenchmarkTopic
+internal sealed class RabbitMqTopic(RabbitMqCluster cluster, string name) : IBenchmarkTopic, IJobQueue
 {
     private const ushort PrefetchMessages = 2048;
     private const ulong AckEvery = 512;
@@ -113,8 +113,7 @@ internal sealed class RabbitMqTopic(RabbitMqCluster cluster, string name) : IBen
     public async Task ReadAllAsync(Action<ReadOnlySpan<byte>> read, CancellationToken cancellationToken)
     {
         // Another connection to a node that runs: publishes go on over the first one.
-        await using IConnection connection = await OpenAsync(cancellationToken)
-            ?? throw new InvalidOperationException("no RabbitMQ node can be reached");
+        await using IConnection connection = await OpenOrThrowAsync(cancellationToken);
         await using IChannel channel = await connection.CreateChannelAsync(cancellationToken: cancellationToken);
         long left = (await channel.QueueDeclarePassiveAsync(name, cancellationToken)).MessageCount;
         if (left == 0)
@@ -141,6 +140,19 @@ internal sealed class RabbitMqTopic(RabbitMqCluster cluster, string name) : IBen
         await channel.BasicQosAsync(0, PrefetchMessages, global: false, cancellationToken);
         await channel.BasicConsumeAsync(name, autoAck: false, consumer, cancellationToken);
         await whole.Task.WaitAsync(cancellationToken);
+    }
+
+    public async Task WorkAsync(int parallel, Func<ReadOnlyMemory<byte>, Task> handle, CancellationToken stop)
+    {
+        await using IConnection connection = await OpenOrThrowAsync(stop);
+        await RabbitMqWorker.RunAsync(connection, name, handle, stop);
+    }
+
+    public async Task<long> CountWaitingAsync(CancellationToken cancellationToken)
+    {
+        await using IConnection connection = await OpenOrThrowAsync(cancellationToken);
+        await using IChannel channel = await connection.CreateChannelAsync(cancellationToken: cancellationToken);
+        return await channel.MessageCountAsync(name, cancellationToken);
     }
 
     public async Task<int> FindLeaderPidAsync(CancellationToken cancellationToken)
@@ -261,6 +273,9 @@ internal sealed class RabbitMqTopic(RabbitMqCluster cluster, string name) : IBen
         _channel = channel;
         return channel;
     }
+
+    private async Task<IConnection> OpenOrThrowAsync(CancellationToken cancellationToken) =>
+        await OpenAsync(cancellationToken) ?? throw new InvalidOperationException("no RabbitMQ node can be reached");
 
     private async Task<IConnection?> OpenAsync(CancellationToken cancellationToken)
     {

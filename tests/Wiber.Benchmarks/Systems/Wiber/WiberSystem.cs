@@ -30,7 +30,8 @@ internal sealed class WiberSystem(WiberWay way, string? program = null) : IBench
         WiberWay.Archive => "the same nodes and client as wiber, after all messages have moved to the archive",
         _ => $"{(IsNative ? "native" : "portable")} nodes. Acknowledged when synced to disk on a majority (group commit). "
             + "A and B: `WiberClient.PublishAsync`, one client for all producers. C: batches of up to 1,024 messages, four in flight. "
-            + "D: `FetchBatchesAsync`. E: `TopicPublisher`, one request in flight",
+            + "D: `FetchBatchesAsync`. E: `TopicPublisher`, one request in flight. "
+            + "H and I: `GroupConsumer` in queue mode, with `Parallel` 256 and 1",
     };
 
     public bool Measures(string workload) => way switch

@@ -1,6 +1,7 @@
 using Wiber.Benchmarks.Load;
 using Wiber.Client;
 using Wiber.Client.Api;
+using Wiber.Client.Consuming;
 using Wiber.Client.Lifecycle;
 using Wiber.Client.Messages;
 using Wiber.Client.Publishing;
@@ -14,7 +15,7 @@ namespace Wiber.Benchmarks.Systems.Wiber;
 /// <param name="leader">The node that leads it at first.</param>
 /// <param name="name">Its name.</param>
 internal sealed class WiberTopic(
-    WiberCluster cluster, WiberClient client, IMessagePublisher publisher, Uri leader, string name) : IBenchmarkTopic
+    WiberCluster cluster, WiberClient client, IMessagePublisher publisher, Uri leader, string name) : IBenchmarkTopic, IJobQueue
 {
     private const int BatchMessagesMax = 1024;
     private const int RequestsMax = 4;
@@ -72,6 +73,27 @@ internal sealed class WiberTopic(
 
     public async Task<long?> CountAllAsync(CancellationToken cancellationToken) =>
         await new CountingReader(leader, name).CountAsync(cancellationToken);
+
+    public async Task WorkAsync(int parallel, Func<ReadOnlyMemory<byte>, Task> handle, CancellationToken stop)
+    {
+        using var own = new WiberClient([leader]);
+        await using GroupConsumer worker =
+            await GroupConsumer.JoinAsync(own, name, new() { Topics = [name], Queue = true, Parallel = parallel }, stop);
+        try
+        {
+            await worker.HandleUntilAsync((message, _) => handle(message.GetBytes()), stop, CancellationToken.None);
+        }
+        catch (OperationCanceledException) when (stop.IsCancellationRequested)
+        {
+            // The jobs in flight have finished.
+        }
+    }
+
+    public async Task<long> CountWaitingAsync(CancellationToken cancellationToken)
+    {
+        using var ofLeader = new WiberClient([leader]);
+        return (await ofLeader.GetGroupAsync(name, cancellationToken)).Lag;
+    }
 
     public Task<int> FindLeaderPidAsync(CancellationToken cancellationToken) => cluster.FindLeaderPidAsync(cancellationToken);
 
