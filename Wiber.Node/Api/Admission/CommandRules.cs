@@ -69,7 +69,8 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
     public Problem? ValidateGroupVersion(BrokerCommand command) =>
         command is JoinGroup { IsQueue: true } or ExchangeJobs or PauseGroup && broker.ClusterVersion < ClusterVersion.Archive
             ? Problem.NotReady(
-                $"{(command is PauseGroup ? "pausing groups" : "queue mode")} is not available because not all nodes are upgraded yet; "
+                $"{(command is PauseGroup ? "pausing groups" : "queue mode")} is not available because "
+                + "not all nodes are upgraded yet; "
                 + "upgrade and start all nodes, then retry")
             : null;
 

@@ -66,7 +66,8 @@ internal static class GroupProblems
             $"group \"{group}\" is a queue that has workers or unfinished jobs; "
             + "consume it in queue mode, use another group, or stop its workers and reset it",
         GroupStatus.PartitionsAssigned =>
-            $"group \"{group}\" has members that own partitions, so it cannot be used as a queue; stop them, or use another group",
+            $"group \"{group}\" has members that own partitions, so it cannot be used as a queue; stop "
+            + "them, or use another group",
         GroupStatus.NotQueue => $"group \"{group}\" is not a queue; to lease jobs, join with \"queue\": true",
         GroupStatus.NotPausable =>
             $"group \"{group}\" cannot be paused because it belongs to Kafka clients, which assign partitions themselves; "

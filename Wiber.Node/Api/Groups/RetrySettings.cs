@@ -45,6 +45,7 @@ internal sealed record RetrySettings(int? Attempts, RetryBackoff Backoff, string
         return name is null || TopicName.TryValidate(name, out _)
             ? name
             : throw new ProblemException(GroupProblems.Invalid(
-                $"\"{name}\" is not a valid name for the dead-letter topic; specify another name in deadTopic. {TopicName.Rule}"));
+                $"\"{name}\" is not a valid name for the dead-letter topic; specify another name in "
+                + $"deadTopic. {TopicName.Rule}"));
     }
 }

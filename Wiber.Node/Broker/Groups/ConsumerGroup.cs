@@ -28,7 +28,9 @@ internal sealed class ConsumerGroup(string name)
     /// <summary>What Kafka clients made of the group, if it is or was last one of theirs; nothing if it is one of Wiber's.</summary>
     public ClassicGroup? Classic { get; set; }
 
-    /// <summary>The jobs of a queue, whose members lease single messages instead of owning partitions; null for other groups.</summary>
+    /// <summary>
+    /// The jobs of a queue, whose members lease single messages instead of owning partitions; null for other groups.
+    /// </summary>
     public JobQueue? Queue { get; set; }
 
     public bool IsPaused { get; set; }
@@ -127,7 +129,9 @@ internal sealed class ConsumerGroup(string name)
     }
 }
 
-/// <summary>The part of a group's state that exists from <see cref="ClusterVersion.Archive"/> on; otherwise the default.</summary>
+/// <summary>
+/// The part of a group's state that exists from <see cref="ClusterVersion.Archive"/> on; otherwise the default.
+/// </summary>
 internal readonly record struct GroupMode(bool IsPaused, bool IsQueue, long DeadCount);
 
 /// <summary>A consumer in a group.</summary>
@@ -153,8 +157,8 @@ internal sealed record GroupMember(
 internal readonly record struct CommittedOffset(long Offset, string Metadata)
 {
     /// <summary>
-    /// In a queue, the offset before which every message is either finished or in <see cref="ConsumerGroup.Queue"/>; 0 if the queue
-    /// has not scanned the partition since the offset was set.
+    /// In a queue, the offset before which every message is either finished or in <see cref="ConsumerGroup.Queue"/>; 0 if the
+    /// queue has not scanned the partition since the offset was set.
     /// </summary>
     public long ScanOffset { get; init; }
 

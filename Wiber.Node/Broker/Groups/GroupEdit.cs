@@ -93,7 +93,9 @@ internal sealed class GroupEdit(ConsumerGroup group, LogIndex at, GroupChanges c
         _digest.Add(job.State.Sequence);
     }
 
-    /// <summary>Sets or removes an offset. Without a scan offset, a queue forgets its jobs in the partition and scans it again.</summary>
+    /// <summary>
+    /// Sets or removes an offset. Without a scan offset, a queue forgets its jobs in the partition and scans it again.
+    /// </summary>
     public void SetOffset(TopicPartition partition, CommittedOffset? committed)
     {
         while (committed is not { ScanOffset: > 0 } && Group.Queue?.FindInPartition(partition)?.Last!.Value is { } job)

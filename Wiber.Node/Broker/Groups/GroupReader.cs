@@ -30,7 +30,8 @@ internal sealed class GroupReader(GroupTable table, ITopicPartitions topics)
         ? Describe(group, group.Classic is { } classic ? new ClassicReader(classic, topics).FindOwnerships() : group.Ownerships)
         : null;
 
-    public QueueReader? FindQueue(ConsumerGroup group) => group.Queue is { } queue ? new QueueReader(table, topics, group, queue) : null;
+    public QueueReader? FindQueue(ConsumerGroup group) =>
+        group.Queue is { } queue ? new QueueReader(table, topics, group, queue) : null;
 
     public MemberAssignment? FindAssignment(string group, string member)
     {
@@ -121,7 +122,8 @@ internal sealed class GroupReader(GroupTable table, ITopicPartitions topics)
             partition,
             committed,
             bounds.EndOffset,
-            FindQueue(group)?.CountUnfinished(partition, bounds.FirstOffset, bounds.EndOffset) ?? Math.Max(0, bounds.EndOffset - next),
+            FindQueue(group)?.CountUnfinished(partition, bounds.FirstOffset, bounds.EndOffset)
+                ?? Math.Max(0, bounds.EndOffset - next),
             ownership);
     }
 

@@ -1,8 +1,8 @@
 namespace Wiber.Node.Broker.Groups;
 
 /// <summary>
-/// Pauses or resumes a group. A paused queue leases no jobs. A paused group revokes all partitions, which also stops consumers that
-/// do not know about pausing.
+/// Pauses or resumes a group. A paused queue leases no jobs. A paused group revokes all partitions, which also stops consumers
+/// that do not know about pausing.
 /// <code>
 /// text group, u8 paused
 /// </code>

@@ -5,12 +5,15 @@ using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Lookups;
 
-/// <summary>The tables of queues and paused groups. They extend those of <see cref="SqliteGroupTables"/>, and are empty otherwise.</summary>
+/// <summary>
+/// The tables of queues and paused groups. They extend those of <see cref="SqliteGroupTables"/>, and are empty otherwise.
+/// </summary>
 internal sealed class SqliteQueues(SqliteConnection connection) : IDisposable
 {
     public const string Tables = """
         CREATE TABLE IF NOT EXISTS group_mode (
-            group_name TEXT PRIMARY KEY, paused INTEGER NOT NULL, queue INTEGER NOT NULL, dead_count INTEGER NOT NULL) WITHOUT ROWID;
+            group_name TEXT PRIMARY KEY, paused INTEGER NOT NULL, queue INTEGER NOT NULL,
+            dead_count INTEGER NOT NULL) WITHOUT ROWID;
         CREATE TABLE IF NOT EXISTS queue_scan (
             group_name TEXT NOT NULL, topic INTEGER NOT NULL, partition INTEGER NOT NULL, scan_offset INTEGER NOT NULL,
             PRIMARY KEY (group_name, topic, partition)) WITHOUT ROWID;
@@ -35,7 +38,8 @@ internal sealed class SqliteQueues(SqliteConnection connection) : IDisposable
 
     /// <summary>Reads the columns of <c>group_mode</c> from an outer join.</summary>
     public static GroupMode ReadMode(SqliteDataReader row, int column) =>
-        row.IsDBNull(column) ? default : new GroupMode(row.GetBoolean(column), row.GetBoolean(column + 1), row.GetInt64(column + 2));
+        row.IsDBNull(column)
+            ? default : new GroupMode(row.GetBoolean(column), row.GetBoolean(column + 1), row.GetInt64(column + 2));
 
     public static IReadOnlyList<JobRow> LoadJobs(SqliteConnection connection) => connection.ReadAll(
         "SELECT * FROM queue_job",

@@ -10,8 +10,8 @@ using Wiber.Simulation.Runs;
 namespace Wiber.Simulation.Clients;
 
 /// <summary>
-/// A worker of the queue, together with the leader's part in its requests. It leases jobs and acknowledges, fails or releases them,
-/// repeats requests whose outcome is unknown, falls silent, crashes, leaves, and pauses the queue.
+/// A worker of the queue, together with the leader's part in its requests. It leases jobs and acknowledges, fails or releases
+/// them, repeats requests whose outcome is unknown, falls silent, crashes, leaves, and pauses the queue.
 /// </summary>
 internal sealed class QueueWorker
 {
@@ -67,7 +67,8 @@ internal sealed class QueueWorker
         }
 
         _unconfirmed = _unconfirmed is ExchangeJobs repeated ? Repeat(repeated, leader) : Choose();
-        GroupCommand command = _unconfirmed is ExchangeJobs exchange ? exchange with { Scan = Scan(exchange, leader) } : _unconfirmed;
+        GroupCommand command = _unconfirmed is ExchangeJobs exchange
+            ? exchange with { Scan = Scan(exchange, leader) } : _unconfirmed;
         _isInFlight = true;
         _call.Begin(Proposal.Of(EntryKind.Command, command.Encode()));
     }

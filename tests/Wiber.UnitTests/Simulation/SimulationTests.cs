@@ -73,7 +73,7 @@ public sealed class SimulationTests
     [InlineData(Mutant.ScanSkipsJob, 3, "is lost")]
     [InlineData(Mutant.ScanOmitsKeys, 3, "of its key is unfinished")]
     [InlineData(Mutant.LostLeaseNotRepeated, 3, "never received it")]
-    [InlineData(Mutant.AcknowledgementsNotStored, 3, "")]
+    [InlineData(Mutant.AcknowledgementsNotStored, 3, "the groups queue")]
     public void A_bug_in_a_queue_is_found(Mutant mutant, int firstSeed, string failure) => Assert.Contains(
         Enumerable.Range(0, 100),
         i => SimulationRun.Run(new SimulationOptions(firstSeed + (3 * i), Ticks, Nodes: 3, mutant)).Failure?

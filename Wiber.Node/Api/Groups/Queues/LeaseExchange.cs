@@ -10,7 +10,8 @@ namespace Wiber.Node.Api.Groups.Queues;
 
 /// <summary>Serves one lease request: applies its results, stores dead letters, and waits for jobs.</summary>
 internal sealed class LeaseExchange(
-    NodeContext node, ReadGate gate, DeadLetterWriter letters, QueueDispatcher dispatcher, JobRequest request, HttpContext context)
+    NodeContext node, ReadGate gate, DeadLetterWriter letters, QueueDispatcher dispatcher,
+    JobRequest request, HttpContext context)
 {
     /// <summary>A long poll checks this often for what does not wake it, such as the loss of leadership.</summary>
     private const int RecheckMs = 1_000;
@@ -55,6 +56,14 @@ internal sealed class LeaseExchange(
 
         return _result;
     }
+
+    private static FailedJob ToDocument(FailedMessage failed) => new()
+    {
+        Topic = failed.Attempt.Topic,
+        Partition = failed.Attempt.Partition,
+        Offset = failed.Attempt.Offset,
+        Attempt = failed.Count,
+    };
 
     private async Task<QueueOutlook> RequireMemberAsync()
     {
@@ -242,6 +251,11 @@ internal sealed class LeaseExchange(
             }
         }
 
+        if (exhausted.Count > 0)
+        {
+            await letters.RequireAsync(request.Retry.FindDeadTopic(topic)!, context.RequestAborted);
+        }
+
         await FinishAsync([.. removed, .. await StoreLettersAsync(exhausted)], outcome.Lease);
         if (_result.Messages.Count == 0)
         {
@@ -254,7 +268,9 @@ internal sealed class LeaseExchange(
         return true;
     }
 
-    /// <summary>A letter is stored before its job is finished, and is deduplicated by its id if the leader fails in between.</summary>
+    /// <summary>
+    /// A letter is stored before its job is finished, and is deduplicated by its id if the leader fails in between.
+    /// </summary>
     private async Task<List<JobResult>> StoreLettersAsync(List<FailedMessage> exhausted)
     {
         var results = new List<JobResult>();
@@ -280,12 +296,4 @@ internal sealed class LeaseExchange(
         id.Partition,
         new GroupAttempt { Topic = topic, Partition = id.Partition.Partition, Offset = id.Offset, Reason = reason },
         attempts);
-
-    private static FailedJob ToDocument(FailedMessage failed) => new()
-    {
-        Topic = failed.Attempt.Topic,
-        Partition = failed.Attempt.Partition,
-        Offset = failed.Attempt.Offset,
-        Attempt = failed.Count,
-    };
 }

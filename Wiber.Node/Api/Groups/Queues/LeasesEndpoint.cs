@@ -9,7 +9,8 @@ using Wiber.Node.Broker.Reading;
 namespace Wiber.Node.Api.Groups.Queues;
 
 /// <summary>
-/// <c>POST /v1/groups/{group}/members/{member}/leases?waitMs=</c>: reports the results of a queue's jobs and leases more. On the leader.
+/// <c>POST /v1/groups/{group}/members/{member}/leases?waitMs=</c>: reports the results of a queue's jobs and leases more. On the
+/// leader.
 /// </summary>
 /// <remarks>
 /// Responds with a <see cref="LeaseResponse"/>, whose messages are encoded like those of a fetch. Errors: 307 not_leader, 400

@@ -32,7 +32,9 @@ internal sealed class QueueDispatcher(MessageBroker broker, LogProposer proposer
     /// <summary>Proposes a command with the scan that it needs, or returns null if it would change nothing.</summary>
     /// <param name="command">The command, without a scan.</param>
     /// <param name="foresee">Returns the current outlook.</param>
-    /// <param name="isRepeated">Whether the request has already tried in vain, so that it scans further and yields to no other.</param>
+    /// <param name="isRepeated">
+    /// Whether the request has already tried in vain, so that it scans further and yields to no other.
+    /// </param>
     /// <param name="request">The request.</param>
     public async Task<GroupOutcome?> TryExchangeAsync(
         ExchangeJobs command, Func<QueueOutlook> foresee, bool isRepeated, HttpRequest request)
@@ -130,7 +132,8 @@ internal sealed class QueueDispatcher(MessageBroker broker, LogProposer proposer
             lock (_gate)
             {
                 // The scans after one that was not applied will not be applied either: start again from the replicated offsets.
-                if (command.Scan is { } scan && _scans.Remove(scan) && (_scans.Count == 0 || outcome?.Queue?.IsScanApplied != true))
+                if (command.Scan is { } scan && _scans.Remove(scan)
+                    && (_scans.Count == 0 || outcome?.Queue?.IsScanApplied != true))
                 {
                     _scans.Clear();
                     _scannedTo.Clear();

@@ -3,10 +3,11 @@ using Wiber.Node.Raft;
 namespace Wiber.Node.Broker.Groups.Queues;
 
 /// <summary>
-/// A queue's member reports results and leases more jobs. The state machine chooses the jobs; the leader only supplies the keys and
-/// sizes of further messages, because applying an entry never reads the log.
+/// A queue's member reports results and leases more jobs. The state machine chooses the jobs; the leader only supplies the keys
+/// and sizes of further messages, because applying an entry never reads the log.
 /// <code>
-/// text group, text member, u64 joined at, u64 after, i32 max, u8 isolates suspects, i32 first backoff ms, i32 longest backoff ms,
+/// text group, text member, u64 joined at, u64 after, i32 max, u8 isolates suspects, i32 first backoff ms, i32 longest backoff
+/// ms,
 /// i32 count; per result: i32 topic, i32 partition, i64 offset, i32 count, u8 kind
 /// i32 count; per failure: i32 topic, i32 partition, i64 offset, i32 attempts max
 /// u8 has scan; the scan

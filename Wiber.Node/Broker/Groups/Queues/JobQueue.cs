@@ -3,8 +3,8 @@ using System.Runtime.InteropServices;
 namespace Wiber.Node.Broker.Groups.Queues;
 
 /// <summary>
-/// The unfinished jobs of a queue before its scan offsets, indexed by partition, key, holder and availability. Every index follows
-/// from the jobs' states, so only those are stored. Changed through <see cref="GroupEdit"/>.
+/// The unfinished jobs of a queue before its scan offsets, indexed by partition, key, holder and availability. Every index
+/// follows from the jobs' states, so only those are stored. Changed through <see cref="GroupEdit"/>.
 /// </summary>
 internal sealed class JobQueue
 {

@@ -60,7 +60,8 @@ internal sealed record JobScan(int Topic, IReadOnlyList<ScannedRange> Ranges, IR
         var runs = new JobRun[reader.ReadCount(QueueLimits.JobsPerScan, ItemBytesMin)];
         for (int i = 0; i < runs.Length; i++)
         {
-            runs[i] = new JobRun(reader.ReadInt32(), reader.ReadInt64(), reader.ReadInt32(), reader.ReadInt64(), reader.ReadInt32());
+            runs[i] =
+                new JobRun(reader.ReadInt32(), reader.ReadInt64(), reader.ReadInt32(), reader.ReadInt64(), reader.ReadInt32());
         }
 
         return new JobScan(topic, ranges, runs, sentBack);

@@ -5,7 +5,9 @@ namespace Wiber.Node.Broker.Groups.Queues;
 /// <summary>Applies <see cref="ExchangeJobs"/>: first the results, then the scan, then the lease.</summary>
 internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobQueue queue, ExchangeJobs command)
 {
-    /// <summary>The low bits of <see cref="JobState.Sequence"/> number the jobs of one scan; the others are its entry's index.</summary>
+    /// <summary>
+    /// The low bits of <see cref="JobState.Sequence"/> number the jobs of one scan; the others are its entry's index.
+    /// </summary>
     private const int ScanBits = 12;
 
     private readonly SortedDictionary<TopicPartition, long> _scanOffsets = [];
@@ -220,7 +222,8 @@ internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobQueue queu
 
     private void Hold(Job job, JobPhase phase, List<Job> jobs)
     {
-        edit.UpdateJob(job, job.State with { Phase = phase, Holder = command.Member, Lease = step.At, TimeUs = step.TimestampUs });
+        edit.UpdateJob(
+            job, job.State with { Phase = phase, Holder = command.Member, Lease = step.At, TimeUs = step.TimestampUs });
         jobs.Add(job);
     }
 

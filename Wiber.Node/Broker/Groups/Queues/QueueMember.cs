@@ -3,8 +3,8 @@ using Wiber.Node.Raft;
 namespace Wiber.Node.Broker.Groups.Queues;
 
 /// <summary>
-/// Decides what a queue's member may lease. The state machine follows it, and the leader asks it before proposing, so that an idle
-/// worker writes nothing to the log.
+/// Decides what a queue's member may lease. The state machine follows it, and the leader asks it before proposing, so that an
+/// idle worker writes nothing to the log.
 /// </summary>
 /// <param name="queue">The queue's jobs.</param>
 /// <param name="member">The member.</param>
@@ -45,8 +45,9 @@ internal readonly struct QueueMember(JobQueue queue, GroupMember member, ITopicP
     }
 
     /// <summary>
-    /// A suspect needs a member that holds nothing, so members drain while one waits. A member that is busy with a long job does not,
-    /// or that job would idle its other slots. "Long" grows with the suspect's wait, so that a busy queue cannot starve the suspect.
+    /// A suspect needs a member that holds nothing, so members drain while one waits. A member that is busy with a long job does
+    /// not, or that job would idle its other slots. "Long" grows with the suspect's wait, so that a busy queue cannot starve the
+    /// suspect.
     /// </summary>
     public LeaseMode FindMode(List<AvailableJobs> available, bool isolatesSuspects)
     {

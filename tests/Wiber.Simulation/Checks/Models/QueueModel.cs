@@ -49,7 +49,8 @@ internal sealed class QueueModel(ModelTopics topics)
             var id = new JobId(new TopicPartition(topic.Number, partition), offset);
             if (_stored.Add(id))
             {
-                _jobs.Add(new ModelJob(id, batch.Current.Has(MessageFields.Key) ? Encoding.UTF8.GetString(batch.Current.Key) : null));
+                _jobs.Add(
+                    new ModelJob(id, batch.Current.Has(MessageFields.Key) ? Encoding.UTF8.GetString(batch.Current.Key) : null));
             }
         }
     }
@@ -59,7 +60,8 @@ internal sealed class QueueModel(ModelTopics topics)
         GroupStatus status = command switch
         {
             JoinGroup join => Join(index, join.Member),
-            LeaveGroup leave => FindRefusal(leave.Member, leave.JoinedAt) ?? Leave(leave.Member, leave.Reason == LeaveReason.Expired),
+            LeaveGroup leave => FindRefusal(leave.Member, leave.JoinedAt)
+                ?? Leave(leave.Member, leave.Reason == LeaveReason.Expired),
             PauseGroup pause => _exists ? Pause(pause.IsPaused) : GroupStatus.UnknownGroup,
             ExchangeJobs exchange => FindRefusal(exchange.Member, exchange.JoinedAt) ?? Exchange(exchange),
             _ => throw new SimulationException($"unexpected {command.GetType().Name} for the queue in entry {index}"),
@@ -67,7 +69,9 @@ internal sealed class QueueModel(ModelTopics topics)
         return new Expectation(ApplyStatus.OfGroup) { Group = status };
     }
 
-    /// <summary>Compares the queue of the first node that has applied an entry with the model, and learns the new leases.</summary>
+    /// <summary>
+    /// Compares the queue of the first node that has applied an entry with the model, and learns the new leases.
+    /// </summary>
     public void Follow(LogIndex index, ConsumerGroups groups)
     {
         IReadOnlyDictionary<TopicPartition, CommittedOffset>? offsets = groups.FindOffsets(Name);
@@ -88,7 +92,8 @@ internal sealed class QueueModel(ModelTopics topics)
     }
 
     /// <summary>Reads the rows that a checkpoint would store.</summary>
-    private Dictionary<JobId, JobState> ReadJobs(ConsumerGroups groups, IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets)
+    private Dictionary<JobId, JobState> ReadJobs(
+        ConsumerGroups groups, IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets)
     {
         var wanted = new GroupChanges();
         foreach (JobId id in _jobs.Select(job => job.Id).Where(id => IsScanned(offsets, id)).Concat(_justFinished))
@@ -117,7 +122,8 @@ internal sealed class QueueModel(ModelTopics topics)
         {
             if (tracked.TryGetValue(job.Id, out JobState state))
             {
-                Check.That(offsets[job.Id.Partition].Offset <= job.Id.Offset, $"entry {index} commits past the unfinished {job.Id}");
+                Check.That(
+                    offsets[job.Id.Partition].Offset <= job.Id.Offset, $"entry {index} commits past the unfinished {job.Id}");
                 CheckJob(index, job, state);
             }
             else if (IsRemoved(job.Id) && job.Holder is null)
@@ -126,14 +132,16 @@ internal sealed class QueueModel(ModelTopics topics)
             }
             else
             {
-                Check.That(!IsScanned(offsets, job.Id), $"{job.Id} is lost after entry {index}: it is neither finished nor tracked");
+                Check.That(
+                    !IsScanned(offsets, job.Id), $"{job.Id} is lost after entry {index}: it is neither finished nor tracked");
             }
 
             if (job.Key is { } key && !unfinishedKeys.TryAdd((job.Id.Partition.Topic, key), job.Id))
             {
                 Check.That(
                     job.Holder is null,
-                    $"{job.Id} is leased after entry {index}, but {unfinishedKeys[(job.Id.Partition.Topic, key)]} of its key is unfinished");
+                    $"{job.Id} is leased after entry {index}, but "
+                    + $"{unfinishedKeys[(job.Id.Partition.Topic, key)]} of its key is unfinished");
             }
         }
 
@@ -153,9 +161,11 @@ internal sealed class QueueModel(ModelTopics topics)
         Check.That(
             (job.Holder, job.Lease) == (state.Holder, state.Lease),
             $"{job.Id} is leased to {state.Holder} after entry {index}, but {job.Holder} holds it");
-        Check.That(job.Attempts == state.Attempts, $"{job.Id} has {state.Attempts} attempts after entry {index}, not {job.Attempts}");
         Check.That(
-            !job.IsAlone || _jobs.Count(other => other.Holder == job.Holder) == 1, $"the suspect {job.Id} is not alone in entry {index}");
+            job.Attempts == state.Attempts, $"{job.Id} has {state.Attempts} attempts after entry {index}, not {job.Attempts}");
+        Check.That(
+            !job.IsAlone || _jobs.Count(other => other.Holder == job.Holder) == 1,
+            $"the suspect {job.Id} is not alone in entry {index}");
     }
 
     private bool IsRemoved(JobId id)

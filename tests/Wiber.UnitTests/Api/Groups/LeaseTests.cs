@@ -27,7 +27,8 @@ public sealed class LeaseTests(SingleNode node) : IClassFixture<SingleNode>, IAs
     public async Task Workers_finish_every_job_once_and_in_key_order_while_partitions_are_added()
     {
         const int Count = 1_200;
-        OutgoingMessage[] jobs = [.. Enumerable.Range(0, Count).Select(i => OutgoingMessage.Text($"{i}") with { Key = $"k{i % 40}" })];
+        OutgoingMessage[] jobs =
+            [.. Enumerable.Range(0, Count).Select(i => OutgoingMessage.Text($"{i}") with { Key = $"k{i % 40}" })];
         await _client.PublishAsync("shared", jobs[..600]);
         await _client.AlterTopicAsync("shared", new TopicSettings { Partitions = 3 });
         await _client.PublishAsync("shared", jobs[600..]);
@@ -40,7 +41,8 @@ public sealed class LeaseTests(SingleNode node) : IClassFixture<SingleNode>, IAs
             JobRange[] finished = [];
             while ((done.Count < Count || finished.Length > 0) && Environment.TickCount64 < deadline)
             {
-                LeaseResponse response = await worker.SendAsync(worker.Request with { Max = 7, Acknowledged = finished }, waitMs: 50);
+                LeaseResponse response =
+                    await worker.SendAsync(worker.Request with { Max = 7, Acknowledged = finished }, waitMs: 50);
                 Assert.Empty(response.Refused);
                 response.Messages.ToList().ForEach(done.Enqueue);
                 finished = [.. response.Messages.Select(RangeOf)];
@@ -101,7 +103,8 @@ public sealed class LeaseTests(SingleNode node) : IClassFixture<SingleNode>, IAs
         Assert.Equal([2], retry.Attempts);
         Assert.Equal((2, null, "failing.dead"), (dead.Attempt, dead.PauseMs, dead.Dead?.Topic));
         Assert.Equal(dead, Assert.Single((await worker.SendAsync(last)).Failed));
-        DeadLetter letter = DeadLetter.Find(Assert.Single((await _client.FetchAsync("failing.dead", FetchStart.Earliest)).Messages))!;
+        DeadLetter letter =
+            DeadLetter.Find(Assert.Single((await _client.FetchAsync("failing.dead", FetchStart.Earliest)).Messages))!;
         Assert.Equal(("no price", 2), (letter.Reason, letter.Attempts));
         Assert.Equal(1, (await _client.GetGroupAsync("failing")).Jobs!.Dead);
 
@@ -124,7 +127,8 @@ public sealed class LeaseTests(SingleNode node) : IClassFixture<SingleNode>, IAs
         await worker.SendAsync(worker.Request with { Started = [RangeOf(suspect)] });
         worker = await JoinAsync("poison", "w", attempts: 1);
         LeaseResponse innocent = await worker.SendAsync(worker.Request with { Max = 2 });
-        LeaseResponse rest = await worker.SendAsync(worker.Request with { Max = 2, Acknowledged = [RangeOf(innocent.Messages[0])] });
+        LeaseResponse rest =
+            await worker.SendAsync(worker.Request with { Max = 2, Acknowledged = [RangeOf(innocent.Messages[0])] });
 
         Assert.Equal(("innocent", true), (Assert.Single(innocent.Messages).GetText(), innocent.Alone));
         Assert.Empty(rest.Messages);
@@ -144,7 +148,8 @@ public sealed class LeaseTests(SingleNode node) : IClassFixture<SingleNode>, IAs
         await _client.DeleteTopicAsync("removed");
         await _client.PublishAsync("removed", "new");
         Assert.Equal("new", (await worker.LeaseOneAsync()).GetText());
-        await worker.SendAsync(worker.Request with { Acknowledged = [RangeOf(old.Messages[0]) with { TopicNumber = old.TopicNumber }] });
+        await worker.SendAsync(
+            worker.Request with { Acknowledged = [RangeOf(old.Messages[0]) with { TopicNumber = old.TopicNumber }] });
 
         Assert.Equal(1, (await _client.GetGroupAsync("removed")).Jobs!.Running);
     }

@@ -167,9 +167,11 @@ public sealed class OpenApiAnswerTests(SingleNode node) : IClassFixture<SingleNo
             () => Task.FromResult(node.Context.Broker.ClusterVersion >= Node.Broker.ClusterVersion.Archive), "cluster version 3");
         await CheckAsync("POST /v1/topics/{topic}/messages", "/v1/topics/chores/messages", 200, """{"payload":"sweep"}""");
         JsonElement joined = await CheckAsync(
-            "PUT /v1/groups/{group}/members/{member}", "/v1/groups/work/members/w", 200, """{"topics":["chores"],"queue":true}""");
+            "PUT /v1/groups/{group}/members/{member}", "/v1/groups/work/members/w", 200,
+            """{"topics":["chores"],"queue":true}""");
         string session = $"\"joinedAt\":{joined.GetProperty("joinedAt")}";
-        JsonElement leased = await CheckAsync(Leases, "/v1/groups/work/members/w/leases", 200, $$"""{"after":0,{{session}},"max":1}""");
+        JsonElement leased =
+            await CheckAsync(Leases, "/v1/groups/work/members/w/leases", 200, $$"""{"after":0,{{session}},"max":1}""");
         await CheckAsync("POST /v1/groups/{group}/pause", "/v1/groups/work/pause", 200);
         await CheckAsync(
             Leases,

@@ -83,7 +83,9 @@ internal sealed class GroupWorkload(TestLog log, int seed)
         }
     }
 
-    /// <summary>A command of a queue's worker, whether the group is a queue or not. Some of its results are for others' jobs.</summary>
+    /// <summary>
+    /// A command of a queue's worker, whether the group is a queue or not. Some of its results are for others' jobs.
+    /// </summary>
     private GroupCommand DrawQueue(MessageBroker leader, string group)
     {
         string member = Members[_random.Next(2)];
@@ -101,7 +103,11 @@ internal sealed class GroupWorkload(TestLog log, int seed)
             case 1 or 2 when outlook?.IsPaused == true || _random.Next(4) == 0:
                 return new PauseGroup(group, outlook?.IsPaused == false);
             case < 15 when outlook is null:
-                return new JoinGroup(group, member, "", 10_000, ["a", "b", "c"]) { IsQueue = true, StartsAtLatest = member == "m1" };
+                return new JoinGroup(group, member, "", 10_000, ["a", "b", "c"])
+                {
+                    IsQueue = true,
+                    StartsAtLatest = member == "m1",
+                };
         }
 
         JobId[] reported = _scanned.Count > 0 ? _random.GetItems([.. _scanned.TakeLast(40)], 12) : [];

@@ -28,7 +28,9 @@ internal sealed class QueueBench
 
     public void Crash(string member) => Groups.Apply(new LeaveGroup("g", member, LogIndex.Zero, LeaveReason.Expired));
 
-    /// <summary>Publishes messages with one key, or without for 0, and scans them. Returns whether the scan was applied.</summary>
+    /// <summary>
+    /// Publishes messages with one key, or without for 0, and scans them. Returns whether the scan was applied.
+    /// </summary>
     public bool Publish(string member, long key, int count = 1, int kibibytes = 1)
     {
         long from = Groups.Groups.FindOffsets("g")![Partition].NextToScan;

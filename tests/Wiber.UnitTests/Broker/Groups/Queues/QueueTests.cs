@@ -87,7 +87,10 @@ public sealed class QueueTests
             long offset = Assert.Single(_queue.Lease("a", 1));
             _queue.Send(offset == 0
                 ? _queue.Command("a") with { Backoff = default, Failures = [new(new JobId(_queue.Partition, 0), AttemptsMax: 0)] }
-                : _queue.Command("a") with { Results = [new(new JobId(_queue.Partition, offset), 1, JobResultKind.Acknowledged)] });
+                : _queue.Command("a") with
+                {
+                    Results = [new(new JobId(_queue.Partition, offset), 1, JobResultKind.Acknowledged)],
+                });
         }
 
         Assert.Equal(new QueueCounts(0, 0, 1, 0, false), _queue.Counts);
@@ -235,5 +238,8 @@ public sealed class QueueTests
             "range",
             "k",
             true,
-            [new ClassicMember("k", null, "", "", 10_000, 10_000, ConsumerProtocol.WriteTopics(["t"]), ConsumerProtocol.WritePartitions([]))]));
+            [
+                new ClassicMember(
+                    "k", null, "", "", 10_000, 10_000, ConsumerProtocol.WriteTopics(["t"]), ConsumerProtocol.WritePartitions([]))
+            ]));
 }
