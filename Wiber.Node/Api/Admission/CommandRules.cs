@@ -57,11 +57,12 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
         : null;
 
     /// <summary>
-    /// Rejects a commit by a member that came with a backup. <see cref="ClusterHistory.RemoveRestoredMembers"/> removes such members,
-    /// but only some time after the first election.
+    /// Rejects a commit by a member that came with a backup. <see cref="ClusterHistory.RemoveRestoredMembers"/> removes such
+    /// members, but only some time after the first election.
     /// </summary>
     public Problem? ValidateSession(BrokerCommand command) =>
-        command is CommitOffsets { Member: { } member } commit && commit.JoinedAt > LogIndex.Zero && commit.JoinedAt <= broker.RestoredTo
+        command is CommitOffsets { Member: { } member } commit
+        && commit.JoinedAt > LogIndex.Zero && commit.JoinedAt <= broker.RestoredTo
             ? GroupProblems.Of(GroupStatus.UnknownMember, commit.Group, member)
             : null;
 
