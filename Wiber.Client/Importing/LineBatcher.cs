@@ -20,6 +20,7 @@ internal sealed class LineInputException(long line, string message) : Exception(
 /// <summary>
 /// Cuts a stream into lines and hands them on in batches: full ones while input comes fast, small ones soon when it trickles.
 /// Lines end with LF or CRLF; the last one needs no end. An input that ends with a line end has no empty line after it.
+/// In text without any LF, lines end with CR.
 /// </summary>
 internal sealed class LineBatcher(Stream input, LineBatchOptions options)
 {
@@ -34,6 +35,8 @@ internal sealed class LineBatcher(Stream input, LineBatchOptions options)
     private int _searched;
     private int _end;
     private bool _isAtEnd;
+    private bool _hasLines;
+    private bool _usesCr;
 
     /// <summary>The line that begins at the start.</summary>
     private long _number = 1;
@@ -74,6 +77,7 @@ internal sealed class LineBatcher(Stream input, LineBatchOptions options)
                     read = null;
                     _end += length;
                     _isAtEnd = length == 0;
+                    ConvertCrLineEnds(length);
                     continue;
                 }
             }
@@ -104,6 +108,27 @@ internal sealed class LineBatcher(Stream input, LineBatchOptions options)
         }
     }
 
+    /// <summary>
+    /// Replaces CR with LF if the input ends, or exceeds the line limit, before its first LF. In any other input, a CR within a line
+    /// is data, such as the updates of a progress bar in a log.
+    /// </summary>
+    /// <param name="length">The number of bytes that were just read.</param>
+    private void ConvertCrLineEnds(int length)
+    {
+        Span<byte> buffered = _buffer.AsSpan(0, _end);
+        if (_usesCr)
+        {
+            buffered[^length..].Replace((byte)'\r', (byte)'\n');
+        }
+        else if (!_hasLines && options.Kind != LineKind.Bytes && (_isAtEnd || _end > options.LineBytesMax)
+            && buffered.Contains((byte)'\r') && !buffered.Contains((byte)'\n'))
+        {
+            _usesCr = true;
+            _searched = 0;
+            buffered.Replace((byte)'\r', (byte)'\n');
+        }
+    }
+
     private bool TryTakeLine(out InputLine line)
     {
         ReadOnlySpan<byte> fresh = _buffer.AsSpan(_searched, _end - _searched);
@@ -123,6 +148,7 @@ internal sealed class LineBatcher(Stream input, LineBatchOptions options)
             whole.Span.EndsWith("\r"u8) ? whole[..^1] : whole);
         _number += _buffer.AsSpan(_start, _searched - _start).Count((byte)'\n');
         _start = _searched;
+        _hasLines = true;
         return true;
     }
 

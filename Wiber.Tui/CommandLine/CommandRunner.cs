@@ -55,7 +55,7 @@ internal sealed class CommandRunner(GlobalOptions options, CommandStreams stream
                 : Describe(error, context.CancellationToken);
             if (message is not null)
             {
-                streams.Error.WriteLine($"wiber: {message}");
+                streams.Error.WriteLine($"wiber: {message}{SuggestStart(context, error, exitCode)}");
             }
 
             return FlushAfterFailure() ? exitCode : ExitCode.Failed;
@@ -80,6 +80,20 @@ internal sealed class CommandRunner(GlobalOptions options, CommandStreams stream
         // A fault of this program: its place is what a report of it needs.
         _ => (ExitCode.Failed, $"internal error, please report it: {error}"),
     };
+
+    /// <summary>Returns the remedy to append to an error if its cause is a local cluster that is not running.</summary>
+    private static string SuggestStart(CommandContext context, Exception error, int exitCode)
+    {
+        bool isUnavailable = exitCode == ExitCode.NoLeader
+            || (error.InnerException is WiberApiException cause && ExitCodeOf(cause) == ExitCode.NoLeader);
+        if (!isUnavailable || context.LoadedConfig is not { } config || !LocalCluster.IsStopped(config))
+        {
+            return "";
+        }
+
+        string option = context.ConfigPath is { } path ? $" --config \"{path}\"" : "";
+        return $" - no node of {config.FilePath} is running; start the cluster with `wiber up{option}`";
+    }
 
     /// <summary>What was already printed is a result, whatever came after it.</summary>
     private bool FlushAfterFailure()
@@ -131,9 +145,12 @@ internal sealed class CommandContext(
 
     public Palette Palette => new(Streams.UsesColor && !IsJson);
 
+    /// <summary>The configuration that the command has read, or null.</summary>
+    public ClusterConfig? LoadedConfig { get; private set; }
+
     /// <summary>Reads the cluster's configuration.</summary>
     /// <exception cref="ClusterConfigException">There is none, or it cannot be used.</exception>
-    public ClusterConfig LoadConfig() => ClusterConfig.Load(ClusterConfig.Locate(ConfigPath));
+    public ClusterConfig LoadConfig() => LoadedConfig = ClusterConfig.Load(ClusterConfig.Locate(ConfigPath));
 
     public WiberClientOptions ClientOptions => new()
     {
@@ -202,7 +219,7 @@ internal sealed class CommandContext(
 }
 
 /// <summary>Ends a verb with a message for the user and an exit code.</summary>
-internal sealed class CommandException(int exitCode, string message) : Exception(message)
+internal sealed class CommandException(int exitCode, string message, Exception? cause = null) : Exception(message, cause)
 {
     public int ExitCode { get; } = exitCode;
 }

@@ -110,7 +110,7 @@ internal static class SendVerb
         }
         catch (MessageImportException error)
         {
-            throw new CommandException(ExitCode.Failed, error.LocalMessage);
+            throw new CommandException(ExitCode.Failed, error.LocalMessage, error.InnerException);
         }
         catch (OperationCanceledException)
         {

@@ -93,7 +93,7 @@ internal static class TimeVerb
         return answers.Length > 0
             ? (answers, [.. all.Where(pair => pair.Answer is null).Select(pair => pair.Id)])
             : throw all.Select(pair => pair.Error).FirstOrDefault(error => error?.Code == WiberErrorCodes.OtherCluster)
-                ?? (Exception)new CommandException(ExitCode.NoLeader, "no node responded; run wiber up to start the cluster");
+                ?? (Exception)new CommandException(ExitCode.NoLeader, "no node responded");
     }
 
     private static void Print(CommandContext context, IEnumerable<string> lines)

@@ -29,6 +29,28 @@ public sealed class LineBatcherTests
         }
     }
 
+    [Theory]
+    [InlineData("one\r\rthree\r", false, new[] { "1:one", "2:", "3:three" })]
+    [InlineData("line 1\rline 2\rline 3\rline 4\rend", false, new[] { "1:line 1", "2:line 2", "3:line 3", "4:line 4", "5:end" })]
+    [InlineData("one\ntwo\rthree", false, new[] { "1:one", "2:two\rthree" })]
+    [InlineData("{\"a\":1}\r{\"b\":2}\r{\"c\":3}", true, new[] { "1:{\"a\":1}", "2:{\"b\":2}", "3:{\"c\":3}" })]
+    public async Task Lines_end_with_cr_in_text_without_lf(string input, bool isJson, string[] lines)
+    {
+        LineBatchOptions options = Patient with { LineBytesMax = 16, Kind = isJson ? LineKind.Json : LineKind.Text };
+        foreach (int pieceBytes in (int[])[1, 2, 1000])
+        {
+            var stream = new PieceStream(Encoding.UTF8.GetBytes(input), pieceBytes);
+
+            IEnumerable<InputLine> read = (await ReadAllAsync(stream, options)).SelectMany(batch => batch);
+
+            Assert.Equal(lines, read.Select(line => $"{line.Number}:{Encoding.UTF8.GetString(line.Text.Span)}"));
+        }
+    }
+
+    [Fact]
+    public async Task Binary_input_is_not_split_at_cr() =>
+        Assert.Equal(["a\rb"], (await ReadAllAsync(Stream("a\rb"), Patient with { Kind = LineKind.Bytes })).SelectMany(Texts));
+
     [Fact]
     public async Task Batches_are_bounded_in_lines_and_say_where_they_begin()
     {
