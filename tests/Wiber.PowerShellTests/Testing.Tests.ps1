@@ -24,7 +24,7 @@ Describe 'The recipe of the manual' {
             `$result = Invoke-Pester '$file' -PassThru -Output Detailed
             "passed `$(`$result.PassedCount) failed `$(`$result.FailedCount): `$(`$result.Failed.ErrorRecord)"
 "@
-        $said[-1] | Should -Match '^passed 1 failed 1: only [0-3] orders arrived' -Because ($said -join "`n")
+        $said[-1] | Should -Match '^passed 1 failed 1: only [0-3] lossy arrived' -Because ($said -join "`n")
     }
 }
 
