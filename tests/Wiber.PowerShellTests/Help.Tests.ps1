@@ -43,10 +43,11 @@ BeforeAll {
             Connect-WiberCluster -Config $cluster.Config
         }
 
-        Get-WiberNode | Where-Object State -EQ Suspended | Resume-WiberNode
-        Get-WiberNode | Where-Object IsolatedFrom | Connect-WiberNode
+        $nodes = Get-WiberNode
+        $nodes | Where-Object State -EQ Suspended | Resume-WiberNode
+        $nodes | Where-Object IsolatedFrom | Connect-WiberNode
         Start-WiberCluster -Config $cluster.Config -Timeout 60
-        Get-WiberNode | Where-Object Id -NotIn n1, n2, n3 | Remove-WiberNode -Confirm:$false
+        $nodes | Where-Object Id -NotIn n1, n2, n3 | Remove-WiberNode -Confirm:$false
         if ($Name -eq 'Remove-WiberNode') {
             Add-WiberNode n4 -Learner
         }
@@ -78,7 +79,9 @@ BeforeAll {
             Unregister-WiberHandler orders
         }
 
-        'billing', 'audit' | ForEach-Object { Receive-WiberMessage orders -Group $_ -MaxMessages 1 -Timeout 5 | Out-Null }
+        if ($Code -match 'Group|billing|audit') {
+            'billing', 'audit' | ForEach-Object { Receive-WiberMessage orders -Group $_ -MaxMessages 1 -Timeout 5 | Out-Null }
+        }
     }
 }
 
