@@ -21,18 +21,21 @@ Describe 'Receive-WiberMessage -Queue' {
 
     It 'leases only what ForEach-Object -Parallel can start, and redelivers what was not committed' {
         1..12 | Send-WiberMessage throttled
+        $counted = [System.Threading.ManualResetEventSlim]::new()
         $running = Receive-WiberMessage throttled -Queue throttled -ManualCommit | ForEach-Object -ThrottleLimit 2 -Parallel {
-            Start-Sleep -Milliseconds 100
             if ($_.Payload -eq '1') {
+                Start-Sleep -Milliseconds 300
                 $node = [Wiber.Client.Configuration.ClusterConfig]::Load($_.Config).Nodes[0].ClientUri
                 (Invoke-RestMethod "${node}v1/groups/throttled" -NoProxy).jobs.running
+                ($using:counted).Set()
             }
 
+            $null = ($using:counted).Wait(30000)
             if ([int] $_.Payload % 3) {
                 $_.Commit()
             }
         }
-        $running | Should -BeIn 1, 2, 3
+        $running | Should -BeIn 1, 2
         (Receive-WiberMessage throttled -Queue throttled).Payload | Should -Be 3, 6, 9, 12
     }
 

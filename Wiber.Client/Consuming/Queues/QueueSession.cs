@@ -64,6 +64,8 @@ internal sealed class QueueSession
     /// <summary>Completes when the session has ended and has no request in flight.</summary>
     public Task Completion { get; }
 
+    private TimeSpan PollWait => _timeout / 4 < RequestLimits.WaitMax ? _timeout / 4 : RequestLimits.WaitMax;
+
     /// <summary>Creates a request that covers all leases received so far.</summary>
     public LeaseRequest CreateRequest() => _template with { After = Volatile.Read(ref _lastLease) };
 
@@ -101,18 +103,21 @@ internal sealed class QueueSession
     }
 
     /// <summary>Determines whether the queue has no job for a free slot, after applying all results.</summary>
-    public async Task<bool> IsDrainedAsync(CancellationToken cancellationToken)
+    public async Task<bool> IsDrainedAsync(WiberClient client, CancellationToken cancellationToken)
     {
         try
         {
             await Results.FlushAsync(cancellationToken).ConfigureAwait(false);
+            GroupDescription queue = await client.GetGroupAsync(_requests.Group, cancellationToken).ConfigureAwait(false);
             LeaseRequest request = CreateRequest() with { Max = 1 };
             if (!_buffer.IsStarved)
             {
                 return false;
             }
 
-            await SendAsync(request, TimeSpan.Zero, cancellationToken).ConfigureAwait(false);
+            // While the node reads jobs for another request, a request that does not wait can return none.
+            TimeSpan wait = queue is { Paused: false, Jobs.Waiting: > 0 } ? PollWait : TimeSpan.Zero;
+            await SendAsync(request, wait, cancellationToken).ConfigureAwait(false);
             lock (_gate)
             {
                 return _lastLease == request.After && _buffer.IsStarved;
@@ -145,14 +150,13 @@ internal sealed class QueueSession
 
     private async Task LeaseOnDemandAsync()
     {
-        TimeSpan wait = _timeout / 4 < RequestLimits.WaitMax ? _timeout / 4 : RequestLimits.WaitMax;
         while (true)
         {
             int demand = await _buffer.WaitForDemandAsync(Ended).ConfigureAwait(false);
             try
             {
                 LeaseRequest request = CreateRequest() with { Max = Math.Min(demand, LeaseMax) };
-                if (await SendAsync(request, wait, Ended).ConfigureAwait(false) is { Messages.Count: 0 })
+                if (await SendAsync(request, PollWait, Ended).ConfigureAwait(false) is { Messages.Count: 0 })
                 {
                     _buffer.ResetPrefetch();
                     await Task.Delay(EmptyPause, Ended).ConfigureAwait(false);

@@ -113,7 +113,7 @@ internal sealed class QueueWorker(
         return running.Job.Session.Results.FlushAsync(cancellationToken);
     }
 
-    public Task<bool> IsDrainedAsync(CancellationToken cancellationToken) => _session!.IsDrainedAsync(cancellationToken);
+    public Task<bool> IsDrainedAsync(CancellationToken cancellationToken) => _session!.IsDrainedAsync(client, cancellationToken);
 
     /// <summary>Sends the remaining results. Leaving the group then releases all other jobs.</summary>
     public async Task CloseAsync(CancellationToken cancellationToken)

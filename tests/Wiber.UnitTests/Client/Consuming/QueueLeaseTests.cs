@@ -74,6 +74,41 @@ public sealed class QueueLeaseTests
     }
 
     [Fact]
+    public async Task A_queue_is_not_drained_while_the_node_reads_jobs_for_another_request()
+    {
+        const string Description = """
+            {"group":"q","state":"stable","generation":1,"lag":1,"members":[],"partitions":[],
+             "jobs":{"waiting":1,"running":0,"retrying":0,"dead":0}}
+            """;
+        var firstLease = new TaskCompletionSource();
+        await using FakeApiNode node = await FakeApiNode.StartAsync(async (context, _) =>
+        {
+            if (!context.Request.Path.Value!.EndsWith("/leases", StringComparison.Ordinal))
+            {
+                await Task.Delay(20);
+                await FakeApiNode.JsonAsync(context, HttpMethods.IsGet(context.Request.Method) ? Description : Assignment);
+            }
+            else if (firstLease.TrySetResult())
+            {
+                await Task.Delay(Timeout.Infinite, context.RequestAborted);
+            }
+            else
+            {
+                bool waits = context.Request.Query["waitMs"] != "0";
+                await RespondAsync(context, waits ? 7 : 0, hasJob: waits);
+            }
+        });
+        using var client = new WiberClient([node.Uri]);
+        await using GroupConsumer worker = await GroupConsumer.JoinAsync(
+            client, "q", Options with { SessionTimeout = TimeSpan.FromMinutes(1) });
+        ValueTask<Message> receiving = worker.ReceiveAsync().FirstAsync();
+        await firstLease.Task.WaitAsync(TimeSpan.FromSeconds(30));
+
+        Assert.False(await worker.IsQueueDrainedAsync());
+        Assert.Equal(5, (await receiving).Offset);
+    }
+
+    [Fact]
     public async Task An_older_node_is_named_as_the_reason_why_queues_and_pausing_fail()
     {
         await using FakeApiNode node = await FakeApiNode.StartAsync((context, _) => HttpMethods.IsPut(context.Request.Method)

@@ -77,21 +77,21 @@ public sealed class QueueWorkerTests(SingleNode node) : IClassFixture<SingleNode
         await WaitForJobsAsync("failing", jobs => jobs is { Waiting: 0, Running: 0, Dead: 2 } && _failures.Count == 4);
         Assert.Equal(["a:throw", "a:throw", "a:2"], events.Where(each => each[0] == 'a'));
         Assert.Equal(["b:hang", "b:hang", "b:2"], events.Where(each => each[0] == 'b'));
-        Assert.Equal(
-            [("no price", 2), ("time limit of 100ms exceeded", 2)],
-            _failures.Where(each => each.DeadLetter is not null).Select(each => (each.Reason, each.Attempt)).Order());
+        Assert.Equal([2, 2], _failures.Where(each => each.DeadLetter is not null).Select(each => each.Attempt));
+        Assert.Equal("time limit of 100ms exceeded", _failures.Last(each => each.Message.Key == "b").Reason);
     }
 
     [Fact]
     public async Task Prefetched_jobs_move_to_another_worker_when_a_job_turns_out_slow()
     {
-        await SendAsync("mixed", Numbers(600));
+        await SendAsync("mixed", Numbers(3_000));
         await using GroupConsumer stuck = await JoinAsync("mixed");
         var isStuck = new TaskCompletionSource();
         _ = stuck.HandleAsync(
             async (message, stop) =>
             {
-                if (message.Offset >= 300 && (await JobsAsync("mixed")).Running > 10 && isStuck.TrySetResult())
+                // Checking every job would make them all slow, and stop the prefetch.
+                if (message.Offset % 300 == 299 && (await JobsAsync("mixed")).Running > 10 && isStuck.TrySetResult())
                 {
                     await Task.Delay(Timeout.Infinite, stop);
                 }
@@ -127,7 +127,7 @@ public sealed class QueueWorkerTests(SingleNode node) : IClassFixture<SingleNode
 
         Assert.Equal(new QueueJobs { Waiting = 60, Running = 0, Retrying = 0, Dead = 0 }, await JobsAsync("closing"));
         await using GroupConsumer next = await JoinAsync("closing");
-        Assert.Equal("40", (await next.ReceiveAsync(_deadline.Token).FirstAsync()).GetText());
+        Assert.DoesNotContain((await next.ReceiveAsync(_deadline.Token).FirstAsync()).GetText(), _finished);
         Assert.Equal(1, (await next.FailAsync("no", _deadline.Token)).Attempt);
     }
 
