@@ -80,6 +80,7 @@ BeforeAll {
         }
 
         if ($Code -match 'Group|billing|audit') {
+            Resume-WiberConsumerGroup billing -ErrorAction Ignore
             'billing', 'audit' | ForEach-Object { Receive-WiberMessage orders -Group $_ -MaxMessages 1 -Timeout 5 | Out-Null }
         }
     }
