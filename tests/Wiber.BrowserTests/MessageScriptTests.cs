@@ -120,4 +120,11 @@ public sealed class MessageScriptTests(DashboardFixture fixture) : DashboardTest
         "Send-WiberMessage things ([DBNull]::Value) -Key gone",
         await CallAsync(
             "messages/commands.js", "m => m.publishCommands('things', { payloadIsNull: true, key: 'gone' }, '{}', {}).powerShell"));
+
+    [BrowserFact]
+    public async Task No_cmdlet_is_offered_for_a_header_that_the_module_would_convert_to_text() => Assert.Equal(
+        "undefined",
+        await CallAsync(
+            "messages/commands.js",
+            "m => String(m.publishCommands('t', { payload: '', headerList: [{ name: 'a', value: null }] }, '{}', {}).powerShell)"));
 }

@@ -63,7 +63,7 @@ export function publishCommands(topic, message, body, parameters) {
       ['--content-type', contentType], ...headers.map(({ name, value }) => ['--header', `${name}=${value}`]),
       ['--partition', parameters.partition], ['--acks', parameters.acks]]),
     ...payloadIsNull ? ['--null', sh(topic)] : ['--', sh(topic), sh(payload)]].join(' ') : undefined,
-    powerShell: areUnique ? withOptions(withOptions(
+    powerShell: areTexts && areUnique ? withOptions(withOptions(
       `Send-WiberMessage ${powerShell(topic)} ${payloadIsNull ? '([DBNull]::Value)' : isText ? powerShell(payload) : bytes(payload)}`, powerShell, [
         ['-Id', id], ['-Sender', sender], ['-Recipient', recipient], ['-ContentType', contentType], ['-Key', key]]), String, [
       ['-Key', keyBase64 && bytes(keyBase64)], ['-Headers', headers.length > 0 && table(headers)],
@@ -84,6 +84,5 @@ function bytes(base64) {
 }
 
 function table(headers) {
-  return `@{ ${headers.map(({ name, value, valueBase64 }) =>
-    `${powerShellText(name)} = ${valueBase64 ? bytes(valueBase64) : value === null ? '$null' : powerShellText(value)}`).join('; ')} }`;
+  return `@{ ${headers.map(({ name, value }) => `${powerShellText(name)} = ${powerShellText(value)}`).join('; ')} }`;
 }
