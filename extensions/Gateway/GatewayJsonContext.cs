@@ -28,6 +28,7 @@ namespace Wiber.Gateway;
 [JsonSerializable(typeof(TopicsFrame))]
 [JsonSerializable(typeof(GroupsFrame))]
 [JsonSerializable(typeof(LagAnswer))]
+[JsonSerializable(typeof(OldestJobResponse))]
 [JsonSerializable(typeof(ClientsFrame))]
 [JsonSerializable(typeof(DeadLetterSummary))]
 [JsonSerializable(typeof(DeadLetterPage))]

@@ -124,6 +124,7 @@ internal static class GatewayWebServer
         MapRead(app, "/live", new LiveEndpoint(
             gateway, hub, app.Services.GetRequiredService<ILogger<LiveEndpoint>>()).HandleAsync);
         MapRead(app, "/cluster/groups/{group}/lag", lags.HandleAsync);
+        MapRead(app, "/cluster/groups/{group}/oldest", new OldestJobEndpoint(gateway).HandleAsync);
         var deadLetters = new DeadLettersEndpoint(gateway);
         MapRead(app, "/cluster/dead-letters", deadLetters.HandleSummaryAsync);
         MapRead(app, "/cluster/dead-letters/{topic}", deadLetters.HandleListAsync);

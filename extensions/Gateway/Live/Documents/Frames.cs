@@ -51,7 +51,7 @@ internal sealed record GroupsFrame(IReadOnlyList<GroupHead> Groups, int Count)
 
 /// <summary>A consumer group as lists show it.</summary>
 /// <param name="Group">Its name.</param>
-/// <param name="Kind"><c>wiber</c> or <c>kafka</c>.</param>
+/// <param name="Kind"><c>wiber</c>, <c>queue</c> or <c>kafka</c>.</param>
 /// <param name="State">As nodes tell it.</param>
 /// <param name="MemberCount">How many members it has.</param>
 /// <param name="Lag">Messages that are not done.</param>
@@ -59,6 +59,11 @@ internal sealed record GroupsFrame(IReadOnlyList<GroupHead> Groups, int Count)
 internal sealed record GroupHead(
     string Group, string Kind, string State, int MemberCount, long Lag, IReadOnlyList<GroupTopic> Topics)
 {
+    public bool Paused { get; init; }
+
+    /// <summary>Null unless the group is a queue.</summary>
+    public QueueJobs? Jobs { get; init; }
+
     public static GroupHead Of(GroupDescription group) => new(
         group.Group,
         group.Kind ?? "wiber",
@@ -66,7 +71,11 @@ internal sealed record GroupHead(
         group.Members.Count,
         group.Lag,
         [.. group.Partitions.GroupBy(partition => partition.Topic)
-            .Select(topic => new GroupTopic(topic.Key, topic.Sum(partition => partition.Lag)))]);
+            .Select(topic => new GroupTopic(topic.Key, topic.Sum(partition => partition.Lag)))])
+    {
+        Paused = group.Paused,
+        Jobs = group.Jobs,
+    };
 }
 
 /// <summary>How far a group is behind in a topic.</summary>

@@ -15,6 +15,16 @@ export function groupCommands(group) {
       console: `wiber groups describe ${sh(group)}`,
       powerShell: `Get-WiberConsumerGroup ${powerShell(group)}`,
     },
+    'Pause the group': {
+      curl: curl('POST', path`/v1/groups/${group}/pause`),
+      console: `wiber groups pause ${sh(group)}`,
+      powerShell: `Suspend-WiberConsumerGroup ${powerShell(group)}`,
+    },
+    'Resume the group': {
+      curl: curl('POST', path`/v1/groups/${group}/resume`),
+      console: `wiber groups resume ${sh(group)}`,
+      powerShell: `Resume-WiberConsumerGroup ${powerShell(group)}`,
+    },
     'Delete the group': {
       curl: curl('DELETE', path`/v1/groups/${group}`),
       console: `wiber groups delete ${sh(group)}`,

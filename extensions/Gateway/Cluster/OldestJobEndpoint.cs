@@ -1,0 +1,26 @@
+using Microsoft.AspNetCore.Http;
+using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
+using Wiber.Gateway.Hosting;
+
+namespace Wiber.Gateway.Cluster;
+
+/// <summary><c>GET /cluster/groups/{group}/oldest</c>: a group's oldest unfinished job, without its payload.</summary>
+internal sealed class OldestJobEndpoint(GatewayContext gateway)
+{
+    public async Task HandleAsync(HttpContext context)
+    {
+        GroupDescription group =
+            await gateway.Client.GetGroupAsync((string)context.Request.RouteValues["group"]!, context.RequestAborted);
+        OldestJob? oldest = await gateway.Client.FindOldestUnfinishedAsync(group, context.RequestAborted) is { } job
+            ? new OldestJob(job.Topic, job.Partition, job.Offset, job.Timestamp)
+            : null;
+        await JsonAnswer.WriteAsync(context, new OldestJobResponse(oldest), GatewayJsonContext.Default.OldestJobResponse);
+    }
+}
+
+/// <summary>The position and timestamp of a <see cref="Message"/>.</summary>
+internal sealed record OldestJob(string Topic, int Partition, long Offset, DateTimeOffset? Timestamp);
+
+/// <summary>The job is null if the group has no lag, or if the job cannot be read.</summary>
+internal sealed record OldestJobResponse(OldestJob? Oldest);
