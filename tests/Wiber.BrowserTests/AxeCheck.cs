@@ -12,15 +12,23 @@ internal static class AxeCheck
     /// <summary>Fails if there is a serious fault, or if the page is wider than its window.</summary>
     /// <param name="page">The page.</param>
     /// <param name="shown">What it shows, for the message.</param>
-    public static async Task PassAsync(IPage page, string shown)
+    /// <param name="checksContrast">
+    /// False if the same colours are checked at another width. Contrast takes most of a scan's time, and runs in both themes.
+    /// </param>
+    public static async Task PassAsync(IPage page, string shown, bool checksContrast = true)
     {
         if (!await page.EvaluateAsync<bool>("() => 'axe' in window"))
         {
             await page.EvaluateAsync(Script);
         }
 
-        await CheckAsync(page, shown, ColorScheme.Dark, "{ runOnly: ['color-contrast'] }");
-        await CheckAsync(page, shown, ColorScheme.Light, "{}");
+        if (checksContrast)
+        {
+            await CheckAsync(page, shown, ColorScheme.Dark, "{ runOnly: ['color-contrast'] }");
+        }
+
+        await CheckAsync(
+            page, shown, ColorScheme.Light, checksContrast ? "{}" : "{ rules: { 'color-contrast': { enabled: false } } }");
         int overflow = await page.EvaluateAsync<int>("() => document.documentElement.scrollWidth - innerWidth");
         Assert.True(overflow <= 0, $"{shown} is {overflow} pixels wider than the window");
     }

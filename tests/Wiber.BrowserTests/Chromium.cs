@@ -3,6 +3,7 @@ using Microsoft.Playwright;
 namespace Wiber.BrowserTests;
 
 /// <summary>The browser of this machine: the one CHROMIUM names, else Debian's.</summary>
+/// <remarks>The headless shell is preferred, because the full browser builds a whole window for every context.</remarks>
 internal static class Chromium
 {
     private const string PathVariable = "CHROMIUM";
@@ -15,7 +16,7 @@ internal static class Chromium
     ];
 
     public static string? FilePath { get; } =
-        new[] { Environment.GetEnvironmentVariable(PathVariable), "/usr/bin/chromium" }
+        new[] { Environment.GetEnvironmentVariable(PathVariable), "/usr/bin/chromium-headless-shell", "/usr/bin/chromium" }
             .FirstOrDefault(path => !string.IsNullOrEmpty(path) && File.Exists(path));
 
     public static Task<IBrowser> LaunchAsync(IPlaywright playwright) => playwright.Chromium.LaunchAsync(

@@ -17,8 +17,6 @@ namespace Wiber.BrowserTests;
 [Collection(Dashboards.Name)]
 public sealed class ClusterPageTests(DashboardFixture fixture) : IAsyncLifetime
 {
-    private static readonly LocatorAssertionsToBeVisibleOptions Patient = new() { Timeout = DashboardBrowser.PatienceMs };
-
     private readonly string _folder = Directory.CreateTempSubdirectory("wiber-browser-").FullName;
     private ClusterConfig _config = null!;
 
@@ -45,7 +43,7 @@ public sealed class ClusterPageTests(DashboardFixture fixture) : IAsyncLifetime
 
         await page.GetByText("No node is up.").WaitForAsync();
         await page.GetByRole(AriaRole.Button, new() { Name = "Start the cluster" }).ClickAsync();
-        await Expect(page.Locator(".toast").GetByText("started")).ToBeVisibleAsync(Patient);
+        await Expect(page.Locator(".toast").GetByText("started")).ToBeVisibleAsync();
         string leader = await FindLeaderAsync(page, except: null);
 
         // The question can be answered with no, and then nothing happens.
@@ -56,7 +54,7 @@ public sealed class ClusterPageTests(DashboardFixture fixture) : IAsyncLifetime
 
         await kill.ClickAsync();
         await page.GetByRole(AriaRole.Dialog).GetByRole(AriaRole.Button, new() { Name = "Kill", Exact = true }).ClickAsync();
-        await Expect(page.Locator(".toast").GetByText($"{leader}: killed")).ToBeVisibleAsync(Patient);
+        await Expect(page.Locator(".toast").GetByText($"{leader}: killed")).ToBeVisibleAsync();
         Assert.Equal(NodeRunState.Down, StateOf(leader));
         string next = await FindLeaderAsync(page, except: leader);
         await Expect(page.Locator("#facts")).ToContainTextAsync($"leader {next}");
@@ -173,10 +171,10 @@ public sealed class ClusterPageTests(DashboardFixture fixture) : IAsyncLifetime
         await Expect(page.Locator("#link")).ToContainTextAsync("live");
 
         await gateway.DisposeAsync();
-        await Expect(page.Locator("#link")).ToContainTextAsync("disconnected", new() { Timeout = DashboardBrowser.PatienceMs });
+        await Expect(page.Locator("#link")).ToContainTextAsync("disconnected");
 
         await using GatewayHost again = await StartGatewayAsync(port);
-        await Expect(page.Locator("#link")).ToContainTextAsync("live", new() { Timeout = DashboardBrowser.PatienceMs });
+        await Expect(page.Locator("#link")).ToContainTextAsync("live");
         await page.GetByText("No node is up.").WaitForAsync();
     }
 
@@ -209,8 +207,7 @@ public sealed class ClusterPageTests(DashboardFixture fixture) : IAsyncLifetime
         await page.GetByRole(AriaRole.Link, new() { Name = "Messages" }).ClickAsync();
         await page.Locator("#section-messages .browser .state.error").WaitForAsync();
         await page.GetByRole(AriaRole.Link, new() { Name = "Chat" }).ClickAsync();
-        await Expect(page.Locator(".chat-status")).ToHaveTextAsync(
-            new Regex("reached|answer"), new() { Timeout = DashboardBrowser.PatienceMs });
+        await Expect(page.Locator(".chat-status")).ToHaveTextAsync(new Regex("reached|answer"));
 
         await new ClusterControl(_config).StartAsync(CancellationToken.None);
         await page.GetByLabel("Message", new() { Exact = true }).FillAsync("back again");

@@ -74,14 +74,6 @@ internal sealed class DashboardBrowser(IBrowser browser, Uri root) : IAsyncDispo
     /// <summary>Goes to an address, whether the page may be seen or not.</summary>
     public Task GoAsync(IPage page, string address) => page.GotoAsync(new Uri(root, $"/#{address}").AbsoluteUri);
 
-    /// <summary>A page of the dashboard's origin with nothing on it: what the dashboard is made of can be called there.</summary>
-    public async Task<IPage> OpenEmptyAsync()
-    {
-        IPage page = await NewPageAsync();
-        await page.GotoAsync(new Uri(root, "/healthz").AbsoluteUri);
-        return page;
-    }
-
     /// <summary>A page that nothing is asked for yet.</summary>
     public async Task<IPage> NewPageAsync(BrowserNewContextOptions? options = null)
     {

@@ -1,3 +1,4 @@
+using Microsoft.Playwright;
 using Wiber.Client.Processes;
 using Wiber.Gateway.Hosting;
 using Wiber.Testing;
@@ -9,6 +10,7 @@ public sealed class DashboardFixture : IAsyncLifetime
 {
     private RunningBrowser? _browser;
     private GatewayHost? _gateway;
+    private IPage? _scriptPage;
 
     internal TestCluster Cluster { get; private set; } = null!;
 
@@ -16,6 +18,7 @@ public sealed class DashboardFixture : IAsyncLifetime
     {
         if (Chromium.FilePath is not null)
         {
+            Assertions.SetDefaultExpectTimeout(DashboardBrowser.PatienceMs);
             _browser = await RunningBrowser.StartAsync();
         }
     }
@@ -36,6 +39,17 @@ public sealed class DashboardFixture : IAsyncLifetime
         Cluster ??= await TestCluster.StartAsync(profile: TestProfile.Local);
         _gateway ??= await GatewayHost.StartAsync(new GatewayOptions { Cluster = Cluster.Config, Port = FreePorts.Pick(1)[0] });
         return Open(_gateway.Address);
+    }
+
+    /// <summary>
+    /// An empty document of the shared dashboard's origin, in which its modules can be called. The page is reused, because a new
+    /// one starts a renderer process; the document and its globals are new each time.
+    /// </summary>
+    internal async Task<IPage> OpenEmptyAsync()
+    {
+        _scriptPage ??= await Open(_gateway!.Address).NewPageAsync();
+        await _scriptPage.GotoAsync(new Uri(_gateway!.Address, "/healthz").AbsoluteUri);
+        return _scriptPage;
     }
 }
 

@@ -24,9 +24,7 @@ public abstract class DashboardTests(DashboardFixture fixture) : IAsyncLifetime
     /// <summary>What a function makes of a module of the page, without the page.</summary>
     private protected async Task<string> CallAsync(string module, string call)
     {
-        IPage page = await Browser.OpenEmptyAsync();
-        string answer = await page.EvaluateAsync<string>($"async () => ({call})(await import('/assets/js/{module}'))");
-        await page.Context.CloseAsync();
-        return answer;
+        IPage page = await fixture.OpenEmptyAsync();
+        return await page.EvaluateAsync<string>($"async () => ({call})(await import('/assets/js/{module}'))");
     }
 }

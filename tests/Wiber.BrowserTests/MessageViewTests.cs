@@ -231,16 +231,19 @@ public sealed class MessageViewTests(DashboardFixture fixture) : DashboardTests(
         double share = await RowsOf(page).First.Locator(".payload").EvaluateAsync<double>(
             "each => each.clientWidth / each.closest('tr').clientWidth");
         Assert.True(share > (width < 1000 ? 0.9 : 0.5), $"the payload has {share:P0} of the width");
-        await AxeCheck.PassAsync(page, "the list");
+
+        // The dialogs have the same colours at every width, and SectionTests checks those of a narrow list.
+        bool checksContrast = width > 1000;
+        await AxeCheck.PassAsync(page, "the list", checksContrast);
 
         await page.GetByRole(AriaRole.Button, new() { Name = "New message", Exact = true }).ClickAsync();
-        await AxeCheck.PassAsync(page, "the form");
+        await AxeCheck.PassAsync(page, "the form", checksContrast);
         await RowsOf(page).Last.ClickAsync();
         await page.Locator(".json-number").First.WaitForAsync();
-        await AxeCheck.PassAsync(page, "a message");
+        await AxeCheck.PassAsync(page, "a message", checksContrast);
         await page.GetByRole(AriaRole.Button, new() { Name = "As command" }).Last.ClickAsync();
         await page.GetByText("Get-WiberMessage").WaitForAsync();
-        await AxeCheck.PassAsync(page, "commands");
+        await AxeCheck.PassAsync(page, "commands", checksContrast);
     }
 
     private static ILocator FormOf(IPage page) => page.GetByRole(AriaRole.Form, new() { Name = "Message filter" });

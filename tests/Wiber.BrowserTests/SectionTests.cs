@@ -23,6 +23,12 @@ public sealed class SectionTests(DashboardFixture fixture) : DashboardTests(fixt
         ["phone"] = new() { ViewportSize = new() { Width = 390, Height = 844 }, IsMobile = true, HasTouch = true },
     };
 
+    /// <summary>
+    /// The sections whose colours or font sizes depend on the width; the first also stands for the navigation. A tablet has the
+    /// colours of a phone.
+    /// </summary>
+    private static readonly string[] RestyledWhenNarrow = ["cluster", "messages", "dead/given-up.dead"];
+
     private static readonly MessageHeader[] DeadHeaders =
     [
         new(DeadLetterHeaders.Reason, "no price"), new(DeadLetterHeaders.Topic, "given-up"), new(DeadLetterHeaders.Partition, "0"),
@@ -61,7 +67,8 @@ public sealed class SectionTests(DashboardFixture fixture) : DashboardTests(fixt
         {
             await page.EvaluateAsync("section => { location.hash = section; }", section);
             await page.Locator($"#section-{section.Split('/', '?')[0]} {shown}:visible").First.WaitForAsync();
-            await AxeCheck.PassAsync(page, $"{section} on a {screen}");
+            bool checksContrast = screen == "desk" || (screen == "phone" && RestyledWhenNarrow.Contains(section));
+            await AxeCheck.PassAsync(page, $"{section} on a {screen}", checksContrast);
         }
 
         Assert.Empty(Browser.Complaints);
