@@ -34,6 +34,9 @@ internal sealed class WorkerPool(TestCluster cluster, string mode, string folder
         start.Environment["WIBER_TOKEN"] = cluster.AdminToken;
         start.Environment["POWERSHELL_TELEMETRY_OPTOUT"] = "1";
         start.Environment["POWERSHELL_UPDATECHECK"] = "Off";
+
+        // Eight thread pools that spin would starve the nodes on a small machine.
+        start.Environment["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0";
         start.RedirectStandardInput = true;
         _all.Add(_slots[slot] = new Worker(name, kind, Process.Start(start)!));
     }
