@@ -43,6 +43,22 @@ internal sealed class JobRequest
     /// <summary>The command without the results.</summary>
     public ExchangeJobs Poll { get; }
 
+    /// <exception cref="ProblemException">The member or its last lease is not of this cluster's history.</exception>
+    public void RequireIssuedLease(MessageBroker broker)
+    {
+        if (Poll.JoinedAt <= broker.RestoredTo)
+        {
+            // The member came with a backup and is about to be removed. It must rejoin, whatever its last lease is.
+            throw new ProblemException(GroupProblems.Of(GroupStatus.UnknownMember, Poll.Group, Poll.Member));
+        }
+
+        if (broker.AppliedIndex < Poll.After)
+        {
+            throw new ProblemException(GroupProblems.Invalid(
+                $"the cluster has not issued lease {Poll.After}; set \"after\" to the \"lease\" of the last response, or to 0"));
+        }
+    }
+
     /// <summary>Creates the command with the results. It omits those of topics that were deleted or recreated.</summary>
     /// <param name="broker">Resolves the topics.</param>
     /// <param name="failures">The failures that are in the command, in its order.</param>

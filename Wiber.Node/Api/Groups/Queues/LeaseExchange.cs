@@ -74,11 +74,7 @@ internal sealed class LeaseExchange(
         }
 
         QueueOutlook outlook = Foresee();
-        if (node.Broker.AppliedIndex < _poll.After)
-        {
-            throw new ProblemException(GroupProblems.Invalid(
-                $"the cluster has not issued lease {_poll.After}; set \"after\" to the \"lease\" of the last response, or to 0"));
-        }
+        request.RequireIssuedLease(node.Broker);
 
         // Invalid settings must not surface only when a job that they apply to is already leased.
         foreach (string topic in outlook.Member.Topics)

@@ -22,7 +22,6 @@ internal sealed class QueueDispatcher(MessageBroker broker, LogProposer proposer
     private readonly Dictionary<int, long[]> _scannedTo = [];
     private readonly HashSet<JobScan> _scans = new(ReferenceEqualityComparer.Instance);
     private int _claimed;
-    private int _nextBacklog;
 
     public SemaphoreSlim Watchers { get; } = new(WatchersMax);
 
@@ -71,10 +70,12 @@ internal sealed class QueueDispatcher(MessageBroker broker, LogProposer proposer
 
     private JobScan? Scan(ExchangeJobs command, QueueOutlook outlook, bool isRepeated)
     {
-        _nextBacklog = (_nextBacklog + 1) % Math.Max(1, outlook.Backlogs.Count);
+        // A dispatcher ends with its last request, so a counter would restart at the same topic and starve the others.
+        int first = outlook.Backlogs.Count > 1 ? (int)(RandomNumber.Next() % (ulong)outlook.Backlogs.Count) : 0;
         for (int i = 0; i < outlook.Backlogs.Count; i++)
         {
-            TopicBacklog backlog = outlook.Backlogs[(_nextBacklog + i) % outlook.Backlogs.Count];
+            TopicBacklog backlog = outlook.Backlogs[(first + i) % outlook.Backlogs.Count];
+            IReadOnlyList<long> applied = backlog.ScanOffsets;
             long capacity;
             lock (_gate)
             {
@@ -92,8 +93,9 @@ internal sealed class QueueDispatcher(MessageBroker broker, LogProposer proposer
             }
 
             int wanted = isRepeated ? QueueLimits.JobsPerScan : Math.Max(ScanJobsMin, command.Max);
-            if (broker.ScanJobs(command.Group, backlog, (int)Math.Min(wanted, capacity)) is { } scan)
+            if (broker.ScanJobs(command.Group, backlog, (int)Math.Min(wanted, capacity)) is { } read)
             {
+                JobScan scan = read.After(applied, backlog.ScanOffsets);
                 NoteScanned(backlog, scan);
                 return scan;
             }

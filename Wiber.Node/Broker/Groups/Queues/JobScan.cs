@@ -28,7 +28,7 @@ internal sealed record JobScan(int Topic, IReadOnlyList<ScannedRange> Ranges, IR
             if (Ranges.Count > BrokerLimits.PartitionsPerTopic
                 || JobCount > QueueLimits.JobsPerScan
                 || SentBackCount < 0
-                || !Ranges.All(range => range.From >= 0 && range.From < range.To && left.TryAdd(range.Partition, range)))
+                || !Ranges.All(range => range.From >= 0 && range.From <= range.To && left.TryAdd(range.Partition, range)))
             {
                 return false;
             }
@@ -65,6 +65,20 @@ internal sealed record JobScan(int Topic, IReadOnlyList<ScannedRange> Ranges, IR
         }
 
         return new JobScan(topic, ranges, runs, sentBack);
+    }
+
+    /// <summary>
+    /// Makes this scan depend on the scans in flight before it, with an empty range for each partition that only they cover.
+    /// Otherwise it could overtake one that is rejected, and break the order of a key that spans partitions.
+    /// </summary>
+    /// <param name="applied">The replicated scan offsets.</param>
+    /// <param name="expected">The scan offsets after the scans in flight.</param>
+    public JobScan After(IReadOnlyList<long> applied, IReadOnlyList<long> expected)
+    {
+        IEnumerable<ScannedRange> awaited = Enumerable.Range(0, applied.Count)
+            .Where(partition => expected[partition] != applied[partition])
+            .Select(partition => new ScannedRange(partition, expected[partition], expected[partition]));
+        return this with { Ranges = [.. Ranges.UnionBy(awaited, range => range.Partition).OrderBy(range => range.Partition)] };
     }
 
     public void Write(ref FieldWriter writer)

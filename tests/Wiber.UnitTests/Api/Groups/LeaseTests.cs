@@ -73,6 +73,30 @@ public sealed class LeaseTests(SingleNode node) : IClassFixture<SingleNode>, IAs
     }
 
     [Fact]
+    public async Task A_topic_with_a_backlog_does_not_starve_the_other_topic_of_a_single_worker()
+    {
+        const int Rounds = 30;
+        const int LeaseSize = 256;
+        await _client.PublishAsync("fair.a", "rare");
+        for (int i = 0; i < Rounds; i++)
+        {
+            await _client.PublishAsync("fair.b", [.. Enumerable.Repeat(OutgoingMessage.Text("x"), LeaseSize)]);
+        }
+
+        GroupAssignment joined = await _client.JoinGroupAsync(
+            "fair", "w", new GroupJoin { Topics = ["fair.a", "fair.b"], Queue = true, SessionTimeoutMs = 300_000 });
+        var request = new LeaseRequest { JoinedAt = joined.JoinedAt, After = 0, Max = LeaseSize };
+        string? topic = null;
+        for (int i = 0; i < Rounds && topic != "fair.a"; i++)
+        {
+            LeaseResponse response = await _client.LeaseAsync("fair", "w", request);
+            (topic, request) = (response.Topic, request with { After = response.Lease });
+        }
+
+        Assert.Equal("fair.a", topic);
+    }
+
+    [Fact]
     public async Task A_waiting_worker_writes_nothing_and_gets_a_job_of_a_new_topic()
     {
         Worker worker = await JoinAsync("later", "w");

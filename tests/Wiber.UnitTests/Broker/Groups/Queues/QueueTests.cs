@@ -49,6 +49,24 @@ public sealed class QueueTests
     }
 
     [Fact]
+    public void A_scan_does_not_overtake_a_rejected_scan_of_another_partition()
+    {
+        _queue.Groups.GrowTopic("t", 2);
+        _queue.Groups.Topics.SetBounds(_queue.Partition, 0, 1);
+        _queue.Groups.Topics.SetBounds(_queue.Groups.Find("t", 1), 0, 1);
+        JobScan ScanOf(int partition) => new(_queue.Partition.Topic, [new(partition, 0, 1)], [new(partition, 0, 1, 7, 1)], 0);
+        bool Apply(JobScan scan) => _queue.Send(_queue.Command("a") with { Scan = scan }).IsScanApplied;
+        JobScan second = ScanOf(1).After(applied: [0, 0], expected: [1, 0]);
+
+        Assert.False(Apply(second));
+        Assert.True(Apply(ScanOf(0)));
+        Assert.True(Apply(second));
+
+        LeasedJob job = Assert.Single(_queue.Send(_queue.Command("a") with { Max = 2 }).Jobs);
+        Assert.Equal((_queue.Partition, 1L), (job.Id.Partition, _queue.Counts.Waiting));
+    }
+
+    [Fact]
     public void A_lease_whose_response_was_lost_is_returned_again()
     {
         _queue.Publish("a", key: 0, count: 4);
