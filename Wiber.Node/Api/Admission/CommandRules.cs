@@ -58,11 +58,13 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
 
     /// <summary>
     /// Rejects a commit by a member that came with a backup. <see cref="ClusterHistory.RemoveRestoredMembers"/> removes such
-    /// members, but only some time after the first election.
+    /// members, but only some time after the first election. A history that began in an older version keeps them, so the rule
+    /// ends when the cluster version is raised.
     /// </summary>
     public Problem? ValidateSession(BrokerCommand command) =>
         command is CommitOffsets { Member: { } member } commit
         && commit.JoinedAt > LogIndex.Zero && commit.JoinedAt <= broker.RestoredTo
+        && broker.ClusterVersion == ClusterVersion.First
             ? GroupProblems.Of(GroupStatus.UnknownMember, commit.Group, member)
             : null;
 

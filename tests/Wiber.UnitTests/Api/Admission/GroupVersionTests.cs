@@ -30,4 +30,23 @@ public sealed class GroupVersionTests(SingleNode node) : IClassFixture<SingleNod
         broker.Apply(log.AppendCommand(new RaiseVersion(ClusterVersion.Archive, LogIndex.Zero)));
         Assert.Null(rules.ValidateGroupVersion(added[0]));
     }
+
+    [Fact]
+    public void A_member_that_outlived_a_restore_by_an_older_version_can_commit_after_the_upgrade()
+    {
+        var log = new TestLog();
+        var joinedAt = new LogIndex(1);
+        var broker = new MessageBroker(new MemoryBrokerStore(), log) { RestoredTo = joinedAt };
+        var rules = new CommandRules(node.Context.Settings, broker);
+        var commit = new CommitOffsets("g", "m", joinedAt, []);
+
+        broker.Apply(log.AppendCommand(new JoinGroup("g", "m", "", 10_000, ["t"])));
+        Assert.NotNull(rules.ValidateSession(commit));
+
+        broker.Apply(log.AppendCommand(new RaiseVersion(ClusterVersion.Kafka, joinedAt)));
+        Assert.Null(rules.ValidateSession(commit));
+
+        broker.Apply(log.AppendCommand(new RaiseVersion(ClusterVersion.Archive, joinedAt)));
+        Assert.Null(rules.ValidateSession(commit));
+    }
 }
