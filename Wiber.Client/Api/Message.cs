@@ -29,7 +29,7 @@ public sealed record Message
     {
         (Topic, Partition, Offset) = (original.Topic, original.Partition, original.Offset);
         _given = original.Facts with { };
-        Origin = original.Origin;
+        (Origin, Timer) = (original.Origin, original.Timer);
     }
 
     /// <summary>Gets the topic.</summary>
@@ -206,6 +206,9 @@ public sealed record Message
     /// for a reader, and a <see cref="Consuming.AssignmentOrigin"/> for a group member. Null if that is unknown.
     /// </summary>
     internal object? Origin { get; set; }
+
+    /// <summary>The timer of a handler's latest attempt at this message; null without a time limit.</summary>
+    internal AttemptTimer? Timer { get; set; }
 
     private MessageFacts Facts => _encoded?.Facts ?? Given;
 

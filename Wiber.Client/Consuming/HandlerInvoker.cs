@@ -15,8 +15,8 @@ internal sealed class HandlerInvoker(Func<Message, CancellationToken, Task> hand
     /// </summary>
     public async ValueTask<AttemptError?> InvokeAsync(Message message, CancellationToken abort)
     {
-        using CancellationTokenSource? limit = timeLimit is null ? null : CancellationTokenSource.CreateLinkedTokenSource(abort);
-        limit?.CancelAfter(timeLimit!.Value);
+        using AttemptTimer? limit = timeLimit is null ? null : new AttemptTimer(timeLimit.Value, abort);
+        message.Timer = limit;
         try
         {
             await handle(message, limit?.Token ?? abort).ConfigureAwait(false);
@@ -24,7 +24,7 @@ internal sealed class HandlerInvoker(Func<Message, CancellationToken, Task> hand
         }
         catch (Exception error) when (!abort.IsCancellationRequested)
         {
-            string reason = limit is { IsCancellationRequested: true }
+            string reason = limit is { Token.IsCancellationRequested: true }
                 ? $"time limit of {Quantity.Time((long)timeLimit!.Value.TotalMilliseconds)} exceeded"
                 : MessageFailedException.ReasonOf(error);
             return new AttemptError(reason, error);

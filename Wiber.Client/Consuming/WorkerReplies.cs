@@ -42,7 +42,10 @@ public sealed class WorkerReplies(WiberClient client)
         return deadline < DateTimeOffset.UtcNow + clock.Offset;
     }
 
-    /// <summary>Replies to a request, and retries temporary failures until the request times out.</summary>
+    /// <summary>
+    /// Replies to a request, and retries temporary failures until the request times out. The time that this takes does not count
+    /// toward <see cref="GroupConsumerOptions.TimeLimit"/>.
+    /// </summary>
     /// <param name="request">The request, as received.</param>
     /// <param name="reply">The reply.</param>
     /// <param name="report">
@@ -57,6 +60,21 @@ public sealed class WorkerReplies(WiberClient client)
         ArgumentNullException.ThrowIfNull(request);
         ArgumentNullException.ThrowIfNull(reply);
         ArgumentNullException.ThrowIfNull(report);
+        AttemptTimer? timer = request.Timer;
+        timer?.Pause();
+        try
+        {
+            return await RetryAsync(request, reply, report, cancellationToken).ConfigureAwait(false);
+        }
+        finally
+        {
+            timer?.Resume();
+        }
+    }
+
+    private async Task<PublishAnswer?> RetryAsync(
+        Message request, OutgoingMessage reply, Action<string> report, CancellationToken cancellationToken)
+    {
         for (bool isFirst = true; ; isFirst = false)
         {
             try
