@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Diagnostics;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming.Queues;
@@ -55,7 +56,9 @@ internal sealed class MembershipKeeper(
             {
                 if (_mustJoin)
                 {
-                    Take(await requests.JoinAsync(stopping).ConfigureAwait(false), stopping);
+                    // The generation of a recreated cluster is not comparable with the previous one.
+                    _assignment = await requests.JoinAsync(stopping).ConfigureAwait(false);
+                    Take(_assignment, stopping);
                     _mustJoin = false;
                 }
 
@@ -126,7 +129,9 @@ internal sealed class MembershipKeeper(
             Released = released.Length > 0 ? released : null,
         };
         wait = ending.Length + released.Length > 0 ? TimeSpan.Zero : wait;
+        long sentAt = Stopwatch.GetTimestamp();
         Take(await requests.HeartbeatAsync(heartbeat, wait, stopping).ConfigureAwait(false), stopping);
+        queue?.ConfirmSession(sentAt);
     }
 
     /// <summary>Commits and drops partitions that have no message in flight.</summary>

@@ -1,6 +1,5 @@
 using System.Text.Unicode;
 using Wiber.Client.Api;
-using Wiber.Client.Messages;
 using Wiber.Client.Text;
 
 namespace Wiber.Client.Importing;

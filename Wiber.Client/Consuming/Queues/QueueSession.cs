@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 
@@ -53,11 +54,14 @@ internal sealed class QueueSession
             PauseMsMax = (int)retry.LongestPause.TotalMilliseconds,
             DeadTopic = retry.DeadLetterTopic,
         };
+        Timer = new SessionTimer(_timeout * ConfirmedShare);
         Results = new JobReporter(this, options.BeforeCommit);
         Completion = Task.WhenAll(RunAsync(LeaseOnDemandAsync), RunAsync(Results.RunAsync));
     }
 
     public CancellationToken Ended { get; }
+
+    public SessionTimer Timer { get; }
 
     public JobReporter Results { get; }
 
@@ -77,8 +81,10 @@ internal sealed class QueueSession
     /// <summary>Sends a request once, and adds the jobs of a new lease to the buffer.</summary>
     public async Task<LeaseResponse> SendAsync(LeaseRequest request, TimeSpan wait, CancellationToken cancellationToken)
     {
+        long sentAt = Stopwatch.GetTimestamp();
         Deadline confirmedUntil = Deadline.After(_timeout * ConfirmedShare);
         LeaseResponse lease = await _requests.LeaseAsync(request, wait, cancellationToken).ConfigureAwait(false);
+        Timer.Confirm(sentAt);
         Deadline startBy = Deadline.After(LeasedJob.WaitMax);
         lock (_gate)
         {

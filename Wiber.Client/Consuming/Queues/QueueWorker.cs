@@ -13,6 +13,7 @@ internal sealed class QueueWorker(
     WiberClient client, MemberRequests requests, GroupConsumerOptions options, Action<MessageFailure> report)
 {
     private const string SessionLost = "the worker's session expired, so the job was returned to the queue";
+    private const string Unconfirmed = "the cluster was unreachable for the session timeout, so the job was canceled to keep key order";
 
     private readonly JobBuffer _buffer = new(options.Parallel);
     private readonly ManualAcknowledgements? _manual = options.CommitInterval is null ? new() : null;
@@ -32,6 +33,9 @@ internal sealed class QueueWorker(
             _session = new QueueSession(requests, options, joinedAt, _buffer, ReportCrashedAsync, _sessionEnd.Token);
         }
     }
+
+    /// <summary>Records the response to a heartbeat that was sent at this <see cref="Stopwatch"/> timestamp.</summary>
+    public void ConfirmSession(long sentAt) => _session!.Timer.Confirm(sentAt);
 
     /// <summary>Discards the unsent results and cancels the running jobs, which other workers now receive.</summary>
     /// <param name="error">The error that stops the consumer, or null if it will rejoin.</param>
@@ -135,7 +139,10 @@ internal sealed class QueueWorker(
         while (await StartNextAsync(stopping).ConfigureAwait(false) is { } running)
         {
             LeasedJob job = running.Job;
-            using var cancel = CancellationTokenSource.CreateLinkedTokenSource(abort, job.Session.Ended);
+
+            // Once the session may have expired, another worker may run this job again, and then the next one with its key.
+            CancellationToken unconfirmed = job.Message is { Key: null, KeyBytes: null } ? default : job.Session.Timer.Elapsed;
+            using var cancel = CancellationTokenSource.CreateLinkedTokenSource(abort, job.Session.Ended, unconfirmed);
             AttemptError? error;
             try
             {
@@ -145,6 +152,12 @@ internal sealed class QueueWorker(
             {
                 job.Session.Results.Release(job);
                 throw;
+            }
+            catch (Exception canceled) when (!job.Session.Ended.IsCancellationRequested)
+            {
+                job.Session.Results.Release(job);
+                report(new MessageFailure(job.Message, Unconfirmed, job.Attempt) { Pause = TimeSpan.Zero, Exception = canceled });
+                continue;
             }
             catch (Exception canceled)
             {

@@ -47,7 +47,7 @@ internal sealed class OffsetApplier(GroupStep step)
             var after = new CommittedOffset(offset.Offset, offset.Metadata);
             int moreMetadata = after.MetadataBytes - (before?.MetadataBytes ?? 0);
             GroupStatus? problem = !isOwner(offset.Partition) ? GroupStatus.NotOwner
-                : before is null && room == 0 ? GroupStatus.TooManyOffsets
+                : before is null && room <= 0 ? GroupStatus.TooManyOffsets
                 : moreMetadata > 0 && moreMetadata > metadataRoom ? GroupStatus.TooMuchMetadata
                 : FindProblem(offset, isKafka ? long.MaxValue : null);
             if (problem is not null)

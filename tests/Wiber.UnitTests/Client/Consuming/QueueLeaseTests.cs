@@ -74,6 +74,59 @@ public sealed class QueueLeaseTests
     }
 
     [Fact]
+    public async Task A_worker_that_loses_the_cluster_cancels_only_its_job_with_a_key_and_releases_it()
+    {
+        const string Lease = """
+            {"lease":7,"topic":"t","topicNumber":0,"attempts":[1,1],"failed":[],"refused":[],"messages":[
+             {"topic":"t","partition":0,"offset":5,"key":"k","payload":"x"},{"topic":"t","partition":0,"offset":6,"payload":"y"}]}
+            """;
+        var stops = new ConcurrentDictionary<long, CancellationToken>();
+        var canceled = new TaskCompletionSource();
+        var reported = new TaskCompletionSource<LeaseRequest>();
+        long nextLease = 7;
+        await using FakeApiNode node = await FakeApiNode.StartAsync(async (context, body) =>
+        {
+            await Task.Delay(20);
+            if (stops.Count == 2 && !canceled.Task.IsCompleted)
+            {
+                await FakeApiNode.ProblemAsync(context, 503, "no_leader");
+            }
+            else if (!context.Request.Path.Value!.EndsWith("/leases", StringComparison.Ordinal))
+            {
+                await FakeApiNode.JsonAsync(context, Assignment);
+            }
+            else
+            {
+                LeaseRequest request = JsonSerializer.Deserialize(body, WiberJsonContext.Default.LeaseRequest)!;
+                if (stops.Count == 2 && request is not { Released: null, Failed: null })
+                {
+                    reported.TrySetResult(request);
+                }
+
+                // On a busy machine, a lease can expire before its jobs start.
+                bool isLeased = stops.IsEmpty && (request.After == 0 || request.Released is not null);
+                await (isLeased
+                    ? FakeApiNode.JsonAsync(context, Lease.Replace(":7,", $":{nextLease++},", StringComparison.Ordinal))
+                    : RespondAsync(context, request.After, hasJob: false));
+            }
+        });
+        using var client = new WiberClient([node.Uri]);
+        await using GroupConsumer worker = await GroupConsumer.JoinAsync(
+            client, "q", Options with { Parallel = 2, SessionTimeout = TimeSpan.FromSeconds(3) });
+        _ = worker.HandleAsync((message, stop) =>
+        {
+            stops[message.Offset] = stop;
+            stop.Register(() => canceled.TrySetResult());
+            return Task.Delay(Timeout.Infinite, stop);
+        });
+
+        LeaseRequest result = await reported.Task.WaitAsync(TimeSpan.FromSeconds(30));
+
+        Assert.Equal((true, false), (stops[5].IsCancellationRequested, stops[6].IsCancellationRequested));
+        Assert.Equal(5, Assert.Single(result.Released!).Offset);
+    }
+
+    [Fact]
     public async Task A_queue_is_not_drained_while_the_node_reads_jobs_for_another_request()
     {
         const string Description = """
