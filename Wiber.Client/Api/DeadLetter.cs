@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text;
 using Wiber.Client.Messages;
 using Wiber.Client.Text;
 
@@ -68,8 +69,8 @@ public sealed record DeadLetter
     }
 
     /// <summary>
-    /// Returns the original message for republishing. It carries the dead letter's ID: the original ID would be deduplicated
-    /// against the original message, while this one makes repeated republishing store it only once.
+    /// Returns the original message for republishing. Its ID consists of the dead letter's ID and timestamp: the original ID would be
+    /// deduplicated against the original message, while this one makes repeated republishing store it only once.
     /// </summary>
     public OutgoingMessage ToOriginal()
     {
@@ -79,6 +80,7 @@ public sealed record DeadLetter
             .Where(header => header.Name is not (DeadLetterHeaders.SentBackTo or DeadLetterHeaders.SentBackTopic));
         return OutgoingMessage.Copy(Message) with
         {
+            Id = CreateRepublishedId(),
             Headers = null,
             HeaderList =
             [
@@ -87,6 +89,16 @@ public sealed record DeadLetter
                 new MessageHeader(DeadLetterHeaders.SentBackTo, Group),
             ],
         };
+    }
+
+    /// <summary>
+    /// The dead letter's ID is not enough. If the group fails on the same message after a reset, a dead-letter topic that has forgotten
+    /// the first letter assigns the same ID again, and the original topic would drop the second one as a duplicate.
+    /// </summary>
+    private string? CreateRepublishedId()
+    {
+        string id = string.Create(CultureInfo.InvariantCulture, $"{Message.Id}:{Message.Timestamp?.UtcTicks:x}");
+        return Message.Id is not null && Encoding.UTF8.GetByteCount(id) <= MessageBatchLimits.IdBytesMax ? id : Message.Id;
     }
 
     /// <summary>The headers of the last time that a message became a dead letter; nodes put them behind all others.</summary>

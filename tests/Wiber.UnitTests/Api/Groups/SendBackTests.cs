@@ -38,4 +38,30 @@ public sealed class SendBackTests(SingleNode node) : IClassFixture<SingleNode>
 
         Assert.Equal((topic, expected, true), (sent.Stored.Topic, sent.Stored.Partition, sent.IsRemoved));
     }
+
+    [Fact]
+    public async Task A_message_is_sent_back_again_after_its_dead_letter_topic_was_recreated()
+    {
+        using var client = new WiberClient([node.Http.BaseAddress!]);
+        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(60));
+        await client.PublishAsync("twice", "x");
+        for (int expectedOffset = 1; expectedOffset <= 2; expectedOffset++)
+        {
+            await using (GroupConsumer consumer = await GroupConsumer.JoinAsync(
+                client, "twice", new() { Topics = ["twice"], Retry = new RetryOptions { Attempts = 1 } }))
+            {
+                await using IAsyncEnumerator<Message> messages =
+                    consumer.ReceiveAsync(timeout.Token).GetAsyncEnumerator(timeout.Token);
+                await messages.MoveNextAsync();
+                await consumer.FailAsync("no price");
+            }
+
+            Message letter = Assert.Single((await client.FetchAsync("twice.dead", FetchStart.Earliest)).Messages);
+            PublishAnswer stored = (await client.SendBackAsync(DeadLetter.Find(letter)!)).Stored;
+
+            Assert.Equal((false, expectedOffset), (stored.Duplicate, stored.Offset));
+            await client.DeleteTopicAsync("twice.dead");
+            await client.DeleteGroupAsync("twice");
+        }
+    }
 }
