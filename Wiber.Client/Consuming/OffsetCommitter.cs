@@ -152,8 +152,13 @@ internal sealed class OffsetCommitter(MemberRequests requests, GroupConsumerOpti
         CommitAnswer answer = await requests.CommitAsync(joinedAt, offsets, cancellationToken).ConfigureAwait(false);
         return answer.Refused.FirstOrDefault(each => each.Code is not ("not_owner" or "unknown_partition")) is { } problem
             ? throw new WiberApiException(
-                problem.Code, 409,
-                    $"the cluster rejected the offset commit for partition {problem.Partition} of topic {problem.Topic}", null)
+                problem.Code,
+                409,
+                $"the offset commit for partition {problem.Partition} of topic {problem.Topic} was rejected, because "
+                    + (problem.Code == "offset_out_of_range"
+                        ? "the offset is past the end of the partition"
+                        : "the cluster has reached its limit of committed offsets; delete unused groups"),
+                null)
             : answer;
     }
 }

@@ -174,7 +174,7 @@ internal sealed class ClusterGuard(ClusterConfig config, SslClientAuthentication
         return new WiberApiException(
             WiberErrorCodes.OtherCluster,
             null,
-            $"{node.ClientUri.Authority} is used by a node of another cluster instead of {node.Id}")
+            $"{node.Id}'s address {node.ClientUri.Authority} is used by a node of another cluster")
         {
             LocalDetail = $"{whose}; stop that cluster, or change the ports in {config.FilePath}",
         };

@@ -156,7 +156,7 @@ public sealed class ClusterPageTests(DashboardFixture fixture) : IAsyncLifetime
         await using DashboardBrowser browser = fixture.Open(gateway.Address);
         IPage page = await browser.OpenAsync();
 
-        await page.Locator(".node[data-node=n1]").GetByText("is used by a node of another cluster instead of n1.").WaitForAsync();
+        await page.Locator(".node[data-node=n1]").GetByText("is used by a node of another cluster.").WaitForAsync();
 
         Assert.DoesNotContain(_folder, await page.ContentAsync(), StringComparison.Ordinal);
     }

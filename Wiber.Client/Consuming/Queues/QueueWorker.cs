@@ -104,7 +104,7 @@ internal sealed class QueueWorker(
         if (_manual is null)
         {
             throw new InvalidOperationException(
-                "a queue acknowledges jobs automatically; set CommitInterval to null to acknowledge them manually");
+                "manual acknowledgement of a job requires CommitInterval = null in the consumer's options");
         }
 
         RunningJob running = _manual.Find(message);

@@ -193,7 +193,8 @@ internal sealed class KafkaFormatException(string message) : Exception(message)
     {
         if (version < min || version > max)
         {
-            throw new KafkaFormatException($"version {version} is not supported; supported versions are {min} to {max}");
+            throw new KafkaFormatException(
+                $"version {version} of this Kafka request is not supported; supported versions are {min} to {max}");
         }
     }
 }

@@ -30,7 +30,7 @@ public sealed class OtherClusterTests : IDisposable
             () => client.PublishAsync("t", OutgoingMessage.Text("m")));
 
         Assert.Equal("other_cluster", error.Code);
-        Assert.Equal($"{node.Uri.Authority} is used by a node of another cluster instead of n1", error.Detail);
+        Assert.Equal($"n1's address {node.Uri.Authority} is used by a node of another cluster", error.Detail);
         Assert.All(node.Requests, request => Assert.Equal("/v1/status", request.Target));
 
         // Paths are for whoever is on this machine: servers pass the message and the detail on.
