@@ -40,7 +40,7 @@ public sealed class GoalTests
         AddSpeed("B", SystemNames.Wiber, 80);
         AddSpeed("B", SystemNames.Floor, 100);
 
-        Assert.Equal(["-", "-", "yes", "-"], Rows().Select(row => row[^1]));
+        Assert.Equal(["-", "-", "yes", "-", "-", "-"], Rows().Select(row => row[^1]));
     }
 
     [Fact]
@@ -49,7 +49,9 @@ public sealed class GoalTests
         AddSpeed("C", SystemNames.Wiber, 60, payloadBytes: 1024);
         AddSpeed("C", SystemNames.Nats, 10, payloadBytes: 1024);
 
-        Assert.Equal(["C, 1024 bytes", "speed of `wiber` / `nats`", "6.00 x", "at least 6 x", "yes"], Assert.Single(Rows()));
+        Assert.Equal(
+            ["C, 1024 bytes", "speed of `wiber` / `nats`", "6.00 x", "at least 6 x", "yes"],
+            Assert.Single(Rows(), row => !row[1].Contains(SystemNames.WiberBaseline, StringComparison.Ordinal)));
     }
 
     private void AddSpeed(string workload, string system, int messages, int payloadBytes = 256) => _results.Add(

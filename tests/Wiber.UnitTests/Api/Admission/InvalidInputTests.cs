@@ -96,6 +96,7 @@ public sealed class InvalidInputTests : IAsyncLifetime
         // Only a cluster that serves Kafka clients accepts 256 headers.
         (await KafkaWire.ConnectAsync(_node)).Dispose();
         using var client = new WiberClient([_node.Http.BaseAddress!]);
+        await client.CreateTopicAsync(new NewTopic { Topic = "full" });
         var planned = new PlannedDelivery { Topic = "full", Time = DateTimeOffset.UtcNow.AddDays(7) };
         MessageHeader[] headers =
             [.. Enumerable.Repeat(new MessageHeader("h", ""), MessageBatchLimits.WideHeadersMax - 2), .. planned.ToHeaders()];
