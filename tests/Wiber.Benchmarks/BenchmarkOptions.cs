@@ -17,8 +17,8 @@ internal sealed record BenchmarkOptions
                                      wiber-baseline, which is another build; kafka-mock, which is a Kafka client and next to no server;
                                      kafka; nats; nats-sync, which syncs every write; rabbitmq; etcd (all); one that is not installed is skipped
           --floor                    in A and B also measure the least that three synced copies cost
-          --workloads A,B,...        A one in flight, B 64 producers, C 4,096 outstanding, D read back, E leader kill, F cold start,
-                                     H empty jobs through a queue, I eight workers against one (all)
+          --workloads A,B,...        A one in flight, B 64 producers, C 4,096 outstanding, D read back, E leader kill,
+                                     F cold start, H empty jobs through a queue, I eight workers against one (all)
           --sizes 256,1024           bytes of a payload for A to D; E has the first
           --rounds N                 how often everything is measured; tables have the medians (3)
           --seconds N                how long A, B, C and I take each (10)

@@ -79,7 +79,7 @@ internal sealed class BenchmarkRun(BenchmarkOptions options, IReadOnlyList<IBenc
                 await cluster.ReviveAsync(cancellationToken);
                 await WarmUpAsync(cluster, cancellationToken);
                 foreach (IWorkload workload in Workloads().Where(
-                    workload => system.Measures(workload.Letter) && (workload.Variant is null || system.Name == SystemNames.Wiber)))
+                    each => system.Measures(each.Letter) && (each.Variant is null || system.Name == SystemNames.Wiber)))
                 {
                     await using IBenchmarkTopic topic = await cluster.CreateTopicAsync(NextTopic(), cancellationToken);
                     Measurement measured = await workload.RunAsync(cluster, topic, cancellationToken);

@@ -4,7 +4,7 @@ using Wiber.Benchmarks.Systems;
 
 namespace Wiber.Benchmarks.Workloads;
 
-/// <summary>H and I: workers take stored jobs from a queue of one partition. The first third of their jobs is a warm-up.</summary>
+/// <summary>H and I: workers take stored jobs from a queue of one partition. The first third is a warm-up.</summary>
 internal sealed record QueueWorkload : IWorkload
 {
     public const string Backlog = "backlog";

@@ -1,6 +1,6 @@
 namespace Wiber.Testing.Jobs;
 
-/// <summary>Checks a <see cref="JobHistory"/> against the guarantees of groups and queues. It uses no code of the product.</summary>
+/// <summary>Checks a <see cref="JobHistory"/> against the guarantees of groups and queues. It uses no product code.</summary>
 public sealed class JobChecker
 {
     /// <summary>A queue's worker must acknowledge a finished job within this many microseconds, even during a failover.</summary>
@@ -82,7 +82,7 @@ public sealed class JobChecker
         }
     }
 
-    /// <summary>In a queue, only a crash can lose the acknowledgement of a finished job. A group also repeats uncommitted work.</summary>
+    /// <summary>In a queue, only a crash may repeat a finished job. A group also repeats uncommitted work.</summary>
     private void CheckRepeats(PublishedJob job)
     {
         IEnumerable<JobAttempt> attempts = _history.IsQueue ? _attempts[job.Number] : [];
@@ -117,8 +117,8 @@ public sealed class JobChecker
     }
 
     /// <summary>
-    /// A job begins only after its predecessor has finished. A queue never returns to the predecessor. A group may replay from its
-    /// committed offset, but must then run the later job again too.
+    /// A job begins only after its predecessor has finished. A queue never returns to the predecessor. A group may replay from
+    /// its committed offset, but must then run the later job again too.
     /// </summary>
     private void CheckOrder(PublishedJob earlier, PublishedJob later)
     {

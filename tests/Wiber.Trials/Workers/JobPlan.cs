@@ -1,6 +1,6 @@
 namespace Wiber.Trials.Workers;
 
-/// <summary>A job's payload. It sleeps for <paramref name="Ms"/>, and its first <paramref name="Failures"/> attempts fail.</summary>
+/// <summary>A job that sleeps for <paramref name="Ms"/> and whose first <paramref name="Failures"/> attempts fail.</summary>
 internal sealed record Job(int Number, int Ms, int Failures);
 
 /// <summary>Generates the jobs of a run, and holds the settings that all workers share.</summary>
@@ -15,8 +15,8 @@ internal static class JobPlan
     private const int AlwaysFails = 1_000;
 
     /// <summary>
-    /// Durations are log-normal with a median of 8 ms and a mean of about 120 ms, and every 2,500th job takes 30 s. Half of the jobs
-    /// have one of 100 keys. Of the jobs under a second, 2% fail once or twice, and 0.5% always fail.
+    /// Durations are log-normal with a median of 8 ms and a mean of about 120 ms, and every 2,500th job takes 30 s. Half of
+    /// the jobs have one of 100 keys. Of the jobs under a second, 2% fail once or twice, and 0.5% always fail.
     /// </summary>
     public static (Job Job, string? Key)[] Generate(int count, int seed)
     {

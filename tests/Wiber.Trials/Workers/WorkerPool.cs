@@ -6,7 +6,7 @@ using Wiber.Testing.Jobs;
 
 namespace Wiber.Trials.Workers;
 
-/// <summary>Starts, stops and kills worker processes. Each writes its records and its output to <paramref name="folder"/>.</summary>
+/// <summary>Starts, stops and kills worker processes. Each writes its records and output to <paramref name="folder"/>.</summary>
 internal sealed class WorkerPool(TestCluster cluster, string mode, string folder) : IDisposable
 {
     public const int Size = 8;
@@ -92,7 +92,8 @@ internal sealed class WorkerPool(TestCluster cluster, string mode, string folder
 
     /// <summary>Returns a finding for each kind of worker that finished no job, which the run has therefore not tested.</summary>
     public static IEnumerable<string> FindIdleKinds(JobHistory history) =>
-        Kinds.Except(history.Attempts.Where(each => each.Succeeded).Select(KindOf)).Select(kind => $"no {kind} worker finished a job");
+        Kinds.Except(history.Attempts.Where(each => each.Succeeded).Select(KindOf))
+            .Select(kind => $"no {kind} worker finished a job");
 
     public static string KindOf(JobAttempt attempt) => attempt.Worker.Split('-')[0];
 
@@ -129,7 +130,8 @@ internal sealed class WorkerPool(TestCluster cluster, string mode, string folder
         };
 
         // exec keeps the process id, so signals reach the worker itself.
-        var start = new ProcessStartInfo("bash", ["-c", """exec "$@" &> "$0" """, Path.Combine(folder, $"{name}.log"), .. command]);
+        string log = Path.Combine(folder, $"{name}.log");
+        var start = new ProcessStartInfo("bash", ["-c", """exec "$@" &> "$0" """, log, .. command]);
         foreach ((string variable, string? value) in cli.Environment)
         {
             start.Environment[variable] = value;
