@@ -1,5 +1,4 @@
 using System.Numerics;
-using System.Runtime.InteropServices;
 
 namespace Wiber.Node.Broker.Compaction;
 
@@ -9,7 +8,7 @@ namespace Wiber.Node.Broker.Compaction;
 /// </summary>
 internal sealed class LiveOffsets
 {
-    private readonly List<LiveBlock> _blocks = [];
+    private readonly LiveBlockList _blocks = new();
 
     public long Count { get; private set; }
 
@@ -82,8 +81,9 @@ internal sealed class LiveOffsets
     /// <summary>The first visible offset at or after one; null if there is none.</summary>
     public long? FindNext(long offset)
     {
-        foreach (ref readonly LiveBlock block in From(offset))
+        for (int position = Seek(offset); position < _blocks.Count; position++)
         {
+            LiveBlock block = _blocks[position];
             if ((block.Visible & block.Mask(offset, long.MaxValue)) is not 0 and var bits)
             {
                 return block.FirstOffset + BitOperations.TrailingZeroCount(bits);
@@ -97,13 +97,9 @@ internal sealed class LiveOffsets
     public (long Count, long Bytes, long SupersededBytes) Measure(long from, long to)
     {
         (long count, long bytes, long supersededBytes) = (0, 0, 0);
-        foreach (ref readonly LiveBlock block in From(from))
+        for (int position = Seek(from); position < _blocks.Count && _blocks[position].FirstOffset < to; position++)
         {
-            if (block.FirstOffset >= to)
-            {
-                break;
-            }
-
+            LiveBlock block = _blocks[position];
             ulong mask = block.Mask(from, to);
             LiveBlock part = mask == ulong.MaxValue ? block : block.Keep(mask);
             (count, bytes, supersededBytes) = (count + part.Count, bytes + part.Bytes, supersededBytes + part.SupersededBytes);
@@ -170,8 +166,6 @@ internal sealed class LiveOffsets
         return _blocks[position] = block;
     }
 
-    private ReadOnlySpan<LiveBlock> From(long offset) => CollectionsMarshal.AsSpan(_blocks)[Seek(offset)..];
-
     /// <summary>The block at a position if it contains the offset, otherwise an empty block.</summary>
     private LiveBlock BlockAt(int position, long offset) =>
         position < _blocks.Count && _blocks[position].Number == offset / LiveBlock.Offsets ? _blocks[position] : default;
@@ -179,13 +173,19 @@ internal sealed class LiveOffsets
     /// <summary>The position of the first block that ends after an offset.</summary>
     private int Seek(long offset)
     {
-        ReadOnlySpan<LiveBlock> blocks = CollectionsMarshal.AsSpan(_blocks);
+        if (_blocks.Count == 0)
+        {
+            return 0;
+        }
+
+        // Numbers ascend by at least one per position, so only the blocks that were dropped need a search.
         long number = offset / LiveBlock.Offsets;
-        (int low, int high) = (0, blocks.Length);
+        int low = (int)Math.Clamp(_blocks.Count - 1 - (_blocks[^1].Number - number), 0, _blocks.Count);
+        int high = (int)Math.Clamp(number - _blocks[0].Number, 0, _blocks.Count);
         while (low < high)
         {
             int middle = low + ((high - low) / 2);
-            (low, high) = blocks[middle].Number < number ? (middle + 1, high) : (low, middle);
+            (low, high) = _blocks[middle].Number < number ? (middle + 1, high) : (low, middle);
         }
 
         return low;

@@ -12,26 +12,59 @@ internal sealed class CompactionChanges
     private const int RowsPerKey = 2;
 
     private readonly Dictionary<(int Topic, int Partition, long Number), LiveBlock> _blocks = [];
+    private readonly List<(int Topic, int Partition, LiveBlockList Blocks)> _removals = [];
     private readonly List<EmptySpanRow> _emptySpans = [];
+    private int _removalBlocks;
 
     /// <summary>The latest message of each key that was written.</summary>
     public Dictionary<KeyHash, KeyPlace> Keys { get; } = [];
 
-    /// <summary>The changed blocks. One without a visible message is to be deleted.</summary>
-    public IEnumerable<LiveBlockRow> Blocks =>
-        _blocks.Select(each => new LiveBlockRow(each.Key.Topic, each.Key.Partition, each.Value));
+    /// <summary>
+    /// The changed blocks, in the order in which to write them: a block can occur more than once. One without a visible message
+    /// is to be deleted.
+    /// </summary>
+    public IEnumerable<LiveBlockRow> Blocks => _removals
+        .SelectMany(removal => Enumerable.Range(0, removal.Blocks.Count)
+            .Select(position => new LiveBlockRow(removal.Topic, removal.Partition, removal.Blocks[position])))
+        .Concat(_blocks.Keys.Order().Select(key => new LiveBlockRow(key.Topic, key.Partition, _blocks[key])));
 
     public IReadOnlyList<EmptySpanRow> EmptySpans => _emptySpans;
 
-    public int Count => (RowsPerKey * Keys.Count) + _blocks.Count + _emptySpans.Count;
+    public int Count => (RowsPerKey * Keys.Count) + _blocks.Count + _removalBlocks + _emptySpans.Count;
 
     public void Note(int topic, int partition, LiveBlock block) => _blocks[(topic, partition, block.Number)] = block;
+
+    /// <summary>
+    /// Returns the receiver of the blocks that one removal changes. These can be all blocks of a partition, so they are kept in
+    /// a list, which needs a fraction of the dictionary's memory.
+    /// </summary>
+    public Action<LiveBlock> BeginRemoval(int topic, int partition)
+    {
+        var changed = new LiveBlockList();
+        return block =>
+        {
+            if (_blocks.ContainsKey((topic, partition, block.Number)))
+            {
+                Note(topic, partition, block);
+                return;
+            }
+
+            if (changed.Count == 0)
+            {
+                _removals.Add((topic, partition, changed));
+            }
+
+            changed.Add(block);
+            _removalBlocks++;
+        };
+    }
 
     public void Add(EmptySpanRow span) => _emptySpans.Add(span);
 
     /// <summary>Drops the rows of deleted topics.</summary>
     public void Forget(HashSet<int> topics)
     {
+        _removals.RemoveAll(removal => topics.Contains(removal.Topic));
         _emptySpans.RemoveAll(span => topics.Contains(span.Topic));
         Keys.Keys.Where(key => topics.Contains(key.Topic)).ToList().ForEach(key => Keys.Remove(key));
         _blocks.Keys.Where(key => topics.Contains(key.Topic)).ToList().ForEach(key => _blocks.Remove(key));

@@ -126,20 +126,22 @@ internal sealed class SqliteCompactionWriter(SqliteConnection connection) : IDis
 
     private void WriteBlocks(CompactionChanges changes)
     {
-        LiveBlockRow[] rows = [.. changes.Blocks];
-        Array.Sort(rows, static (x, y) =>
-            x.Topic != y.Topic ? x.Topic.CompareTo(y.Topic)
-            : x.Partition != y.Partition ? x.Partition.CompareTo(y.Partition)
-            : x.Block.Number.CompareTo(y.Block.Number));
-        foreach ((int topic, int partition, LiveBlock block) in rows.Where(row => row.Block.Visible != 0))
+        foreach ((int topic, int partition, LiveBlock block) in changes.Blocks)
         {
-            _block.Bind(topic).Bind(partition).Bind(block.Number).Bind(block.Visible).Bind(block.Latest).Bind(block.Tombstones)
-                .Bind(block.LatestBytes).Bind(block.SupersededBytes).Run();
+            if (block.Visible == 0)
+            {
+                _deleteBlock.Bind(topic).Bind(partition).Bind(block.Number).Run();
+            }
+            else
+            {
+                _block.Bind(topic).Bind(partition).Bind(block.Number).Bind(block.Visible).Bind(block.Latest)
+                    .Bind(block.Tombstones).Bind(block.LatestBytes).Bind(block.SupersededBytes).Run();
+            }
         }
 
-        foreach ((int topic, int partition, LiveBlock block) in rows.Where(row => row.Block.Visible == 0))
+        // A filter is deleted only if none of its blocks is left, so all blocks are written first.
+        foreach ((int topic, int partition, LiveBlock block) in changes.Blocks.Where(row => row.Block.Visible == 0))
         {
-            _deleteBlock.Bind(topic).Bind(partition).Bind(block.Number).Run();
             _deleteFilter.Bind(topic).Bind(partition).Bind(block.Number / BlocksPerFilter).Bind(BlocksPerFilter).Run();
         }
     }

@@ -122,7 +122,7 @@ internal sealed partial class PartitionState
     internal void Restore(LiveBlock block) => _live!.Restore(block);
 
     private long RemoveLive(long from, long to, Func<LiveBlock, ulong> select, BrokerChanges changes) =>
-        _live!.Remove(from, to, select, block => changes.Compaction.Note(Topic, Partition, block));
+        _live!.Remove(from, to, select, changes.Compaction.BeginRemoval(Topic, Partition));
 
     /// <summary>Joins adjacent empty spans of the offset index, and drops what is recorded about their entries.</summary>
     private void PruneIndex(BrokerChanges changes)
