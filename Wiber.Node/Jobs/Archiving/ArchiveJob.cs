@@ -29,7 +29,8 @@ internal sealed class ArchiveJob : IAsyncDisposable
         _loop = loop;
         _peers = peers;
         _onFatal = onFatal;
-        _pacer = new ArchivePacer(() => parts.Broker.LogBytes, () => Archiver!.IsUrgent ? null : Archiver.BacklogBytes, _stop.Token);
+        _pacer = new ArchivePacer(
+            () => NodeActivity.Of(parts.Broker), () => Archiver!.IsUrgent ? null : Archiver.BacklogBytes, _stop.Token);
         Archiver = new Archiver(parts with { Fetch = Fetch, Pace = _pacer.Pace });
     }
 
