@@ -135,7 +135,8 @@ public sealed record OutgoingMessage
         RequireOneOfEach();
         if (IsDelayed)
         {
-            throw new ArgumentException("encoded batches do not support delayed messages; use PublishAsync");
+            throw new ArgumentException(
+                "a delayed message cannot be added to a binary message batch; publish it with PublishAsync");
         }
 
         return new MessageContent

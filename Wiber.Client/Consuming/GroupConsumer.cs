@@ -86,7 +86,9 @@ public sealed class GroupConsumer : IAsyncDisposable
     /// <exception cref="InvalidOperationException">The consumer is not a queue worker.</exception>
     public Task<bool> IsQueueDrainedAsync(CancellationToken cancellationToken = default) =>
         _queue?.IsDrainedAsync(cancellationToken)
-        ?? throw new InvalidOperationException("this consumer is not a queue worker; use HasReached instead");
+        ?? throw new InvalidOperationException(
+            "IsQueueDrainedAsync requires a consumer in queue mode, but this consumer is not a queue worker; "
+            + "use HasReached instead");
 
     /// <summary>Joins a consumer group and starts fetching.</summary>
     /// <exception cref="WiberApiException">

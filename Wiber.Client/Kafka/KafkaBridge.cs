@@ -124,7 +124,9 @@ public sealed class KafkaBridge : IDisposable
         {
             return File.Exists(named)
                 ? Path.GetFullPath(named)
-                : throw new FileNotFoundException($"{PathVariable} is set to {named}, which does not exist", named);
+                : throw new FileNotFoundException(
+                    $"{PathVariable} is set to {named}, which does not exist; "
+                    + "set this environment variable to the path of wiber-kafka, or unset it", named);
         }
 
         return Program.Find(ProgramFile.FindRunning())
@@ -163,7 +165,7 @@ public sealed record KafkaBridgeStart
     /// <summary>Parses the request from a line of JSON.</summary>
     /// <exception cref="JsonException">The line is not a valid request.</exception>
     public static KafkaBridgeStart Read(string json) => JsonSerializer.Deserialize(json, KafkaJsonContext.Default.KafkaBridgeStart)
-        ?? throw new JsonException("expected a startup request, but found null");
+        ?? throw new JsonException("the startup settings sent to the wiber-kafka bridge must be a JSON object, not null");
 
     /// <summary>Serializes the request as one line of JSON.</summary>
     public string ToJson() => JsonSerializer.Serialize(this, KafkaJsonContext.Default.KafkaBridgeStart);

@@ -52,7 +52,8 @@ public sealed class ClusterMirror
         IReadOnlyList<TopicDescription> all = await source.Client.GetTopicsAsync(cancellationToken).ConfigureAwait(false);
         if (topics.FirstOrDefault(name => !all.Any(each => each.Topic == name)) is { } missing)
         {
-            throw new WiberApiException(WiberErrorCodes.UnknownTopic, null, $"the source cluster has no topic \"{missing}\"");
+            throw new WiberApiException(WiberErrorCodes.UnknownTopic, null,
+                $"cannot mirror: the source cluster has no topic \"{missing}\"");
         }
 
         // What waits for its time goes to its topic by itself, and is copied from there.

@@ -84,7 +84,8 @@ public static class NodeExecutable
             return File.Exists(environmentPath)
                 ? Path.GetFullPath(environmentPath)
                 : throw new FileNotFoundException(
-                    $"{PathVariable} is set to {environmentPath}, which does not exist", environmentPath);
+                    $"{PathVariable} is set to {environmentPath}, which does not exist; "
+                    + "set this environment variable to the path of wiber-node, or unset it", environmentPath);
         }
 
         return Daemon.Find(programDirectories) ?? Daemon.FindBeside(ConsoleExecutable.FindIn(installDirectories))

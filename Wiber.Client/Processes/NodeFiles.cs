@@ -142,7 +142,9 @@ public sealed record NodePidFile(int Pid, string StartToken, string Node, string
     {
         int pid = Environment.ProcessId;
         string token = ProcessIdentity.StartToken(pid)
-            ?? throw new InvalidOperationException("the start time of this process cannot be read");
+            ?? throw new InvalidOperationException(
+                $"cannot create the pid file of node {node}: "
+                + $"the operating system did not report the start time of process {pid}");
         return new NodePidFile(pid, token, node, cluster);
     }
 

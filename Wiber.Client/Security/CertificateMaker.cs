@@ -119,7 +119,8 @@ public sealed class CertificateMaker : IDisposable
         {
             throw new SecurityFileException(
                 certificatePath,
-                    $"this is the CA's own certificate file; choose a name other than \"{name}\", or another directory");
+                    $"the new certificate would overwrite the CA's own certificate file; choose a name other than \"{name}\", "
+                    + "or another directory");
         }
 
         if (File.Exists(certificatePath) || File.Exists(keyPath))

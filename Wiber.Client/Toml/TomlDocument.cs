@@ -69,7 +69,7 @@ public static class TomlDocument
         if (sizeBytes > SizeBytesMax)
         {
             throw new TomlException(sourceName, new TomlPosition(1, 1), null,
-                $"the document is larger than {SizeBytesMax} bytes");
+                $"the TOML document is larger than the limit of {SizeBytesMax} bytes");
         }
     }
 

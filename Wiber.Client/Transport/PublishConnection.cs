@@ -194,7 +194,7 @@ internal sealed class PublishConnection : IDisposable
                 int read = _stream.Read(_input.AsSpan(_inputBytes));
                 if (read == 0)
                 {
-                    throw new IOException("the connection was closed");
+                    throw new IOException("the node closed the publish connection");
                 }
 
                 _inputBytes += read;

@@ -298,7 +298,8 @@ internal sealed partial class MessageBroker
         cancelled.Unregister();
         if (_checkpointFailure is not null)
         {
-            throw new BrokerStoreException("failed to write a checkpoint of the state store", _checkpointFailure);
+            throw new BrokerStoreException(
+                $"failed to write a checkpoint of the state store: {_checkpointFailure.Message}", _checkpointFailure);
         }
     }
 

@@ -66,7 +66,9 @@ internal static partial class Detachment
     {
         if (Duplicate((int)source.DangerousGetHandle(), target) < 0)
         {
-            throw new IOException($"cannot detach standard stream {target}: error {Marshal.GetLastPInvokeError()}");
+            throw new IOException(
+                $"cannot run the node in the background: redirecting file descriptor {target} "
+                + $"failed with errno {Marshal.GetLastPInvokeError()}");
         }
     }
 

@@ -31,7 +31,9 @@ internal sealed class BackupSource(
     {
         if (archiver.Status.Wanted > broker.AppliedIndex)
         {
-            throw new BackupException($"node {identity.Node} is still catching up; back up another node, or retry later");
+            throw new BackupException(
+                $"node {identity.Node} cannot create a backup yet: it is still catching up; back up another node, "
+                + "or retry later");
         }
 
         // What retention removes at this moment was asked for before the hold.
@@ -110,9 +112,9 @@ internal sealed class BackupContent : IDisposable
             if (marks.OmittedAt > last || (findApplied is null && marks.FetchedAt > stateIndex))
             {
                 throw new BackupException(
-                    $"node {identity.Node} cannot create a backup yet: its archive omits messages that were removed at entry "
-                    + $"{marks.OmittedAt}, but its state is at entry {stateIndex}; "
-                    + "back up another node, or let this one catch up");
+                    $"node {identity.Node} cannot create a backup yet: it is catching up, "
+                    + $"and its state store (at log index {stateIndex}) may refer to messages that are already deleted (as of "
+                    + $"log index {marks.OmittedAt}); back up another node, or retry later");
             }
 
             ArchiveView view = pin.View.Within(previous.Index, last);

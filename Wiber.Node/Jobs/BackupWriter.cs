@@ -57,7 +57,10 @@ internal sealed class BackupWriter(Func<ReadOnlyMemory<byte>, CancellationToken,
         }
         catch (ObjectDisposedException exception)
         {
-            throw new BackupException("the node deleted an archive file because its disk is full; start the backup again", exception);
+            throw new BackupException(
+                "the node's disk is full, so it deleted a file of older messages that the backup still needed; "
+                + "start the backup again",
+                exception);
         }
     }
 

@@ -180,8 +180,8 @@ internal sealed class PeerClient : IDisposable
         HttpResponseMessage response, JsonTypeInfo<T> type, CancellationToken cancellationToken) =>
         response.IsSuccessStatusCode
             ? await response.Content.ReadFromJsonAsync(type, cancellationToken) ?? throw new JsonException(
-                "the peer's response body is null")
-            : throw new HttpRequestException($"the peer returned status {(int)response.StatusCode}");
+                "the peer node returned JSON null instead of an object")
+            : throw new HttpRequestException($"the peer node returned HTTP status {(int)response.StatusCode}");
 
     private static bool IsFailure(Exception exception, CancellationToken cancellationToken) =>
         exception is not PeerAnswerException && TransportError.IsFailedTry(exception, cancellationToken);

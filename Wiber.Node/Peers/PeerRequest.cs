@@ -38,7 +38,9 @@ internal static class PeerRequest
         {
             if (input.Waiting.Length > HeadBytesMax)
             {
-                throw new BadHttpRequestException("the request headers are too large", StatusCodes.Status431RequestHeaderFieldsTooLarge);
+                throw new BadHttpRequestException(
+                    $"the request headers exceed the peer port's limit of {HeadBytesMax} bytes",
+                    StatusCodes.Status431RequestHeaderFieldsTooLarge);
             }
 
             if (!input.TryFill())

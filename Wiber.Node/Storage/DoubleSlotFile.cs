@@ -86,7 +86,8 @@ internal sealed class DoubleSlotFile : IDisposable
         Slot? second = format.Read(name, content.AsSpan(Distance(format)));
         if (first is null && second is null)
         {
-            throw new StorageException($"{name}: corrupt: neither of its two slots has a valid checksum; "
+            throw new StorageException(
+                $"{name}: corrupt: neither of the two copies of the record in this file has a valid checksum; "
                 + "to rebuild this node from healthy peers, move its data folder away and start it again");
         }
 
@@ -94,8 +95,9 @@ internal sealed class DoubleSlotFile : IDisposable
             && left.Sequence == right.Sequence && !left.Content.AsSpan().SequenceEqual(right.Content))
         {
             throw new StorageException(
-                $"{name}: corrupt: both slots have sequence number {left.Sequence}, but their contents differ; "
-                + "to rebuild this node from healthy peers, move its data folder away and start it again");
+                $"{name}: corrupt: both copies of the record in this file have sequence number {left.Sequence}, "
+                + "but their contents differ; to rebuild this node from healthy peers, "
+                + "move its data folder away and start it again");
         }
 
         int newest = second is null || (first is not null && first.Value.Sequence >= second.Value.Sequence) ? 0 : 1;
@@ -374,7 +376,7 @@ internal sealed class SlotFormat(string magic, int bytes)
         if (contentBytes < 0 || contentBytes > ChecksumOffset - ContentOffset)
         {
             throw new StorageException(
-                $"{file}: corrupt: a slot has a valid checksum but an invalid length of {contentBytes} bytes; "
+                $"{file}: corrupt: a record in this file has a valid checksum but an invalid length of {contentBytes} bytes; "
                 + "to rebuild this node from healthy peers, move its data folder away and start it again");
         }
 

@@ -142,7 +142,9 @@ internal static class SmallFile
         long length = file.Length;
         if (length > BytesMax)
         {
-            throw new StorageException($"{disk.Root}/{path}: the file is {length} bytes long, which exceeds the limit of {BytesMax} bytes");
+            throw new StorageException(
+                $"{disk.Root}/{path}: the file is {length} bytes long, which exceeds the limit of {BytesMax} bytes; "
+                + "it is corrupt, or Wiber did not write it");
         }
 
         byte[] content = new byte[length];

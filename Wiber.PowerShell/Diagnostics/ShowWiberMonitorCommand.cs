@@ -81,7 +81,8 @@ public sealed class ShowWiberMonitorCommand : ClusterCommand
         catch (FileNotFoundException error)
         {
             throw new CommandException(
-                new Failure("ConsoleNotFound", ErrorCategory.NotInstalled, "Build the wiber CLI, or add it to the PATH."), error.Message);
+                new Failure("ConsoleNotFound", ErrorCategory.NotInstalled,
+                    "Install the wiber CLI, or add it to the PATH."), error.Message);
         }
     }
 }

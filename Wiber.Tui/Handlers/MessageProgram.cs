@@ -56,8 +56,8 @@ internal sealed class MessageProgram(
         {
             return !answering.IsCompletedSuccessfully
                 ? throw new MessageFailedException(
-                    "the program exited, but its standard output is still open, probably in a child process; "
-                    + "redirect that process's output, or wait for it")
+                    "cannot read the reply: the program exited, but its standard output is still open, "
+                    + "probably in a child process; redirect that process's output, or wait for it")
                 : answering.Result.Length > MessageBatchLimits.PayloadBytesMax
                 ? throw new MessageFailedException(
                     $"the program's standard output exceeds the maximum reply size of {MessageBatchLimits.PayloadBytesMax} bytes"

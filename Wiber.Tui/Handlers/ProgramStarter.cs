@@ -58,7 +58,9 @@ internal static partial class ProgramStarter
     {
         if (Original is not { } original)
         {
-            throw new IOException("wiber was started without a standard input; start it with < /dev/null");
+            throw new IOException(
+                "cannot pass the message to the program, because wiber was started with its standard input closed; "
+                + "add < /dev/null to the wiber command");
         }
 
         lock (Gate)

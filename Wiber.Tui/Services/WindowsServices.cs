@@ -147,7 +147,8 @@ internal sealed partial class WindowsServices(ClusterConfig config) : NodeServic
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            throw new CommandException(ExitCode.Failed, $"{NameOf(node)} did not stop within {StopPatience.TotalSeconds:0} s");
+            throw new CommandException(ExitCode.Failed,
+                $"the Windows service {NameOf(node)} did not stop within {StopPatience.TotalSeconds:0} s");
         }
     }
 

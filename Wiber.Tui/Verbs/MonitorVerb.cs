@@ -70,7 +70,7 @@ internal static class MonitorVerb
             : null;
         if (problem is not null)
         {
-            throw new CommandException(ExitCode.Usage, $"{problem}; `wiber status --watch` prints lines instead");
+            throw new CommandException(ExitCode.Usage, $"{problem}; for plain text output, run `wiber status --watch`");
         }
     }
 

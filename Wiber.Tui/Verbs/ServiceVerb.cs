@@ -120,7 +120,8 @@ internal static class ServiceVerb
             if (nodes.Length == 0)
             {
                 throw new CommandException(
-                    ExitCode.Usage, $"no node in {config.FilePath} has an address of this machine; specify the node IDs");
+                    ExitCode.Usage,
+                    $"no node in {config.FilePath} has an address of this machine; specify the IDs of the nodes as arguments");
             }
 
             await run(context, NodeServices.Of(config, context.Arguments.GetValue(user)), nodes);

@@ -158,8 +158,8 @@ internal sealed class JobReporter(QueueSession session, Func<CancellationToken, 
             throw new WiberApiException(
                 "not_owner",
                 null,
-                $"the result of job {refused.Topic}[{refused.Partition}]@{refused.Offset} was rejected, because this worker "
-                + "does not hold its lease");
+                $"the result of job {refused.Topic}[{refused.Partition}]@{refused.Offset} was rejected, "
+                + "because this worker does not hold its lease; the job may be delivered again");
         }
 
         // Failures are sent separately: the node rejects the whole request if the dead-letter topic is unusable.

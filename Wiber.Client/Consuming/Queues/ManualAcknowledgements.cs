@@ -18,8 +18,8 @@ internal sealed class ManualAcknowledgements
         : throw new WiberApiException(
             "not_owner",
             null,
-            $"cannot acknowledge {message.Topic}[{message.Partition}]@{message.Offset}: the job has failed, or this consumer did "
-            + "not deliver it; pass the instance that you received");
+            $"cannot acknowledge {message.Topic}[{message.Partition}]@{message.Offset}: the job was already reported as failed, "
+            + "or this consumer did not deliver it; pass the same Message object that this consumer returned");
 
     /// <summary>Includes a job in the next <see cref="TakeProcessed"/>, unless it already has a result.</summary>
     public void MarkProcessed(RunningJob running)

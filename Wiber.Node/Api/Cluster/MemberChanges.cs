@@ -326,7 +326,8 @@ internal sealed class JoinEndpoint(NodeContext node, MemberChanges changes)
 
         if (!DiskText.TryParse(request.Disk, out ulong disk))
         {
-            throw new ProblemException(Invalid("the disk id must be 16 hexadecimal digits"));
+            throw new ProblemException(Invalid(
+                $"the node's disk id, which identifies its data folder, must be 16 hexadecimal digits, not \"{request.Disk}\""));
         }
 
         if (NodeAddress.TryRead(context.Request.Headers, node.Addresses.Scheme, out NodeAddress? address))

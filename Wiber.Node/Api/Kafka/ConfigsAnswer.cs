@@ -42,7 +42,8 @@ internal sealed class ConfigsAnswer(NodeContext node, KafkaCluster cluster, Topi
                     OperationSet => each.Value,
                     OperationDelete => null,
                     _ => throw new KafkaException(
-                        KafkaError.InvalidConfig, $"{each.Name} supports only the SET and DELETE operations"),
+                        KafkaError.InvalidConfig,
+                        $"the config {each.Name} supports only the SET and DELETE operations, not APPEND or SUBTRACT"),
                 })),
                 request.ValidateOnly,
                 call);

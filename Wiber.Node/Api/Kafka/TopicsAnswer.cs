@@ -135,7 +135,9 @@ internal sealed class TopicsAnswer(
         if (known.Config.Compaction is { HasRetention: false })
         {
             throw new KafkaException(
-                KafkaError.PolicyViolation, $"topic \"{topic}\" has cleanup.policy=compact, which forbids DeleteRecords");
+                KafkaError.PolicyViolation,
+                $"topic \"{topic}\" has cleanup.policy=compact, which forbids DeleteRecords; "
+                + "set cleanup.policy=compact,delete first");
         }
 
         long first = before == ToTheEnd ? bounds.EndOffset : before;

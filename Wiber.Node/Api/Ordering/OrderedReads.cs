@@ -79,7 +79,9 @@ internal sealed class OrderedReads(LogHorizon horizon, ResourceLimit memory)
             {
                 throw new ProblemException(Problem.Overloaded() with
                 {
-                    Detail = $"this node has reached its limit of {ReadersMax} reads in timestamp order; retry later, or use another node",
+                    Detail =
+                        $"this node has reached its limit of {ReadersMax} concurrent reads with order=timestamp; retry later, "
+                        + "or use another node",
                 });
             }
 
@@ -108,7 +110,9 @@ internal sealed class OrderedReads(LogHorizon horizon, ResourceLimit memory)
         {
             throw new ProblemException(Problem.Overloaded() with
             {
-                Detail = "reads in timestamp order have reached their memory limit on this node; retry later, or resume at another node",
+                Detail =
+                    "this node has reached its memory limit for sorting messages (reads with order=timestamp); retry later, "
+                    + "or resume at another node",
             });
         }
     }

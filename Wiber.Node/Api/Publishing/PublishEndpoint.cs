@@ -82,7 +82,8 @@ internal sealed class PublishEndpoint(
         return producer switch
         {
             null => null,
-            0 => throw new ProblemException(Problem.InvalidArgument($"header {WiberHeaders.Producer} must not be 0")),
+            0 => throw new ProblemException(Problem.InvalidArgument(
+                $"header {WiberHeaders.Producer} must not be 0; specify a positive producer id")),
             { } id => (id, sequence!.Value),
         };
     }

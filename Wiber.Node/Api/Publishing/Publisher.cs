@@ -82,8 +82,8 @@ internal sealed class Publisher(
         if (reader.Count != 1 || reader.ChosenOutOf > 0)
         {
             throw new ProblemException(Problem.InvalidMessage(
-                "each publish request on this connection must contain exactly one message, "
-                + "in a batch that does not come from a filtered read"));
+                $"the batch in a publish frame must contain exactly one message (this one has {reader.Count}), "
+                + "and must not be copied from the response to a filtered fetch; encode each message as a new batch"));
         }
 
         PublishProblems.RequireOwnNumber(reader);

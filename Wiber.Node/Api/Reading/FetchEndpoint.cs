@@ -171,7 +171,8 @@ internal sealed record FetchQuery
             && request.Query.Keys.FirstOrDefault(
                 name => name is "offset" or "cursor" or "from" or "limit" or "waitMs") is { } other)
         {
-            throw new ProblemException(Problem.InvalidArgument($"the parameters last and {other} cannot be used together; specify one of them"));
+            throw new ProblemException(Problem.InvalidArgument(
+                $"the query parameters \"last\" and \"{other}\" cannot be used together; specify one of them"));
         }
 
         var order = OrderQuery.Read(request, Query.Text(request, "cursor"));
@@ -206,8 +207,8 @@ internal sealed record FetchQuery
 
         if (!isLast)
         {
-            throw new ProblemException(Problem.InvalidArgument("the before parameter requires the last parameter; "
-                + "add last, or omit before"));
+            throw new ProblemException(Problem.InvalidArgument(
+                "the query parameter \"before\" requires \"last\"; add last=N, or omit \"before\""));
         }
 
         return LogPlace.TryParse(Encoding.UTF8.GetBytes(text), out LogPlace place)

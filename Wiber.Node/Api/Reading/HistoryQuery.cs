@@ -39,7 +39,8 @@ internal static class HistoryQuery
         if (broker.HistoryId is not { } current)
         {
             throw new ProblemException(Problem.NotReady(
-                "the cluster cannot check the reader's position until all nodes are started and upgraded; retry shortly"));
+                "the cluster cannot verify that the reader's position belongs to it (the \"history\" parameter) until all nodes "
+                + "are upgraded and running; retry shortly"));
         }
 
         bool isParent = broker.History.RestoredTo > LogIndex.Zero && history == broker.History.ParentId;
@@ -53,7 +54,8 @@ internal static class HistoryQuery
         Query.Text(request, Name) is not { } text ? null
         : ulong.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong id) ? id
         : throw new ProblemException(Problem.InvalidArgument(
-            $"history must be a value from an earlier response, such as 06a1f3c25e400000, not \"{text}\""));
+            "the parameter \"history\" must be the \"history\" field of an earlier response, such as 06a1f3c25e400000, "
+            + $"not \"{text}\""));
 
     /// <summary>The offsets of another topic's cursor are never used, so they need no check.</summary>
     private static bool IsInBackup(MessageBroker broker, string topic, TopicCursor position)

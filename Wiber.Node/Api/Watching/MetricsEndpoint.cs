@@ -81,7 +81,7 @@ internal static class OpenApiEndpoint
     private static byte[] ReadDocument()
     {
         using Stream resource = typeof(OpenApiEndpoint).Assembly.GetManifestResourceStream(ResourceName)
-            ?? throw new InvariantException($"the embedded resource {ResourceName} is missing");
+            ?? throw new InvariantException($"internal error: the embedded resource {ResourceName} is missing");
         byte[] document = new byte[resource.Length];
         resource.ReadExactly(document);
         return document;

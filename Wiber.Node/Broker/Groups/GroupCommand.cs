@@ -25,7 +25,8 @@ internal abstract record GroupCommand(string Group) : BrokerCommand
     {
         if (!IsValid)
         {
-            throw new ArgumentException($"the {Type} command for group '{Group}' has a field that exceeds its limit");
+            throw new ArgumentException(
+                $"internal error: cannot encode the {Type} command for group '{Group}' as a log entry: a field is out of range");
         }
 
         var writer = new FieldWriter(target);

@@ -105,7 +105,9 @@ internal sealed record ArchiveManifest(LogIndex Through, IReadOnlyList<ListedFil
         uint version = BinaryPrimitives.ReadUInt32LittleEndian(copy[8..]);
         if (version != FormatVersion)
         {
-            throw new StorageException($"{name} has format version {version}, but this build supports version {FormatVersion}");
+            throw new StorageException(
+                $"{name} has format version {version}, but this build supports version {FormatVersion}; "
+                + "start the node with the version of Wiber that wrote the file, or a newer one");
         }
 
         var files = new ListedFile[(copy.Length - HeaderBytes) / FileBytes];

@@ -172,7 +172,8 @@ internal sealed class EffectRunner(NodeRoster roster, WiberClient client, EventQ
         }
 
         ClusterConfig config = roster.Config;
-        NodeConfig node = config.FindNode(id) ?? throw new IOException($"{id} is no longer in {config.FilePath}");
+        NodeConfig node = config.FindNode(id) ?? throw new IOException(
+            $"cannot control node {id}: it is no longer defined in {config.FilePath}");
         var process = new NodeProcess(config, node);
         switch (steer.Command)
         {

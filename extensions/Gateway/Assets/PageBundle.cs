@@ -27,7 +27,8 @@ internal static partial class PageBundle
         {
             if (needing.Contains(name))
             {
-                throw new InvalidDataException($"{name} has a circular import through {string.Join(", ", needing)}");
+                throw new InvalidDataException(
+                    $"cannot bundle the web page's scripts: {name} has a circular import through {string.Join(", ", needing)}");
             }
 
             string source = read(name);

@@ -57,7 +57,7 @@ internal sealed class StreamProxy(GatewayContext gateway)
                 throw new ProblemException(new GatewayProblem(
                     error.Status.Value,
                     "refused",
-                    string.Create(CultureInfo.InvariantCulture, $"the node rejected this stream with status {error.Status}")));
+                    string.Create(CultureInfo.InvariantCulture, $"the node rejected the WebSocket: HTTP status {error.Status}")));
             }
             catch (Exception error) when (error is WiberApiException or OperationCanceledException)
             {

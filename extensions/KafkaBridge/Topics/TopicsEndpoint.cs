@@ -62,7 +62,9 @@ internal sealed class TopicsEndpoint(KafkaConnection kafka, TopicOffsets offsets
             if (!IsLike(there, wanted))
             {
                 throw new BridgeProblem(
-                    StatusCodes.Status409Conflict, "topic_exists", $"topic \"{wanted.Topic}\" already exists with different settings");
+                    StatusCodes.Status409Conflict,
+                    "topic_exists",
+                    $"topic \"{wanted.Topic}\" already exists with different settings; alter the topic, or choose another name");
             }
         }
 

@@ -62,7 +62,9 @@ public sealed partial class AssetTests
 
         var error = Assert.Throws<InvalidDataException>(() => PageBundle.JoinScripts(name => sources[name]));
 
-        Assert.Equal("js/a.js has a circular import through js/main.js, js/a.js, js/core/b.js", error.Message);
+        Assert.Equal(
+            "cannot bundle the web page's scripts: js/a.js has a circular import through js/main.js, js/a.js, js/core/b.js",
+            error.Message);
     }
 
     [Fact]

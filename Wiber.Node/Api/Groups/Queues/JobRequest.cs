@@ -26,7 +26,8 @@ internal sealed class JobRequest
         if (count > QueueLimits.ResultsPerCommand)
         {
             throw new ProblemException(GroupProblems.Invalid(
-                $"the request reports {count} jobs, which exceeds the limit of {QueueLimits.ResultsPerCommand}; split it"));
+                $"the request lists {count} acknowledged, released, started and failed jobs, "
+                + $"which exceeds the limit of {QueueLimits.ResultsPerCommand}; split them across several requests"));
         }
 
         Retry = RetrySettings.Of(wanted.Attempts, wanted.PauseMs, wanted.PauseMsMax, wanted.DeadTopic);
@@ -55,7 +56,8 @@ internal sealed class JobRequest
         if (broker.AppliedIndex < Poll.After)
         {
             throw new ProblemException(GroupProblems.Invalid(
-                $"the cluster has not issued lease {Poll.After}; set \"after\" to the \"lease\" of the last response, or to 0"));
+                $"the field \"after\" is {Poll.After}, but the cluster has not issued a job lease with that number; "
+                + "set it to the \"lease\" field of the last response, or to 0"));
         }
     }
 

@@ -180,7 +180,7 @@ public sealed class LeaseTests(SingleNode node) : IClassFixture<SingleNode>, IAs
 
     [Theory]
     [InlineData("\"after\":0,\"max\":1001", "max must be between 0 and 1000")]
-    [InlineData("\"after\":99999999", "has not issued lease")]
+    [InlineData("\"after\":99999999", "has not issued a job lease")]
     [InlineData("\"after\":0,\"deadTopic\":\"invalid\"", "must differ")]
     [InlineData("\"after\":0,\"acknowledged\":[null]", "must not contain null")]
     [InlineData("\"after\":0,\"released\":[{\"topic\":\"invalid\",\"partition\":0,\"offset\":0,\"count\":0}]", "count must be")]

@@ -42,7 +42,7 @@ public sealed class ArchiveBackupTests
 
         Assert.Equal(["other"], Payloads(_follower));
         Assert.Contains(
-            "omits messages", Assert.Throws<BackupException>(() => Take(isOffline)).Message, StringComparison.Ordinal);
+            "already deleted", Assert.Throws<BackupException>(() => Take(isOffline)).Message, StringComparison.Ordinal);
         _follower.Follow(_log);
         _follower.Work();
         Assert.Equal(_log.LastIndex, Take(isOffline));

@@ -18,7 +18,7 @@ public sealed class MonitorVerbTests
 
         Assert.Equal(ExitCode.Usage, run.ExitCode);
         Assert.Equal("", run.Output);
-        Assert.Equal("wiber: the monitor needs a terminal; `wiber status --watch` prints lines instead\n", run.Error);
+        Assert.Equal("wiber: the monitor needs a terminal; for plain text output, run `wiber status --watch`\n", run.Error);
     }
 
     [Fact]
