@@ -4,6 +4,7 @@ using Wiber.Node.Api.Problems;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.Classic;
+using Wiber.Node.Storage.Archive;
 
 namespace Wiber.Node.Api.Kafka.Groups;
 
@@ -219,17 +220,27 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
         OffsetCommitRequest.OffsetCommitRequestPartition partition,
         Dictionary<TopicPartition, KafkaError> errors) =>
         !IsWithinLimits(partition) ? KafkaError.OffsetMetadataTooLarge
-        : IsLost(topic.Name, partition) ? KafkaError.FencedLeaderEpoch
-        : FindError(topic.Name, partition.PartitionIndex, errors);
+        : FindRestoreError(topic.Name, partition) ?? FindError(topic.Name, partition.PartitionIndex, errors);
 
     /// <summary>
-    /// Whether an offset was read before a restore, and is past the backup. This fences consumers that assign their partitions
+    /// Rejects an offset that was read before a restore, and is past the backup. This fences consumers that assign their partitions
     /// themselves. Some clients send epoch 0 for an unknown epoch.
     /// </summary>
-    private bool IsLost(string topic, OffsetCommitRequest.OffsetCommitRequestPartition partition) =>
-        partition.CommittedLeaderEpoch > 0
-        && broker.History.IsParentEpoch(partition.CommittedLeaderEpoch)
-        && partition.CommittedOffset > broker.FindRestoredEnd(topic, partition.PartitionIndex);
+    private KafkaError? FindRestoreError(string topic, OffsetCommitRequest.OffsetCommitRequestPartition partition)
+    {
+        try
+        {
+            return partition.CommittedLeaderEpoch > 0
+                && broker.History.IsParentEpoch(partition.CommittedLeaderEpoch)
+                && partition.CommittedOffset > broker.FindRestoredEnd(topic, partition.PartitionIndex)
+                ? KafkaError.FencedLeaderEpoch
+                : null;
+        }
+        catch (ArchiveCorruptException)
+        {
+            return KafkaError.KafkaStorageError;
+        }
+    }
 
     private KafkaError FindError(string topic, int partition, Dictionary<TopicPartition, KafkaError> errors) =>
         broker.FindTopic(topic) is { } found
