@@ -317,7 +317,7 @@ public sealed partial class WiberClient
         {
             [{ Status: "stored" or "duplicate" or "accepted" } only] => only,
             [var refused] => throw new WiberApiException(refused.Status, null,
-                $"the cluster rejected the batch with status \"{refused.Status}\" when it applied the log entry"),
+                $"the cluster rejected the batch with status \"{refused.Status}\", and did not store it"),
             _ => throw NotOfThisApi(null),
         };
 }

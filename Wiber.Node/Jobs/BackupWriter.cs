@@ -53,7 +53,9 @@ internal sealed class BackupWriter(Func<ReadOnlyMemory<byte>, CancellationToken,
         }
         catch (ArchiveCorruptException exception)
         {
-            throw new BackupException($"{exception.Message}; back up another node, or retry when this one has repaired it", exception);
+            throw new BackupException(
+                $"{exception.Message}; back up another node, or retry after this node has fetched an intact copy from its peers",
+                exception);
         }
         catch (ObjectDisposedException exception)
         {
