@@ -29,6 +29,7 @@ internal sealed class DiskWatch(DiskWatchParts parts, DiskBudget budget, ILogger
     private readonly Lock _gate = new();
     private readonly Dictionary<NodeId, (PeerDisk Disk, long ReceivedMs)> _reports = [];
     private readonly Dictionary<NodeId, Task> _polls = [];
+    private readonly HashSet<NodeId> _polled = [];
     private bool _wasRejecting;
     private long _nextWarningMs;
     private Task _run = Task.CompletedTask;
@@ -128,6 +129,7 @@ internal sealed class DiskWatch(DiskWatchParts parts, DiskBudget budget, ILogger
                 lock (_gate)
                 {
                     _reports[member.Id] = (disk, Environment.TickCount64);
+                    _polled.Add(member.Id);
                 }
 
                 Update();
@@ -136,6 +138,11 @@ internal sealed class DiskWatch(DiskWatchParts parts, DiskBudget budget, ILogger
         catch (Exception exception) when (exception is PeerAnswerException || _stop.IsCancellationRequested)
         {
             // The previous report counts until it expires.
+        }
+
+        lock (_gate)
+        {
+            _polled.Add(member.Id);
         }
     }
 
@@ -153,9 +160,11 @@ internal sealed class DiskWatch(DiskWatchParts parts, DiskBudget budget, ILogger
             PeerDisk own = Report();
             ReplicaStatus status = parts.Loop.Status;
             IReadOnlyList<NodeId> all = status.Membership.Voters;
+
+            // A voter without a report counts as able to write, which suits a release that sends none, but not one that was never asked.
             VoterDisk[] voters =
             [
-                .. all.Where(id => id == parts.Self || parts.Peers.IsConnected(id))
+                .. all.Where(id => id == parts.Self || (parts.Peers.IsConnected(id) && _polled.Contains(id)))
                     .Select(id => new VoterDisk(id, id == parts.Self ? own : _reports.GetValueOrDefault(id).Disk)),
             ];
             long unapplied = status.LastIndex > parts.Broker.AppliedIndex ? status.UnappliedBytes : 0;
