@@ -16,7 +16,7 @@ internal static class ExampleComparison
         "appliedIndex", "lastLogIndex", "logHash", "disk", "port", "peerPort", "url", "matchIndex", "active", "peers",
         "joinedAt", "uptimeMs", "commitLatency", "recordingSince", "offsetUs", "driftPpm", "lastSync", "syncAttempts", "successfulSyncs", "successRate", "offsets",
         "bytes", "address", "since", "receiveTimeUs", "sendTimeUs", "time", "wallTime", "source", "reign", "predictedOffsetUs",
-        "version", "storage", "liveBytes", "diskBytes", "reclaimableBytes", "lease", "topicNumber",
+        "version", "storage", "liveBytes", "diskBytes", "reclaimableBytes", "lease", "topicNumber", "history",
     ];
 
     /// <summary>What is different; nothing if the answer is as shown.</summary>
