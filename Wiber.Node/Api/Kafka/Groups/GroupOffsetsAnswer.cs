@@ -201,7 +201,7 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
     private IEnumerable<PartitionOffset> FindOffsets(OffsetCommitRequest.OffsetCommitRequestTopic topic) =>
         broker.FindTopic(topic.Name) is not { } found
             ? []
-            : topic.Partitions.Where(each => IsWithinLimits(each) && !IsLost(topic.Name, each))
+            : topic.Partitions.Where(each => IsWithinLimits(each) && FindRestoreError(topic.Name, each) is null)
                 .Select(partition => new PartitionOffset(
                     new TopicPartition(found.Number, partition.PartitionIndex),
                     Math.Max(partition.CommittedOffset, 0),
