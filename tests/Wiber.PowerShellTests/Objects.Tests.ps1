@@ -267,7 +267,10 @@ Describe 'A message that was received' {
     ) {
         $live = Invoke-Expression $_
         $live | Export-Clixml $file
-        Import-Clixml $file | Out-String -Width 200 | Should -Be ($live | Out-String -Width 200)
+
+        # One at a time, because a table takes its column widths from the objects that arrive in its first 300 ms.
+        $show = { $_ | Out-String -Width 200 }
+        Import-Clixml $file | ForEach-Object $show | Should -Be ($live | ForEach-Object $show)
     }
 }
 
