@@ -17,9 +17,9 @@ namespace Wiber.Node.Api.Reading;
 /// <c>order=timestamp</c> by their corrected times, see <see cref="OrderedFetch"/>.
 /// </summary>
 /// <remarks>
-/// Answers <c>{"messages": [...], "nextOffset", "endOffset", "cursor", "history", "complete", "before"}</c>; go on with
-/// <c>cursor</c>. Who accepts <see cref="StoredMessageFrame.MediaType"/> gets the messages as they are stored, unless they are in
-/// the order of timestamps. Errors: 307 not_leader (with consistency=leader), 400 invalid_topic, invalid_argument, 404
+/// Returns <c>{"messages": [...], "nextOffset", "endOffset", "cursor", "history", "complete", "before"}</c>; resume with
+/// <c>cursor</c>. A client that accepts <see cref="StoredMessageFrame.MediaType"/> receives the messages in their stored format,
+/// except in timestamp order. Errors: 307 not_leader (with consistency=leader), 400 invalid_topic, invalid_argument, 404
 /// unknown_topic, unknown_partition, 410 unknown_position, 503 no_leader, overloaded, not_ready.
 /// </remarks>
 internal sealed class FetchEndpoint(NodeContext node, ReadGate gate, OrderedReads ordered)

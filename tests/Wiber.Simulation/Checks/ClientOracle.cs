@@ -132,7 +132,7 @@ internal sealed class ClientOracle(IReadOnlyList<string> topics, LogModel model)
 
         Check.That(
             result.NextOffset <= Math.Max(SkipRemoved(next, returned: -1), from) && next <= result.EndOffset,
-            $"{node} gave topic {topicName} up to {next} of {result.EndOffset} and goes on at {result.NextOffset}");
+            $"{node} returned topic {topicName} up to {next} of {result.EndOffset}, but resumes at {result.NextOffset}");
     }
 
     /// <summary>Reads every message that a node has.</summary>
@@ -186,7 +186,7 @@ internal sealed class ClientOracle(IReadOnlyList<string> topics, LogModel model)
 
         Check.That(
             next >= result.EndOffset,
-            $"{node} gave topic {topic} up to {next}, but its end is {result.EndOffset}");
+            $"{node} returned topic {topic} up to {next}, but its end is {result.EndOffset}");
         return messages;
     }
 
