@@ -70,6 +70,9 @@ public static class ApiToken
 /// <summary>Specifies the permissions of a token. Each role includes the preceding ones.</summary>
 public enum ApiRole
 {
+    /// <summary>See topics, groups, metrics and the cluster status, but no messages.</summary>
+    Monitor = -1,
+
     /// <summary>Read messages, topics, groups and the cluster status.</summary>
     Read,
 
@@ -86,21 +89,25 @@ public sealed class Grant
     // Never disposed of: it has no timer, and whoever is cut off by it may look at it any time later.
     private readonly CancellationTokenSource _revoked = new();
 
-    internal Grant(TokenEntry entry) => Entry = entry;
+    internal Grant(TokenEntry entry) => (Entry, Rights) = (entry, entry.Rights);
 
     /// <summary>Gets the name of the token.</summary>
     public string Name => Entry.Name;
 
-    /// <summary>Gets the role of the token.</summary>
+    /// <summary>Gets the role that the token was created with. Authorize by <see cref="Rights"/>, which can be narrower.</summary>
     public ApiRole Role => Entry.Role;
 
-    /// <summary>Gets a cancellation token that is canceled when the API token is revoked or its role changes.</summary>
+    /// <summary>Gets the rights of the token.</summary>
+    public TokenRights Rights { get; }
+
+    /// <summary>Gets a cancellation token that is canceled when the API token is revoked or its rights change.</summary>
     public CancellationToken Revoked => _revoked.Token;
 
     internal TokenEntry Entry { get; }
 
     internal bool IsFor(TokenEntry other) =>
-        other.Name == Name && other.Role == Role && other.Hash.Span.SequenceEqual(Entry.Hash.Span);
+        other.Name == Name && other.Role == Role && other.Rights.Equals(Rights)
+        && other.Hash.Span.SequenceEqual(Entry.Hash.Span);
 
     internal void Revoke() => _revoked.Cancel();
 }
@@ -109,4 +116,20 @@ public sealed class Grant
 /// <param name="Name">The name of the token, for display and logs.</param>
 /// <param name="Role">The role.</param>
 /// <param name="Hash">The SHA-256 hash of the token.</param>
-public sealed record TokenEntry(string Name, ApiRole Role, ReadOnlyMemory<byte> Hash);
+public sealed record TokenEntry(string Name, ApiRole Role, ReadOnlyMemory<byte> Hash)
+{
+    private static readonly Dictionary<ApiRole, TokenRights> RoleRights =
+        Enum.GetValues<ApiRole>().ToDictionary(role => role, role => TokenRights.Of(role));
+
+    private readonly TokenRights? _rights;
+
+    /// <summary>Gets the rights of the token. The default is those of its role on all resources.</summary>
+    public TokenRights Rights
+    {
+        get => _rights ?? RoleRights[Role];
+        init => _rights = value;
+    }
+
+    /// <summary>Gets a value indicating whether the token's rights differ from those of its role on all resources.</summary>
+    public bool IsScoped => !Rights.Equals(RoleRights[Role]);
+}

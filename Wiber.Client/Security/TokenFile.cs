@@ -9,7 +9,8 @@ namespace Wiber.Client.Security;
 
 /// <summary>
 /// Reads and edits the token file. Each line is <c>name role sha256</c>, with the hash as 64 hexadecimal digits; blank lines
-/// and lines that start with # are ignored. The tokens themselves are not stored.
+/// and lines that start with # are ignored. The tokens themselves are not stored. A scoped token has its rules
+/// (<see cref="AccessRule"/>) after the hash, so a version without rules rejects the file and never grants the whole role.
 /// </summary>
 public static class TokenFile
 {
@@ -17,7 +18,7 @@ public static class TokenFile
     public const int TokensMax = 1_000;
 
     private const int BytesMax = 1 << 20;
-    private const string Heading = "# Tokens of the Wiber API: name, role (read, write, admin), SHA-256. See docs/guides/security.md.";
+    private const string Heading = "# Tokens of the Wiber API: name, role, SHA-256, optional rules. See docs/guides/security.md.";
 
     /// <summary>Reads the token file.</summary>
     /// <exception cref="SecurityFileException">The file cannot be read, is invalid, or is writable by other users.</exception>
@@ -37,8 +38,20 @@ public static class TokenFile
     /// <summary>Creates a token and adds it to the file, creating the file if necessary.</summary>
     /// <returns>The token, which cannot be retrieved again.</returns>
     /// <exception cref="SecurityFileException">The name is invalid or already in use, or the file is unusable.</exception>
-    public static string Add(string path, string name, ApiRole role)
+    public static string Add(string path, string name, ApiRole role) => Add(path, name, role, TokenRights.Of(role));
+
+    /// <summary>Creates a token with the given rights and adds it to the file, creating the file if necessary.</summary>
+    /// <returns>The token, which cannot be retrieved again.</returns>
+    /// <exception cref="SecurityFileException">The name is invalid or already in use, or the file is unusable.</exception>
+    public static string Add(string path, string name, ApiRole role, TokenRights rights)
     {
+        ArgumentNullException.ThrowIfNull(rights);
+        if (rights.Rules.Count == 0)
+        {
+            // A line without rules has the whole role.
+            throw new SecurityFileException(path, $"token \"{name}\" needs at least one rule");
+        }
+
         if (IdentityRule.FindProblem(name) is { } problem)
         {
             throw new SecurityFileException(path, $"\"{name}\" is not a valid token name: it {problem}");
@@ -60,7 +73,7 @@ public static class TokenFile
         string text = ApiToken.Create();
         string line = $"{name} {NameOf(role)} {Convert.ToHexString(ApiToken.Hash(text)).ToLowerInvariant()}";
         string[] before = isNew ? [Heading] : Lines(path);
-        Write(path, [.. before, line]);
+        Write(path, [.. before, rights.Equals(TokenRights.Of(role)) ? line : $"{line} {rights}"]);
         return text;
     }
 
@@ -93,16 +106,18 @@ public static class TokenFile
             {
                 case []:
                     break;
-                case [var name, var role, var hash]
+                case [var name, var role, var hash, .. var rules]
                     when TryParseRole(role, out ApiRole known) && TryParseHash(hash, out byte[] bytes)
                         && IdentityRule.FindProblem(name) is null && !tokens.Any(token => IsNamed(token, name)):
-                    tokens.Add(new TokenEntry(name, known, bytes));
+                    var entry = new TokenEntry(name, known, bytes);
+                    tokens.Add(rules.Length == 0 ? entry : entry with { Rights = ParseRules(path, i + 1, rules) });
                     break;
                 default:
                     // The line is not shown: somebody may have put a token there.
                     throw new SecurityFileException(path, string.Create(
                         CultureInfo.InvariantCulture,
-                        $"line {i + 1} must contain a unique name, a role (read, write or admin) and a hexadecimal SHA-256 hash"));
+                        $"line {i + 1} must contain a unique name, a role (monitor, read, write or admin) "
+                        + $"and a hexadecimal SHA-256 hash"));
             }
         }
 
@@ -110,6 +125,20 @@ public static class TokenFile
             ? tokens
             : throw new SecurityFileException(path, $"the file has {tokens.Count} tokens, but the maximum is {TokensMax}; "
                 + "remove some of its lines");
+    }
+
+    private static TokenRights ParseRules(string path, int line, string[] rules)
+    {
+        try
+        {
+            return new TokenRights(rules.Select(AccessRule.Parse));
+        }
+        catch (FormatException error)
+        {
+            throw new SecurityFileException(path, string.Create(
+                CultureInfo.InvariantCulture,
+                $"line {line} must contain a unique name, a role, a hash and then only rules: {error.Message}"), error);
+        }
     }
 
     private static bool TryParseRole(string text, out ApiRole role)
@@ -148,10 +177,15 @@ public static class TokenFile
 
     private static void Write(string path, IEnumerable<string> lines)
     {
+        byte[] content = Encoding.UTF8.GetBytes(string.Concat(lines.Select(line => line + "\n")));
+        if (content.Length > BytesMax)
+        {
+            throw new SecurityFileException(path, $"the file would exceed the limit of {BytesMax} bytes; revoke a token first");
+        }
+
         try
         {
-            DurableFile.Replace(
-                path, Encoding.UTF8.GetBytes(string.Concat(lines.Select(line => line + "\n"))), isSecret: true);
+            DurableFile.Replace(path, content, isSecret: true);
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {
