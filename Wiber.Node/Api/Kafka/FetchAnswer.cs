@@ -9,13 +9,18 @@ using PartitionAnswer = Wiber.Node.Api.Kafka.Protocol.FetchResponse.PartitionDat
 namespace Wiber.Node.Api.Kafka;
 
 /// <summary>
-/// Gives messages to Kafka's consumers, as the leader has them, and waits for some if there are none. The first batch is given whole
-/// however large it is: else a consumer would stand still for ever.
+/// Returns messages to Kafka consumers, and waits if there are none. Only the first batch of a response may exceed the consumer's
+/// byte limits, so that the consumer always makes progress.
 /// </summary>
 internal sealed class FetchAnswer(NodeContext node, KafkaCluster cluster)
 {
     /// <summary>A consumer may ask for all there is; it gets so much at a time.</summary>
     private const int BytesMax = 16 * 1024 * 1024;
+
+    /// <summary>
+    /// The first batch is split above this size, which is Kafka's default limit. A stored batch can be eight times as large.
+    /// </summary>
+    private const int FirstBatchBytesMax = 1024 * 1024;
 
     /// <summary>More than a decoded request takes for one partition, even if that has a topic with a long name to itself.</summary>
     private const int RequestBytesPerPartition = 2 * 1024;
@@ -44,7 +49,7 @@ internal sealed class FetchAnswer(NodeContext node, KafkaCluster cluster)
             var pass = new FetchPass(request, call, cluster.Leader);
             call.ResponseBuffers = pass;
             await ReadAsync(pass);
-            if (pass.Bytes >= request.MinBytes || pass.HasErrors || waiting.IsCancellationRequested
+            if (pass.Bytes >= request.MinBytes || pass.IsFull || pass.HasErrors || waiting.IsCancellationRequested
                 || !await IsMoreComingAsync(pass, leaderChanged, waiting.Token))
             {
                 call.Ended.ThrowIfCancellationRequested();
@@ -93,29 +98,20 @@ internal sealed class FetchAnswer(NodeContext node, KafkaCluster cluster)
         }
 
         pass.Waits.Add((topic, asked.Partition, bounds.EndOffset));
-        int bytesLeft = Math.Min(Math.Clamp(pass.Request.MaxBytes, 0, BytesMax) - pass.Bytes, asked.PartitionMaxBytes);
         ReadOnlyMemory<byte> records = default;
-        if (asked.FetchOffset < bounds.EndOffset && (bytesLeft > 0 || pass.Bytes == 0) && HasRoom(pass))
+        if (asked.FetchOffset < bounds.EndOffset && !pass.IsFull && HasRoom(pass))
         {
-            using BatchReadResult? read = TryRead(topic, asked, Math.Max(bytesLeft, 1));
-            if (read is null)
+            try
+            {
+                records = ReadRecords(pass, topic, asked);
+            }
+            catch (ArchiveCorruptException)
             {
                 return Refuse(asked.Partition, KafkaError.KafkaStorageError);
             }
 
-            if (read.Batches.Count > 0)
-            {
-                var writer = new RecordBatchWriter(read.Batches.Sum(batch => batch.Bytes));
-                pass.Writers.Add(writer);
-                foreach (StoredBatch batch in read.Batches)
-                {
-                    StoredRecords.Write(writer, batch, pass.Leader.Epoch);
-                }
-
-                records = writer.Written;
-                pass.Bytes += records.Length;
-                pass.Call.Memory.CountResponse(records.Length);
-            }
+            pass.Bytes += records.Length;
+            pass.Call.Memory.CountResponse(records.Length);
         }
 
         return new()
@@ -128,16 +124,54 @@ internal sealed class FetchAnswer(NodeContext node, KafkaCluster cluster)
         };
     }
 
-    /// <summary>Returns null while the messages are being repaired.</summary>
-    private BatchReadResult? TryRead(string topic, FetchRequest.FetchPartition asked, int bytesMax)
+    /// <exception cref="ArchiveCorruptException">The messages are being repaired.</exception>
+    private ReadOnlyMemory<byte> ReadRecords(FetchPass pass, string topic, FetchRequest.FetchPartition asked)
     {
-        try
+        int responseBytesLeft = Math.Clamp(pass.Request.MaxBytes, 0, BytesMax) - pass.Bytes;
+        int bytesMax = Math.Min(responseBytesLeft, asked.PartitionMaxBytes);
+        using BatchReadResult read = ReadBatches(topic, asked.Partition, asked.FetchOffset, Math.Max(bytesMax, 1));
+        var writer = new RecordBatchWriter(read.Batches.Sum(batch => batch.Bytes));
+        pass.Writers.Add(writer);
+        foreach (StoredBatch batch in read.Batches)
         {
-            return node.Broker.ReadBatches(topic, asked.Partition, asked.FetchOffset, bytesMax);
+            bool isFirst = pass.Bytes + writer.Bytes == 0;
+            var selection = new RecordSelection(
+                asked.FetchOffset, isFirst ? Math.Max(bytesMax, FirstBatchBytesMax) : bytesMax, isFirst, pass.Leader.Epoch);
+            if (!StoredRecords.Write(writer, batch, selection))
+            {
+                pass.IsFull = responseBytesLeft <= asked.PartitionMaxBytes;
+                return writer.Written;
+            }
         }
-        catch (ArchiveCorruptException)
+
+        // Consumers skip offsets without a record when a later record arrives. At the end of a partition only a control batch
+        // moves all of them to the end offset.
+        if (writer.Bytes == 0 && read is { Status: ReadStatus.Found, IsComplete: true } && read.EndOffset > asked.FetchOffset)
         {
-            return null;
+            writer.AddMarker(read.EndOffset - 1, pass.Leader.Epoch, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
+            if (pass.Bytes > 0 && writer.Bytes > bytesMax)
+            {
+                writer.Clear();
+            }
+        }
+
+        pass.IsFull = writer.Bytes > 0 && writer.Bytes >= responseBytesLeft;
+        return writer.Written;
+    }
+
+    /// <summary>Continues a read that ended within a long run of removed messages, which the consumer would repeat.</summary>
+    private BatchReadResult ReadBatches(string topic, int partition, long offset, int bytesMax)
+    {
+        while (true)
+        {
+            BatchReadResult read = node.Broker.ReadBatches(topic, partition, offset, bytesMax);
+            if (read.Batches.Count > 0 || read.IsComplete || read.NextOffset <= offset)
+            {
+                return read;
+            }
+
+            offset = read.NextOffset;
+            read.Dispose();
         }
     }
 
@@ -238,6 +272,9 @@ internal sealed class FetchAnswer(NodeContext node, KafkaCluster cluster)
         public int Bytes { get; set; }
 
         public bool HasErrors { get; set; }
+
+        /// <summary>The response has reached the request's byte limit.</summary>
+        public bool IsFull { get; set; }
 
         /// <summary>Messages were left out because the node's responses are at their limit.</summary>
         public bool IsThrottled { get; set; }

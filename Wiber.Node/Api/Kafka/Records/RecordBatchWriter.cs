@@ -28,6 +28,7 @@ internal sealed class RecordBatchWriter(int capacityBytes = 0) : IDisposable
     private long _lastOffset;
     private long _baseTimestampMs;
     private long _maxTimestampMs;
+    private (long LastOffset, long MaxTimestampMs) _beforeRecord;
     private int _recordStart;
     private int _recordLengthBytes;
     private int _headersLeft;
@@ -53,7 +54,8 @@ internal sealed class RecordBatchWriter(int capacityBytes = 0) : IDisposable
     /// <summary>Begins a batch behind those that were ended.</summary>
     /// <param name="baseOffset">The offset of its first record, or one before it.</param>
     /// <param name="leaderEpoch">The leader's term.</param>
-    public void Begin(long baseOffset, int leaderEpoch)
+    /// <param name="attributes">The flags of <see cref="RecordBatchFormat"/>.</param>
+    public void Begin(long baseOffset, int leaderEpoch, int attributes = 0)
     {
         _end = _batchStart;
         _headersLeft = 0;
@@ -65,8 +67,12 @@ internal sealed class RecordBatchWriter(int capacityBytes = 0) : IDisposable
         BinaryPrimitives.WriteInt64BigEndian(header, baseOffset);
         BinaryPrimitives.WriteInt32BigEndian(header[RecordBatchFormat.LeaderEpoch..], leaderEpoch);
         header[RecordBatchFormat.MagicOffset] = RecordBatchFormat.Magic;
-        BinaryPrimitives.WriteInt64BigEndian(header[RecordBatchFormat.ProducerId..], -1);
-        BinaryPrimitives.WriteInt16BigEndian(header[RecordBatchFormat.ProducerEpoch..], -1);
+        BinaryPrimitives.WriteInt16BigEndian(header[RecordBatchFormat.Attributes..], (short)attributes);
+
+        // A control batch must have a producer. No real producer has the id 0.
+        short producer = (short)((attributes & RecordBatchFormat.IsControl) == 0 ? -1 : 0);
+        BinaryPrimitives.WriteInt64BigEndian(header[RecordBatchFormat.ProducerId..], producer);
+        BinaryPrimitives.WriteInt16BigEndian(header[RecordBatchFormat.ProducerEpoch..], producer);
         BinaryPrimitives.WriteInt32BigEndian(header[RecordBatchFormat.BaseSequence..], -1);
     }
 
@@ -94,6 +100,7 @@ internal sealed class RecordBatchWriter(int capacityBytes = 0) : IDisposable
             _maxTimestampMs = timestampMs;
         }
 
+        _beforeRecord = (_lastOffset, _maxTimestampMs);
         _maxTimestampMs = Math.Max(_maxTimestampMs, timestampMs);
         _lastOffset = offset;
         long timestampDelta = timestampMs - _baseTimestampMs;
@@ -130,6 +137,24 @@ internal sealed class RecordBatchWriter(int capacityBytes = 0) : IDisposable
         {
             WriteRecordLength();
         }
+    }
+
+    /// <summary>Removes the record that was just added. The batch must be ended next.</summary>
+    public void RemoveLast()
+    {
+        (_lastOffset, _maxTimestampMs) = _beforeRecord;
+        _end = _recordStart;
+        Count--;
+    }
+
+    /// <summary>Writes a control batch with an abort marker, which moves a consumer past an offset that has no record.</summary>
+    public void AddMarker(long offset, int leaderEpoch, long timestampMs)
+    {
+        // The key is version 0 and type 0 (abort); the value is version 0 and coordinator epoch 0.
+        ReadOnlySpan<byte> zeros = [0, 0, 0, 0, 0, 0];
+        Begin(offset, leaderEpoch, RecordBatchFormat.IsTransactional | RecordBatchFormat.IsControl);
+        Add(offset, timestampMs, zeros[..sizeof(int)], hasKey: true, zeros, hasValue: true, headerCount: 0);
+        End();
     }
 
     /// <summary>Ends the batch. One without records is forgotten.</summary>

@@ -21,32 +21,40 @@ internal static class StoredRecords
     private static readonly byte[] RecipientHeader = Encoding.UTF8.GetBytes(OwnHeaders.Recipient);
     private static readonly byte[] ContentTypeHeader = Encoding.UTF8.GetBytes(OwnHeaders.ContentType);
 
-    /// <summary>Writes a batch as one of the same offsets.</summary>
-    /// <param name="target">Where to write it.</param>
-    /// <param name="stored">The batch.</param>
-    /// <param name="leaderEpoch">The term to name.</param>
-    public static void Write(RecordBatchWriter target, StoredBatch stored, int leaderEpoch)
+    /// <summary>Writes the readable messages of a batch as a record batch with the same offsets.</summary>
+    /// <returns>False if the byte limit excluded a message.</returns>
+    public static bool Write(RecordBatchWriter target, StoredBatch stored, in RecordSelection selection)
     {
         bool opened = MessageBatchReader.TryOpen(stored.Body.Span, out MessageBatchReader batch, out _);
         Invariant.Require(opened);
         BatchPlace place = stored.Place;
         bool isWhole = place is { Stored.IsEmpty: true, Removed.IsEmpty: true };
         long offset = place.BaseOffset;
-        target.Begin(offset, leaderEpoch);
+        bool isFirst = selection.IsFirst;
+        target.Begin(Math.Max(offset, selection.FromOffset), selection.LeaderEpoch);
         for (int position = 0; position < batch.Count; position++)
         {
             bool isStored = isWhole || place.IsStored(position);
-            bool isReadable = isStored && (isWhole || place.IsReadable(position));
+            bool isReadable = isStored && offset >= selection.FromOffset && (isWhole || place.IsReadable(position));
             Invariant.Require(isReadable ? batch.MoveNext() : batch.Skip());
             if (isReadable)
             {
                 Add(target, offset, place.TimestampUs, batch.Current);
+                if (target.Bytes > selection.BytesMax && !isFirst)
+                {
+                    target.RemoveLast();
+                    target.End();
+                    return false;
+                }
+
+                isFirst = false;
             }
 
             offset += isStored ? 1 : 0;
         }
 
         target.End();
+        return true;
     }
 
     /// <summary>The time of a message as Kafka's programs know it: its producer's, or the leader's if that gave none.</summary>
@@ -91,3 +99,10 @@ internal static class StoredRecords
         }
     }
 }
+
+/// <summary>Selects the messages of a stored batch that a consumer gets.</summary>
+/// <param name="FromOffset">Earlier messages are skipped.</param>
+/// <param name="BytesMax">The limit for everything in the writer.</param>
+/// <param name="IsFirst">Whether the response is still empty. Its first record may exceed the limit.</param>
+/// <param name="LeaderEpoch">The epoch to write into the batch.</param>
+internal readonly record struct RecordSelection(long FromOffset, int BytesMax, bool IsFirst, int LeaderEpoch);
