@@ -11,12 +11,14 @@ internal static class PrometheusText
 {
     public const string ContentType = "text/plain; version=0.0.4; charset=utf-8";
 
-    public static string Write(IEnumerable<Metric> metrics)
+    /// <param name="metrics">The metrics.</param>
+    /// <param name="isVisible">Decides by each label of a sample whether the sample is written. Null writes all.</param>
+    public static string Write(IEnumerable<Metric> metrics, Predicate<KeyValuePair<string, object?>>? isVisible = null)
     {
         var text = new StringBuilder(16 * 1024);
         foreach (Metric metric in metrics)
         {
-            Write(text, metric);
+            Write(text, metric, isVisible);
         }
 
         return text.ToString();
@@ -36,12 +38,12 @@ internal static class PrometheusText
         return $"{name}{unit}{(metric.Kind == MetricKind.Counter ? "_total" : "")}";
     }
 
-    private static void Write(StringBuilder text, Metric metric)
+    private static void Write(StringBuilder text, Metric metric, Predicate<KeyValuePair<string, object?>>? isVisible)
     {
         string name = NameOf(metric);
         text.Append($"# HELP {name} {EscapeHelp(metric.Help)}\n");
         text.Append($"# TYPE {name} {metric.Kind.ToString().ToLowerInvariant()}\n");
-        foreach (MetricSample sample in metric.Samples)
+        foreach (MetricSample sample in metric.Samples.Where(each => isVisible is null || Array.TrueForAll(each.Labels, isVisible)))
         {
             WriteSample(text, name, sample.Labels, sample.Value);
         }

@@ -10,6 +10,7 @@ using Wiber.Node.Api.Security;
 using Wiber.Node.Api.Topics;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Archiving;
+using Wiber.Node.Broker.Topics;
 using Wiber.Node.Jobs;
 using Wiber.Node.Jobs.Delays;
 using Wiber.Node.Raft;
@@ -65,6 +66,7 @@ internal sealed class AdmissionControl(
     {
         Operation operation = _commands.OperationOf(caller, command);
         ThrowIfRejected(Authorize(operation) ?? ValidateName(operation) ?? CommandRules.Validate(command));
+        ThrowIfRejected(caller.Grant is { } grant ? _commands.AuthorizeTopics(grant, command) : null);
         ThrowIfRejected(_commands.ValidateCompaction(command) ?? _commands.ValidateSession(command));
         ThrowIfRejected(_commands.ValidateGroupVersion(command));
         limits.Require(command);
@@ -76,7 +78,8 @@ internal sealed class AdmissionControl(
                 + "upgrade and start all nodes, then retry"));
         }
 
-        bool freesSpace = command is Reclaim || operation.Action is ClientAction.ManageTopic or ClientAction.ManageGroup;
+        bool freesSpace = command is Reclaim or AlterTopic
+            || operation.Action is ClientAction.ManageTopic or ClientAction.DeleteMessage or ClientAction.ManageGroup;
         if (disk.IsDepleted && !freesSpace && disk.FullDisk is { } full)
         {
             throw new ProblemException(DiskFull(full));
@@ -92,7 +95,7 @@ internal sealed class AdmissionControl(
     /// <returns>The reason to reject it, or null.</returns>
     public Problem? CheckBatch(in Caller caller, in BatchDestination destination, in EncodedBatch batch)
     {
-        if (Authorize(new Operation(caller, ClientAction.Publish, destination.Topic)) is { } denied)
+        if (Authorize(new Operation(caller, ClientAction.Publish, destination.DelayedFor ?? destination.Topic)) is { } denied)
         {
             return denied;
         }
@@ -134,6 +137,7 @@ internal sealed class AdmissionControl(
 
     private static Problem? ValidateName(in Operation operation) =>
         operation.Resource is not { } name || TopicName.TryValidate(name, out string problem) ? null
+        : ActionRules.KindOf(operation.Action) == ResourceKind.TransactionalId ? null
         : ActionRules.KindOf(operation.Action) == ResourceKind.Group ? GroupProblems.InvalidName(name, "group")
         : TopicProblems.InvalidSettings(problem);
 
@@ -144,7 +148,7 @@ internal sealed class AdmissionControl(
             return null;
         }
 
-        if (RoleOf(operation.Action) is not { } role)
+        if (operation.Action == ClientAction.None)
         {
             return AccessProblems.NoRule();
         }
@@ -152,8 +156,8 @@ internal sealed class AdmissionControl(
         Caller caller = operation.Caller;
         return !needsTokens || caller.IsCluster ? null
             : caller.Grant is not { } grant ? AccessProblems.NoToken(caller.HowToAuthenticate)
-            : grant.Role < role ? AccessProblems.WeakRole(grant, role)
-            : null;
+            : Authorization.Admits(grant.Rights, operation.Action, operation.Resource, settings.Topics.AutoCreate) ? null
+            : AccessProblems.Denied(grant, operation.Action, operation.Resource, settings.Topics.AutoCreate);
     }
 
     private ApiRole? RoleOf(ClientAction action) => ActionRules.RoleOf(action, settings.Topics.AutoCreate);

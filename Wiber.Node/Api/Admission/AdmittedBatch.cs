@@ -20,11 +20,13 @@ internal readonly struct AdmittedBatch
     public Proposal Proposal { get; }
 
     /// <exception cref="ProblemException">The batch is rejected.</exception>
-    public static AdmittedBatch Admit(AdmissionControl admission, in Caller caller, TopicDescription topic, in EncodedBatch batch)
+    public static AdmittedBatch Admit(
+        AdmissionControl admission, in Caller caller, TopicDescription topic, in EncodedBatch batch, string? delayedFor = null)
     {
         var destination = new BatchDestination(topic.Name, topic.Partitions.Count, topic.Config.MessageBytesMax)
         {
             RequiresKeys = topic.Config.Compaction is not null,
+            DelayedFor = delayedFor,
         };
         return (admission.CheckBatch(caller, destination, batch) ?? admission.TakeDiskSpace(caller, batch)) is { } problem
             ? throw new ProblemException(problem)
@@ -68,6 +70,9 @@ internal readonly record struct BatchDestination(string Topic, int Partitions, i
 {
     /// <summary>Whether every message must have a key, as in a compacted topic.</summary>
     public bool RequiresKeys { get; init; }
+
+    /// <summary>For delayed messages whose delivery headers this node wrote, their target: the topic that is authorized.</summary>
+    public string? DelayedFor { get; init; }
 
     public Problem ProblemOf(MessageBatchError error) =>
         PublishProblems.Of(new MessageBatchProblem(error, MessageBatchProblem.WholeBatch), PayloadBytesMax);

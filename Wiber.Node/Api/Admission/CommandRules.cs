@@ -1,7 +1,9 @@
 using System.Text;
 using Wiber.Client.Api;
+using Wiber.Client.Security;
 using Wiber.Node.Api.Groups;
 using Wiber.Node.Api.Problems;
+using Wiber.Node.Api.Security;
 using Wiber.Node.Api.Topics;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Archiving;
@@ -25,10 +27,13 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
     /// <summary>The operation that a command performs. A command that is not listed here is denied.</summary>
     public Operation OperationOf(in Caller caller, BrokerCommand command) => command switch
     {
+        // A delayed message creates the topic that it waits in.
+        CreateTopic { Name: PlannedDelivery.WaitingTopic } create when create.Config == TopicConfig.Default =>
+            new(caller, ClientAction.Publish),
         CreateTopic create => new(caller, ActionOf(create), create.Name),
-        AlterTopic alter => new(caller, ClientAction.ManageTopic, alter.Name),
+        AlterTopic alter => new(caller, ActionOf(alter), alter.Name),
         DeleteTopic delete => new(caller, ClientAction.ManageTopic, delete.Name),
-        DeleteMessage delete => new(caller, ClientAction.ManageTopic, broker.FindTopicName(delete.Topic)),
+        DeleteMessage delete => new(caller, ClientAction.ManageTopic, FindOwner(caller, delete)),
         TrimPartitions { Beginnings: [var first, ..] } => new(caller, ClientAction.ManageTopic, broker.FindTopicName(first.Topic)),
         ResetOffsets or ForgetOffsets or DeleteGroup or PauseGroup =>
             new(caller, ClientAction.ManageGroup, ((GroupCommand)command).Group),
@@ -39,6 +44,28 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
         ReserveProducerIds => new(caller, ClientAction.Publish),
         _ => new(caller, ClientAction.None),
     };
+
+    /// <summary>
+    /// Authorizes what a command does beyond its operation: a group command needs the right to read its topics, and a change of
+    /// both settings and partitions needs both rights.
+    /// </summary>
+    public Problem? AuthorizeTopics(Grant grant, BrokerCommand command)
+    {
+        (ClientAction Action, IEnumerable<string?> Topics) needed = command switch
+        {
+            AlterTopic alter when broker.FindTopic(alter.Name) is { } known && known.Config.Partitions != alter.Config.Partitions =>
+                (ClientAction.GrowTopic, [alter.Name]),
+            _ when grant.Rights.AllowsEvery(AccessOperation.Read, ResourceKind.Topic) => (ClientAction.ReadTopic, []),
+            JoinGroup join => (ClientAction.ReadTopic, join.Topics),
+            OffsetsCommand commit => (ClientAction.ReadTopic, NamesOf(commit.Offsets.Select(each => each.Partition))),
+            ForgetOffsets forget => (ClientAction.ReadTopic, NamesOf(forget.Partitions)),
+            _ => (ClientAction.ReadTopic, []),
+        };
+        return needed.Topics.FirstOrDefault(topic => topic is not null && !Authorization.Allows(grant.Rights, needed.Action, topic))
+            is { } denied
+            ? AccessProblems.Denied(grant, needed.Action, denied, autoCreate: false)
+            : null;
+    }
 
     /// <summary>The reason why a command cannot be encoded, or null.</summary>
     public static Problem? Validate(BrokerCommand command) =>
@@ -85,13 +112,30 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
                 $"the host name is longer than the limit of {Membership.TextBytesMax} bytes")
             : null;
 
-    /// <summary>
-    /// A delayed message creates the topic that it waits in. Topics for dead letters and for the ds_messaging API are created with one
-    /// partition.
-    /// </summary>
+    /// <summary>Topics for dead letters and for the ds_messaging API are created with one partition.</summary>
     private ClientAction ActionOf(CreateTopic create) =>
-        create.Name == PlannedDelivery.WaitingTopic && create.Config == TopicConfig.Default ? ClientAction.Publish
-        : create.Config == TopicDefaults.Of(create.Name, settings.Topics.Partitions) || create.Config == TopicDefaults.Of(create.Name, 1)
+        create.Config == TopicDefaults.Of(create.Name, settings.Topics.Partitions) || create.Config == TopicDefaults.Of(create.Name, 1)
             ? ClientAction.AutoCreateTopic
-        : ClientAction.CreateTopic;
+            : ClientAction.CreateTopic;
+
+    private ClientAction ActionOf(AlterTopic alter) =>
+        broker.FindTopic(alter.Name)?.Config is { } known && known != alter.Config
+        && known with { Partitions = alter.Config.Partitions } == alter.Config
+            ? ClientAction.GrowTopic
+            : ClientAction.ConfigureTopic;
+
+    /// <summary>The target of a delayed message counts only if it is allowed, because a denial would reveal its name.</summary>
+    private string? FindOwner(in Caller caller, DeleteMessage delete)
+    {
+        string? topic = broker.FindTopicName(delete.Topic);
+        return topic == PlannedDelivery.WaitingTopic
+            && broker.FindMessage(topic, delete.Partition, delete.Offset) is { } message
+            && Authorization.FindTarget(message.Open()) is { } target
+            && caller.May(ClientAction.ManageTopic, target)
+                ? target
+                : topic;
+    }
+
+    private IEnumerable<string?> NamesOf(IEnumerable<TopicPartition> partitions) =>
+        partitions.Select(each => each.Topic).Distinct().Select(broker.FindTopicName);
 }

@@ -1,11 +1,16 @@
 using Wiber.Client.Security;
+using Wiber.Node.Api.Problems;
+using Wiber.Node.Api.Security;
 
 namespace Wiber.Node.Api.Admission;
 
 /// <summary>A request as <see cref="AdmissionControl"/> sees it, whichever protocol it arrived by.</summary>
 /// <param name="Caller">The sender of the request.</param>
 /// <param name="Action">What the request does.</param>
-/// <param name="Resource">The name of the topic or group, or null if the request does not name one.</param>
+/// <param name="Resource">
+/// The name of the topic, group or transactional id. With null, the right on any one resource suffices, and the names are checked
+/// when they are known.
+/// </param>
 internal readonly record struct Operation(Caller Caller, ClientAction Action, string? Resource = null);
 
 /// <summary>What a request does. Each protocol has a table that maps its requests to these.</summary>
@@ -17,11 +22,20 @@ internal enum ClientAction
     /// <summary>Needs no token: health probes, version negotiation, logging in.</summary>
     Handshake,
 
-    /// <summary>Reads the state of the nodes, or lists topics or groups.</summary>
+    /// <summary>Reads the state of the nodes, or a list that is filtered by <see cref="Caller.May"/>. Any token may.</summary>
     DescribeCluster,
 
-    /// <summary>Reads the messages, offsets or settings of a topic.</summary>
+    /// <summary>Reads the partitions and offsets of a topic.</summary>
+    DescribeTopic,
+
+    /// <summary>Reads only the settings of a topic.</summary>
+    DescribeSettings,
+
+    /// <summary>Reads the messages of a topic.</summary>
     ReadTopic,
+
+    /// <summary>Reads the messages of a topic that pass <see cref="Authorization.Narrow"/>.</summary>
+    ReadFiltered,
 
     /// <summary>Reads the members or offsets of a group.</summary>
     DescribeGroup,
@@ -37,24 +51,34 @@ internal enum ClientAction
     /// <summary>Creates a topic with the caller's settings.</summary>
     CreateTopic,
 
-    /// <summary>Alters or deletes a topic, or deletes its messages.</summary>
+    /// <summary>Changes the settings of a topic.</summary>
+    ConfigureTopic,
+
+    /// <summary>Adds partitions to a topic.</summary>
+    GrowTopic,
+
+    /// <summary>Deletes a topic or a range of its messages.</summary>
     ManageTopic,
+
+    /// <summary>Deletes one message. A delayed message belongs to the topic that it is for.</summary>
+    DeleteMessage,
 
     /// <summary>Resets or deletes a group or its offsets.</summary>
     ManageGroup,
+
+    /// <summary>Reads the state of a transactional id.</summary>
+    DescribeTransaction,
+
+    /// <summary>Begins, extends or ends the transactions of a transactional id.</summary>
+    Transact,
+
+    /// <summary>Reads the rules of all tokens.</summary>
+    DescribeRules,
 
     /// <summary>
     /// Changes members, leadership, clocks or settings, reclaims space, or reads a backup or the list of clients.
     /// </summary>
     ManageCluster,
-}
-
-/// <summary>What <see cref="Operation.Resource"/> names.</summary>
-internal enum ResourceKind
-{
-    Cluster,
-    Topic,
-    Group,
 }
 
 /// <summary>The rule for each <see cref="ClientAction"/>.</summary>
@@ -65,18 +89,37 @@ internal static class ActionRules
     /// <param name="autoCreate">The setting <c>auto_create</c>.</param>
     public static ApiRole? RoleOf(ClientAction action, bool autoCreate) => action switch
     {
-        ClientAction.DescribeCluster or ClientAction.ReadTopic or ClientAction.DescribeGroup => ApiRole.Read,
-        ClientAction.Publish or ClientAction.Consume => ApiRole.Write,
-        ClientAction.AutoCreateTopic => autoCreate ? ApiRole.Write : ApiRole.Admin,
-        ClientAction.CreateTopic or ClientAction.ManageTopic or ClientAction.ManageGroup or ClientAction.ManageCluster => ApiRole.Admin,
+        ClientAction.None or ClientAction.Handshake => null,
+        ClientAction.DescribeCluster or ClientAction.DescribeTopic or ClientAction.DescribeSettings or ClientAction.DescribeGroup
+            or ClientAction.DescribeTransaction => ApiRole.Monitor,
+        ClientAction.ReadTopic or ClientAction.ReadFiltered => ApiRole.Read,
+        ClientAction.Publish or ClientAction.Consume or ClientAction.Transact => ApiRole.Write,
+        ClientAction.AutoCreateTopic when autoCreate => ApiRole.Write,
+        _ => ApiRole.Admin,
+    };
+
+    /// <summary>The operation that a token's rules must allow, or null if rules do not apply to the action.</summary>
+    public static AccessOperation? OperationOf(ClientAction action) => action switch
+    {
+        ClientAction.DescribeTopic or ClientAction.DescribeGroup or ClientAction.DescribeTransaction
+            or ClientAction.DescribeRules => AccessOperation.Describe,
+        ClientAction.DescribeSettings => AccessOperation.DescribeConfigs,
+        ClientAction.ReadTopic or ClientAction.ReadFiltered or ClientAction.Consume => AccessOperation.Read,
+        ClientAction.Publish or ClientAction.Transact => AccessOperation.Write,
+        ClientAction.AutoCreateTopic or ClientAction.CreateTopic => AccessOperation.Create,
+        ClientAction.ConfigureTopic => AccessOperation.AlterConfigs,
+        ClientAction.GrowTopic or ClientAction.ManageCluster => AccessOperation.Alter,
+        ClientAction.ManageTopic or ClientAction.DeleteMessage or ClientAction.ManageGroup => AccessOperation.Delete,
         _ => null,
     };
 
     public static ResourceKind KindOf(ClientAction action) => action switch
     {
-        ClientAction.ReadTopic or ClientAction.Publish or ClientAction.AutoCreateTopic or ClientAction.CreateTopic
-            or ClientAction.ManageTopic => ResourceKind.Topic,
+        ClientAction.DescribeTopic or ClientAction.DescribeSettings or ClientAction.ReadTopic or ClientAction.ReadFiltered
+            or ClientAction.Publish or ClientAction.AutoCreateTopic or ClientAction.CreateTopic or ClientAction.ConfigureTopic
+            or ClientAction.GrowTopic or ClientAction.ManageTopic or ClientAction.DeleteMessage => ResourceKind.Topic,
         ClientAction.DescribeGroup or ClientAction.Consume or ClientAction.ManageGroup => ResourceKind.Group,
+        ClientAction.DescribeTransaction or ClientAction.Transact => ResourceKind.TransactionalId,
         _ => ResourceKind.Cluster,
     };
 }
@@ -103,4 +146,20 @@ internal readonly record struct Caller
 
     /// <summary>The sender of an HTTP request that has passed the access gate.</summary>
     public static Caller Of(HttpRequest request) => new() { Grant = request.HttpContext.Features.Get<Grant>(), Request = request };
+
+    /// <summary>
+    /// Whether the token's rules allow an action on a resource. Use it only after the request was admitted: a caller without a
+    /// token is then of a cluster without tokens, and may do everything.
+    /// </summary>
+    public bool May(ClientAction action, string? resource) => Grant is null || Authorization.Allows(Grant.Rights, action, resource);
+
+    /// <summary>Like <see cref="May"/>, for a resource that an admitted request names in its body.</summary>
+    /// <exception cref="ProblemException">The action is not allowed.</exception>
+    public void Require(ClientAction action, string resource)
+    {
+        if (Grant is { } grant && !Authorization.Admits(grant.Rights, action, resource, autoCreate: false))
+        {
+            throw new ProblemException(AccessProblems.Denied(grant, action, resource, autoCreate: false));
+        }
+    }
 }

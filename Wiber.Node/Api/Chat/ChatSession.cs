@@ -107,6 +107,7 @@ internal sealed class ChatSession : ClientSession
         string name = login.Name;
         Access.Show(login.Token);
         Node.Admission.Require(new Operation(Access.Caller, ClientAction.Publish, Topic));
+        Node.Admission.Require(new Operation(Access.Caller, ClientAction.ReadTopic, Topic));
         MessageSource source = OpenEnd(Topic);
         _name = name;
         Connection.Client?.Name = name;

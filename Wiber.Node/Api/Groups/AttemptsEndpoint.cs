@@ -29,6 +29,7 @@ internal sealed class AttemptsEndpoint(
         string group = GroupPath.Group(context);
         GroupAttempt wanted = await SmallBody.ReadAsync(
             context.Request, GroupsJsonContext.Default.GroupAttempt, GroupProblems.Invalid, SmallBody.LargeBytesMax);
+        Caller.Of(context.Request).Require(ClientAction.ReadTopic, wanted.Topic);
         GroupPath.RequireMember(wanted.Member, wanted.JoinedAt);
         GroupProblems.RequireRange(wanted.Attempt, "attempt", 0, int.MaxValue);
         var retry = RetrySettings.Of(wanted.Attempts, wanted.PauseMs, wanted.PauseMsMax, wanted.DeadTopic);
@@ -41,7 +42,7 @@ internal sealed class AttemptsEndpoint(
         if (deadTopic is not null)
         {
             // Whoever has to make the topic learns it at the first failure, and not when the attempts are used up.
-            await letters.RequireAsync(deadTopic, context.RequestAborted);
+            await letters.RequireAsync(deadTopic, context.Request);
         }
 
         CommittedOffset? committed = broker.Groups.FindOffsets(group)?.TryGetValue(partition, out CommittedOffset found) == true

@@ -33,12 +33,13 @@ internal sealed class DeadLetterWriter(MessageBroker broker, Leadership leadersh
     /// <summary>Longer names of groups go into ids as their hashes.</summary>
     private const int GroupCharsMax = 180;
 
-    /// <exception cref="ProblemException">The topic does not exist, and this cluster makes none by itself.</exception>
-    public async ValueTask RequireAsync(string deadTopic, CancellationToken aborted)
+    /// <exception cref="ProblemException">The caller may not publish to the topic, or it cannot be created.</exception>
+    public async ValueTask RequireAsync(string deadTopic, HttpRequest request)
     {
+        Caller.Of(request).Require(ClientAction.Publish, deadTopic);
         try
         {
-            await publisher.ForeseeAsync(deadTopic, aborted);
+            await publisher.ForeseeAsync(deadTopic, request.HttpContext.RequestAborted);
         }
         catch (ProblemException exception) when (exception.Problem.Code == ProblemCode.UnknownTopic)
         {
@@ -79,6 +80,8 @@ internal sealed class DeadLetterWriter(MessageBroker broker, Leadership leadersh
     /// <exception cref="ProblemException">It cannot be stored, or that is not known.</exception>
     public async Task<DeadLetterPlace?> StoreAsync(FailedMessage failed, string deadTopic, HttpRequest request)
     {
+        // A dead letter is a copy of the message.
+        Caller.Of(request).Require(ClientAction.ReadTopic, failed.Attempt.Topic);
         if (broker.FindMessage(failed.Attempt.Topic, failed.Partition.Partition, failed.Attempt.Offset) is not { } message)
         {
             return null;

@@ -1,6 +1,7 @@
 using System.Text.Json.Serialization;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
 using GroupDescription = Wiber.Client.Api.Groups.GroupDescription;
@@ -90,6 +91,22 @@ internal static class GroupDocuments
         ],
     };
 
+    /// <summary>Removes the topics that the caller may not see: tokens with different topics can share a group.</summary>
+    public static Node.Broker.Groups.GroupDescription VisibleTo(Caller caller, Node.Broker.Groups.GroupDescription group)
+    {
+        bool IsVisible(string topic) => caller.May(ClientAction.DescribeTopic, topic);
+
+        return group with
+        {
+            Members =
+            [
+                .. group.Members.Select(
+                    each => each with { Member = each.Member with { Topics = [.. each.Member.Topics.Where(IsVisible)] } }),
+            ],
+            Partitions = [.. group.Partitions.Where(each => IsVisible(each.Topic))],
+        };
+    }
+
     private static string TextOf(GroupKind kind) => kind switch
     {
         GroupKind.Kafka => "kafka",
@@ -106,7 +123,7 @@ internal static class GroupDocuments
 }
 
 /// <summary>Partitions by the names of their topics, as clients know them, and by their numbers, as the log does.</summary>
-internal sealed class GroupPartitions(MessageBroker broker)
+internal sealed class GroupPartitions(MessageBroker broker, Caller caller)
 {
     private readonly Dictionary<string, int> _numbers = [];
     private readonly Dictionary<int, string> _names = [];
@@ -114,10 +131,12 @@ internal sealed class GroupPartitions(MessageBroker broker)
     /// <summary>
     /// The partition, whether the topic has as many or not; nothing if there is no such topic, or it is not the one that is meant.
     /// </summary>
+    /// <exception cref="Problems.ProblemException">The caller may not read the topic, whether or not it exists.</exception>
     public TopicPartition? Find(string topic, int? topicNumber, int partition)
     {
         if (!_numbers.TryGetValue(topic, out int number))
         {
+            caller.Require(ClientAction.ReadTopic, topic);
             if (broker.FindTopic(topic) is not { } found)
             {
                 return null;

@@ -76,7 +76,7 @@ internal sealed class GroupMembersEndpoint(
             await gate.ConfirmAsync(context.RequestAborted);
         }
 
-        MemberAssignment known = Find(group, member, joinedAt);
+        MemberAssignment known = Find(context.Request, group, member, joinedAt);
         sessions.NoteHeard(group, member);
         if (heartbeat.Released is { Count: > 0 } released)
         {
@@ -189,10 +189,11 @@ internal sealed class GroupMembersEndpoint(
         }
     }
 
-    private MemberAssignment Find(string group, string member, LogIndex joinedAt)
+    private MemberAssignment Find(HttpRequest request, string group, string member, LogIndex joinedAt)
     {
         MemberAssignment found = groups.FindAssignment(group, member)
             ?? throw new ProblemException(GroupProblems.Of(GroupStatus.UnknownMember, group, member));
+        GroupPath.RequireTopics(request, found.Member.Topics);
         return found.Member.JoinedAt == joinedAt
             ? found
             : throw new ProblemException(GroupProblems.Of(GroupStatus.Fenced, group, member));
@@ -200,7 +201,7 @@ internal sealed class GroupMembersEndpoint(
 
     private Task AnswerAsync(HttpContext context, string group, string member, LogIndex joinedAt) =>
         context.Response.WriteAsJsonAsync(
-            GroupDocuments.Of(group, Find(group, member, joinedAt)),
+            GroupDocuments.Of(group, Find(context.Request, group, member, joinedAt)),
             WiberJsonContext.Default.GroupAssignment,
             cancellationToken: context.RequestAborted);
 }

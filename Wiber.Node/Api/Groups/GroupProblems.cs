@@ -1,5 +1,7 @@
 using Wiber.Client.Messages;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
+using Wiber.Node.Api.Security;
 using Wiber.Node.Broker.Groups;
 
 namespace Wiber.Node.Api.Groups;
@@ -101,6 +103,18 @@ internal static class GroupPath
     public static string Group(HttpContext context) => (string)context.Request.RouteValues["group"]!;
 
     public static string Member(HttpContext context) => RequireMemberName((string)context.Request.RouteValues["member"]!);
+
+    /// <summary>Rejects a request on behalf of a member whose topics the caller may not read, without naming them.</summary>
+    /// <exception cref="ProblemException">The caller may not read one of the topics.</exception>
+    public static void RequireTopics(HttpRequest request, IReadOnlyList<string> topics)
+    {
+        var caller = Caller.Of(request);
+        if (caller.Grant is { } grant && !topics.All(topic => caller.May(ClientAction.ReadTopic, topic)))
+        {
+            throw new ProblemException(AccessProblems.Forbidden(
+                $"this member consumes a topic that token \"{grant.Name}\" may not read; join under another member name"));
+        }
+    }
 
     /// <summary>Refuses a commit of a member that does not say which one of its name it is.</summary>
     /// <exception cref="ProblemException">It does not, or the name cannot be a member's.</exception>

@@ -29,7 +29,14 @@ internal sealed class GroupsEndpoint(MessageBroker broker, Leadership leadership
     public Task HandleListAsync(HttpContext context)
     {
         gate.RequireState();
-        var list = new GroupList { Groups = [.. broker.Groups.ListGroups().Select(GroupDocuments.Of)] };
+        var caller = Caller.Of(context.Request);
+        var list = new GroupList
+        {
+            Groups =
+            [
+                .. broker.Groups.ListGroups().Where(each => caller.May(ClientAction.DescribeGroup, each.Name)).Select(GroupDocuments.Of),
+            ],
+        };
         return context.Response.WriteAsJsonAsync(
             list, WiberJsonContext.Default.GroupList, cancellationToken: context.RequestAborted);
     }
@@ -49,11 +56,11 @@ internal sealed class GroupsEndpoint(MessageBroker broker, Leadership leadership
         SmallBody.RequireNoNull(wanted.Offsets, "offsets", GroupProblems.Invalid);
         GroupPath.RequireMember(wanted.Member, wanted.JoinedAt);
         leadership.Require(context.Request);
-        var partitions = new GroupPartitions(broker);
+        var partitions = new GroupPartitions(broker, Caller.Of(context.Request));
         if (wanted.Offsets.Any(each => partitions.Find(each) is null))
         {
             await gate.ConfirmAsync(context.RequestAborted);
-            partitions = new GroupPartitions(broker);
+            partitions = new GroupPartitions(broker, Caller.Of(context.Request));
         }
 
         ILookup<bool, CommitOffset> byPresence = wanted.Offsets.ToLookup(each => partitions.Find(each) is not null);
@@ -110,6 +117,7 @@ internal sealed class GroupsEndpoint(MessageBroker broker, Leadership leadership
     {
         string group = GroupPath.Group(context);
         GroupReset wanted = await SmallBody.ReadAsync(context.Request, GroupsJsonContext.Default.GroupReset, GroupProblems.Invalid);
+        Caller.Of(context.Request).Require(ClientAction.ReadTopic, wanted.Topic);
         leadership.Require(context.Request);
 
         // Earliest and latest are those of everything that was acknowledged before.
@@ -209,6 +217,8 @@ internal sealed class GroupsEndpoint(MessageBroker broker, Leadership leadership
             ?? (mayBeDeleted ? new Node.Broker.Groups.GroupDescription(group, GroupPhase.Empty, 0, [], []) : null)
             ?? throw new ProblemException(GroupProblems.Of(GroupStatus.UnknownGroup, group));
         return context.Response.WriteAsJsonAsync(
-            GroupDocuments.Of(found), WiberJsonContext.Default.GroupDescription, cancellationToken: context.RequestAborted);
+            GroupDocuments.Of(GroupDocuments.VisibleTo(Caller.Of(context.Request), found)),
+            WiberJsonContext.Default.GroupDescription,
+            cancellationToken: context.RequestAborted);
     }
 }

@@ -1,3 +1,4 @@
+using Wiber.Client.Security;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Security;
@@ -33,12 +34,36 @@ internal sealed record KafkaCall(
 
     /// <summary>Submits the request's action on one topic or group to admission.</summary>
     /// <returns>The error code for that topic or group.</returns>
-    public KafkaError Admit(string? resource) =>
-        Admission.Admit(new Operation(Access.Caller, Action, resource)) is { } problem
-            ? KafkaProblems.OfAdmission(problem, Action)
+    public KafkaError Admit(string? resource) => Admit(Action, resource);
+
+    /// <summary>Submits another action of the request, such as reading the topic of a commit.</summary>
+    public KafkaError Admit(ClientAction action, string? resource) =>
+        Admission.Admit(new Operation(Access.Caller, action, resource)) is { } problem
+            ? KafkaProblems.OfAdmission(problem, action)
             : KafkaError.None;
 
-    /// <summary>Like <see cref="Admit"/>, for responses that have an error message.</summary>
+    /// <summary>Like <see cref="Admit(ClientAction, string)"/>, for a lookup, in which an invalid name is just not found.</summary>
+    public KafkaError Authorize(ClientAction action, string resource) =>
+        Admission.Admit(new Operation(Access.Caller, action, resource)) is { Code: Problems.ProblemCode.Forbidden } problem
+            ? KafkaProblems.OfAdmission(problem, action)
+            : KafkaError.None;
+
+    /// <inheritdoc cref="Caller.May"/>
+    public bool May(ClientAction action, string resource) => Access.Caller.May(action, resource);
+
+    /// <summary>Returns the authorized operations on a resource as Kafka's bit field.</summary>
+    /// <param name="kind">The kind of resource.</param>
+    /// <param name="name">Its name.</param>
+    /// <param name="applicable">The bits of the operations that exist for this kind.</param>
+    public int OperationsOn(ResourceKind kind, string name, int applicable) => Access.Caller.Grant is not { } grant
+        ? applicable
+        : applicable & Enum.GetValues<AccessOperation>()
+            .Where(each => kind == ResourceKind.Topic && Authorization.IsShared(name)
+                ? grant.Rights.AllowsEvery(each, kind)
+                : grant.Rights.Allows(each, kind, name))
+            .Sum(each => 1 << (int)each);
+
+    /// <summary>Like <see cref="Admit(string)"/>, for responses that have an error message.</summary>
     /// <exception cref="KafkaException">The operation is rejected.</exception>
     public void Require(string? resource)
     {

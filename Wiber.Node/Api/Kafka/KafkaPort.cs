@@ -35,7 +35,7 @@ internal sealed class KafkaPort : IAsyncDisposable
             InitProducerIdRequest.ApiKey, (0, 5), ClientAction.Publish, new ProducerAnswer(node.ProducerIds).AnswerAsync);
         var offsets = new OffsetsAnswer(node, cluster);
         router.Add<ListOffsetsRequest, ListOffsetsResponse>(
-            ListOffsetsRequest.ApiKey, (1, 7), ClientAction.ReadTopic, offsets.AnswerAsync);
+            ListOffsetsRequest.ApiKey, (1, 7), ClientAction.DescribeTopic, offsets.AnswerAsync);
         var configs = new ConfigsAnswer(node, cluster, topicChanges);
         AddTools(router, offsets, configs);
         AddTopics(router, new TopicsAnswer(node, cluster, topicChanges, configs, proposer));
@@ -66,15 +66,15 @@ internal sealed class KafkaPort : IAsyncDisposable
     private void AddTools(KafkaRouter router, OffsetsAnswer offsets, ConfigsAnswer configs)
     {
         router.Add<OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse>(
-            OffsetForLeaderEpochRequest.ApiKey, (2, 4), ClientAction.ReadTopic, offsets.FindEndsAsync);
+            OffsetForLeaderEpochRequest.ApiKey, (2, 4), ClientAction.DescribeTopic, offsets.FindEndsAsync);
         router.Add<DescribeClusterRequest, DescribeClusterResponse>(
             DescribeClusterRequest.ApiKey, (0, 1), ClientAction.DescribeCluster, _metadata.DescribeAsync);
         router.Add<DescribeConfigsRequest, DescribeConfigsResponse>(
-            DescribeConfigsRequest.ApiKey, (1, 4), ClientAction.ReadTopic, configs.DescribeAsync);
+            DescribeConfigsRequest.ApiKey, (1, 4), ClientAction.DescribeSettings, configs.DescribeAsync);
         router.Add<AlterConfigsRequest, AlterConfigsResponse>(
-            AlterConfigsRequest.ApiKey, (0, 2), ClientAction.ManageTopic, configs.ReplaceAsync);
+            AlterConfigsRequest.ApiKey, (0, 2), ClientAction.ConfigureTopic, configs.ReplaceAsync);
         router.Add<IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse>(
-            IncrementalAlterConfigsRequest.ApiKey, (0, 1), ClientAction.ManageTopic, configs.ChangeAsync);
+            IncrementalAlterConfigsRequest.ApiKey, (0, 1), ClientAction.ConfigureTopic, configs.ChangeAsync);
     }
 
     private static void AddTopics(KafkaRouter router, TopicsAnswer topics)
@@ -84,7 +84,7 @@ internal sealed class KafkaPort : IAsyncDisposable
         router.Add<DeleteTopicsRequest, DeleteTopicsResponse>(
             DeleteTopicsRequest.ApiKey, (1, 6), ClientAction.ManageTopic, topics.DeleteAsync);
         router.Add<CreatePartitionsRequest, CreatePartitionsResponse>(
-            CreatePartitionsRequest.ApiKey, (0, 3), ClientAction.ManageTopic, topics.GrowAsync);
+            CreatePartitionsRequest.ApiKey, (0, 3), ClientAction.GrowTopic, topics.GrowAsync);
         router.Add<DeleteRecordsRequest, DeleteRecordsResponse>(
             DeleteRecordsRequest.ApiKey, (0, 2), ClientAction.ManageTopic, topics.DeleteRecordsAsync);
     }

@@ -1,5 +1,6 @@
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
+using Wiber.Client.Security;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Broker;
@@ -23,6 +24,8 @@ internal static class KafkaProblems
     {
         (ProblemCode.Unauthorized or ProblemCode.Forbidden, ResourceKind.Topic) => KafkaError.TopicAuthorizationFailed,
         (ProblemCode.Unauthorized or ProblemCode.Forbidden, ResourceKind.Group) => KafkaError.GroupAuthorizationFailed,
+        (ProblemCode.Unauthorized or ProblemCode.Forbidden, ResourceKind.TransactionalId) =>
+            KafkaError.TransactionalIdAuthorizationFailed,
         (ProblemCode.Unauthorized or ProblemCode.Forbidden, _) => KafkaError.ClusterAuthorizationFailed,
         (ProblemCode.InvalidArgument, ResourceKind.Group) => KafkaError.InvalidGroupId,
 

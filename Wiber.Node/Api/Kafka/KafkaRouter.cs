@@ -18,7 +18,7 @@ internal delegate ValueTask<Task<KafkaAnswer?>> KafkaHandler(ref KafkaReader bod
 /// <param name="VersionMax">The highest.</param>
 /// <param name="Action">
 /// What it does. The session admits every request as far as any token allows; a handler whose action needs more calls
-/// <see cref="KafkaCall.Admit"/>, because only it can put the error into the response.
+/// <see cref="KafkaCall.Admit(string)"/>, because only it can put the error into the response.
 /// </param>
 /// <param name="Handler">Answers it.</param>
 internal sealed record KafkaApi(short Key, short VersionMin, short VersionMax, ClientAction Action, KafkaHandler Handler)

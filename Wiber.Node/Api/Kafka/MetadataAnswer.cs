@@ -1,6 +1,7 @@
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
+using Wiber.Client.Security;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Problems;
@@ -15,7 +16,7 @@ namespace Wiber.Node.Api.Kafka;
 /// </summary>
 internal sealed class MetadataAnswer(NodeContext node, KafkaCluster cluster, Publisher publisher) : IDisposable
 {
-    /// <summary>Everything that somebody may do with a topic whom the node lets in: read, write, create, delete, alter, describe.</summary>
+    /// <summary>The operations on a topic: read, write, create, delete, alter, describe, and describe and alter configs.</summary>
     private const int TopicOperations = 3576;
 
     private const int ClusterOperations = 8096;
@@ -36,7 +37,9 @@ internal sealed class MetadataAnswer(NodeContext node, KafkaCluster cluster, Pub
         KafkaLeader leader = referral is null ? cluster.Leader : cluster.Leader with { NodeId = referral.Leader.NodeId };
         if (wantsAll)
         {
-            topics.AddRange(node.Broker.ListTopics().Select(topic => Describe(topic, leader)));
+            topics.AddRange(node.Broker.ListTopics()
+                .Where(topic => call.May(ClientAction.DescribeTopic, topic.Name))
+                .Select(topic => Describe(topic, leader)));
         }
         else
         {
@@ -61,7 +64,7 @@ internal sealed class MetadataAnswer(NodeContext node, KafkaCluster cluster, Pub
             ClusterId = node.Cluster.Name,
             ControllerId = leader.NodeId,
             Topics = topics,
-            ClusterAuthorizedOperations = request.IncludeClusterAuthorizedOperations ? ClusterOperations : int.MinValue,
+            ClusterAuthorizedOperations = request.IncludeClusterAuthorizedOperations ? OperationsOnCluster(call) : int.MinValue,
         };
 
         MetadataResponse.MetadataResponseTopic Describe(TopicDescription topic, KafkaLeader led) =>
@@ -81,7 +84,7 @@ internal sealed class MetadataAnswer(NodeContext node, KafkaCluster cluster, Pub
                     BrokerId = each.NodeId, Host = each.Host, Port = each.Port,
                 }),
             ],
-            ClusterAuthorizedOperations = request.IncludeClusterAuthorizedOperations ? ClusterOperations : int.MinValue,
+            ClusterAuthorizedOperations = request.IncludeClusterAuthorizedOperations ? OperationsOnCluster(call) : int.MinValue,
         });
 
     public void Dispose()
@@ -92,6 +95,9 @@ internal sealed class MetadataAnswer(NodeContext node, KafkaCluster cluster, Pub
         }
     }
 
+    private static int OperationsOnCluster(KafkaCall call) =>
+        call.OperationsOn(ResourceKind.Cluster, AccessRule.Wildcard, ClusterOperations);
+
     private async ValueTask<MetadataResponse.MetadataResponseTopic> FindAsync(
         MetadataRequest.MetadataRequestTopic asked, bool mayMake, KafkaLeader leader, KafkaCall call)
     {
@@ -101,7 +107,12 @@ internal sealed class MetadataAnswer(NodeContext node, KafkaCluster cluster, Pub
             return new() { ErrorCode = (short)KafkaError.UnknownTopicId, Name = null, TopicId = asked.TopicId };
         }
 
-        KafkaError error;
+        KafkaError error = call.Authorize(ClientAction.DescribeTopic, name);
+        if (error != KafkaError.None)
+        {
+            return new() { ErrorCode = (short)error, Name = asked.Name, TopicId = asked.TopicId };
+        }
+
         try
         {
             TopicDescription? topic = node.Broker.FindTopic(name);
@@ -171,7 +182,7 @@ internal sealed class MetadataAnswer(NodeContext node, KafkaCluster cluster, Pub
                     OfflineReplicas = offline,
                 }),
             ],
-            TopicAuthorizedOperations = withOperations ? TopicOperations : int.MinValue,
+            TopicAuthorizedOperations = withOperations ? call.OperationsOn(ResourceKind.Topic, topic.Name, TopicOperations) : int.MinValue,
         };
     }
 }

@@ -1,4 +1,5 @@
 using Wiber.Client.Messages;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Kafka.Records;
 using Wiber.Node.Broker;
@@ -41,7 +42,11 @@ internal sealed class OffsetsAnswer(NodeContext node, KafkaCluster cluster)
                     Partitions =
                     [
                         .. topic.Partitions.Select(each => Find(
-                            topic.Name, each, leader, seen.Add((topic.Name, each.PartitionIndex)) ? refusal : KafkaError.InvalidRequest, call.Ended)),
+                            topic.Name,
+                            each,
+                            leader,
+                            seen.Add((topic.Name, each.PartitionIndex)) ? Admit(call, topic.Name, refusal) : KafkaError.InvalidRequest,
+                            call.Ended)),
                     ],
                 }),
             ],
@@ -63,11 +68,14 @@ internal sealed class OffsetsAnswer(NodeContext node, KafkaCluster cluster)
                 .. request.Topics.Select(topic => new OffsetForLeaderEpochResponse.OffsetForLeaderTopicResult
                 {
                     Topic = topic.Topic,
-                    Partitions = [.. topic.Partitions.Select(partition => FindEnd(topic.Topic, partition, leader, refusal))],
+                    Partitions = [.. topic.Partitions.Select(each => FindEnd(topic.Topic, each, leader, Admit(call, topic.Topic, refusal)))],
                 }),
             ],
         };
     }
+
+    private static KafkaError Admit(KafkaCall call, string topic, KafkaError otherwise) =>
+        call.Authorize(ClientAction.DescribeTopic, topic) is not KafkaError.None and var denied ? denied : otherwise;
 
     private OffsetForLeaderEpochResponse.EpochEndOffset FindEnd(
         string topic, OffsetForLeaderEpochRequest.OffsetForLeaderPartition asked, KafkaLeader leader, KafkaError refusal)

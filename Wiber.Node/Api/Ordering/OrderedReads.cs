@@ -1,4 +1,5 @@
 using Wiber.Client.Measuring;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Reading;
@@ -41,14 +42,15 @@ internal sealed class OrderedReads(LogHorizon horizon, ResourceLimit memory)
         }
     }
 
-    /// <summary>Lists what is held, in the order in which it will go out; of a topic, or of all.</summary>
-    /// <param name="topic">The only topic; all if it is not given.</param>
+    /// <summary>Lists what is held, in the order in which it will go out.</summary>
+    /// <param name="caller">Only the topics that it may read are listed.</param>
     /// <param name="countMax">At most so many.</param>
-    public IReadOnlyList<HeldMessage> ListHeld(string? topic, int countMax)
+    public IReadOnlyList<HeldMessage> ListHeld(Caller caller, int countMax)
     {
         lock (_gate)
         {
-            return [.. Of(topic).SelectMany(each => each.ListHeld()).OrderBy(each => each.Key).Take(countMax)];
+            IEnumerable<OrderedFeed> readable = _open.Where(each => caller.May(ClientAction.ReadTopic, each.Topic));
+            return [.. readable.SelectMany(each => each.ListHeld()).OrderBy(each => each.Key).Take(countMax)];
         }
     }
 

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Wiber.Client.Messages;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Reading;
@@ -22,7 +23,7 @@ internal sealed class OrderingEndpoint(NodeId self, OrderedReads reads)
     {
         Query.AllowOnly(context.Request);
         ReorderStatus status = reads.Status;
-        IReadOnlyList<HeldMessage> next = reads.ListHeld(topic: null, ListedMax);
+        IReadOnlyList<HeldMessage> next = reads.ListHeld(Caller.Of(context.Request), ListedMax);
         return JsonAnswer.WriteAsync(context.Response, json =>
         {
             json.WriteStartObject();

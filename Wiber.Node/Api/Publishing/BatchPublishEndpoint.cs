@@ -40,6 +40,7 @@ internal sealed class BatchPublishEndpoint(NodeContext node, Publisher publisher
         // Check all batches first, so that a rejected request creates no topic.
         foreach (string name in names)
         {
+            caller.Require(ClientAction.Publish, name);
             RequireAdmissible(caller, targets, name, await publisher.ForeseeAsync(name, context.RequestAborted));
         }
 

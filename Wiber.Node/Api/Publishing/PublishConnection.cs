@@ -141,7 +141,13 @@ internal sealed class PublishConnection(NodeContext node, Publisher publisher, C
         bool isLeader = node.Loop.Status.Role == Role.Leader;
         foreach (PipelinedRequest request in requests)
         {
-            if (LimitUse.TryOf(node.Limits.RequestBytes, request.Frame.Length) is not { } held)
+            // Before the topic is looked up, so that no error reveals anything about another token's topic.
+            if (!caller.May(ClientAction.Publish, request.Topic)
+                && node.Admission.Admit(new Operation(caller, ClientAction.Publish, request.Topic)) is { } denied)
+            {
+                Refuse(request.Header.Number, denied, null);
+            }
+            else if (LimitUse.TryOf(node.Limits.RequestBytes, request.Frame.Length) is not { } held)
             {
                 Refuse(request.Header.Number, Problem.Overloaded(), null);
             }

@@ -191,7 +191,9 @@ internal sealed class Publisher(
         PublishResult result = await proposer.ProposeAsync(
         [
             .. Enumerable.Range(0, batch.Parts.Count).Select(part => new PendingBatch(
-                AdmittedBatch.Admit(admission, caller, batch.IsDelayed(part) ? waiting : topic, batch.Seal(part)))),
+                batch.IsDelayed(part)
+                    ? AdmittedBatch.Admit(admission, caller, waiting, batch.Seal(part), delayedFor: topic.Name)
+                    : AdmittedBatch.Admit(admission, caller, topic, batch.Seal(part)))),
         ]);
         delays.Wake();
         return result;

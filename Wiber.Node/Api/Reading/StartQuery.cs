@@ -1,5 +1,6 @@
 using Wiber.Client.Messages;
 using Wiber.Client.Text;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Filters;
@@ -174,17 +175,19 @@ internal static class FilterQuery
     private const int HeadersMax = 16;
     private const int TextBytesMax = 1024;
 
-    /// <exception cref="ProblemException">A parameter is unusable.</exception>
+    /// <exception cref="ProblemException">A parameter is unusable, or the caller may not read with this filter.</exception>
     public static MessageFilter Read(HttpRequest request, long? fromUs = null)
     {
         byte[]? text = Query.Utf8(request, "text", TextBytesMax);
+        HeaderCondition[] headers = ReadHeaders(request);
         return new MessageFilter
         {
+            IsVisible = Authorization.Narrow(Caller.Of(request), Query.Topic(request.HttpContext), headers),
             Sender = Query.Utf8(request, "sender", MessageBatchLimits.SenderBytesMax),
             Recipient = Query.Utf8(request, "recipient", MessageBatchLimits.RecipientBytesMax),
             Key = ReadKey(request),
             Id = Query.Utf8(request, "id", MessageBatchLimits.IdBytesMax),
-            Headers = ReadHeaders(request),
+            Headers = headers,
             Text = text is null ? null : new TextPattern(text),
             FromUs = fromUs ?? long.MinValue,
             UntilUs = Query.Time(request, "until") ?? long.MaxValue,

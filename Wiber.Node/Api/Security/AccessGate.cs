@@ -3,6 +3,7 @@ using Wiber.Client.Security;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Problems;
+using Wiber.Node.Api.Seeds;
 
 namespace Wiber.Node.Api.Security;
 
@@ -31,7 +32,7 @@ internal sealed class AccessGate(RequestDelegate next, NodeContext node)
 
         string? resource = ActionRules.KindOf(action) switch
         {
-            ResourceKind.Topic => request.RouteValues["topic"] as string,
+            ResourceKind.Topic => request.RouteValues["topic"] as string ?? FixedTopicOf(context.GetEndpoint()),
             ResourceKind.Group => request.RouteValues["group"] as string,
             _ => null,
         };
@@ -56,6 +57,12 @@ internal sealed class AccessGate(RequestDelegate next, NodeContext node)
             : null;
     }
 
+    /// <summary>The one topic of the ds_messaging API, whose paths have no version; null for other endpoints.</summary>
+    private static string? FixedTopicOf(Endpoint? endpoint) =>
+        endpoint is RouteEndpoint { RoutePattern.RawText: { } path } && !path.StartsWith("/v1/", StringComparison.Ordinal)
+            ? SeedsTopic.Name
+            : null;
+
     private async Task RunUntilRevokedAsync(HttpContext context, Grant grant)
     {
         await using CancellationTokenRegistration revoked = grant.Revoked.UnsafeRegister(
@@ -69,6 +76,9 @@ internal static class AccessProblems
 {
     private const string HowToOfHttp = $"set {ApiToken.Variable}, or send Authorization: Bearer TOKEN";
 
+    private static readonly Dictionary<ApiRole, TokenRights> RoleRights =
+        Enum.GetValues<ApiRole>().ToDictionary(role => role, role => TokenRights.Of(role));
+
     public static Problem NoToken(string? howTo) => new(
         StatusCodes.Status401Unauthorized, ProblemCode.Unauthorized,
         $"this cluster requires an API token, but the request has none; {howTo ?? HowToOfHttp}");
@@ -78,14 +88,29 @@ internal static class AccessProblems
         ProblemCode.Unauthorized,
         "unknown API token: it was revoked or belongs to another cluster; create one with `wiber token create`");
 
-    public static Problem WeakRole(Grant grant, ApiRole needed) => new(
-        StatusCodes.Status403Forbidden,
-        ProblemCode.Forbidden,
-        $"this request requires a token with the role {TokenFile.NameOf(needed)}, "
-        + $"but token \"{grant.Name}\" has the role {TokenFile.NameOf(grant.Role)}");
+    /// <summary>Names the role that the request needs if the token has just a role, and otherwise the missing right.</summary>
+    public static Problem Denied(Grant grant, ClientAction action, string? resource, bool autoCreate)
+    {
+        if (grant.Rights.Equals(RoleRights[grant.Role]))
+        {
+            return Forbidden(
+                $"this request requires a token with the role {TokenFile.NameOf(ActionRules.RoleOf(action, autoCreate)!.Value)}, "
+                + $"but token \"{grant.Name}\" has the role {TokenFile.NameOf(grant.Role)}");
+        }
 
-    public static Problem NoRule() => new(
-        StatusCodes.Status403Forbidden, ProblemCode.Forbidden, "this request is denied because the node has no access rule for it");
+        ResourceKind kind = ActionRules.KindOf(action);
+        string target = kind == ResourceKind.Cluster ? "the cluster"
+            : resource is not { Length: <= AccessRule.NameCharsMax } ? $"this {AccessRule.NameOf(kind)}"
+            : kind == ResourceKind.Topic && Authorization.IsShared(resource) ? $"all topics, which \"{resource}\" requires"
+            : $"{AccessRule.NameOf(kind)} \"{resource}\"";
+        return Forbidden(
+            $"token \"{grant.Name}\" lacks the right \"{AccessRule.NameOf(ActionRules.OperationOf(action)!.Value)}\" on {target}; "
+            + "an admin can see its rules with `wiber token list`");
+    }
+
+    public static Problem NoRule() => Forbidden("this request is denied because the node has no access rule for it");
+
+    public static Problem Forbidden(string detail) => new(StatusCodes.Status403Forbidden, ProblemCode.Forbidden, detail);
 }
 
 /// <summary>

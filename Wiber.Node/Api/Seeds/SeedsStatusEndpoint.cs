@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Ordering;
@@ -26,15 +27,16 @@ internal sealed class SeedsStatusEndpoint(NodeContext node, StoreLatency latency
         json.WriteEndObject();
     });
 
-    public Task HandleStatusAsync(HttpContext context) => JsonAnswer.WriteAsync(context.Response, Write);
+    public Task HandleStatusAsync(HttpContext context) =>
+        JsonAnswer.WriteAsync(context.Response, json => Write(json, Caller.Of(context.Request)));
 
     private double Now => SeedsTopic.Seconds(node.Clocks.Clock.Read().TimeUs);
 
-    private void Write(Utf8JsonWriter json)
+    private void Write(Utf8JsonWriter json, Caller caller)
     {
         ReplicaStatus status = node.Loop.Status;
         string role = Role(status);
-        long committed = FindCommitted();
+        long committed = caller.May(ClientAction.DescribeTopic, SeedsTopic.Name) ? FindCommitted() : 0;
         json.WriteStartObject();
         json.WriteString("node_id"u8, node.Node.Id);
         json.WriteString("host"u8, node.Node.Host);
@@ -47,7 +49,7 @@ internal sealed class SeedsStatusEndpoint(NodeContext node, StoreLatency latency
         json.WriteNumber("next_seq"u8, committed + 1);
         json.WriteNumber("commit_index"u8, Math.Max(status.CommitIndex.Value, node.Broker.AppliedIndex.Value));
         WriteMetrics(json);
-        WriteDeliveries(json);
+        WriteDeliveries(json, caller.May(ClientAction.ReadTopic, SeedsTopic.Name));
         WriteConsensus(json, status, role);
         json.WritePropertyName("time_sync"u8);
         SeedsTimeDocument.WriteSync(json, node, node.Clocks.Status);
@@ -112,7 +114,7 @@ internal sealed class SeedsStatusEndpoint(NodeContext node, StoreLatency latency
         json.WriteEndObject();
     }
 
-    private void WriteDeliveries(Utf8JsonWriter json)
+    private void WriteDeliveries(Utf8JsonWriter json, bool mayRead)
     {
         var read = new TopicRead
         {
@@ -122,7 +124,7 @@ internal sealed class SeedsStatusEndpoint(NodeContext node, StoreLatency latency
             BytesMax = ApiLimits.AnswerBytesMax,
         };
         json.WriteStartArray("recent_deliveries"u8);
-        foreach (StoredMessage message in node.Broker.ReadLast(read, LogPlace.End).Messages)
+        foreach (StoredMessage message in mayRead ? node.Broker.ReadLast(read, LogPlace.End).Messages : [])
         {
             SeedMessageWriter.WriteDelivery(json, message);
         }
@@ -180,7 +182,7 @@ internal sealed class SeedsOrderingEndpoint(OrderedReads ordered)
     public Task HandleStatusAsync(HttpContext context)
     {
         ReorderStatus status = ordered.Status;
-        IReadOnlyList<HeldMessage> sample = ordered.ListHeld(topic: null, SampleMax);
+        IReadOnlyList<HeldMessage> sample = ordered.ListHeld(Caller.Of(context.Request), SampleMax);
         return JsonAnswer.WriteAsync(context.Response, json =>
         {
             json.WriteStartObject();

@@ -36,7 +36,7 @@ internal sealed class TopicsEndpoint(
     public Task HandleListAsync(HttpContext context)
     {
         gate.RequireState();
-        return JsonAnswer.WriteAsync(context.Response, WriteAll);
+        return JsonAnswer.WriteAsync(context.Response, json => WriteAll(json, Caller.Of(context.Request)));
     }
 
     public Task HandleOneAsync(HttpContext context)
@@ -98,12 +98,14 @@ internal sealed class TopicsEndpoint(
         + $"\"messageBytesMax\"?, \"acks\"?, \"cleanupPolicy\"?, \"tombstoneRetentionMs\"?, \"compactionLagMs\"?}}, "
         + "where ? marks an optional field");
 
-    private void WriteAll(Utf8JsonWriter json)
+    private void WriteAll(Utf8JsonWriter json, Caller caller)
     {
         IReadOnlyDictionary<int, SpaceUsage> spaces = usage.Topics;
         json.WriteStartObject();
         json.WriteStartArray("topics"u8);
-        foreach (TopicDescription topic in broker.ListTopics().OrderBy(each => each.Name, StringComparer.Ordinal))
+        foreach (TopicDescription topic in broker.ListTopics()
+            .Where(each => caller.May(ClientAction.DescribeTopic, each.Name))
+            .OrderBy(each => each.Name, StringComparer.Ordinal))
         {
             Write(json, topic, spaces);
         }

@@ -1,4 +1,5 @@
 using System.Text;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
@@ -15,7 +16,13 @@ internal sealed class MetricsEndpoint(MetricRegistry metrics)
 {
     public Task HandleAsync(HttpContext context)
     {
-        byte[] page = Encoding.UTF8.GetBytes(PrometheusText.Write(metrics.Metrics));
+        var caller = Caller.Of(context.Request);
+        byte[] page = Encoding.UTF8.GetBytes(PrometheusText.Write(metrics.Metrics, label => label.Key switch
+        {
+            "topic" => caller.May(ClientAction.DescribeTopic, $"{label.Value}"),
+            "group" => caller.May(ClientAction.DescribeGroup, $"{label.Value}"),
+            _ => true,
+        }));
         context.Response.ContentType = PrometheusText.ContentType;
         context.Response.ContentLength = page.Length;
         return context.Response.Body.WriteAsync(page, context.RequestAborted).AsTask();

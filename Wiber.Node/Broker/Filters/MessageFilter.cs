@@ -18,6 +18,12 @@ internal sealed class MessageFilter
 
     private byte[]? _mark;
 
+    /// <summary>Returns whether a message matches.</summary>
+    public delegate bool Condition(in MessageView message);
+
+    /// <summary>Selects the messages that the reader is authorized to see.</summary>
+    public Condition? IsVisible { get; init; }
+
     public byte[]? Sender { get; init; }
 
     public byte[]? Recipient { get; init; }
@@ -51,7 +57,8 @@ internal sealed class MessageFilter
     public bool IsKeyOnly => Key is not null && !HasOtherThanKey;
 
     private bool HasOtherThanKey =>
-        Sender is not null || Recipient is not null || Id is not null || Headers.Count > 0 || Text is not null || HasTime;
+        Sender is not null || Recipient is not null || Id is not null || Headers.Count > 0 || Text is not null || HasTime
+        || IsVisible is not null;
 
     private bool HasTime => FromUs != long.MinValue || UntilUs != long.MaxValue;
 
@@ -68,6 +75,7 @@ internal sealed class MessageFilter
         && Is(Key, message, MessageFields.Key, message.Key)
         && (Id is null || Id.AsSpan().SequenceEqual(MessageId.Of(message, index, position, stackalloc byte[MessageId.BytesMax])))
         && HasHeaders(message)
+        && (IsVisible is null || IsVisible(message))
         && (Text is null || Text.IsIn(message.Payload));
 
     /// <summary>What a block of messages must hold for one of them to match.</summary>

@@ -36,13 +36,15 @@ internal sealed class TokenGate(RequestDelegate next, TokenStore tokens)
             return;
         }
 
-        if (grant.Role < ApiRole.Admin)
+        if (!grant.Rights.IsUnrestricted)
         {
             throw new ProblemException(new GatewayProblem(
                 StatusCodes.Status403Forbidden,
                 "forbidden",
                 "the gateway requires a token with the role admin, "
-                + $"but token \"{grant.Name}\" has the role {TokenFile.NameOf(grant.Role)}"));
+                + (grant.Role == ApiRole.Admin
+                    ? $"but token \"{grant.Name}\" is limited to some topics, groups or operations"
+                    : $"but token \"{grant.Name}\" has the role {TokenFile.NameOf(grant.Role)}")));
         }
 
         await using CancellationTokenRegistration revoked = grant.Revoked.UnsafeRegister(

@@ -1,4 +1,5 @@
 using Wiber.Client.Api.Groups;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Broker;
@@ -63,10 +64,11 @@ internal sealed class JobRequest
 
     /// <summary>Creates the command with the results. It omits those of topics that were deleted or recreated.</summary>
     /// <param name="broker">Resolves the topics.</param>
+    /// <param name="caller">The sender, which must be allowed to read them.</param>
     /// <param name="failures">The failures that are in the command, in its order.</param>
-    public ExchangeJobs ToCommand(MessageBroker broker, out List<JobFailure> failures)
+    public ExchangeJobs ToCommand(MessageBroker broker, Caller caller, out List<JobFailure> failures)
     {
-        var partitions = new GroupPartitions(broker);
+        var partitions = new GroupPartitions(broker, caller);
         IEnumerable<JobResult> Resolve(IReadOnlyList<JobRange>? ranges, JobResultKind kind) =>
             from range in ranges ?? []
             let partition = partitions.Find(range.Topic, range.TopicNumber, range.Partition)

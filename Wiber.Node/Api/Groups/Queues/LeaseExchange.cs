@@ -1,4 +1,5 @@
 using Wiber.Client.Api.Groups;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Broker.Groups;
@@ -34,12 +35,12 @@ internal sealed class LeaseExchange(
     {
         QueueOutlook outlook = await RequireMemberAsync();
         _result.IsPaused = outlook.IsPaused;
-        ExchangeJobs command = request.ToCommand(node.Broker, out List<JobFailure> failures);
+        ExchangeJobs command = request.ToCommand(node.Broker, Caller.Of(context.Request), out List<JobFailure> failures);
         foreach (string topic in failures.Select(failure => failure.Topic).Distinct())
         {
             if (request.Retry.FindDeadTopic(topic) is { } deadTopic)
             {
-                await letters.RequireAsync(deadTopic, context.RequestAborted);
+                await letters.RequireAsync(deadTopic, context.Request);
             }
         }
 
@@ -86,7 +87,12 @@ internal sealed class LeaseExchange(
         return outlook;
     }
 
-    private QueueOutlook Foresee() => node.Broker.Groups.Foresee(_poll, NowUs, out GroupStatus problem) ?? throw Reject(problem);
+    private QueueOutlook Foresee()
+    {
+        QueueOutlook outlook = node.Broker.Groups.Foresee(_poll, NowUs, out GroupStatus problem) ?? throw Reject(problem);
+        GroupPath.RequireTopics(context.Request, outlook.Member.Topics);
+        return outlook;
+    }
 
     private ProblemException Reject(GroupStatus status) => new(GroupProblems.Of(
         status == GroupStatus.UnknownGroup ? GroupStatus.UnknownMember : status, _poll.Group, _poll.Member));
@@ -226,6 +232,7 @@ internal sealed class LeaseExchange(
             return false;
         }
 
+        GroupPath.RequireTopics(context.Request, [topic]);
         int? attemptsMax = request.Retry.FindDeadTopic(topic) is null ? null : request.Retry.Attempts;
         StoredMessage?[] messages = node.Broker.ReadJobs(topic, outcome.Jobs);
         var removed = new List<JobResult>();
@@ -249,7 +256,7 @@ internal sealed class LeaseExchange(
 
         if (exhausted.Count > 0)
         {
-            await letters.RequireAsync(request.Retry.FindDeadTopic(topic)!, context.RequestAborted);
+            await letters.RequireAsync(request.Retry.FindDeadTopic(topic)!, context.Request);
         }
 
         await FinishAsync([.. removed, .. await StoreLettersAsync(exhausted)], outcome.Lease);

@@ -28,6 +28,7 @@ internal static class GroupErrors
     {
         ProblemCode.NotLeader => KafkaError.NotCoordinator,
         ProblemCode.OutcomeUnknown => KafkaError.RequestTimedOut,
+        ProblemCode.Forbidden => KafkaError.GroupAuthorizationFailed,
         ProblemCode.TooManyInGroup => KafkaError.GroupMaxSizeReached,
         _ => KafkaError.CoordinatorNotAvailable,
     };

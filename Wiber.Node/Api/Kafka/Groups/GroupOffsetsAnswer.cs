@@ -29,7 +29,7 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
         var errors = new Dictionary<TopicPartition, KafkaError>();
         if (error == KafkaError.None)
         {
-            PartitionOffset[] offsets = [.. request.Topics.SelectMany(FindOffsets)];
+            PartitionOffset[] offsets = [.. request.Topics.Where(topic => MayRead(call, topic.Name)).SelectMany(FindOffsets)];
             foreach (PartitionOffset[] part in offsets.Chunk(OffsetsPerCommand))
             {
                 string? member = request.MemberId.Length == 0 ? null : request.MemberId;
@@ -38,7 +38,9 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
             }
         }
 
-        return Answer(request, (topic, partition) => error != KafkaError.None ? error : FindError(topic, partition, errors));
+        return Answer(request, (topic, partition) => error != KafkaError.None ? error
+            : !MayRead(call, topic.Name) ? KafkaError.TopicAuthorizationFailed
+            : FindError(topic, partition, errors));
     }
 
     public async ValueTask<OffsetFetchResponse> FetchAsync(OffsetFetchRequest request, KafkaCall call)
@@ -53,8 +55,8 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
                     .. request.Groups.Select(group => new OffsetFetchResponse.OffsetFetchResponseGroup
                     {
                         GroupId = group.GroupId,
-                        ErrorCode = (short)error,
-                        Topics = error != KafkaError.None ? [] :
+                        ErrorCode = (short)AdmitFetch(call, group.GroupId, error),
+                        Topics = AdmitFetch(call, group.GroupId, error) != KafkaError.None ? [] :
                         [
                             .. Fetch(call, group.GroupId, group.Topics?.Select(topic => (topic.Name, topic.PartitionIndexes)))
                                 .Select(topic => new OffsetFetchResponse.OffsetFetchResponseTopics
@@ -67,6 +69,7 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
                                             PartitionIndex = each.Partition,
                                             CommittedOffset = each.Committed?.KafkaOffset ?? -1,
                                             Metadata = each.Committed?.Text ?? "",
+                                            ErrorCode = (short)AdmitTopic(call, topic.Key),
                                         }),
                                     ],
                                 }),
@@ -76,6 +79,7 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
             };
         }
 
+        error = AdmitFetch(call, request.GroupId, error);
         KafkaError partitionError = call.Version < GroupErrorVersion ? error : KafkaError.None;
         return new OffsetFetchResponse
         {
@@ -93,7 +97,7 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
                                 PartitionIndex = each.Partition,
                                 CommittedOffset = error == KafkaError.None && each.Committed is { } committed ? committed.KafkaOffset : -1,
                                 Metadata = error == KafkaError.None && each.Committed is { } kept ? kept.Text : "",
-                                ErrorCode = (short)partitionError,
+                                ErrorCode = (short)(error == KafkaError.None ? AdmitTopic(call, topic.Key) : partitionError),
                             }),
                         ],
                     }),
@@ -110,7 +114,7 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
         [
             .. from topic in request.Topics
                let found = broker.FindTopic(topic.Name)
-               where found is not null
+               where found is not null && MayRead(call, topic.Name)
                from partition in topic.Partitions
                select new TopicPartition(found.Number, partition.PartitionIndex),
         ];
@@ -135,13 +139,23 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
                         .. topic.Partitions.Select(partition => new OffsetDeleteResponse.OffsetDeleteResponsePartition
                         {
                             PartitionIndex = partition.PartitionIndex,
-                            ErrorCode = (short)FindError(topic.Name, partition.PartitionIndex, errors),
+                            ErrorCode = (short)(MayRead(call, topic.Name)
+                                ? FindError(topic.Name, partition.PartitionIndex, errors)
+                                : KafkaError.TopicAuthorizationFailed),
                         }),
                     ],
                 }),
             ],
         };
     }
+
+    private static bool MayRead(KafkaCall call, string topic) => call.May(ClientAction.ReadTopic, topic);
+
+    private static KafkaError AdmitFetch(KafkaCall call, string group, KafkaError otherwise) =>
+        call.May(ClientAction.DescribeGroup, group) ? otherwise : KafkaError.GroupAuthorizationFailed;
+
+    private static KafkaError AdmitTopic(KafkaCall call, string topic) =>
+        call.May(ClientAction.DescribeTopic, topic) ? KafkaError.None : KafkaError.TopicAuthorizationFailed;
 
     private static OffsetCommitResponse Answer(
         OffsetCommitRequest request,
@@ -252,12 +266,13 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
         KafkaCall call, string group, IEnumerable<(string Name, IReadOnlyList<int> Partitions)>? wanted)
     {
         IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets =
-            broker.Groups.FindOffsets(group) ?? new Dictionary<TopicPartition, CommittedOffset>();
+            (call.May(ClientAction.DescribeGroup, group) ? broker.Groups.FindOffsets(group) : null)
+            ?? new Dictionary<TopicPartition, CommittedOffset>();
         call.Memory.ReserveResponse(items: 0, (long)offsets.Count * CopiedOffsetBytes);
         if (wanted is not null)
         {
             return (from topic in wanted
-                    let number = broker.FindTopic(topic.Name)?.Number
+                    let number = call.May(ClientAction.DescribeTopic, topic.Name) ? broker.FindTopic(topic.Name)?.Number : null
                     from partition in topic.Partitions
                     select (Topic: topic.Name, Partition: partition, Committed: Reserve(call, Find(offsets, number, partition))))
                 .ToLookup(each => each.Topic, each => (each.Partition, each.Committed));
@@ -265,7 +280,7 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
 
         return (from pair in offsets
                 let topic = broker.FindTopicName(pair.Key.Topic)
-                where topic is not null
+                where topic is not null && call.May(ClientAction.DescribeTopic, topic)
                 orderby pair.Key
                 select (Topic: topic, pair.Key.Partition, Committed: Reserve(call, pair.Value)))
             .ToLookup(each => each.Topic, each => (each.Partition, each.Committed));

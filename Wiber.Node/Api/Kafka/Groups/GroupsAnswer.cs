@@ -1,5 +1,7 @@
 using Wiber.Client.Configuration;
+using Wiber.Client.Security;
 using Wiber.Node.Api.Admission;
+using Wiber.Node.Api.Groups;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Broker.Groups;
@@ -40,8 +42,11 @@ internal sealed class GroupsAnswer(
             : leader is null ? (KafkaError.CoordinatorNotAvailable, "the cluster has no leader; retry shortly")
             : (KafkaError.None, (string?)null);
         (int id, string host, int port) = error == KafkaError.None ? leader! : new KafkaAddress(-1, "", -1);
+        ClientAction action = request.KeyType == GroupKey ? ClientAction.DescribeGroup : ClientAction.DescribeTransaction;
+        short ErrorOf(string key) => (short)(call.Authorize(action, key) is not KafkaError.None and var denied ? denied : error);
+
         return call.Version < ManyKeysVersion
-            ? new FindCoordinatorResponse { ErrorCode = (short)error, ErrorMessage = text, NodeId = id, Host = host, Port = port }
+            ? new FindCoordinatorResponse { ErrorCode = ErrorOf(request.Key), ErrorMessage = text, NodeId = id, Host = host, Port = port }
             : new FindCoordinatorResponse
             {
                 Coordinators =
@@ -49,7 +54,7 @@ internal sealed class GroupsAnswer(
                     .. request.CoordinatorKeys.Select(key => new FindCoordinatorResponse.Coordinator
                     {
                         Key = key,
-                        ErrorCode = (short)error,
+                        ErrorCode = ErrorOf(key),
                         ErrorMessage = text,
                         NodeId = id,
                         Host = host,
@@ -75,6 +80,7 @@ internal sealed class GroupsAnswer(
             Groups =
             [
                 .. from summary in groups.ListGroups()
+                   where call.May(ClientAction.DescribeGroup, summary.Name)
                    let state = FindState(summary.Name, summary.Phase)
                    where IsWanted(request.StatesFilter, state) && IsWanted(request.TypesFilter, GroupType)
                    select new ListGroupsResponse.ListedGroup
@@ -93,13 +99,15 @@ internal sealed class GroupsAnswer(
         KafkaError error = await coordinator.EnterAsync(call.Ended);
         DescribeGroupsResponse.DescribedGroup[] described =
         [
-            .. request.Groups.Select(group => error == KafkaError.None
-                ? Reserve(call, Describe(group))
-                : new DescribeGroupsResponse.DescribedGroup { GroupId = group, ErrorCode = (short)error }),
+            .. from name in request.Groups
+               let code = call.May(ClientAction.DescribeGroup, name) ? error : KafkaError.GroupAuthorizationFailed
+               select code == KafkaError.None
+                   ? Reserve(call, Describe(name, call.Access.Caller))
+                   : new DescribeGroupsResponse.DescribedGroup { GroupId = name, ErrorCode = (short)code },
         ];
         foreach (DescribeGroupsResponse.DescribedGroup group in request.IncludeAuthorizedOperations ? described : [])
         {
-            group.AuthorizedOperations = AllOperations;
+            group.AuthorizedOperations = call.OperationsOn(ResourceKind.Group, group.GroupId, AllOperations);
         }
 
         return new DescribeGroupsResponse { Groups = described };
@@ -125,6 +133,24 @@ internal sealed class GroupsAnswer(
             group.Members.Count + 1,
             group.Members.Sum(member =>
                 (long)member.MemberId.Length + member.ClientId.Length + member.MemberMetadata.Length + member.MemberAssignment.Length));
+        return group;
+    }
+
+    /// <summary>Omits each subscription and assignment that names a topic that the caller may not see.</summary>
+    private static DescribeGroupsResponse.DescribedGroup VisibleTo(Caller caller, DescribeGroupsResponse.DescribedGroup group)
+    {
+        bool IsHidden(string topic) => !caller.May(ClientAction.DescribeTopic, topic);
+
+        foreach (DescribeGroupsResponse.DescribedGroupMember member in group.ProtocolType == ConsumerProtocol.Type ? group.Members : [])
+        {
+            if (ConsumerProtocol.ReadTopics(member.MemberMetadata.Span)?.Any(IsHidden) is true
+                || ConsumerProtocol.ReadPartitions(member.MemberAssignment.Span)?.Any(each => IsHidden(each.Topic)) is true)
+            {
+                member.MemberMetadata = ConsumerProtocol.WriteTopics([]);
+                member.MemberAssignment = ConsumerProtocol.WritePartitions([]);
+            }
+        }
+
         return group;
     }
 
@@ -170,10 +196,10 @@ internal sealed class GroupsAnswer(
             ? state
             : StateOf(phase)).ToString();
 
-    private DescribeGroupsResponse.DescribedGroup Describe(string group) =>
+    private DescribeGroupsResponse.DescribedGroup Describe(string group, Caller caller) =>
         coordinator.TryAsk(group, (running, _) => running.Phase == CoordinatedPhase.Empty ? null : running.Describe(), out var described)
-            && described is not null ? described
-        : groups.DescribeGroup(group) is { } found ? Describe(found)
+            && described is not null ? VisibleTo(caller, described)
+        : groups.DescribeGroup(group) is { } found ? Describe(GroupDocuments.VisibleTo(caller, found))
         : new DescribeGroupsResponse.DescribedGroup { GroupId = group, GroupState = "Dead" };
 
     private async Task<KafkaError> DeleteAsync(string group, KafkaCall call)
