@@ -215,6 +215,10 @@ public sealed record NodeStatus
     /// </summary>
     public int? ClusterVersion { get; init; }
 
+    /// <summary>Gets the time at which the node's certificate expires, or null without TLS or from an older node.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public DateTimeOffset? CertificateExpiresAt { get; init; }
+
     /// <summary>Gets the node's uptime in milliseconds.</summary>
     public long UptimeMs { get; init; }
 }

@@ -22,6 +22,8 @@ namespace Wiber.Client.Api;
 [JsonSerializable(typeof(MemberList))]
 [JsonSerializable(typeof(ClusterMember))]
 [JsonSerializable(typeof(NewNode))]
+[JsonSerializable(typeof(NodeCertificate))]
+[JsonSerializable(typeof(CertificateUpdate))]
 [JsonSerializable(typeof(LeaderMove))]
 [JsonSerializable(typeof(LeaderAnswer))]
 [JsonSerializable(typeof(IsolationRequest))]

@@ -15,6 +15,9 @@ public sealed class ServerCertificate : IDisposable
         Between = between;
     }
 
+    /// <summary>Gets how long before a certificate expires the nodes and the health checks begin to warn.</summary>
+    public static TimeSpan RenewalPeriod { get; } = TimeSpan.FromDays(30);
+
     /// <summary>Gets the certificate, including its private key.</summary>
     public X509Certificate2 Certificate { get; }
 

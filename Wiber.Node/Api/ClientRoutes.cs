@@ -79,6 +79,7 @@ internal sealed class ClientRoutes(
         var time = new TimeEndpoint(node.Self, node.Clocks);
         var health = new HealthEndpoints(node.Loop, node.Applier, node.Peers, node.Archiver);
         var messages = new PeerMessagesEndpoint(node.Self, node.Peers.Traffic.Messages);
+        var certificate = new CertificateEndpoint(node);
         var isolation = new IsolationEndpoint(node, logger);
         var reload = new ReloadEndpoint(node.Self, node.Settings, logger);
         var backup = new BackupEndpoint(node, gate, logger);
@@ -93,6 +94,8 @@ internal sealed class ClientRoutes(
         routes.MapPost("/v1/time/sync", WithoutQuery(time.HandleSyncAsync));
         routes.MapGet("/v1/time/stats", WithoutQuery(time.HandleStatisticsAsync));
         routes.MapGet("/v1/peer-messages", messages.HandleAsync);
+        routes.MapGet("/v1/certificate", WithoutQuery(certificate.HandleGetAsync));
+        routes.MapPut("/v1/certificate", WithoutQuery(certificate.HandlePutAsync));
         routes.MapGet("/v1/isolation", WithoutQuery(isolation.HandleShowAsync));
         routes.MapPut("/v1/isolation", WithoutQuery(isolation.HandleCutAsync));
         routes.MapDelete("/v1/isolation", WithoutQuery(isolation.HandleHealAsync));

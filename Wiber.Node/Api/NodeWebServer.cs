@@ -76,7 +76,7 @@ internal static class NodeWebServer
             new PeerServerOptions(
                 addresses,
                 node.Node.PeerPort,
-                node.Security.Tls?.CreatePeerOptions(),
+                node.Security.Tls,
                 node.Limits.PeerConnections,
                 connection => guard.MayStay(connection, isOfNode: true),
                 ofPeers.Build(),

@@ -180,6 +180,7 @@ internal sealed class NodeServices : IAsyncDisposable
             .. UsageMetrics.Of(Context.Usage, Context.Archiver, broker),
             .. BrokerMetrics.Of(broker, Applier),
             .. ClockMetrics.Of(Clocks),
+            .. TlsMetrics.Of(security.Tls),
         ]);
         var ages = new EntryAgeWatch(disk, broker, log, clock, synchronized);
         _retention = new RetentionJob(

@@ -9,7 +9,7 @@ namespace Wiber.Node.Peers;
 /// <summary>What protects a node; each part is null where cluster.toml does not ask for it.</summary>
 internal sealed class NodeSecurity : IAsyncDisposable
 {
-    private static readonly TimeSpan ShortValidity = TimeSpan.FromDays(30);
+    private CertificateWatch? _certificateWatch;
 
     /// <summary>Certificates, for clients and other nodes.</summary>
     public NodeTls? Tls { get; private init; }
@@ -27,11 +27,12 @@ internal sealed class NodeSecurity : IAsyncDisposable
         SecurityOptions options = cluster.Security;
         var security = new NodeSecurity
         {
-            Tls = cluster.Tls is { } tls ? NodeTls.Load(cluster, node, tls, logger) : null,
+            Tls = cluster.Tls is { } tls ? new NodeTls(cluster, node, tls, logger) : null,
             PeerSecret = options.PeerSecret is { } secret ? PeerSecret.Load(secret) : null,
             Tokens = options.Tokens is { } tokens ? TokenStore.Open(tokens, line => logger.LogWarning("{Line}", line)) : null,
         };
         security.Describe(node.Id, logger);
+        security._certificateWatch = security.Tls is null ? null : new CertificateWatch(security.Tls, node.Id, logger);
         return security;
     }
 
@@ -40,6 +41,11 @@ internal sealed class NodeSecurity : IAsyncDisposable
         if (Tokens is not null)
         {
             await Tokens.DisposeAsync();
+        }
+
+        if (_certificateWatch is not null)
+        {
+            await _certificateWatch.DisposeAsync();
         }
 
         Tls?.Dispose();
@@ -55,14 +61,9 @@ internal sealed class NodeSecurity : IAsyncDisposable
         logger.LogInformation(
             "[{Node}] TLS {Tls} | API tokens {Tokens} | peer secret {PeerSecret}",
             node,
-            Tls is null ? "off" : $"on, certificate valid until {Tls.ValidUntil:yyyy-MM-dd}",
+            Tls is null ? "off" : $"on, certificate valid until {Tls.ExpiresAt:yyyy-MM-dd}",
             Tokens is null ? "off" : "on",
             PeerSecret is null ? "off" : "on");
-        if (Tls is not null && Tls.ValidUntil - DateTime.UtcNow < ShortValidity)
-        {
-            logger.LogWarning(
-                "[{Node}] the certificate expires on {End:u}; to renew it, see docs/guides/security.md", node, Tls.ValidUntil);
-        }
     }
 }
 

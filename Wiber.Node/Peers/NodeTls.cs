@@ -2,81 +2,144 @@ using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using System.Text;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Wiber.Client.Configuration;
+using Wiber.Client.Files;
 using Wiber.Client.Security;
 
 namespace Wiber.Node.Peers;
 
-/// <summary>A node's part in TLS: its certificate, and whose it trusts.</summary>
+/// <summary>
+/// A node's certificate and the CAs that it trusts. Both can be replaced while the node runs: new connections use the new ones, and
+/// established connections stay open.
+/// </summary>
 internal sealed class NodeTls : IDisposable
 {
+    private readonly Lock _gate = new();
     private readonly string _cluster;
-    private readonly ServerCertificate _own;
-    private readonly TrustedAuthority _authority;
+    private readonly NodeConfig _node;
+    private readonly string _certificatePath;
+    private readonly string _keyPath;
+    private readonly string _authorityPath;
     private readonly ILogger _logger;
+    private volatile Credentials _current;
     private volatile string? _lastRefusal;
 
-    private NodeTls(string cluster, ServerCertificate own, TrustedAuthority authority, ILogger logger)
+    /// <summary>Reads a node's files, and rejects now what its peers and clients would reject later.</summary>
+    /// <exception cref="SecurityFileException">They cannot be used, or are not for this node.</exception>
+    public NodeTls(ClusterConfig cluster, NodeConfig node, TlsOptions tls, ILogger logger)
     {
-        _cluster = cluster;
-        _own = own;
-        _authority = authority;
+        _cluster = cluster.Name;
+        _node = node;
+        (_certificatePath, _keyPath) = cluster.CertificateFilesOf(node);
+        _authorityPath = tls.Authority;
         _logger = logger;
+        Files = [new WatchedFile(_certificatePath), new WatchedFile(_keyPath), new WatchedFile(_authorityPath)];
+        _current = Read();
     }
 
-    /// <summary>When the node's certificate ends.</summary>
-    public DateTime ValidUntil => _own.Certificate.NotAfter.ToUniversalTime();
+    /// <summary>The files that <see cref="Reload"/> reads.</summary>
+    public IReadOnlyList<WatchedFile> Files { get; }
 
-    /// <summary>Reads a node's files, and finds out now what its peers and clients would refuse later.</summary>
-    /// <exception cref="SecurityFileException">They cannot be used, or are not for this node.</exception>
-    public static NodeTls Load(ClusterConfig cluster, NodeConfig node, TlsOptions tls, ILogger logger)
+    /// <summary>When the certificate expires, or an intermediate certificate if that is earlier.</summary>
+    public DateTimeOffset ExpiresAt => _current.ExpiresAt;
+
+    /// <summary>The certificate, without its key.</summary>
+    public string Pem => _current.Own.Certificate.ExportCertificatePem();
+
+    /// <summary>Reads the files again.</summary>
+    /// <exception cref="SecurityFileException">They cannot be used; nothing was changed.</exception>
+    public void Reload()
     {
-        (string certificatePath, string keyPath) = cluster.CertificateFilesOf(node);
-        TrustedAuthority authority = TrustedAuthority.Load(tls.Authority);
-        ServerCertificate own = ServerCertificate.Load(certificatePath, keyPath);
-        string? problem = authority.FindProblem(own.Certificate, own.Between) is { } found
-            ? $"the certificate is not a valid node certificate of the CA {tls.Authority}: {found}"
-            : NodeName.Read(own.Certificate, cluster.Name) != node.Id
-                ? $"the certificate is not for node {node.Id}: "
-                    + $"its subject alternative names must include {NodeName.Of(cluster.Name, node.Id)}"
-                : !own.Certificate.MatchesHostname(node.Host)
-                    ? $"the certificate is not valid for {node.Host}, the host of {node.Id} in cluster.toml"
-                    : null;
-        if (problem is null)
+        lock (_gate)
         {
-            return new NodeTls(cluster.Name, own, authority, logger);
+            // A handshake in flight may still use the previous certificate, so the garbage collector releases it.
+            Credentials before = _current;
+            _current = Read();
+            if (before.Own.Certificate.Thumbprint != _current.Own.Certificate.Thumbprint)
+            {
+                _logger.LogInformation("[{Node}] CERTIFICATE replaced, valid until {End:u}", _node.Id, ExpiresAt);
+            }
         }
+    }
 
-        own.Dispose();
-        throw new SecurityFileException(certificatePath, problem);
+    /// <summary>Stores and uses a new certificate for the current key. Returns why it is rejected, or null.</summary>
+    /// <param name="pem">The certificate, followed by its intermediates.</param>
+    /// <exception cref="IOException">The file cannot be written.</exception>
+    /// <exception cref="UnauthorizedAccessException">The node may not write the file.</exception>
+    /// <exception cref="SecurityFileException">The node's other files are unusable.</exception>
+    public string? TryReplace(string pem)
+    {
+        var chain = new X509Certificate2Collection();
+        lock (_gate)
+        {
+            try
+            {
+                chain.ImportFromPem(pem);
+                string? problem = chain.Count == 0 ? "pem contains no certificate"
+                    : !chain[0].GetPublicKey().AsSpan().SequenceEqual(_current.Own.Certificate.GetPublicKey())
+                        ? "the certificate is not for this node's private key"
+                        : FindProblem(_current.Authority, chain[0], chain.Skip(1));
+                if (problem is not null)
+                {
+                    return problem;
+                }
+            }
+            catch (CryptographicException exception)
+            {
+                return $"the certificate is malformed: {exception.Message}";
+            }
+
+            if (_certificatePath == _keyPath)
+            {
+                throw new IOException($"{_certificatePath} also contains the private key");
+            }
+
+            DurableFile.Replace(_certificatePath, Encoding.ASCII.GetBytes(chain.ExportCertificatePems() + "\n"));
+            Reload();
+            return null;
+        }
     }
 
     /// <summary>How clients are served.</summary>
     public HttpsConnectionAdapterOptions CreateClientOptions() => new()
     {
-        ServerCertificate = _own.Certificate,
-        ServerCertificateChain = _own.Between,
+        // Kestrel requires a certificate up front, but the context takes precedence.
+        ServerCertificate = _current.Own.Certificate,
+        OnAuthenticate = (_, options) => options.ServerCertificateContext = _current.Context,
         SslProtocols = TrustedAuthority.Protocols,
     };
 
-    /// <summary>How other nodes are served: they must show a certificate of theirs.</summary>
+    /// <summary>The options for one connection from another node, which must present its certificate.</summary>
     public SslServerAuthenticationOptions CreatePeerOptions() => new()
     {
-        ServerCertificateContext = SslStreamCertificateContext.Create(_own.Certificate, _own.Between, offline: true),
+        ServerCertificateContext = _current.Context,
         EnabledSslProtocols = TrustedAuthority.Protocols,
         ClientCertificateRequired = true,
         RemoteCertificateValidationCallback = (_, certificate, chain, _) => certificate is X509Certificate2 known && IsNode(known, chain),
     };
 
-    /// <summary>How this node connects to others: it shows its certificate, and they must have one of a node.</summary>
-    public SslClientAuthenticationOptions CreateOutgoingOptions()
+    /// <summary>Runs the handshake of a connection to another node. Each side must present a node certificate.</summary>
+    public async Task<Stream> AuthenticateAsync(Stream plain, string host, CancellationToken cancellationToken)
     {
-        SslClientAuthenticationOptions options = _authority.CreateClientOptions();
-        options.ClientCertificateContext = SslStreamCertificateContext.Create(_own.Certificate, _own.Between, offline: true);
+        Credentials current = _current;
+        SslClientAuthenticationOptions options = current.Authority.CreateClientOptions();
+        options.TargetHost = host.Trim('[', ']');
+        options.ClientCertificateContext = current.Context;
         options.RemoteCertificateValidationCallback = (_, certificate, _, errors) =>
             errors == SslPolicyErrors.None && certificate is X509Certificate2 known && ReadNode(known) is not null;
-        return options;
+        var encrypted = new SslStream(plain);
+        try
+        {
+            await encrypted.AuthenticateAsClientAsync(options, cancellationToken);
+            return encrypted;
+        }
+        catch
+        {
+            await encrypted.DisposeAsync();
+            throw;
+        }
     }
 
     /// <summary>Lets a connection through only if it leads to the node that its first request names.</summary>
@@ -106,11 +169,38 @@ internal sealed class NodeTls : IDisposable
         }
     }
 
-    public void Dispose() => _own.Dispose();
+    public void Dispose() => _current.Own.Dispose();
+
+    private Credentials Read()
+    {
+        TrustedAuthority authority = TrustedAuthority.Load(_authorityPath);
+        ServerCertificate own = ServerCertificate.Load(_certificatePath, _keyPath);
+        if (FindProblem(authority, own.Certificate, own.Between) is { } problem)
+        {
+            own.Dispose();
+            throw new SecurityFileException(_certificatePath, problem);
+        }
+
+        return new Credentials(
+            own,
+            SslStreamCertificateContext.Create(own.Certificate, own.Between, offline: true),
+            authority,
+            own.Between.Append(own.Certificate).Min(each => each.NotAfter.ToUniversalTime()));
+    }
+
+    private string? FindProblem(TrustedAuthority authority, X509Certificate2 certificate, IEnumerable<X509Certificate2> between) =>
+        authority.FindProblem(certificate, between) is { } found
+            ? $"the certificate is not a valid node certificate of the CA {_authorityPath}: {found}"
+            : ReadNode(certificate) != _node.Id
+                ? $"the certificate is not for node {_node.Id}: "
+                    + $"its subject alternative names must include {NodeName.Of(_cluster, _node.Id)}"
+                : !certificate.MatchesHostname(_node.Host)
+                    ? $"the certificate is not valid for {_node.Host}, the host of {_node.Id} in cluster.toml"
+                    : null;
 
     private bool IsNode(X509Certificate2 certificate, X509Chain? chain)
     {
-        string? problem = _authority.FindProblem(certificate, chain?.ChainPolicy.ExtraStore ?? []);
+        string? problem = _current.Authority.FindProblem(certificate, chain?.ChainPolicy.ExtraStore ?? []);
         problem ??= ReadNode(certificate) is null ? $"the certificate identifies no node of cluster {_cluster}" : null;
         if (problem is not null && problem != _lastRefusal)
         {
@@ -121,4 +211,7 @@ internal sealed class NodeTls : IDisposable
 
         return problem is null;
     }
+
+    private sealed record Credentials(
+        ServerCertificate Own, SslStreamCertificateContext Context, TrustedAuthority Authority, DateTimeOffset ExpiresAt);
 }

@@ -142,7 +142,7 @@ internal sealed class PeerConnection(Socket socket, PeerServerOptions options, I
 
         var encrypted = new SslStream(plain);
         using Timer slow = AbortLater();
-        encrypted.AuthenticateAsServer(options.Tls);
+        encrypted.AuthenticateAsServer(options.Tls.CreatePeerOptions());
         return encrypted;
     }
 

@@ -28,24 +28,15 @@ internal sealed class PeerConnector(NodeTls? tls)
 
     /// <summary>Creates a connection pool that connects through this instance.</summary>
     /// <param name="idleTimeout">How long the pool keeps an unused connection.</param>
-    public SocketsHttpHandler CreateHandler(TimeSpan idleTimeout)
+    public SocketsHttpHandler CreateHandler(TimeSpan idleTimeout) => new()
     {
-        var handler = new SocketsHttpHandler
-        {
-            ConnectTimeout = ConnectTimeout,
-            PooledConnectionIdleTimeout = idleTimeout,
-            UseProxy = false,
-            UseCookies = false,
-            AllowAutoRedirect = false,
-            ConnectCallback = ConnectAsync,
-        };
-        if (tls is not null)
-        {
-            handler.SslOptions = tls.CreateOutgoingOptions();
-        }
-
-        return handler;
-    }
+        ConnectTimeout = ConnectTimeout,
+        PooledConnectionIdleTimeout = idleTimeout,
+        UseProxy = false,
+        UseCookies = false,
+        AllowAutoRedirect = false,
+        ConnectCallback = ConnectAsync,
+    };
 
     /// <summary>Closes all connections to a host and port. Requests in flight on them fail.</summary>
     public void Abort(Uri address)
@@ -77,7 +68,9 @@ internal sealed class PeerConnector(NodeTls? tls)
                 if (error == SocketError.Success)
                 {
                     stream = new PeerSocketStream(socket, () => Close(socket));
-                    return stream;
+
+                    // The pool would keep its TLS options for life, and with them a certificate that has been replaced.
+                    return tls is null ? stream : await tls.AuthenticateAsync(stream, target.Host, cancellationToken);
                 }
             }
             finally

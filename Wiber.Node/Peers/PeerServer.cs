@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Net;
-using System.Net.Security;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Wiber.Client.Measuring;
@@ -156,7 +155,7 @@ internal sealed class PeerServer : IAsyncDisposable
 internal sealed record PeerServerOptions(
     IReadOnlyList<IPAddress> Addresses,
     int Port,
-    SslServerAuthenticationOptions? Tls,
+    NodeTls? Tls,
     ResourceLimit Limit,
     Func<Socket, bool> MayStay,
     RequestDelegate Requests,

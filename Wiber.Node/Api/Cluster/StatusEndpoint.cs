@@ -36,6 +36,11 @@ internal sealed class StatusEndpoint(NodeContext node)
             json.WriteBoolean("diskFull"u8, true);
         }
 
+        if (node.Security.Tls is { } tls)
+        {
+            json.WriteString("certificateExpiresAt"u8, TimestampConverter.ToText(tls.ExpiresAt));
+        }
+
         WriteDisk(json);
         json.WritePropertyName("storage"u8);
         JsonSerializer.Serialize(json, node.Usage.Status, WiberJsonContext.Default.StorageStatus);

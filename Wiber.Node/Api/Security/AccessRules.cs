@@ -25,6 +25,7 @@ internal static class AccessRules
             "GET /v1/time",
             "GET /v1/time/stats",
             "GET /v1/peer-messages",
+            "GET /v1/certificate",
             "GET /v1/isolation",
             "GET /status",
             "GET /heartbeat",
@@ -97,6 +98,7 @@ internal static class AccessRules
             "GET /v1/backup",
             // It names who has tokens, and where they are.
             "GET /v1/clients",
+            "PUT /v1/certificate",
             "PUT /v1/isolation",
             "DELETE /v1/isolation",
             "POST /time/sync",
