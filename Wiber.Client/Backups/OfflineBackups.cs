@@ -101,6 +101,7 @@ public sealed class OfflineBackups(ClusterConfig config, string? executablePath 
         ProcessStartInfo start = NodeExecutable.StartOf(executable);
         start.RedirectStandardError = true;
         start.RedirectStandardOutput = true;
+        config.PassVariablesTo(start);
         start.WorkingDirectory = Path.GetDirectoryName(config.FilePath) ?? "";
         string[] arguments =
         [

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Wiber.Client.Toml;
 
 namespace Wiber.Client.Configuration;
@@ -16,6 +17,9 @@ public sealed class ClusterConfig
 
     /// <summary>The environment variable that specifies the configuration file if no path is given.</summary>
     public const string PathVariable = "WIBER_CONFIG";
+
+    /// <summary>The name of every ephemeral cluster.</summary>
+    internal const string EphemeralName = "ephemeral";
 
     private readonly TlsOptions? _tls;
     private readonly SecurityOptions _security = new();
@@ -90,12 +94,26 @@ public sealed class ClusterConfig
     /// <summary>Gets the nodes in file order.</summary>
     public IReadOnlyList<NodeConfig> Nodes { get; private init; }
 
+    /// <summary>Gets the names of the environment variables that this configuration was loaded with.</summary>
+    public IReadOnlyList<string> VariableNames => [.. Variables.Select(each => each.Name)];
+
+    internal IReadOnlyList<SettingVariable> Variables { get; init; } = [];
+
     private string Folder => Path.GetDirectoryName(FilePath) ?? FilePath;
 
     /// <summary>Reads and validates a configuration file.</summary>
     /// <param name="path">The path of the file. Error messages show it as given.</param>
     /// <exception cref="ClusterConfigException">The file cannot be read or is invalid.</exception>
-    public static ClusterConfig Load(string path) => ClusterConfigReader.Load(path);
+    public static ClusterConfig Load(string path) => ClusterConfigReader.Load(path, []);
+
+    /// <summary>
+    /// Reads and validates a configuration file together with the environment variables <c>WIBER_TABLE__KEY</c> and
+    /// <c>WIBER_NODE__ID__KEY</c>, which take precedence. If they define a cluster, <c>cluster.toml</c> in the current directory does
+    /// not have to exist. They never apply to an ephemeral cluster.
+    /// </summary>
+    /// <param name="path">The path of the file. Error messages show it as given.</param>
+    /// <exception cref="ClusterConfigException">The file cannot be read, or the settings are invalid.</exception>
+    public static ClusterConfig LoadWithEnvironment(string path) => LoadWith(path, SettingVariable.OfThisProcess());
 
     /// <summary>
     /// Locates the configuration file: the specified path, otherwise the path in WIBER_CONFIG, otherwise <c>cluster.toml</c> in
@@ -103,9 +121,13 @@ public sealed class ClusterConfig
     /// </summary>
     /// <param name="explicitPath">The path that the user specified, or null.</param>
     /// <returns>The path, as it was specified.</returns>
-    /// <exception cref="ClusterConfigException">The file does not exist.</exception>
+    /// <exception cref="ClusterConfigException">The file does not exist, and environment variables do not replace it.</exception>
     public static string Locate(string? explicitPath = null) =>
         ClusterConfigLocator.Locate(explicitPath, Environment.GetEnvironmentVariable(PathVariable));
+
+    /// <summary>Reads the file again, with the same environment variables as this configuration.</summary>
+    /// <exception cref="ClusterConfigException">The file cannot be read or is invalid.</exception>
+    public ClusterConfig Reload() => ClusterConfigReader.Load(FilePath, Variables);
 
     /// <summary>Returns a copy of this configuration with a different data directory.</summary>
     /// <param name="dataDirectory">The directory, absolute or relative to the current directory.</param>
@@ -119,6 +141,7 @@ public sealed class ClusterConfig
             Compatibility = Compatibility,
             Tls = Tls,
             Security = Security,
+            Variables = Variables,
         };
 
     /// <summary>Returns the node with the specified ID, or null if there is none.</summary>
@@ -133,6 +156,36 @@ public sealed class ClusterConfig
             "the cluster has no certificates because its configuration has no [tls] table; run `wiber cert --write` to add one");
         (string certificate, string key) = tls.FilesOf(node.Id);
         return (node.Certificate ?? certificate, node.Key ?? key);
+    }
+
+    internal static ClusterConfig LoadWith(string path, IReadOnlyList<SettingVariable> variables) =>
+        ClusterConfigReader.Load(path, variables.Count > 0 && IsEphemeral(path) ? [] : variables);
+
+    /// <summary>Gives a node process the variables of this configuration, and no others: those are meant for another cluster.</summary>
+    internal void PassVariablesTo(ProcessStartInfo start)
+    {
+        foreach (SettingVariable inherited in SettingVariable.Select(start.Environment))
+        {
+            start.Environment.Remove(inherited.Name);
+        }
+
+        foreach (SettingVariable own in Variables)
+        {
+            start.Environment[own.Name] = own.Value;
+        }
+    }
+
+    private static bool IsEphemeral(string path)
+    {
+        try
+        {
+            return Load(path).Name == EphemeralName;
+        }
+        catch (ClusterConfigException)
+        {
+            // The variables may complete the file.
+            return false;
+        }
     }
 
     private string? ToAbsolute(string? path) => path is null ? null : Path.GetFullPath(path, Folder);
@@ -190,6 +243,14 @@ internal static class ClusterConfigLocator
                 " in the current directory; create one with `wiber init`, or specify another with --config or "
                     + $"{ClusterConfig.PathVariable}"),
         };
-        return File.Exists(path) ? path : throw new ClusterConfigException(path, null, null, $"file not found{origin}");
+        return File.Exists(path) || IsReplacedBy(path, SettingVariable.OfThisProcess())
+            ? path
+            : throw new ClusterConfigException(path, null, null, $"file not found{origin}");
     }
+
+    /// <summary>Only the default file is optional. Any other was specified on purpose, and may hold the security settings.</summary>
+    public static bool IsReplacedBy(string path, IReadOnlyList<SettingVariable> variables) =>
+        SettingVariable.DefineCluster(variables)
+        && !File.Exists(path)
+        && Path.GetFullPath(path) == Path.GetFullPath(ClusterConfig.DefaultFileName);
 }

@@ -19,11 +19,12 @@ internal static class ClusterConfigReader
         "partitions_max", "groups_max",
     ];
 
-    public static ClusterConfig Load(string path)
+    public static ClusterConfig Load(string path, IReadOnlyList<SettingVariable> variables)
     {
         try
         {
-            return Parse(InputText.ReadFile(path, TomlDocument.SizeBytesMax), path, path);
+            string toml = ClusterConfigLocator.IsReplacedBy(path, variables) ? "" : InputText.ReadFile(path, TomlDocument.SizeBytesMax);
+            return Parse(toml, path, path, variables);
         }
         catch (TextEncodingException error)
         {
@@ -39,11 +40,12 @@ internal static class ClusterConfigReader
     /// <param name="toml">The document.</param>
     /// <param name="sourceName">The name that messages begin with.</param>
     /// <param name="filePath">Where the file is or will be.</param>
-    public static ClusterConfig Parse(string toml, string sourceName, string filePath)
+    /// <param name="variables">The environment variables that take precedence over the document.</param>
+    public static ClusterConfig Parse(string toml, string sourceName, string filePath, IReadOnlyList<SettingVariable>? variables = null)
     {
         try
         {
-            return Read(TomlDocument.Parse(toml, sourceName), sourceName, filePath);
+            return Read(TomlDocument.Parse(toml, sourceName), sourceName, filePath, variables ?? []);
         }
         catch (TomlException error)
         {
@@ -54,13 +56,14 @@ internal static class ClusterConfigReader
     private static ClusterConfigException Refused(TomlException error) =>
         new(error.SourceName, error.Line, error.Key, error.Detail, error);
 
-    private static ClusterConfig Read(TomlTable document, string sourceName, string filePath)
+    private static ClusterConfig Read(TomlTable document, string sourceName, string filePath, IReadOnlyList<SettingVariable> variables)
     {
         var root = new ConfigSection(
             document,
             "",
             sourceName,
-            ["cluster", "raft", "log", "clock", "topics", "limits", "compatibility", "tls", "security", "node"]);
+            ["cluster", "raft", "log", "clock", "topics", "limits", "compatibility", "tls", "security", "node"],
+            variables);
         ConfigSection cluster = root.RequiredTable("cluster", ["name", "data"]);
         string name = cluster.RequiredString("name");
         IdentityRule.Check(cluster, "name", name);
@@ -84,6 +87,7 @@ internal static class ClusterConfigReader
             Compatibility = compatibility,
             Tls = tls,
             Security = security,
+            Variables = variables,
         };
     }
 

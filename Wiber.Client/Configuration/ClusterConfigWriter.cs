@@ -111,6 +111,11 @@ public static class ClusterConfigWriter
         yield return "[[node]]";
         yield return $"id = {TomlText.String(node.Id)}";
         yield return $"host = {TomlText.String(node.Host)}";
+        if (node.Listen is not null)
+        {
+            yield return $"listen = {TomlText.String(node.Listen)}";
+        }
+
         yield return $"port = {node.Port}";
         if (node.PeerPort != node.Port + NodeConfig.PeerPortOffset)
         {

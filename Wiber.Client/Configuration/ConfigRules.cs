@@ -10,7 +10,7 @@ internal static class HostRule
     {
         if (FindProblem(value) is { } problem)
         {
-            throw section.Error(key, problem);
+            throw section.Error(key, IPAddress.TryParse(value, out _) ? $"{problem}, and set listen = \"{value}\"" : problem);
         }
     }
 
@@ -28,6 +28,12 @@ internal static class HostRule
             ? $"{value} is a wildcard address, which clients and peers cannot connect to; specify the address that they use"
             : null;
     }
+
+    /// <summary>Returns why a listen address is invalid, or null. A bare number is rejected: it parses as an address, but is meant as a port.</summary>
+    public static string? FindListenProblem(string? value) =>
+        value is null || (IPAddress.TryParse(value, out _) && !value.StartsWith('[') && value.Any(c => c is '.' or ':'))
+            ? null
+            : "must be an IP address without a port, such as 0.0.0.0 for all IPv4 addresses";
 }
 
 /// <summary>A host with a port, or without one, in a single string.</summary>
@@ -91,16 +97,16 @@ internal static class IdentityRule
 /// <summary>The addresses of all nodes, each of which may be used once.</summary>
 internal sealed class AddressBook
 {
-    private readonly Dictionary<(string Host, int Port), (string Use, int Line)> _uses = [];
+    private readonly Dictionary<(string Host, int Port), (string Use, string Origin)> _uses = [];
 
     /// <summary>Takes an address for a use.</summary>
     /// <exception cref="ClusterConfigException">It is taken.</exception>
     public void Add(ConfigSection section, string key, string host, int port, string use)
     {
-        if (!_uses.TryAdd((Normalize(host), port), (use, section.LineOf(key))))
+        if (!_uses.TryAdd((Normalize(host), port), (use, section.OriginOf(key))))
         {
-            (string otherUse, int otherLine) = _uses[(Normalize(host), port)];
-            throw section.Error(key, $"cannot use {host}:{port} as {use}: it is already {otherUse} (line {otherLine})");
+            (string otherUse, string otherOrigin) = _uses[(Normalize(host), port)];
+            throw section.Error(key, $"cannot use {host}:{port} as {use}: it is already {otherUse} ({otherOrigin})");
         }
     }
 

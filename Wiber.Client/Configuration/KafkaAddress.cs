@@ -79,7 +79,7 @@ internal static class KafkaRule
 /// <summary>What Kafka clients are told of all nodes: they know two with the same number, or the same address, as one.</summary>
 internal sealed class KafkaAddressBook
 {
-    private readonly Dictionary<int, (string Node, int Line)> _numbers = [];
+    private readonly Dictionary<int, (string Node, string Origin)> _numbers = [];
     private readonly AddressBook _addresses = new();
 
     /// <summary>Takes number and address for a node, if it serves such clients.</summary>
@@ -92,11 +92,11 @@ internal sealed class KafkaAddressBook
         }
 
         string key = section.Has("kafka_node_id") ? "kafka_node_id" : "id";
-        if (!_numbers.TryAdd(address.NodeId, (node.Id, section.LineOf(key))))
+        if (!_numbers.TryAdd(address.NodeId, (node.Id, section.OriginOf(key))))
         {
-            (string other, int line) = _numbers[address.NodeId];
+            (string other, string origin) = _numbers[address.NodeId];
             throw section.Error(
-                key, $"the Kafka broker id {address.NodeId} of {node.Id} is already used by {other} (line {line}); set another "
+                key, $"the Kafka broker id {address.NodeId} of {node.Id} is already used by {other} ({origin}); set another "
                     + "kafka_node_id");
         }
 

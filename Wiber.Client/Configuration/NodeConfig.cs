@@ -17,6 +17,12 @@ public sealed record NodeConfig
     /// <summary>Gets the host name or IP address at which clients and peers reach the node.</summary>
     public required string Host { get; init; }
 
+    /// <summary>
+    /// Gets the IP address that the node listens on, such as <c>0.0.0.0</c> in a container or behind NAT, or null to listen on the
+    /// addresses of <see cref="Host"/>.
+    /// </summary>
+    public string? Listen { get; init; }
+
     /// <summary>Gets the client port.</summary>
     public required int Port { get; init; }
 
@@ -96,6 +102,11 @@ public sealed record NodeConfig
         if (HostRule.FindProblem(Host) is { } hostProblem)
         {
             return $"host {hostProblem}";
+        }
+
+        if (HostRule.FindListenProblem(Listen) is { } listenProblem)
+        {
+            return $"listen {listenProblem}";
         }
 
         return Port is < 1 or > ushort.MaxValue || PeerPort is < 1 or > ushort.MaxValue

@@ -5,13 +5,13 @@ internal static class NodeConfigReader
 {
     private static readonly string[] Keys =
     [
-        "id", "host", "port", "peer_port", "line_port", "chat_port", "kafka_port", "kafka_advertised", "kafka_node_id",
+        "id", "host", "listen", "port", "peer_port", "line_port", "chat_port", "kafka_port", "kafka_advertised", "kafka_node_id",
         "certificate", "key",
     ];
 
     public static IReadOnlyList<NodeConfig> ReadAll(ConfigSection root, bool hasTls)
     {
-        IReadOnlyList<ConfigSection> sections = root.Tables("node", Keys);
+        IReadOnlyList<ConfigSection> sections = root.Tables(SettingVariable.NodeTable, Keys);
         if (sections.Count is 0 or > ClusterConfig.NodesMax)
         {
             throw root.Error("node",
@@ -88,6 +88,7 @@ internal static class NodeConfigReader
         {
             Id = id,
             Host = host,
+            Listen = section.OptionalString("listen"),
             Port = port,
             LinePort = section.OptionalInteger("line_port", 1, ushort.MaxValue),
             ChatPort = section.OptionalInteger("chat_port", 1, ushort.MaxValue),
@@ -97,6 +98,11 @@ internal static class NodeConfigReader
             Certificate = section.OptionalPath("certificate"),
             Key = section.OptionalPath("key"),
         };
+        if (HostRule.FindListenProblem(node.Listen) is { } listenProblem)
+        {
+            throw section.Error("listen", listenProblem);
+        }
+
         if (KafkaRule.FindProblem(node) is { } problem)
         {
             throw section.Error(problem.Key, problem.Detail);

@@ -18,7 +18,7 @@ public static class EphemeralCluster
     /// </summary>
     public const string EndWithOption = "--end-with";
 
-    private const string Name = "ephemeral";
+    private const string Name = ClusterConfig.EphemeralName;
     private const string FolderPrefix = "wiber-";
 
     private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(200);

@@ -31,7 +31,7 @@ public sealed class NodeAddition(ClusterConfig config, WiberClientOptions option
     public async Task<MemberChangeResult> RunAsync(CancellationToken cancellationToken = default)
     {
         NodeConfig node = FindOrWrite();
-        ClusterConfig withNode = ClusterConfig.Load(config.FilePath);
+        ClusterConfig withNode = config.Reload();
         node = withNode.FindNode(node.Id)!;
         using WiberClient client = new WiberClient(withNode, options);
         bool isAsked = false;

@@ -103,6 +103,7 @@ internal sealed class NodeStarter(ClusterConfig config, NodeConfig node, NodePro
     private StartedDaemon Spawn(string executable)
     {
         ProcessStartInfo start = NodeExecutable.StartOf(executable);
+        config.PassVariablesTo(start);
         start.WorkingDirectory = Path.GetDirectoryName(config.FilePath) ?? "";
         string[] arguments =
         [

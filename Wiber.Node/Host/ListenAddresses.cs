@@ -5,8 +5,9 @@ using Wiber.Client.Configuration;
 namespace Wiber.Node.Host;
 
 /// <summary>
-/// Resolves a node's own host name to the addresses that it listens on. After a boot or a move, the name may resolve late, or
-/// still point to the previous address. The node waits then, because a service manager does not restart it after a usage error.
+/// Finds the addresses that a node listens on: its <c>listen</c> setting, or else those of its host name. After a boot or a move, the
+/// name may resolve late, or still point to the previous address. The node waits then, because a service manager does not restart it
+/// after a usage error.
 /// </summary>
 /// <param name="configPath">The path of cluster.toml, for messages.</param>
 /// <param name="cluster">Its content.</param>
@@ -22,10 +23,15 @@ internal sealed class ListenAddresses(string configPath, ClusterConfig cluster, 
     /// <summary>Returns the addresses, or null if <paramref name="stopped"/> completes first.</summary>
     public async Task<IPAddress[]?> WaitAsync(Task stopped, ILogger logger)
     {
+        if (node.Listen is { } listen)
+        {
+            return [IPAddress.Parse(listen)];
+        }
+
         string? logged = null;
         while (true)
         {
-            Task<(IPAddress[] Addresses, string? Problem)> lookup = ResolveAsync();
+            Task<(IPAddress[] Addresses, string? Problem)> lookup = ResolveAsync(logger);
             if (await Task.WhenAny(stopped, lookup) == stopped)
             {
                 return null;
@@ -62,7 +68,62 @@ internal sealed class ListenAddresses(string configPath, ClusterConfig cluster, 
         }
     }
 
-    private async Task<(IPAddress[] Addresses, string? Problem)> ResolveAsync()
+    private static bool IsMeantAsLoopback(string host) =>
+        IPAddress.TryParse(host, out _) || $".{host.TrimEnd('.')}".EndsWith(".localhost", StringComparison.OrdinalIgnoreCase);
+
+    private static async Task<IPAddress[]> TryResolveAsync(string host)
+    {
+        try
+        {
+            return await Dns.GetHostAddressesAsync(host);
+        }
+        catch (SocketException)
+        {
+            return [];
+        }
+    }
+
+    /// <summary>Returns the local address of the route to a peer, or null if there is no route. Connecting a UDP socket sends nothing.</summary>
+    private static IPAddress? FindSourceAddress(IPAddress peer)
+    {
+        try
+        {
+            using var socket = new Socket(peer.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
+            socket.Connect(peer, 1);
+            return ((IPEndPoint)socket.LocalEndPoint!).Address;
+        }
+        catch (SocketException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>
+    /// Debian and Ubuntu map a machine's own name to 127.0.1.1 in /etc/hosts, where no other machine can connect. The node then also
+    /// listens where its peers reach it, but not on all addresses, which could include a public network.
+    /// </summary>
+    private async Task<(IPAddress[] Addresses, string? Problem)> AddPeerFacingAsync(IPAddress[] loopback, ILogger logger)
+    {
+        IPAddress[][] peers = await Task.WhenAll(
+            cluster.Nodes.Where(each => each.Id != node.Id).Select(each => TryResolveAsync(each.Host)));
+        IPAddress[] facing =
+        [
+            .. peers.SelectMany(each => each).Where(each => !IPAddress.IsLoopback(each)).Select(FindSourceAddress).OfType<IPAddress>().Distinct(),
+        ];
+        string cause = $"{node.Host} resolves only to the loopback address {loopback[0]} on this machine (see /etc/hosts)";
+        if (facing.Length == 0 && peers.Length > 0 && !peers.SelectMany(each => each).Any(IPAddress.IsLoopback))
+        {
+            return ([], $"{cause}, and there is no route to any other node");
+        }
+
+        string result = facing.Length == 0
+            ? "so other machines cannot connect"
+            : $"so the node also listens on {string.Join(", ", facing.Select(each => each.ToString()))}, which faces the other nodes";
+        logger.LogWarning("[{Node}] {Cause}, {Result}; set listen in its [[node]] table to choose the address", node.Id, cause, result);
+        return ([.. loopback, .. facing], null);
+    }
+
+    private async Task<(IPAddress[] Addresses, string? Problem)> ResolveAsync(ILogger logger)
     {
         IPAddress[] addresses;
         try
@@ -75,6 +136,11 @@ internal sealed class ListenAddresses(string configPath, ClusterConfig cluster, 
         }
 
         IPAddress[] local = [.. addresses.Where(IsLocal)];
+        if (local.Length > 0 && local.All(IPAddress.IsLoopback) && !IsMeantAsLoopback(node.Host))
+        {
+            return await AddPeerFacingAsync(local, logger);
+        }
+
         return local.Length > 0 ? (local, null)
             : isDetached || IPAddress.TryParse(node.Host, out _) ? (addresses, null)
             : ([], $"{node.Host} resolves to {string.Join(", ", addresses.Select(each => each.ToString()).Order(StringComparer.Ordinal))}, "

@@ -48,7 +48,7 @@ internal sealed class NodeHost
 
     private ClusterConfig LoadConfig()
     {
-        ClusterConfig cluster = ClusterConfig.Load(_configPath);
+        ClusterConfig cluster = ClusterConfig.LoadWithEnvironment(_configPath);
         return _commandLine.DataRoot is { } root ? cluster.WithDataDirectory(root) : cluster;
     }
 
@@ -354,7 +354,7 @@ internal sealed class NodeHost
         catch (SocketException exception)
         {
             throw new StartException(
-                $"{_configPath}: node {_node.Id} cannot listen on {_node.Host}: {exception.Message}", exception);
+                $"{_configPath}: node {_node.Id} cannot listen on {_node.Listen ?? _node.Host}: {exception.Message}", exception);
         }
     }
 

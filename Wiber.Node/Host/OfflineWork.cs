@@ -40,9 +40,11 @@ internal sealed class OfflineWork(ClusterConfig cluster, NodeConfig node, ILogge
         BrokerState state = store.Load();
         using BackupContent content = BackupContent.Take(
             log, archive, store, identity, null, state.ClusterVersion >= ClusterVersion.Archive ? state.Trim : null);
-        return await target.WriteAsync(
+        BackupSummary summary = await target.WriteAsync(
             (file, token) => new BackupWriter((bytes, each) => file.WriteAsync(bytes, each).AsTask()).WriteAsync(content, token),
             cancellationToken);
+        LastBackup.Record(node.DataDirectory, loggers.CreateLogger(node.Id));
+        return summary;
     }
 
     /// <summary>Makes the node's folder from a backup, see <see cref="Restoration"/>.</summary>

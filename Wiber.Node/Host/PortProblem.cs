@@ -9,17 +9,18 @@ internal static class PortProblem
 {
     public static string Describe(string configPath, ClusterConfig cluster, NodeConfig node)
     {
-        (string key, int port) = PortState.IsTaken(node.Host, node.Port) ? ("port", node.Port)
-            : node.LinePort is { } linePort && PortState.IsTaken(node.Host, linePort) ? ("line_port", linePort)
-            : node.ChatPort is { } chatPort && PortState.IsTaken(node.Host, chatPort) ? ("chat_port", chatPort)
-            : node.KafkaPort is { } kafkaPort && PortState.IsTaken(node.Host, kafkaPort) ? ("kafka_port", kafkaPort)
+        string address = node.Listen ?? node.Host;
+        (string key, int port) = PortState.IsTaken(address, node.Port) ? ("port", node.Port)
+            : node.LinePort is { } linePort && PortState.IsTaken(address, linePort) ? ("line_port", linePort)
+            : node.ChatPort is { } chatPort && PortState.IsTaken(address, chatPort) ? ("chat_port", chatPort)
+            : node.KafkaPort is { } kafkaPort && PortState.IsTaken(address, kafkaPort) ? ("kafka_port", kafkaPort)
             : ("peer_port", node.PeerPort);
         int position = cluster.Nodes.TakeWhile(each => each.Id != node.Id).Count();
         return new ClusterConfigException(
             configPath,
             ClusterConfigLines.Find(configPath, position, key) ?? ClusterConfigLines.Find(configPath, position, "port"),
             $"node[{position}].{key}",
-            $"port {port} on {node.Host} is in use by another program; stop that program or choose another port").Message;
+            $"port {port} on {address} is in use by another program; stop that program or choose another port").Message;
     }
 }
 
@@ -35,11 +36,12 @@ internal static class PlaintextRule
         }
 
         int position = cluster.Nodes.TakeWhile(each => each.Id != node.Id).Count();
+        string key = node.Listen is null ? "host" : "listen";
         throw new ClusterConfigException(
             configPath,
-            ClusterConfigLines.Find(configPath, position, "host"),
-            $"node[{position}].host",
-            $"{node.Host} is not a loopback address, and without TLS anyone on the network path could read and modify the traffic; "
+            ClusterConfigLines.Find(configPath, position, key),
+            $"node[{position}].{key}",
+            $"{node.Listen ?? node.Host} is not a loopback address, and without TLS anyone on the network path could read and modify the traffic; "
             + "create certificates with `wiber cert`, or set allow_plaintext = true in [security]");
     }
 }

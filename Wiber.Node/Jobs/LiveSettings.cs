@@ -137,6 +137,7 @@ internal sealed class LiveSettings
         ("tls", config.Tls),
         ("security", config.Security with { AllowedHosts = [] }),
         .. AddressOf(self),
+        ($"node.{self.Id}.listen", self.Listen),
         ($"node.{self.Id}.line_port", self.LinePort),
         ($"node.{self.Id}.chat_port", self.ChatPort),
     ];

@@ -34,7 +34,7 @@ internal sealed class NodeAddresses(ClusterConfig config, Func<IReadOnlyList<Nod
     /// <param name="member">What the cluster's log says of it, if that is known.</param>
     public IReadOnlyList<NodeAddress> Of(string name, Member? member)
     {
-        NodeConfig? configured = (nodes?.Invoke() ?? config.Nodes).FirstOrDefault(node => node.Id == name);
+        NodeConfig? configured = FindConfigured(name);
         NodeAddress?[] claims =
         [
             _found.GetValueOrDefault(name),
@@ -49,6 +49,28 @@ internal sealed class NodeAddresses(ClusterConfig config, Func<IReadOnlyList<Nod
                 .Select(same => new NodeAddress(same.Key, same.FirstOrDefault(clients => clients is not null))),
         ];
     }
+
+    /// <summary>
+    /// Returns the address that Kafka clients use for a node, or null if it has none. A node that has moved is described by what it
+    /// announced. Otherwise the host and <c>kafka_advertised</c> come from cluster.toml, where a reload can change them.
+    /// </summary>
+    public KafkaAddress? KafkaAddressOf(string name)
+    {
+        NodeConfig? configured = FindConfigured(name);
+        if (_said.GetValueOrDefault(name) is not { Kafka: { } announced } said)
+        {
+            return configured?.KafkaAddress;
+        }
+
+        Uri current = (_found.GetValueOrDefault(name) ?? said).Peers;
+        return configured is not null && current == ToUri(configured.Host, configured.PeerPort)
+            ? (announced with { Advertised = configured.KafkaAdvertised }).AddressOn(configured.Host)
+            : announced.AddressOn(current.IdnHost);
+    }
+
+    /// <summary>The address that this node announces to its peers.</summary>
+    public NodeAddress Own(Member self) =>
+        At(self.Host, self.Port, self.PeerPort) with { Kafka = KafkaListener.Of(config.FindNode(self.Id.Value)) };
 
     /// <summary>The address with these parts, reached as all nodes are.</summary>
     public NodeAddress At(string host, int port, int peerPort) => new(ToUri(host, peerPort), ToUri(host, port));
@@ -83,6 +105,8 @@ internal sealed class NodeAddresses(ClusterConfig config, Func<IReadOnlyList<Nod
         }
     }
 
+    private NodeConfig? FindConfigured(string name) => (nodes?.Invoke() ?? config.Nodes).FirstOrDefault(node => node.Id == name);
+
     private Uri ToUri(string host, int port) => new UriBuilder(Scheme, host, port).Uri;
 }
 
@@ -91,12 +115,20 @@ internal sealed class NodeAddresses(ClusterConfig config, Func<IReadOnlyList<Nod
 /// <param name="Clients">Where it serves clients; null if that is not known: older nodes do not say it.</param>
 internal sealed record NodeAddress(Uri Peers, Uri? Clients)
 {
+    /// <summary>The Kafka settings that the node announced; null if it has no Kafka port or is of an older release.</summary>
+    public KafkaListener? Kafka { get; init; }
+
     public void WriteTo(HttpRequestHeaders headers)
     {
         headers.TryAddWithoutValidation(PeerProtocol.FromAddressHeader, Peers.Authority);
         if (Clients is not null)
         {
             headers.TryAddWithoutValidation(PeerProtocol.FromClientAddressHeader, Clients.Authority);
+        }
+
+        if (Kafka is not null)
+        {
+            headers.TryAddWithoutValidation(PeerProtocol.FromKafkaHeader, Kafka.ToHeader());
         }
     }
 
@@ -114,7 +146,7 @@ internal sealed record NodeAddress(Uri Peers, Uri? Clients)
             return false;
         }
 
-        address = new NodeAddress(peers, clients);
+        address = new NodeAddress(peers, clients) { Kafka = KafkaListener.FromHeader(headers[PeerProtocol.FromKafkaHeader]) };
         return true;
     }
 

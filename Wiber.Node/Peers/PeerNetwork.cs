@@ -263,7 +263,7 @@ internal sealed class PeerNetwork : IAsyncDisposable
 
     private PeerLink Open(NodeId peer)
     {
-        NodeAddress own = _addresses.At(_self.Host, _self.Port, _self.PeerPort);
+        NodeAddress own = _addresses.Own(_self);
         var options = new PeerLinkOptions(
             new PeerHello(_cluster, _group, _self.Id, own, peer),
             () => _addresses.Of(peer.Value, _members.Find(peer)),

@@ -43,6 +43,7 @@ internal static class PeerProtocol
     public const string FromDiskHeader = "Wiber-From-Disk";
     public const string FromAddressHeader = "Wiber-From-Address";
     public const string FromClientAddressHeader = "Wiber-From-Client-Address";
+    public const string FromKafkaHeader = "Wiber-From-Kafka";
     public const string ToHeader = "Wiber-To";
     public const string ToDiskHeader = "Wiber-To-Disk";
 

@@ -71,6 +71,7 @@ internal sealed class BackupEndpoint(NodeContext node, ReadGate gate, ILogger lo
         {
             var writer = new BackupWriter((bytes, token) => PacedBody.WriteAsync(response, bytes, token));
             await writer.WriteAsync(content, ended.Token);
+            LastBackup.Record(node.Node.DataDirectory, logger);
         }
         catch (BackupException exception)
         {

@@ -26,16 +26,13 @@ internal sealed class KafkaCluster(NodeContext node, ReadGate gate, KafkaEvictio
     private uint _referrals;
 
     /// <summary>The members that Kafka clients can reach.</summary>
-    public IReadOnlyList<KafkaAddress> Nodes =>
-        [.. node.Settings.Nodes.Where(each => IsMember(each.Id)).Select(each => each.KafkaAddress).OfType<KafkaAddress>()];
+    public IReadOnlyList<KafkaAddress> Nodes => AddressesOf(node.Loop.Status.Membership.Members);
 
     /// <summary>Those of them that this node can reach.</summary>
     public IReadOnlyList<int> InSync =>
     [
-        .. node.Settings.Nodes
-            .Where(each => node.Loop.Status.Membership.Members.Any(
-                member => member.Id.Value == each.Id && (member.Id == node.Self || node.Peers.IsConnected(member.Id))))
-            .Select(each => each.KafkaAddress?.NodeId).OfType<int>(),
+        .. AddressesOf(node.Loop.Status.Membership.Members.Where(member => member.Id == node.Self || node.Peers.IsConnected(member.Id)))
+            .Select(each => each.NodeId),
     ];
 
     /// <summary>
@@ -147,10 +144,14 @@ internal sealed class KafkaCluster(NodeContext node, ReadGate gate, KafkaEvictio
 
     private KafkaAddress? FindLeader(ReplicaStatus status) =>
         status.Leader is { } id && node.Broker.ClusterVersion >= ClusterVersion.Kafka
-            ? node.Settings.Nodes.FirstOrDefault(each => each.Id == id.Value)?.KafkaAddress
+            ? node.Addresses.KafkaAddressOf(id.Value)
             : null;
 
-    private bool IsMember(string id) => node.Loop.Status.Membership.Members.Any(member => member.Id.Value == id);
+    private KafkaAddress[] AddressesOf(IEnumerable<Member> members) =>
+    [
+        .. members.Select(member => node.Addresses.KafkaAddressOf(member.Id.Value)).OfType<KafkaAddress>()
+            .DistinctBy(each => each.NodeId).OrderBy(each => each.NodeId),
+    ];
 }
 
 /// <summary>Metadata that sends a client to other nodes.</summary>

@@ -108,7 +108,7 @@ internal sealed class KafkaEviction(NodeContext node)
 
         return Environment.TickCount64 < _keepUntil
             ? []
-            : [.. node.Settings.Nodes.Where(each => running.Contains(each.Id)).Select(each => each.KafkaAddress).OfType<KafkaAddress>()];
+            : [.. running.Select(node.Addresses.KafkaAddressOf).OfType<KafkaAddress>()];
     }
 
     private static async Task<bool> RefusesAsync(Uri address)

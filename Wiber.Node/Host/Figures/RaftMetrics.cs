@@ -49,7 +49,19 @@ internal static class RaftMetrics
                 () => counters.LeaderChanges),
             Metric.Gauge(
                 "wiber.raft.members", MetricUnit.Count, "Members of the cluster.", () => loop.Status.Membership.Members.Count),
+            Metric.Gauges(
+                "wiber.raft.failure_tolerance",
+                MetricUnit.Count,
+                "On the leader: how many more voters can fail before the cluster loses its majority.",
+                () => FailureTolerance(loop.Status)),
         ];
+    }
+
+    private static MetricSample[] FailureTolerance(ReplicaStatus status)
+    {
+        IReadOnlyList<NodeId> voters = status.Membership.Voters;
+        int active = voters.Count(id => id == status.Leader || status.Followers.Any(each => each.Id == id && each.IsActive));
+        return status.Role == Role.Leader ? [new MetricSample(Math.Max(0, active - Quorum.Size(voters.Count)))] : [];
     }
 
     private static IEnumerable<Metric> Log(ReplicaLoop loop, Applier applier)

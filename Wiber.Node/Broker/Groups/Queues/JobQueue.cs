@@ -18,6 +18,9 @@ internal sealed class JobQueue
 
     public int RunningCount => _byHolder.Values.Sum(held => held.Count);
 
+    /// <summary>When the job that has been held longest was leased, or null if no job is held.</summary>
+    public long? OldestLeaseUs => _byHolder.Values.Min(held => (long?)held.First!.Value.State.TimeUs);
+
     public int RetryingCount => _byTopic.Values.Sum(topic => topic.Retrying.Count);
 
     /// <summary>Jobs that were dead-lettered since the last reset, minus those that were sent back.</summary>

@@ -16,7 +16,10 @@ internal sealed class QueueReader(GroupTable table, ITopicPartitions topics, Con
     {
         (int running, int retrying) = (queue.RunningCount, queue.RetryingCount);
         return new QueueCounts(
-            Math.Max(0, unfinished - running - retrying), running, retrying, queue.DeadCount, table.FindJobCapacity(queue) == 0);
+            Math.Max(0, unfinished - running - retrying), running, retrying, queue.DeadCount, table.FindJobCapacity(queue) == 0)
+        {
+            OldestLeaseUs = queue.OldestLeaseUs,
+        };
     }
 
     /// <summary>Predicts what a command would lease, without its results and its scan.</summary>
@@ -79,7 +82,11 @@ internal sealed class QueueReader(GroupTable table, ITopicPartitions topics, Con
 }
 
 /// <summary>The jobs of a queue by state, as shown to users.</summary>
-internal sealed record QueueCounts(long Waiting, int Running, int Retrying, long Dead, bool IsFull);
+internal sealed record QueueCounts(long Waiting, int Running, int Retrying, long Dead, bool IsFull)
+{
+    /// <inheritdoc cref="JobQueue.OldestLeaseUs"/>
+    public long? OldestLeaseUs { get; init; }
+}
 
 /// <summary>What the leader needs to decide whether a member's request is worth a log entry.</summary>
 internal sealed record QueueOutlook(GroupMember Member)
