@@ -6,6 +6,7 @@ using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Topics;
+using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker;
@@ -39,6 +40,7 @@ internal sealed class AppliedState
         ReclaimRequestedAt = stored.ReclaimRequestedAt;
         LogBytes = stored.LogBytes;
         Topics = BrokerRestore.Run(stored);
+        Transactions = new TransactionTable(Topics, stored.Transactions);
         Ids = new MessageIdIndex(store, Changes.MessageIds);
         Keys = new KeyIndex(store, Changes.Compaction.Keys);
         Groups = groups;
@@ -47,6 +49,8 @@ internal sealed class AppliedState
     }
 
     public TopicTable Topics { get; }
+
+    public TransactionTable Transactions { get; }
 
     public MessageIdIndex Ids { get; }
 

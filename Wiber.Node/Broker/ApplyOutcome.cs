@@ -2,6 +2,7 @@ using Wiber.Client.Messages;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Broker.Topics;
+using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker;
@@ -67,7 +68,13 @@ internal sealed class ApplyOutcome
     /// <summary>What became of a command to a consumer group; set if it was one.</summary>
     public GroupOutcome? Group { get; private init; }
 
-    /// <summary>A number made from everything that changed in consumer groups; 0 if nothing did.</summary>
+    /// <summary>The result of a <see cref="TransactionCommand"/>; null for other entries.</summary>
+    public TransactionOutcome? Transaction { get; private init; }
+
+    /// <summary>Whether an open transaction keeps the stored messages from readers.</summary>
+    public bool IsUnstable { get; private init; }
+
+    /// <summary>A number made from everything that changed in consumer groups or transactions; 0 if nothing did.</summary>
     public ulong GroupDigest { get; private init; }
 
     /// <summary>
@@ -111,6 +118,9 @@ internal sealed class ApplyOutcome
     internal static ApplyOutcome OfGroup(LogEntry entry, GroupOutcome outcome) =>
         new(entry, ApplyStatus.OfGroup, "", 0, 0) { Group = outcome, GroupDigest = outcome.Digest };
 
+    internal static ApplyOutcome OfTransaction(LogEntry entry, TransactionOutcome outcome, ulong digest) =>
+        new(entry, ApplyStatus.OfTransaction, "", 0, 0) { Transaction = outcome, GroupDigest = digest };
+
     /// <summary>Something was decided that has no more to tell.</summary>
     /// <param name="entry">The entry.</param>
     /// <param name="status">What it came to.</param>
@@ -137,7 +147,10 @@ internal sealed class ApplyOutcome
 
     internal static ApplyOutcome Stored(
         LogEntry entry, PartitionState partition, int count, long baseOffset, int storedCount, MessageOutcome[]? messages) =>
-        new(entry, ApplyStatus.Stored, partition, count, baseOffset, storedCount, messages);
+        new(entry, ApplyStatus.Stored, partition, count, baseOffset, storedCount, messages)
+        {
+            IsUnstable = partition.HasOpenTransaction,
+        };
 
     /// <summary>All messages of the batch are stored one behind the other already.</summary>
     internal static ApplyOutcome Duplicate(LogEntry entry, PartitionState partition, int count, long baseOffset) =>
@@ -248,6 +261,18 @@ internal enum ApplyStatus
 
     /// <summary>Compaction cannot be disabled, or enabled for a topic with messages. Nothing is changed.</summary>
     CompactionFixed = 28,
+
+    /// <summary>A <see cref="TransactionCommand"/>; its result is in <see cref="ApplyOutcome.Transaction"/>.</summary>
+    OfTransaction = 85,
+
+    /// <summary>No transactional id has the producer id of a transactional batch. Nothing is stored.</summary>
+    UnknownProducer = 86,
+
+    /// <summary>The partition is not part of an open transaction of the batch's producer. Nothing is stored.</summary>
+    NotInTransaction = 87,
+
+    /// <summary>The transaction has reached <see cref="TransactionLimits.RangesMax"/>. Nothing is stored.</summary>
+    TransactionTooLarge = 88,
 }
 
 /// <summary>Where a message is.</summary>

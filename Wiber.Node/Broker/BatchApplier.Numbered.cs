@@ -1,6 +1,7 @@
 using Wiber.Client.Messages;
 using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Partitions;
+using Wiber.Node.Broker.Transactions;
 
 namespace Wiber.Node.Broker;
 
@@ -11,12 +12,24 @@ internal sealed partial class BatchApplier
     private ApplyOutcome ApplyNumbered(ApplyStep step, MessageBatchReader batch, BatchSummary summary, RecordNumbers sent)
     {
         PartitionState partition = step.Partition;
+        TransactionApplier? transaction = TransactionMark.IsSet(sent) ? new TransactionApplier(state, step.Entry) : null;
+        if (transaction is not null)
+        {
+            bool mayOpen = TransactionMark.MayOpen(sent);
+            sent = TransactionMark.Remove(sent);
+            if (transaction.CheckBatch(partition, sent, mayOpen) is { } problem)
+            {
+                return Refuse(step, problem, batch.Count);
+            }
+        }
+
+        ulong producerId = (ulong)sent.ProducerId;
         if (partition.RecordProducers.ForgetIdle(step.Entry.Header.TimestampUs - BrokerLimits.RecordProducerIdleUs) is { } idle)
         {
             Forget(partition, idle);
         }
 
-        RecordProducer? producer = partition.RecordProducers.Find(batch.ProducerId);
+        RecordProducer? producer = partition.RecordProducers.Find(producerId);
         NumberRange numbers = NumberRange.Of(sent.First, batch.Count);
         switch (Judge(partition, producer, sent, numbers, out NumberedBatch original))
         {
@@ -40,9 +53,11 @@ internal sealed partial class BatchApplier
                 return Refuse(step, ApplyStatus.MissingKey, batch.Count);
         }
 
-        // The numbers say what is a duplicate; ids of messages do not count beside them.
-        ApplyOutcome outcome = Store(step, batch, summary with { Fields = summary.Fields & ~MessageFields.Id });
-        producer ??= new RecordProducer(new ProducerKey(partition.Topic, partition.Partition, batch.ProducerId));
+        // The numbers identify duplicates. Message ids count only in a transaction, which may have arrived over HTTP.
+        ApplyOutcome outcome = transaction is null
+            ? Store(step, batch, summary with { Fields = summary.Fields & ~MessageFields.Id })
+            : StoreUndecided(step, batch, summary, transaction, sent.ProducerId);
+        producer ??= new RecordProducer(new ProducerKey(partition.Topic, partition.Partition, producerId));
         producer.Add(sent, new NumberedBatch(numbers, outcome.BaseOffset), step.Entry);
         state.Changes.Note(producer);
         if (partition.RecordProducers.NoteUse(producer) is { } forgotten)
@@ -50,6 +65,16 @@ internal sealed partial class BatchApplier
             Forget(partition, forgotten);
         }
 
+        return outcome;
+    }
+
+    private ApplyOutcome StoreUndecided(
+        ApplyStep step, MessageBatchReader batch, BatchSummary summary, TransactionApplier transaction, long producerId)
+    {
+        step.Partition.HoldEnd();
+        ApplyOutcome outcome = Store(step, batch, summary);
+        var range = new OffsetRange(outcome.BaseOffset, outcome.BaseOffset + outcome.StoredCount);
+        transaction.AddBatch(step.Partition, producerId, range);
         return outcome;
     }
 

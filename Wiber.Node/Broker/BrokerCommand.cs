@@ -8,6 +8,7 @@ using Wiber.Node.Broker.Groups.Classic;
 using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Topics;
+using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker;
@@ -69,6 +70,8 @@ internal abstract record BrokerCommand
                 BrokerCommandType.JoinQueue => JoinGroup.Read(body[PrefixBytes..], isQueue: true),
                 BrokerCommandType.ExchangeJobs => ExchangeJobs.Read(body[PrefixBytes..]),
                 BrokerCommandType.PauseGroup => PauseGroup.Read(body[PrefixBytes..]),
+                >= BrokerCommandType.InitTransactions and <= BrokerCommandType.AbortTransaction =>
+                    TransactionCommand.Read((BrokerCommandType)body[1], body[PrefixBytes..]),
                 _ => null,
             }
             : null;
@@ -106,6 +109,11 @@ internal enum BrokerCommandType : byte
     JoinQueue = 30,
     ExchangeJobs = 31,
     PauseGroup = 32,
+    InitTransactions = 85,
+    AddToTransaction = 86,
+    StageOffsets = 87,
+    EndTransaction = 88,
+    AbortTransaction = 89,
 }
 
 /// <summary>Applies commands. For the applying thread.</summary>
@@ -134,6 +142,7 @@ internal sealed class CommandApplier(AppliedState state)
             DeleteMessage delete => _topics.Apply(entry, delete),
             GroupCommand group => ApplyOutcome.OfGroup(
                 entry, state.Groups.Apply(group, entry.Index, state.Changes.Groups, entry.Header.TimestampUs)),
+            TransactionCommand transaction => new TransactionApplier(state, entry).Apply(transaction),
             RaiseVersion raise => Apply(entry, raise),
             ReserveProducerIds => ApplyOutcome.OfCommand(entry, ApplyStatus.ProducerIdsReserved, ""),
             Reclaim => ApplyReclaim(entry),
@@ -153,6 +162,11 @@ internal sealed class CommandApplier(AppliedState state)
         state.Raise(raise, entry);
         ClusterHistory history = state.Horizon.History;
         bool isRestore = state.Horizon.RaisedAt == entry.Index && history.RestoredTo > LogIndex.Zero;
+        if (isRestore)
+        {
+            new TransactionApplier(state, entry).RemoveRestored();
+        }
+
         return ApplyOutcome.OfCommand(
             entry, ApplyStatus.VersionRaised, "", groupDigest: isRestore ? history.RemoveRestoredMembers(state, entry) : 0);
     }

@@ -149,11 +149,11 @@ internal sealed partial class MessageBroker
 
         return found is null
             || (cursor.LastPartition < found.Partitions.Count
-                && found.Partitions.All(partition => cursor[partition.Partition] <= partition.EndOffset));
+                && found.Partitions.All(partition => cursor[partition.Partition] <= partition.StableOffset));
     }
 
-    /// <summary>The end of the partition, or of each of the topic's.</summary>
-    public TopicCursor FindEnd(string topic, int? partition) => FindEach(topic, partition, each => each.EndOffset);
+    /// <summary>The stable offset of the partition, or of each of the topic's.</summary>
+    public TopicCursor FindEnd(string topic, int? partition) => FindEach(topic, partition, each => each.StableOffset);
 
     /// <summary>Completes when the partition's end is behind <paramref name="offset"/>; the topic need not exist yet.</summary>
     /// <exception cref="TooManyWaitersException"><see cref="BrokerLimits.WaitersMax"/> readers wait already.</exception>
@@ -174,7 +174,7 @@ internal sealed partial class MessageBroker
             offset,
             () => topicNumber is not null && _state.Topics.Find(topic)?.Number != topicNumber
                 ? long.MaxValue
-                : TryFind(topic, partition, out PartitionState? state, out _) ? state!.EndOffset : 0,
+                : TryFind(topic, partition, out PartitionState? state, out _) ? state!.StableOffset : 0,
             cancellationToken);
 
     /// <summary>

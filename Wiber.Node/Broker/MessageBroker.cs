@@ -6,6 +6,7 @@ using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Snapshots;
 using Wiber.Node.Broker.Topics;
+using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker;
@@ -78,6 +79,9 @@ internal sealed partial class MessageBroker
     /// <summary>The consumer groups, as of the last entry applied.</summary>
     public ConsumerGroups Groups { get; } = new();
 
+    /// <summary>The transactional ids, as of the last entry applied.</summary>
+    public TransactionTable Transactions => _state.Transactions;
+
     /// <summary>Readers in <see cref="WaitForMessagesAsync(string, int, long, CancellationToken)"/>.</summary>
     public int WaiterCount => _waiters.Count;
 
@@ -90,18 +94,30 @@ internal sealed partial class MessageBroker
     public ApplyOutcome Apply(LogEntry entry, CancellationToken cancellationToken = default)
     {
         ApplyOutcome outcome;
+        PartitionState[] decided = [];
         lock (_applyGate)
         {
             WaitForRoom(cancellationToken);
             Invariant.Require(entry.Index == AppliedIndex.Next);
             outcome = _applier.Apply(entry);
+            if (Transactions.Decided.Count > 0)
+            {
+                decided = [.. Transactions.Decided];
+                Transactions.Decided.Clear();
+            }
+
             if (_state.Changes.IsCheckpointDue)
             {
                 _checkpointDue?.Invoke();
             }
         }
 
-        if (outcome.StoredCount > 0)
+        foreach (PartitionState partition in decided)
+        {
+            WakeReaders(partition);
+        }
+
+        if (outcome is { StoredCount: > 0, IsUnstable: false })
         {
             _waiters.Complete((outcome.Topic, outcome.Partition), outcome.BaseOffset + outcome.StoredCount);
             _waiters.Complete((outcome.Topic, AllPartitions), (long)entry.Index.Value);
@@ -205,8 +221,7 @@ internal sealed partial class MessageBroker
         _waiters.CompleteAll(key => gone.Contains(key.Topic));
         foreach (PartitionState partition in _state.Topics.ToArray().SelectMany(topic => topic.Partitions))
         {
-            _waiters.Complete((partition.TopicName, partition.Partition), partition.EndOffset);
-            _waiters.Complete((partition.TopicName, AllPartitions), (long)partition.Bounds.LastIndex.Value);
+            WakeReaders(partition);
         }
 
         return true;
@@ -272,6 +287,12 @@ internal sealed partial class MessageBroker
     {
         _state = new AppliedState(state, _store, Groups);
         _applier = new EntryApplier(_state);
+    }
+
+    private void WakeReaders(PartitionState partition)
+    {
+        _waiters.Complete((partition.TopicName, partition.Partition), partition.StableOffset);
+        _waiters.Complete((partition.TopicName, AllPartitions), (long)partition.Bounds.LastIndex.Value);
     }
 
     private void WaitForRoom(CancellationToken cancellationToken)

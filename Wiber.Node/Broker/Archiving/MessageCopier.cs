@@ -8,7 +8,8 @@ namespace Wiber.Node.Broker.Archiving;
 
 /// <summary>
 /// Encodes live messages as archive blocks, whichever tier they are in. Archiving, merging, reclaiming, repairing and serving
-/// another node are all this one operation. It reads what a consumer would, so it copies no dead message.
+/// another node are all this one operation. It reads as a consumer would, so it copies no dead message, but it
+/// does not stop at an open transaction.
 /// </summary>
 /// <param name="log">The log and the archive.</param>
 /// <param name="findUnavailable">Returns the last entry whose messages count as removed because no tier has them.</param>
@@ -108,7 +109,7 @@ internal sealed class MessageCopier(ILogReader log, Func<LogIndex> findUnavailab
             return true;
         }
 
-        var cursor = new PartitionCursor(partition, partition.StartAtOffset(0, findUnavailable()));
+        var cursor = new PartitionCursor(partition, partition.StartAtFirst(findUnavailable()));
         cursor.SkipTo(_position.After.Next);
         var scanner = new LogScanner(log, [cursor], LogIndex.Min(through, cursor.Bounds.LastIndex), ReadBytes, _memory.Take);
         while (!IsFull && scanner.MoveNext())

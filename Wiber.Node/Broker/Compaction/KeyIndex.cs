@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Partitions;
+using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Compaction;
@@ -24,13 +25,15 @@ internal sealed class KeyIndex(IBrokerStore store, Dictionary<KeyHash, KeyPlace>
     public void Written() => _writing = null;
 
     /// <summary>
-    /// Records the messages of an entry. Call it before the partition's end moves, so that no reader skips them.
+    /// Records the messages of an entry. Call it before the partition's end moves, so that no reader skips them. After an
+    /// open transaction, their keys are held until it is decided.
     /// </summary>
     public void Add(
         PartitionState partition, LogEntry entry, MessageBatchReader batch, SkippedPositions? skipped, BrokerChanges changes)
     {
         long offset = partition.EndOffset;
         int headerShare = LogRecordHeader.Bytes / batch.Count;
+        List<(KeyHash, KeyPlace)>? held = partition.HasOpenTransaction ? new(batch.Count) : null;
         while (batch.MoveNext())
         {
             if (skipped?.Contains(batch.Position) is true)
@@ -42,7 +45,33 @@ internal sealed class KeyIndex(IBrokerStore store, Dictionary<KeyHash, KeyPlace>
             int bytes =
                 batch.Current.IsPayloadNull ? 0 : headerShare + batch.CurrentRange.GetOffsetAndLength(entry.Body.Length).Length;
             var message = new KeyPlace(partition.Partition, offset++, bytes);
-            partition.AddLatest(message, Find(key), changes);
+            partition.AddLatest(message, held is null ? Find(key) : null, changes);
+            if (held is null)
+            {
+                _current[key] = message;
+            }
+            else
+            {
+                held.Add((key, message));
+            }
+        }
+
+        if (held is [_, ..])
+        {
+            partition.Hold(new HeldKeys(held), changes.Transactions);
+        }
+    }
+
+    /// <summary>Records keys that were held, in the order of their offsets.</summary>
+    public void Add(PartitionState partition, HeldKeys keys, BrokerChanges changes)
+    {
+        foreach ((KeyHash key, KeyPlace message) in keys.Messages)
+        {
+            if (Find(key) is { } previous)
+            {
+                partition.Supersede(previous, changes);
+            }
+
             _current[key] = message;
         }
     }

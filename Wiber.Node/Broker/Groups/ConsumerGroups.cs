@@ -61,6 +61,13 @@ internal sealed class ConsumerGroups
     public ulong ApplyTopicDeletion(int topic, LogIndex at, GroupChanges changes) =>
         Change(at, changes, applier => applier.ApplyTopicDeletion(topic));
 
+    /// <summary>Sets the offsets of a transaction that commits, and returns a digest of the changes.</summary>
+    public ulong CommitStaged(CommitClassicOffsets command, LogIndex at, GroupChanges changes, long timestampUs) =>
+        Change(at, changes, applier => applier.CommitStaged(command), timestampUs);
+
+    /// <inheritdoc cref="StagedOffsets.FindProblem"/>
+    public GroupStatus? FindStagingProblem(CommitClassicOffsets command) => Read(_ => StagedOffsets.FindProblem(_table, command));
+
     /// <summary>All groups by name.</summary>
     public IReadOnlyList<GroupSummary> ListGroups() => Read(reader => reader.List());
 
@@ -277,6 +284,9 @@ internal interface ITopicPartitions
 
     /// <summary>The entry that made a partition, or nothing if there is no such partition.</summary>
     public LogIndex? FindCreation(TopicPartition partition);
+
+    /// <summary>The number of aborted offsets from one up to, but not including, another.</summary>
+    public long CountAborted(TopicPartition partition, long from, long to) => 0;
 }
 
 /// <summary>What consumer groups know of the broker's topics.</summary>
@@ -292,6 +302,9 @@ internal sealed class TopicPartitions(TopicTable topics) : ITopicPartitions
 
     public LogIndex? FindCreation(TopicPartition partition) =>
         topics.Find(partition.Topic)?.FindPartition(partition.Partition)?.CreatedAt;
+
+    public long CountAborted(TopicPartition partition, long from, long to) =>
+        topics.Find(partition.Topic)?.FindPartition(partition.Partition)?.CountAborted(from, to) ?? 0;
 }
 
 /// <summary>What groups need to know of a topic.</summary>

@@ -27,6 +27,8 @@ internal sealed class GroupApplier(GroupStep step)
         _ => throw new InvariantException($"internal error: no handler applies the group command {command.GetType().Name}"),
     };
 
+    public void CommitStaged(CommitClassicOffsets command) => StagedOffsets.Commit(step, command);
+
     /// <summary>A topic of this name is there now or has more partitions.</summary>
     public void ApplyTopicChange(string topic)
     {

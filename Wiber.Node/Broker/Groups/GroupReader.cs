@@ -123,7 +123,7 @@ internal sealed class GroupReader(GroupTable table, ITopicPartitions topics)
             committed,
             bounds.EndOffset,
             FindQueue(group)?.CountUnfinished(partition, bounds.FirstOffset, bounds.EndOffset)
-                ?? Math.Max(0, bounds.EndOffset - next),
+                ?? Math.Max(0, bounds.EndOffset - next - topics.CountAborted(partition, next, bounds.EndOffset)),
             ownership);
     }
 

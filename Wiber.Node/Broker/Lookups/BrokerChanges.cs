@@ -4,6 +4,7 @@ using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Topics;
+using Wiber.Node.Broker.Transactions;
 
 namespace Wiber.Node.Broker.Lookups;
 
@@ -37,12 +38,14 @@ internal sealed class BrokerChanges
 
     public CompactionChanges Compaction { get; } = new();
 
+    public TransactionChanges Transactions { get; } = new();
+
     /// <summary>Rows that wait to be written; what bounds the memory they take.</summary>
     public int Count =>
         MessageIds.Count + _topics.Count + _deletedTopics.Count + _partitions.Count + _holes.Count + _offsetIndex.Count
         + _skipped.Count + _producers.Count + _forgottenProducers.Count + _batches + _recordProducers.Count
         + _forgottenRecordProducers.Count + Groups.Count + _openBlocks.Count + Compaction.Count
-        + (_filterBytes / FilterBytesPerRow);
+        + Transactions.Count + (_filterBytes / FilterBytesPerRow);
 
     /// <summary>Rows of compacted topics are spread over many pages, so they wait for a larger transaction.</summary>
     public bool IsCheckpointDue => Count is >= BrokerLimits.ChangesPerCheckpoint and int count
@@ -167,7 +170,10 @@ internal sealed class BrokerChanges
             groups.Freeze(Groups),
             _fieldFilters,
             [.. _openBlocks.Where(block => !block.IsEmpty).Select(block => block.Freeze())],
-            Compaction);
+            Compaction)
+        {
+            Transactions = Transactions.Freeze(),
+        };
     }
 
     /// <summary>What <see cref="Freeze"/> gave is in the store.</summary>

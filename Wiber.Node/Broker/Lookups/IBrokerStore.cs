@@ -3,6 +3,7 @@ using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Filters;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Snapshots;
+using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Lookups;
@@ -116,6 +117,8 @@ internal sealed record BrokerState(
     public static readonly BrokerState Empty = new(
         LogHash.Start, Broker.ClusterVersion.First, 0, default, 0, [], [], [], [], [], [], default, [], GroupRows.Empty, []);
 
+    public IReadOnlyList<TransactionRow> Transactions { get; init; } = [];
+
     /// <summary>The last <see cref="Archiving.Reclaim"/>; 0 if there was none.</summary>
     public LogIndex ReclaimRequestedAt { get; init; }
 }
@@ -173,6 +176,9 @@ internal sealed record BrokerDelta(
     IReadOnlyList<OpenBlockRow> OpenBlocks,
     CompactionChanges Compaction)
 {
+    /// <summary>The rows of transactions to write or delete.</summary>
+    public IReadOnlyList<TransactionRow> Transactions { get; init; } = [];
+
     /// <inheritdoc cref="BrokerState.ReclaimRequestedAt"/>
     public LogIndex ReclaimRequestedAt { get; init; }
 }

@@ -31,6 +31,7 @@ internal sealed class SqliteDeltaWriter : IDisposable
     private readonly SqliteStatement _batch;
     private readonly SqliteStatement _trimBatches;
     private readonly SqliteRecordProducerWriter _recordProducers;
+    private readonly SqliteTransactions _transactions;
     private readonly SqliteGroupWriter _groups;
     private readonly SqliteBlockWriter _blocks;
     private readonly SqliteCompactionWriter _compaction;
@@ -62,6 +63,7 @@ internal sealed class SqliteDeltaWriter : IDisposable
         _batch = new SqliteStatement(connection, "INSERT INTO produced_batch VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)");
         _trimBatches = new SqliteStatement(connection, $"DELETE FROM produced_batch {OfProducer} AND sequence < ?");
         _recordProducers = new SqliteRecordProducerWriter(connection);
+        _transactions = new SqliteTransactions(connection);
         _groups = new SqliteGroupWriter(connection);
         _blocks = new SqliteBlockWriter(connection);
         _compaction = new SqliteCompactionWriter(connection);
@@ -111,6 +113,7 @@ internal sealed class SqliteDeltaWriter : IDisposable
         }
 
         _recordProducers.Dispose();
+        _transactions.Dispose();
         _groups.Dispose();
         _blocks.Dispose();
         _compaction.Dispose();
@@ -160,6 +163,7 @@ internal sealed class SqliteDeltaWriter : IDisposable
         WriteMessageIds(delta);
         WriteProducers(delta);
         _recordProducers.Write(delta);
+        _transactions.Write(delta.Transactions);
         _groups.Write(delta.Groups);
         _blocks.Write(delta);
         _compaction.Write(delta);

@@ -94,6 +94,7 @@ internal static class SqliteSchema
     public static void Complete(SqliteConnection connection)
     {
         connection.Execute(SqliteRecordProducerTables.Tables);
+        connection.Execute(SqliteTransactions.Tables);
         connection.Execute(SqliteClassicGroups.Tables);
         connection.Execute(SqliteCompactionTables.Tables);
         connection.Execute(SqliteQueues.Tables);

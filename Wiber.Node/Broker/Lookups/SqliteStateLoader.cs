@@ -58,6 +58,7 @@ internal static class SqliteStateLoader
             SqliteGroupTables.Load(connection),
             SqliteCompactionTables.LoadBlocks(connection, OfTopics))
         {
+            Transactions = SqliteTransactions.Load(connection),
             ReclaimRequestedAt =
                 connection.ReadAll("SELECT requested_at FROM reclaim", row => ReadIndex(row, 0)).SingleOrDefault(),
         };

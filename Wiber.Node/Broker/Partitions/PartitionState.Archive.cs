@@ -78,14 +78,16 @@ internal sealed partial class PartitionState
     }
 
     /// <summary>
-    /// The number of offsets in a range, without its end, that retention, compaction or a delete has not removed.
+    /// The number of offsets in a range, without its end, that retention, compaction, a delete or an abort has not removed.
     /// </summary>
     public long CountRetained(long from, long to)
     {
         lock (_gate)
         {
             from = Math.Max(from, _row.FirstOffset);
-            return from < to ? _live?.Measure(from, to).Count ?? (to - from - _holes.CountBetween(from, to)) : 0;
+            return from < to
+                ? _live?.Measure(from, to).Count ?? (to - from - _holes.CountBetween(from, to) - CountAborted(from, to))
+                : 0;
         }
     }
 

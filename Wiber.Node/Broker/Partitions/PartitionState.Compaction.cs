@@ -50,20 +50,21 @@ internal sealed partial class PartitionState
 
     /// <summary>
     /// Whether the id of a message still counts. It outlives a superseded message for as long as a tombstone would, so that a
-    /// late retry does not overwrite the newer value.
+    /// late retry does not overwrite the newer value. An id of a transaction counts from its commit.
     /// </summary>
     public bool RemembersId(long offset)
     {
         lock (_gate)
         {
             return offset >= _row.FirstOffset
+                && !IsUncommitted(offset)
                 && (_row.Compaction is not { } progress || offset >= progress.ExpiredBefore || _live!.IsVisible(offset));
         }
     }
 
-    /// <summary>The first offset that is too young to be compacted.</summary>
+    /// <summary>The first offset that is too young to be compacted, or undecided.</summary>
     public long FindCompactable(CompactionConfig config, Func<long, long> findExpired) =>
-        config.LagMs == 0 ? EndOffset : FindFirstUnexpired(findExpired(config.LagMs));
+        config.LagMs == 0 ? StableOffset : Math.Min(StableOffset, FindFirstUnexpired(findExpired(config.LagMs)));
 
     /// <summary>Returns null unless more messages were sealed, most bytes are superseded, or tombstones have expired.</summary>
     public CompactionStep? PlanCompaction(CompactionConfig config, Func<long, long> findExpired, LogIndex sealedThrough)
@@ -94,7 +95,7 @@ internal sealed partial class PartitionState
         lock (_gate)
         {
             CompactionProgress progress = _row.Compaction!.Value;
-            compactBefore = Math.Min(compactBefore, _row.EndOffset);
+            compactBefore = Math.Min(compactBefore, Stable);
             expireBefore = Math.Min(expireBefore, progress.ExpiringBefore);
             long removed = RemoveLive(0, compactBefore, static block => block.Superseded, changes);
             progress = progress with { CompactedBefore = Math.Max(progress.CompactedBefore, compactBefore) };
@@ -104,6 +105,7 @@ internal sealed partial class PartitionState
                 removed += RemoveLive(0, expireBefore, static block => block.Tombstones | block.Superseded, changes);
                 progress = progress with { ExpiredBefore = expireBefore };
                 changes.NoteTrim(this);
+                RemoveAbortedBefore(expireBefore, changes.Transactions);
             }
 
             // The last message stays even if it is a tombstone, or Kafka consumers would never reach the end offset.
@@ -151,8 +153,10 @@ internal sealed partial class PartitionState
     /// <summary>The first offset at or after one that was not removed; at or past the end if there is none.</summary>
     private long SkipRemoved(long offset) =>
         _live is null
-            ? _holes.SkipFrom(offset)
+            ? SkipHoles(offset)
             : Math.Max(offset, Math.Min(_live.FindNext(offset) ?? long.MaxValue, _row.EndOffset));
 
-    private long FindLastMessages(long count) => _live?.FindLastMessages(count) ?? _holes.CountBack(_row.EndOffset, count);
+    private long FindLastMessages(long count) =>
+        _live?.FindLastMessages(count + CountRetained(Stable, _row.EndOffset))
+            ?? (_undecided is null && _aborted is null ? _holes.CountBack(_row.EndOffset, count) : CountBackFromStable(count));
 }

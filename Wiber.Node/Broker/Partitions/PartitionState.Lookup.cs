@@ -77,19 +77,19 @@ internal sealed partial class PartitionState
             SkippedPositions? skipped = _skipped.Find(entry);
             int storedCount = skipped?.StoredCount(count) ?? count;
             long[] holes =
-                _live?.FindGaps(baseOffset, baseOffset + storedCount) ?? _holes.Between(baseOffset, baseOffset + storedCount);
+                _live?.FindGaps(baseOffset, baseOffset + storedCount) ?? FindHoles(baseOffset, baseOffset + storedCount);
             found = new PartitionEntry(skipped, baseOffset, storedCount, _row.FirstOffset, holes);
             return entry > _trimmedTo;
         }
     }
 
-    /// <summary>Whether the message of an offset was deleted.</summary>
+    /// <summary>Whether the message of an offset was deleted or aborted.</summary>
     public bool IsHole(long offset)
     {
         lock (_gate)
         {
             return _live is null
-                ? _holes.Contains(offset)
+                ? _holes.Contains(offset) || _aborted?.Contains(offset) is true
                 : offset >= _row.FirstOffset && offset < _row.EndOffset && !_live.IsVisible(offset);
         }
     }
@@ -210,7 +210,7 @@ internal sealed partial class PartitionState
         long firstOffset = _index.First is { } first && first.Index <= previous
             ? Math.Max(_row.FirstOffset, _index.FindBehind(previous)?.BaseOffset ?? _row.EndOffset)
             : _row.FirstOffset;
-        return new PartitionBounds(firstOffset, _row.EndOffset, _row.LastIndex);
+        return BoundsFrom(firstOffset);
     }
 }
 

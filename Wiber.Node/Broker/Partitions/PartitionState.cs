@@ -74,7 +74,8 @@ internal sealed partial class PartitionState
     /// <summary>The changes that a trim of this partition was noted in. For the applying thread only.</summary>
     public BrokerChanges? TrimNotedIn { get; set; }
 
-    public long EndOffset => Bounds.EndOffset;
+    /// <summary>The offset that the next message gets. Readers stop at <see cref="StableOffset"/>.</summary>
+    public long EndOffset => Bounds.HighWatermark;
 
     public PartitionBounds Bounds
     {
@@ -82,7 +83,7 @@ internal sealed partial class PartitionState
         {
             lock (_gate)
             {
-                return new PartitionBounds(_row.FirstOffset, _row.EndOffset, _row.LastIndex);
+                return BoundsFrom(_row.FirstOffset);
             }
         }
     }
@@ -131,8 +132,13 @@ internal sealed partial class PartitionState
     {
         lock (_gate)
         {
-            long count = _live?.Count ?? (_row.EndOffset - _row.FirstOffset - _holes.Count);
-            return new PartitionDescription(Partition, _row.FirstOffset, _row.EndOffset, count);
+            long count = _live is not null ? _live.Count - CountRetained(Stable, _row.EndOffset)
+                : _undecided is null && _aborted is null ? _row.EndOffset - _row.FirstOffset - _holes.Count
+                : CountRetained(_row.FirstOffset, Stable);
+            return new PartitionDescription(Partition, _row.FirstOffset, Stable, count)
+            {
+                UnstableCount = _row.EndOffset - Stable,
+            };
         }
     }
 
@@ -250,14 +256,14 @@ internal sealed partial class PartitionState
     /// Lets go of the messages before an offset. What of the index leads to them goes too; the log keeps them until nobody needs
     /// anything in front of them.
     /// </summary>
-    /// <param name="firstOffset">The offset; beyond the end, it is the end.</param>
+    /// <param name="firstOffset">The offset; past the stable offset, it is that.</param>
     /// <param name="changes">Where to note what must be stored.</param>
     /// <returns>How many messages and holes went.</returns>
     public RemovedMessages TrimTo(long firstOffset, BrokerChanges changes)
     {
         lock (_gate)
         {
-            firstOffset = Math.Min(firstOffset, _row.EndOffset);
+            firstOffset = Math.Min(firstOffset, Stable);
             if (firstOffset <= _row.FirstOffset)
             {
                 return default;
@@ -308,8 +314,9 @@ internal sealed partial class PartitionState
 
     private RemovedMessages BeginAt(long firstOffset, BrokerChanges changes)
     {
-        long count = firstOffset - _row.FirstOffset;
+        long count = firstOffset - _row.FirstOffset - CountAborted(_row.FirstOffset, firstOffset);
         Invariant.Require(count >= 0);
+        RemoveAbortedBefore(firstOffset, changes.Transactions);
         _row = _row with { FirstOffset = firstOffset };
         if (IsCompacted)
         {
@@ -319,6 +326,9 @@ internal sealed partial class PartitionState
         int holes = _holes.RemoveBefore(firstOffset);
         return new RemovedMessages(count - holes, holes);
     }
+
+    private PartitionBounds BoundsFrom(long firstOffset) =>
+        new(firstOffset, Stable, _row.LastIndex) { UnstableCount = _row.EndOffset - Stable };
 
     private bool IsItemDue(LogEntry entry, AppliedState state) =>
         _index.IsEmpty
@@ -330,9 +340,16 @@ internal sealed partial class PartitionState
 
 /// <summary>What of a partition can be read at one moment.</summary>
 /// <param name="FirstOffset">The first message.</param>
-/// <param name="EndOffset">One behind the last message.</param>
+/// <param name="EndOffset">The stable offset: the first one of the oldest open transaction, or the end.</param>
 /// <param name="LastIndex">The last applied entry of the partition.</param>
-internal readonly record struct PartitionBounds(long FirstOffset, long EndOffset, LogIndex LastIndex);
+internal readonly record struct PartitionBounds(long FirstOffset, long EndOffset, LogIndex LastIndex)
+{
+    /// <summary>The offsets that an open transaction keeps from readers.</summary>
+    public long UnstableCount { get; init; }
+
+    /// <summary>The offset that the next message gets.</summary>
+    public long HighWatermark => EndOffset + UnstableCount;
+}
 
 /// <summary>What went when a partition was trimmed.</summary>
 /// <param name="Count">Messages that could be read.</param>

@@ -209,7 +209,7 @@ internal sealed class PartitionCursor
     }
 
     /// <summary>Wants nothing before an offset.</summary>
-    public void Want(long offset) => Next = Math.Max(Next, offset);
+    public void Want(long offset) => Next = Math.Max(Next, Math.Min(offset, Bounds.EndOffset));
 
     /// <summary>
     /// Wants nothing before an offset, and knows of no other reason to read on from <paramref name="until"/> than to look there.

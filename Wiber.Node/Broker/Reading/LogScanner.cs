@@ -313,7 +313,9 @@ internal sealed class LogScanner
         Cursor = cursor;
         Messages = removed is null ? messages : messages with { Holes = [.. messages.Holes.Union(removed).Order()] };
         cursor.Pass(entry.Index, messages);
-        if (cursor.ScanOffset > cursor.Next && Messages.HasMessages)
+
+        // The scan can jump over removed messages to an entry past the stable offset.
+        if (cursor.ScanOffset > cursor.Next && messages.BaseOffset < cursor.Bounds.EndOffset && Messages.HasMessages)
         {
             return true;
         }

@@ -90,7 +90,7 @@ internal sealed record TrimPartitions(IReadOnlyList<PartitionBeginning> Beginnin
     {
         PartitionBeginning[] beginnings =
         [
-            .. wanted.Where(each => each.FirstOffset > each.Partition.Bounds.FirstOffset)
+            .. wanted.Where(each => Math.Min(each.FirstOffset, each.Partition.StableOffset) > each.Partition.Bounds.FirstOffset)
                 .Select(each => new PartitionBeginning(each.Partition.Topic, each.Partition.Partition, each.FirstOffset))
                 .Take(BrokerLimits.PartitionsPerTrim),
         ];

@@ -1,4 +1,5 @@
 using Wiber.Node.Broker.Partitions;
+using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Topics;
@@ -68,6 +69,7 @@ internal sealed class TopicApplier(AppliedState state)
             return ApplyOutcome.OfCommand(entry, ApplyStatus.UnknownTopic, command.Name);
         }
 
+        new TransactionApplier(state, entry).RemoveTopic(topic);
         state.Topics.Delete(topic);
         state.NoteTopicDeletion(entry);
         state.Changes.Delete(topic);

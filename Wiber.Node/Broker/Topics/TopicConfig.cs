@@ -89,6 +89,10 @@ internal sealed record TopicDescription(
 /// <summary>A partition as shown to users.</summary>
 /// <param name="Partition">From 0.</param>
 /// <param name="FirstOffset">The first message.</param>
-/// <param name="EndOffset">The offset of the message that comes next.</param>
+/// <param name="EndOffset">The stable offset: the first one of the oldest open transaction, or the end.</param>
 /// <param name="MessageCount">Messages that can be read.</param>
-internal readonly record struct PartitionDescription(int Partition, long FirstOffset, long EndOffset, long MessageCount);
+internal readonly record struct PartitionDescription(int Partition, long FirstOffset, long EndOffset, long MessageCount)
+{
+    /// <inheritdoc cref="Partitions.PartitionBounds.UnstableCount"/>
+    public long UnstableCount { get; init; }
+}

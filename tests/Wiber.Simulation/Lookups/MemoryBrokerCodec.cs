@@ -35,6 +35,7 @@ internal static class MemoryBrokerCodec
         writer.WriteAll([.. contents.MessageIds.OrderBy(each => each.Key, KeyOrder)], row => Write(writer, row));
         writer.WriteAll(contents.Producers.Values, row => Write(writer, row));
         MemoryRecordProducerCodec.Write(writer, contents);
+        MemoryTransactionCodec.Write(writer, contents);
         writer.WriteAll(contents.FieldFilters.Values, row => Write(writer, row));
         writer.WriteAll(contents.OpenBlocks.Values, row => Write(writer, row));
         MemoryCompactionCodec.Write(writer, contents);
@@ -104,6 +105,7 @@ internal static class MemoryBrokerCodec
             contents.Producers.Add((row.Key.Topic, row.Key.Partition, row.Key.ProducerId), row);
         });
         MemoryRecordProducerCodec.Read(reader, contents);
+        MemoryTransactionCodec.Read(reader, contents);
         ReadAll(reader, () =>
         {
             var row = new FieldFilterRow(

@@ -5,6 +5,7 @@ using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Retention;
+using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Raft;
 
 namespace Wiber.Simulation.Lookups;
@@ -52,6 +53,8 @@ internal sealed class MemoryBrokerContents
 
     public SortedDictionary<(int Topic, int Partition, long Block), LiveBlockRow> LiveBlocks { get; } = [];
 
+    public Dictionary<TransactionRowKey, TransactionRow> Transactions { get; } = [];
+
     public void Apply(BrokerDelta delta)
     {
         Applied = delta.Applied;
@@ -90,6 +93,15 @@ internal sealed class MemoryBrokerContents
             MessageIds[key] = place;
         }
 
+        foreach (TransactionRow row in delta.Transactions)
+        {
+            Transactions.Remove(row.Key);
+            if (row.Value is not null)
+            {
+                Transactions.Add(row.Key, row);
+            }
+        }
+
         ApplyProducers(delta);
         Groups.Apply(delta.Groups);
         ApplyFilters(delta);
@@ -118,6 +130,7 @@ internal sealed class MemoryBrokerContents
         Groups.ToRows(),
         [.. LiveBlocks.Values])
     {
+        Transactions = [.. Transactions.Values],
         ReclaimRequestedAt = ReclaimRequestedAt,
     };
 
