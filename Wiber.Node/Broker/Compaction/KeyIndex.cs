@@ -19,7 +19,12 @@ internal sealed class KeyIndex(IBrokerStore store, Dictionary<KeyHash, KeyPlace>
     private Dictionary<KeyHash, KeyPlace>? _writing;
 
     /// <summary>Starts to collect the rows of the next checkpoint.</summary>
-    public void Freeze(Dictionary<KeyHash, KeyPlace> next) => (_writing, _current) = (_current, next);
+    public void Freeze(Dictionary<KeyHash, KeyPlace> next)
+    {
+        // Growing by doubling would leave as much garbage on the large object heap as the dictionary needs.
+        next.EnsureCapacity(_current.Count + (_current.Count / 8));
+        (_writing, _current) = (_current, next);
+    }
 
     /// <summary>Releases the frozen rows, which are in the store now.</summary>
     public void Written() => _writing = null;

@@ -5,7 +5,7 @@ namespace Wiber.Node.Broker.Lookups;
 
 /// <summary>
 /// A row of <c>key_bucket</c>: the keys of a topic whose hashes share a prefix. The buckets form a buffered trie. New entries go
-/// into the top level, and a full bucket moves all of its entries into its 16 children. A page write therefore stores many keys,
+/// into the top level, and a full bucket moves all of its entries into its 4 children. A page write therefore stores many keys,
 /// where a B-tree of random keys would write one page per key. The entry nearest to the top is the newest one of its key.
 /// </summary>
 /// <param name="Topic">The topic's number.</param>
@@ -14,7 +14,12 @@ namespace Wiber.Node.Broker.Lookups;
 internal readonly record struct KeyBucket(int Topic, int Bits, uint Prefix)
 {
     public const int TopBits = 9;
-    public const int BitsPerLevel = 4;
+
+    /// <summary>
+    /// An overflow writes one page per child. Four children take about 27 keys each, and sixteen would take 7 in half as many
+    /// levels, which is twice the page writes per key.
+    /// </summary>
+    public const int BitsPerLevel = 2;
 
     private const int BitsMax = 29;
     private const int EntriesMin = 80;

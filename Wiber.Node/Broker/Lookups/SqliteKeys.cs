@@ -13,7 +13,7 @@ internal sealed class SqliteKeyReader(SqliteConnection connection) : IDisposable
 {
     public const string Select = "SELECT has_children, entries FROM key_bucket WHERE id = ?";
 
-    /// <summary>16 MiB, in which the top three levels of a topic do not collide.</summary>
+    /// <summary>16 MiB, in which the top five levels of a topic do not collide.</summary>
     private const int CacheSlots = 1 << 18;
 
     private readonly SqliteStatement _select = new(connection, Select);
