@@ -42,7 +42,7 @@ public sealed partial class WiberClient : IDisposable
     /// <param name="options">The client options, or null to use the defaults.</param>
     /// <exception cref="SecurityFileException">The CA certificate or the token cannot be read.</exception>
     public WiberClient(ClusterConfig config, WiberClientOptions? options = null)
-        : this(config.Nodes.Select(node => node.ClientUri), options, TrustedAuthority.ClientOptionsOf(config), config)
+        : this(config.Nodes.Select(node => node.ClientUri), options, TrustOf(config, options), config)
     {
     }
 
@@ -110,6 +110,9 @@ public sealed partial class WiberClient : IDisposable
         _window.Dispose();
         _measuring.Dispose();
     }
+
+    private static SslClientAuthenticationOptions? TrustOf(ClusterConfig config, WiberClientOptions? options) =>
+        config.Addresses is null ? TrustedAuthority.ClientOptionsOf(config) : TrustOf(options);
 
     /// <summary>Whom a cluster's nodes are trusted by that is known by addresses; null for whom the system trusts.</summary>
     private static SslClientAuthenticationOptions? TrustOf(WiberClientOptions? options)

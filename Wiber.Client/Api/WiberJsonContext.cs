@@ -1,5 +1,6 @@
 using System.Text.Json.Serialization;
 using Wiber.Client.Api.Groups;
+using Wiber.Client.Logs;
 
 namespace Wiber.Client.Api;
 
@@ -47,6 +48,7 @@ namespace Wiber.Client.Api;
 [JsonSerializable(typeof(OrderingStatus))]
 [JsonSerializable(typeof(ForcedMessages))]
 [JsonSerializable(typeof(ReloadAnswer))]
+[JsonSerializable(typeof(LogChunk))]
 [JsonSerializable(typeof(ReclaimResponse))]
 [JsonSerializable(typeof(Problem))]
 public sealed partial class WiberJsonContext : JsonSerializerContext

@@ -47,8 +47,13 @@ public sealed class ClusterConfig
     /// <summary>Gets the cluster name.</summary>
     public string Name { get; }
 
-    /// <summary>Gets the absolute path of the configuration file.</summary>
-    public string FilePath { get; }
+    /// <summary>Gets the absolute path of the configuration file, or the <see cref="Addresses"/> as text.</summary>
+    public string FilePath { get; internal init; }
+
+    /// <summary>
+    /// Gets the addresses from which <see cref="ClusterAddresses"/> discovered the cluster, or null if it is defined by a file.
+    /// </summary>
+    public IReadOnlyList<Uri>? Addresses { get; internal init; }
 
     /// <summary>
     /// Gets the absolute path of the root data directory. Each node uses a subdirectory named after its ID, such as <c>n1</c>.

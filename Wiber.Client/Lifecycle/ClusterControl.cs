@@ -64,13 +64,54 @@ public sealed class ClusterControl(ClusterConfig config, NodeProcessOptions? opt
         }
     }
 
-    /// <summary>Stops the followers concurrently and the leader last, so that no election starts during shutdown.</summary>
+    /// <summary>
+    /// Stops all nodes wherever they run, as <see cref="NodeControl"/> does: the followers concurrently, and the leader last.
+    /// </summary>
+    /// <param name="client">A client of the cluster.</param>
+    /// <param name="leader">The ID of the leader, or null.</param>
+    /// <param name="cancellationToken">The token to cancel the operation. Nodes that have not been signaled keep running.</param>
+    /// <exception cref="NodeControlException">Some nodes did not stop. The message also names those that did.</exception>
+    public async Task<IReadOnlyList<StoppedNode>> StopEverywhereAsync(
+        WiberClient client, string? leader, CancellationToken cancellationToken)
+    {
+        var results = new List<(StoppedNode? Stopped, NodeControlException? Error)>();
+        foreach (IEnumerable<NodeConfig> group in OrderToStop(leader))
+        {
+            results.AddRange(await Task.WhenAll(group.Select(TryStopAsync)).ConfigureAwait(false));
+        }
+
+        StoppedNode[] stopped = [.. results.Select(result => result.Stopped).OfType<StoppedNode>()];
+        NodeControlException[] errors = [.. results.Select(result => result.Error).OfType<NodeControlException>()];
+        string down = stopped.Length == 0 ? "no node was stopped" : $"down: {string.Join(", ", stopped.Select(each => each.Node.Id))}";
+        return errors.Length == 0
+            ? stopped
+            : throw new NodeControlException(
+                string.Join(Environment.NewLine, errors.Select(error => error.Message).Append(down)), errors[0].InnerException);
+
+        async Task<(StoppedNode?, NodeControlException?)> TryStopAsync(NodeConfig node)
+        {
+            try
+            {
+                var control = new NodeControl(config, node, () => client, options);
+                return (new StoppedNode(node, await control.StopAsync(cancellationToken).ConfigureAwait(false)), null);
+            }
+            catch (NodeControlException error)
+            {
+                return (null, error);
+            }
+        }
+    }
+
+    /// <summary>
+    /// Stops the processes on this machine: the followers concurrently and the leader last, so that no election starts during
+    /// shutdown. A node without a local process is reported as down; see <see cref="StopEverywhereAsync"/>.
+    /// </summary>
     /// <param name="leader">The ID of the leader, or null.</param>
     /// <param name="cancellationToken">The token to cancel the operation. Nodes that have not been signaled keep running.</param>
     public async Task<IReadOnlyList<StoppedNode>> StopAsync(string? leader, CancellationToken cancellationToken)
     {
         var stopped = new List<StoppedNode>(config.Nodes.Count);
-        foreach (IGrouping<bool, NodeConfig> group in config.Nodes.GroupBy(node => node.Id == leader).OrderBy(group => group.Key))
+        foreach (IEnumerable<NodeConfig> group in OrderToStop(leader))
         {
             stopped.AddRange(await Task.WhenAll(group.Select(node => StopAsync(node, cancellationToken))).ConfigureAwait(false));
         }
@@ -103,6 +144,9 @@ public sealed class ClusterControl(ClusterConfig config, NodeProcessOptions? opt
             await Task.Delay(PollInterval, cancellationToken).ConfigureAwait(false);
         }
     }
+
+    private IEnumerable<IEnumerable<NodeConfig>> OrderToStop(string? leader) =>
+        config.Nodes.GroupBy(node => node.Id == leader).OrderBy(group => group.Key);
 
     private static bool IsReady(ClusterStatus status) =>
         status.Nodes.Any(

@@ -13,7 +13,7 @@ namespace Wiber.Client.Lifecycle;
 /// <param name="config">The cluster configuration.</param>
 /// <param name="client">A client of the cluster.</param>
 /// <param name="tell">A callback that receives progress messages.</param>
-/// <param name="options">The restart options, or null to restart all nodes as local processes.</param>
+/// <param name="options">The restart options, or null to restart all nodes with <see cref="NodeControl"/>.</param>
 public sealed class RollingRestart(
     ClusterConfig config, WiberClient client, Action<string> tell, RollingRestartOptions? options = null)
 {
@@ -30,7 +30,7 @@ public sealed class RollingRestart(
         List<NodeConfig> left = [.. config.Nodes.Where(node => _options.Nodes?.Contains(node.Id) != false)];
         var done = new List<RestartedNode>();
         ClusterStatus status = await WaitForAllAsync("nothing was restarted", cancellationToken).ConfigureAwait(false);
-        RequireSteerable(left, status);
+        await RequireRestartableAsync(left, cancellationToken).ConfigureAwait(false);
         while (left.Count > 0)
         {
             NodeConfig next = left.FirstOrDefault(node => node.Id != status.Leader) ?? left[0];
@@ -50,7 +50,7 @@ public sealed class RollingRestart(
                 start = Stopwatch.GetTimestamp();
                 await RestartAsync(next, start, cancellationToken).ConfigureAwait(false);
             }
-            catch (Exception error) when (error is WiberApiException or NodeStartException or TimeoutException)
+            catch (Exception error) when (error is WiberApiException or NodeStartException or NodeControlException or TimeoutException)
             {
                 throw new RollingRestartException($"{next.Id}: {error.Message}{untouched}", error);
             }
@@ -75,25 +75,30 @@ public sealed class RollingRestart(
         }
     }
 
-    private void RequireSteerable(List<NodeConfig> nodes, ClusterStatus status)
+    private async Task RequireRestartableAsync(List<NodeConfig> nodes, CancellationToken cancellationToken)
     {
-        string[] elsewhere =
-        [
-            .. nodes.Select(node => node.Id).Where(id => status.Nodes.Any(each => each.Id == id && each.Pid is null)),
-        ];
-        if (_options.Command is null && elsewhere.Length > 0)
+        try
+        {
+            foreach (NodeConfig node in _options.Command is null ? nodes : [])
+            {
+                await ControlOf(node).UsesApiToRestartAsync(cancellationToken).ConfigureAwait(false);
+            }
+        }
+        catch (NodeControlException error)
         {
             throw new RollingRestartException(
-                $"cannot restart {string.Join(", ", elsewhere)} from here: the process runs on another machine or as another "
-                    + "user; specify a restart command, or select only local nodes");
+                $"{error.Message}; nothing was restarted. A restart command can restart nodes that the API cannot", error);
         }
     }
+
+    private NodeControl ControlOf(NodeConfig node) =>
+        new(config, node, () => client, _options.Process) { RestartTimeout = _options.NodeTimeout };
 
     private async Task RestartAsync(NodeConfig node, long start, CancellationToken cancellationToken)
     {
         if (_options.Command is not { } command)
         {
-            await new NodeProcess(config, node, _options.Process).RestartAsync(cancellationToken).ConfigureAwait(false);
+            await ControlOf(node).RestartAsync(cancellationToken).ConfigureAwait(false);
             return;
         }
 
@@ -102,7 +107,7 @@ public sealed class RollingRestart(
                 .Replace("{id}", node.Id, StringComparison.Ordinal)
                 .Replace("{host}", node.Host, StringComparison.Ordinal),
             cancellationToken).ConfigureAwait(false);
-        while (!await IsNewProcessAsync(node, start, cancellationToken).ConfigureAwait(false))
+        while (!await ControlOf(node).HasStartedSinceAsync(start, cancellationToken).ConfigureAwait(false))
         {
             if (Stopwatch.GetElapsedTime(start) > _options.NodeTimeout)
             {
@@ -112,21 +117,6 @@ public sealed class RollingRestart(
             }
 
             await Task.Delay(PollInterval, cancellationToken).ConfigureAwait(false);
-        }
-    }
-
-    /// <summary>A node that answers and runs for longer than the command is the old one.</summary>
-    private async Task<bool> IsNewProcessAsync(NodeConfig node, long start, CancellationToken cancellationToken)
-    {
-        try
-        {
-            NodeStatus status = await client.GetStatusAsync(node.ClientUri, cancellationToken).ConfigureAwait(false);
-            return status.Node == node.Id && status.UptimeMs <= Stopwatch.GetElapsedTime(start).TotalMilliseconds;
-        }
-        catch (WiberApiException)
-        {
-            // Not up yet.
-            return false;
         }
     }
 }
@@ -160,8 +150,8 @@ public sealed record RollingRestartOptions
     public IReadOnlyList<string>? Nodes { get; init; }
 
     /// <summary>
-    /// Gets the shell command that restarts a node, with the placeholders <c>{id}</c> and <c>{host}</c>, or null to restart the
-    /// node's process directly, which requires it to be local.
+    /// Gets the shell command that restarts a node, with the placeholders <c>{id}</c> and <c>{host}</c>, or null to restart a
+    /// local process directly and any other node over the API.
     /// </summary>
     public string? Command { get; init; }
 

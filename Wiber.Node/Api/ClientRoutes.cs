@@ -70,6 +70,15 @@ internal sealed class ClientRoutes(
         routes.MapDelete("/v1/groups/{group}/members/{member}", ToLeader(members.HandleLeaveAsync));
     }
 
+    /// <summary>Remote management of this node.</summary>
+    public void MapControl(IEndpointRouteBuilder routes, INodeLifetime lifetime)
+    {
+        var control = new ControlEndpoint(node, lifetime);
+        routes.MapPost("/v1/nodes/{id}/stop", control.HandleStopAsync);
+        routes.MapPost("/v1/nodes/{id}/restart", control.HandleRestartAsync);
+        routes.MapGet("/v1/nodes/{id}/log", new LogEndpoint(node).HandleAsync);
+    }
+
     /// <summary>The nodes, how they are, and the description of all of this.</summary>
     public void MapCluster(IEndpointRouteBuilder routes, MemberChanges changes, ILogger logger)
     {

@@ -26,7 +26,12 @@ namespace Wiber.Node.Api;
 internal static class NodeWebServer
 {
     public static NodeServer Build(
-        NodeContext node, IReadOnlyList<IPAddress> addresses, PeerEndpoint streams, PeerClient peers, ILoggerFactory loggers)
+        NodeContext node,
+        IReadOnlyList<IPAddress> addresses,
+        PeerEndpoint streams,
+        PeerClient peers,
+        INodeLifetime lifetime,
+        ILoggerFactory loggers)
     {
         ILogger logger = loggers.CreateLogger(node.Node.Id);
         var guard = new ConnectionGuard(node.Limits.Files, logger);
@@ -113,6 +118,7 @@ internal static class NodeWebServer
         routes.MapMessages(paths, publisher, ordered);
         routes.MapTopics(paths, topicChanges);
         routes.MapGroups(paths, publisher);
+        routes.MapControl(paths, lifetime);
         routes.MapCluster(paths, changes, logger);
         if (node.Cluster.Compatibility.SeedsApi)
         {

@@ -1,11 +1,13 @@
 using System.Net;
 using System.Net.Sockets;
+using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Client.Backups;
 using Wiber.Client.Configuration;
 using Wiber.Client.Files;
 using Wiber.Client.Processes;
 using Wiber.Client.Security;
 using Wiber.Node.Api;
+using Wiber.Node.Api.Cluster;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Clock;
 using Wiber.Node.Jobs;
@@ -17,7 +19,7 @@ using Wiber.Node.Storage;
 namespace Wiber.Node.Host;
 
 /// <summary>The life of the daemon: from its command line to its exit code.</summary>
-internal sealed class NodeHost
+internal sealed class NodeHost : INodeLifetime
 {
     private static readonly TimeSpan LockPatience = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan HandOverTime = TimeSpan.FromMilliseconds(500);
@@ -32,6 +34,9 @@ internal sealed class NodeHost
     private readonly string _configPath;
     private readonly ClusterConfig _cluster;
     private readonly NodeConfig _node;
+    private ILogger _logger = NullLogger.Instance;
+    private volatile bool _isStopRequested;
+    private volatile bool _isRestartRequested;
 
     private NodeHost(NodeCommandLine commandLine, Action? onUp, CancellationToken stop)
     {
@@ -44,6 +49,44 @@ internal sealed class NodeHost
             $"{_configPath}: node \"{commandLine.Id}\" is not defined; "
             + $"the file defines {string.Join(", ", _cluster.Nodes.Select(each => each.Id))}");
         commandLine.TestClock.RequireLoopback(_cluster);
+    }
+
+    /// <summary>Whether an earlier instance in this process has already detached and reported that it is up.</summary>
+    private bool IsRestarted { get; init; }
+
+    /// <summary>A stop overrides a restart, whichever was requested first.</summary>
+    private bool Restarts => _isRestartRequested && !_isStopRequested;
+
+    public void Stop() => Stop("API request");
+
+    /// <summary>
+    /// The process stays, so a restart works the same under systemd, as a Windows service, in a container and after wiber up.
+    /// </summary>
+    public void Restart()
+    {
+        _logger.LogInformation("[{Node}] restarting: API request", _node.Id);
+        _isRestartRequested = true;
+        _end.TrySetResult(null);
+    }
+
+    public async Task ValidateRestartAsync()
+    {
+        try
+        {
+            var next = new NodeHost(_commandLine, null, _stop);
+            await NodeSecurity.Load(next._cluster, next._node, NullLogger.Instance).DisposeAsync();
+        }
+        catch (StartException exception)
+        {
+            throw new ClusterConfigException(_configPath, null, null, $"node \"{_node.Id}\" cannot start with this file", exception);
+        }
+    }
+
+    private void Stop(string reason)
+    {
+        _logger.LogInformation("[{Node}] stopping: {Signal}", _node.Id, reason);
+        _isStopRequested = true;
+        _end.TrySetResult(null);
     }
 
     private ClusterConfig LoadConfig()
@@ -83,12 +126,20 @@ internal sealed class NodeHost
         NodeCommandLine commandLine, Action? onUp, CancellationToken stop)
     {
         bool isTold = false;
+        bool isRestarted = false;
         while (true)
         {
-            var host = new NodeHost(commandLine, onUp, stop);
+            var host = new NodeHost(commandLine, onUp, stop) { IsRestarted = isRestarted };
             try
             {
-                return await host.RunAsync();
+                int exitCode = await host.RunAsync();
+                if (exitCode != ExitCode.Done || !host.Restarts)
+                {
+                    return exitCode;
+                }
+
+                isRestarted = true;
+                continue;
             }
             catch (Exception exception) when (!commandLine.IsOffline && IsDiskFull(exception))
             {
@@ -225,12 +276,7 @@ internal sealed class NodeHost
             Address(_node.ChatPort),
             Address(_node.KafkaPort),
             Environment.ProcessId);
-        void Stop(string signal)
-        {
-            logger.LogInformation("[{Node}] stopping: {Signal}", _node.Id, signal);
-            _end.TrySetResult(null);
-        }
-
+        _logger = logger;
         using SignalWatch signals = SignalWatch.Start(Stop);
         using CancellationTokenRegistration stop = _stop.Register(() => Stop("service manager"));
 
@@ -262,15 +308,24 @@ internal sealed class NodeHost
         await StartServerAsync(server);
         services.Start();
         SayWhereItListens(self, logger);
-        if (_commandLine.IsDetached)
+        if (_commandLine.IsDetached && !IsRestarted)
         {
             Detachment.Leave(NodeFiles.CrashLog(_node.DataDirectory));
         }
 
         Notify(SystemdNotice.Ready, logger);
-        _onUp?.Invoke();
+        if (!IsRestarted)
+        {
+            _onUp?.Invoke();
+        }
+
         Exception? failure = await _end.Task;
-        Notify(SystemdNotice.Stopping, logger);
+        if (!Restarts)
+        {
+            // After this notice, systemd kills a process that does not exit.
+            Notify(SystemdNotice.Stopping, logger);
+        }
+
         if (failure is not null)
         {
             logger.LogCritical(failure, "[{Node}] STOPS: continuing after this error could lose or duplicate messages", _node.Id);
@@ -337,7 +392,7 @@ internal sealed class NodeHost
             services.Peers,
             services.Loop,
             loggers.CreateLogger(_node.Id));
-        return NodeWebServer.Build(services.Context, addresses, streams, services.PeerClient, loggers);
+        return NodeWebServer.Build(services.Context, addresses, streams, services.PeerClient, this, loggers);
     }
 
     private async Task StartServerAsync(NodeServer server)

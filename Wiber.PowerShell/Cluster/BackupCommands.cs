@@ -1,9 +1,12 @@
 using System.Management.Automation;
+using Wiber.Client.Api;
 using Wiber.Client.Backups;
 using Wiber.Client.Configuration;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
+using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Parameters;
+using Wiber.PowerShell.Pipeline;
 
 namespace Wiber.PowerShell.Cluster;
 
@@ -38,6 +41,17 @@ public sealed class BackupWiberClusterCommand : ClusterCommand
     [NoScriptBlock]
     public string? Node { get; set; }
 
+    /// <summary>Reads the data directory of a stopped node on this machine. Requires -Node.</summary>
+    [Parameter]
+    public SwitchParameter Offline { get; set; }
+
+    /// <summary>
+    /// Specifies what the backup includes. Linearizable includes everything acknowledged so far. Local uses the node's own state, and works
+    /// without a quorum.
+    /// </summary>
+    [Parameter]
+    public ReadConsistency Consistency { get; set; } = ReadConsistency.Linearizable;
+
     internal override void ProcessInput()
     {
         ClusterConnection connection = Connect();
@@ -46,10 +60,42 @@ public sealed class BackupWiberClusterCommand : ClusterCommand
             .WithProgress(ProgressOf("Backing up"));
         if (ShouldProcess(file.Path, $"Back up the cluster of {connection.ConfigOrAddresses}"))
         {
-            WriteObject(new WiberBackup(
-                Await(token => connection.Client.BackupAsync(file, Node, cancellationToken: token))));
+            WriteObject(new WiberBackup(Offline
+                ? BackUpOffline(connection.RequireConfig(), file)
+                : Await(token => connection.Client.BackupAsync(file, Node, Consistency, token))));
         }
     }
+
+    private BackupSummary BackUpOffline(ClusterConfig config, BackupFile file)
+    {
+        string id = Node ?? throw CommandException.InvalidArgument(
+            "-Offline requires -Node", "Specify the node whose data directory is backed up.");
+        NodeConfig node = config.FindNode(id) ?? throw CommandException.UnknownNode(id, config.Nodes.Select(each => each.Id));
+        return Await(token => new OfflineBackups(config).BackupAsync(node, file, token));
+    }
+}
+
+/// <summary>Verifies every checksum in a backup.</summary>
+/// <remarks>Returns the backup if it is intact. Otherwise, the cmdlet reports an error with the position of the corruption.</remarks>
+/// <example>
+/// <code>Test-WiberBackup ./saved.wiberbackup</code>
+/// Verifies one backup.
+/// </example>
+/// <example>
+/// <code>Get-ChildItem *.wiberbackup | Test-WiberBackup</code>
+/// Verifies all backups in the current directory.
+/// </example>
+[Cmdlet(VerbsDiagnostic.Test, "WiberBackup")]
+[OutputType(typeof(WiberBackup))]
+public sealed class TestWiberBackupCommand : WiberCommand
+{
+    /// <summary>Specifies the backup file.</summary>
+    [Parameter(Mandatory = true, Position = 0, ValueFromPipeline = true, ValueFromPipelineByPropertyName = true)]
+    [ValidateNotNullOrEmpty]
+    public string Path { get; set; } = "";
+
+    internal override void ProcessInput() =>
+        WriteObject(new WiberBackup(Await(new BackupFile(ResolvePath(Path)).WithProgress(ProgressOf("Verifying")).VerifyAsync)));
 }
 
 /// <summary>Creates a new cluster from a backup.</summary>

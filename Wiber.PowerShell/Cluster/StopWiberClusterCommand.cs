@@ -7,11 +7,12 @@ using Wiber.PowerShell.Connection;
 
 namespace Wiber.PowerShell.Cluster;
 
-/// <summary>Stops all nodes of a cluster on this machine: the followers first, the leader last.</summary>
+/// <summary>Stops all nodes of a cluster: the followers first, the leader last.</summary>
 /// <remarks>
 /// Messages remain on disk, and are available again after Start-WiberCluster. A node that does not stop within 10 seconds is killed, and
 /// -Force kills all nodes immediately. No acknowledged message is lost in either case. However, a cluster started with -Ephemeral is
-/// deleted with all its messages, after a confirmation prompt unless you specify -Force.
+/// deleted with all its messages, after a confirmation prompt unless you specify -Force. Nodes on other hosts are stopped over
+/// the API, which requires an admin token. They can be killed or started only on their hosts.
 /// </remarks>
 /// <example>
 /// <code>Stop-WiberCluster -Confirm:$false</code>
@@ -38,7 +39,7 @@ public sealed class StopWiberClusterCommand : ClusterCommand
     {
         ClusterTarget target = Target;
         ClusterConnection connection = Connect();
-        ClusterConfig config = connection.RequireConfig();
+        ClusterConfig config = Force ? connection.RequireConfig() : Await(connection.DiscoverAsync);
         if (!IsWanted(target, EphemeralClusters.Contains(config.FilePath)))
         {
             return;
@@ -46,11 +47,12 @@ public sealed class StopWiberClusterCommand : ClusterCommand
 
         if (Force)
         {
-            Await(token => Task.WhenAll(config.Nodes.Select(node => connection.ProcessOf(node).KillAsync(token))));
+            Await(token => Task.WhenAll(
+                config.Nodes.Select(node => new NodeControl(config, node, () => connection.Client).KillAsync(token))));
         }
         else
         {
-            Stop(connection, config);
+            connection.Control(() => Stop(connection, config));
         }
 
         if (PassThru)
@@ -82,7 +84,8 @@ public sealed class StopWiberClusterCommand : ClusterCommand
             WarnOfProblems(status);
         }
 
-        foreach (StoppedNode node in Await(token => new ClusterControl(config).StopAsync(status?.Leader, token)))
+        var control = new ClusterControl(config);
+        foreach (StoppedNode node in Await(token => control.StopEverywhereAsync(connection.Client, status?.Leader, token)))
         {
             if (node.Outcome == NodeStopOutcome.Killed)
             {

@@ -105,6 +105,23 @@ public abstract class ClusterCommand : WiberCommand
         return status;
     }
 
+    /// <summary>Runs a request to one node. A node that does not respond does not end the pipeline, because others may.</summary>
+    internal void GuardNode(NodeConfig node, Action action) => Guard(node.Id, () =>
+    {
+        try
+        {
+            action();
+        }
+        catch (WiberApiException error) when (error.Code == WiberErrorCodes.Unreachable)
+        {
+            throw new CommandException(
+                new Failure("Unreachable", ErrorCategory.ConnectionError, "Run Get-WiberNode to see which nodes are up."),
+                $"{node.Id} does not respond: {error.Detail}",
+                node.Id,
+                error);
+        }
+    });
+
     internal void WarnOfProblems(ClusterStatus status)
     {
         foreach (string problem in status.FindProblems())

@@ -1,8 +1,9 @@
 using System.Management.Automation;
 using Wiber.Client;
+using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Kafka;
-using Wiber.Client.Processes;
+using Wiber.Client.Lifecycle;
 using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Parameters;
 
@@ -12,6 +13,7 @@ namespace Wiber.PowerShell.Connection;
 internal sealed class ClusterConnection : IDisposable
 {
     private readonly ClusterTarget _target;
+    private ClusterConfig? _discovered;
 
     private ClusterConnection(ClusterTarget target, ClusterConfig? config, WiberClientOptions options)
     {
@@ -20,6 +22,12 @@ internal sealed class ClusterConnection : IDisposable
         Options = options;
         Client = CreateClient(options);
     }
+
+    public static Failure NoConfig { get; } = new(
+        "NoConfig",
+        ErrorCategory.InvalidOperation,
+        "Specify the path of cluster.toml with -Config, or run the command on a machine that has that file.",
+        EndsPipeline: true);
 
     public ClusterConfig? Config { get; }
 
@@ -42,18 +50,19 @@ internal sealed class ClusterConnection : IDisposable
     /// <summary>The configuration, for what can only be done on the machine where the nodes are.</summary>
     /// <exception cref="CommandException">There is none.</exception>
     public ClusterConfig RequireConfig() => Config ?? throw new CommandException(
-        new Failure(
-            "NoConfig",
-            ErrorCategory.InvalidOperation,
-            "Specify the path of cluster.toml with -Config, or run the command on a machine that has that file.",
-            EndsPipeline: true),
+        NoConfig,
         $"this command needs a cluster.toml to access node processes and files, but the cluster at {_target} is known only by address");
+
+    /// <summary>Returns the configuration, or asks a cluster that is known by addresses for its nodes.</summary>
+    /// <exception cref="CommandException">It is a Kafka cluster.</exception>
+    public async Task<ClusterConfig> DiscoverAsync(CancellationToken cancellationToken) => Config is not null || Kafka is not null
+        ? RequireConfig()
+        : _discovered ??= await ClusterAddresses.DiscoverAsync(_target.Nodes, Options, cancellationToken);
 
     /// <summary>The nodes whose ids match one of the patterns, in the order of the file.</summary>
     /// <exception cref="CommandException">There is none of a plain id.</exception>
-    public IReadOnlyList<NodeConfig> FindNodes(NamePattern pattern)
+    public static IReadOnlyList<NodeConfig> FindNodes(ClusterConfig config, NamePattern pattern)
     {
-        ClusterConfig config = RequireConfig();
         if (pattern.FindMissing(config.Nodes.Select(node => node.Id)) is { } missing)
         {
             throw CommandException.UnknownNode(missing, config.Nodes.Select(node => node.Id));
@@ -65,8 +74,21 @@ internal sealed class ClusterConnection : IDisposable
     /// <summary>The Kafka cluster, if it is one.</summary>
     public KafkaPlace? Kafka => _target.Kafka;
 
-    /// <summary>The process of a node on this machine.</summary>
-    public NodeProcess ProcessOf(NodeConfig node) => new(RequireConfig(), node);
+    /// <summary>
+    /// Stops or restarts nodes. A cluster without tokens allows that only with its cluster.toml, which scripts know as NoConfig.
+    /// </summary>
+    public void Control(Action act)
+    {
+        try
+        {
+            act();
+        }
+        catch (NodeControlException error)
+            when (Config is null && error.InnerException is WiberApiException { Code: WiberErrorCodes.LocalOnly })
+        {
+            throw new CommandException(NoConfig, error.Message, null, error);
+        }
+    }
 
     /// <summary>A client of the same cluster that is not told of to anyone, for what outlives the cmdlet.</summary>
     public WiberClient Reopen() => CreateClient(Options with { Report = null });

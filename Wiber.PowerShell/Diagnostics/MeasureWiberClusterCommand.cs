@@ -3,14 +3,17 @@ using System.Security.Cryptography;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Measuring;
+using Wiber.Client.Messages;
+using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
+using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell.Diagnostics;
 
 /// <summary>Measures the publish throughput and latency of a cluster.</summary>
 /// <remarks>
 /// Publishes one message per request to a temporary topic, with the specified concurrency, and reports the acknowledgement latency. This is
-/// the performance seen by a client that waits for each message. Clients that send batches achieve higher throughput.
+/// the performance seen by a client that waits for each message. Clients that send batches, as -Batch does, achieve higher throughput.
 /// </remarks>
 /// <example>
 /// <code>Measure-WiberCluster -Count 200</code>
@@ -24,7 +27,7 @@ namespace Wiber.PowerShell.Diagnostics;
 [OutputType(typeof(WiberMeasurement))]
 public sealed class MeasureWiberClusterCommand : ClusterCommand
 {
-    /// <summary>Specifies the number of messages to publish.</summary>
+    /// <summary>Specifies the number of messages to publish. With -Duration, there is no limit unless you specify one.</summary>
     [Parameter]
     [ValidateRange(1, 1_000_000)]
     public int Count { get; set; } = 1_000;
@@ -43,12 +46,45 @@ public sealed class MeasureWiberClusterCommand : ClusterCommand
     [Parameter]
     public Acks Acks { get; set; } = Acks.Quorum;
 
+    /// <summary>Specifies the total rate in messages per second. Default: unlimited.</summary>
+    [Parameter]
+    [ValidateRange(1, 10_000_000)]
+    public int? Rate { get; set; }
+
+    /// <summary>Specifies the number of messages per request. More than one are sent as an encoded batch to partition 0.</summary>
+    [Parameter]
+    [ValidateRange(1, MessageBatchLimits.MessagesMax)]
+    public int Batch { get; set; } = 1;
+
+    /// <summary>Specifies how long to publish, in seconds or as a duration such as 30s or 5m. Default: until -Count is reached.</summary>
+    [Parameter]
+    [DurationTransformation]
+    [ValidateDuration(1, 86_400_000)]
+    [ArgumentCompleter(typeof(WaitCompleter))]
+    public object? Duration { get; set; }
+
+    /// <summary>Specifies the topic to publish to. Default: a temporary topic that is deleted afterwards.</summary>
+    [Parameter]
+    [ArgumentCompleter(typeof(TopicCompleter))]
+    [ValidateNotNullOrEmpty]
+    [NoScriptBlock]
+    public string? Topic { get; set; }
+
+    private int? CountMax => Duration is null || MyInvocation.BoundParameters.ContainsKey(nameof(Count)) ? Count : null;
+
     internal override void ProcessInput()
     {
         ClusterConnection connection = ConnectToLeader();
-        string topic = $"wiber-measure-{Convert.ToHexString(RandomNumberGenerator.GetBytes(6)).ToLowerInvariant()}";
-        if (!ShouldProcess($"temporary topic {topic}", $"Send {Count} messages"))
+        string topic = Topic ?? $"wiber-measure-{Convert.ToHexString(RandomNumberGenerator.GetBytes(6)).ToLowerInvariant()}";
+        string action = CountMax is null ? $"Send messages for {Duration}" : $"Send {Count} messages";
+        if (!ShouldProcess(Topic is null ? $"temporary topic {topic}" : $"topic {topic}", action))
         {
+            return;
+        }
+
+        if (Topic is not null)
+        {
+            Measure(connection, topic);
             return;
         }
 
@@ -67,20 +103,29 @@ public sealed class MeasureWiberClusterCommand : ClusterCommand
     private void Measure(ClusterConnection connection, string topic)
     {
         OutgoingMessage message = OutgoingMessage.Binary(RandomNumberGenerator.GetBytes(PayloadBytes));
-        int done = 0;
+        OutgoingMessage[] batch = [.. Enumerable.Repeat(message, Batch)];
+        long? countMax = CountMax;
+        long done = 0;
         var load = new LoadGenerator(
-            new LoadOptions { Producers = Concurrency, CountMax = Count },
+            new LoadOptions
+            {
+                Producers = Concurrency,
+                MessagesPerPublish = Batch,
+                MessagesPerSecond = Rate,
+                CountMax = countMax,
+                Duration = (TimeSpan?)Duration,
+            },
             async (_, token) =>
             {
-                bool isAcknowledged = await TryPublishAsync(connection.Client, topic, message, token).ConfigureAwait(false);
-                int now = Interlocked.Increment(ref done);
-                Progress("Measuring the cluster", $"{now} of {Count} messages", (int)(now * 100L / Count));
+                bool isAcknowledged = await TryPublishAsync(connection.Client, topic, batch, token).ConfigureAwait(false);
+                long now = Interlocked.Add(ref done, Batch);
+                Progress("Measuring the cluster", $"{now} messages", countMax is { } max ? (int)Math.Min(now * 100 / max, 100) : -1);
                 return isAcknowledged;
             });
         Await(load.RunAsync);
         if (load.FailedCount > 0)
         {
-            WriteWarning($"{load.FailedCount} of {Count} messages were not acknowledged");
+            WriteWarning($"{load.FailedCount} of {done} messages were not acknowledged");
         }
 
         ClusterStatus status = Await(connection.Client.GetClusterStatusAsync);
@@ -101,11 +146,19 @@ public sealed class MeasureWiberClusterCommand : ClusterCommand
     }
 
     private async Task<bool> TryPublishAsync(
-        WiberClient client, string topic, OutgoingMessage message, CancellationToken cancellationToken)
+        WiberClient client, string topic, OutgoingMessage[] batch, CancellationToken cancellationToken)
     {
         try
         {
-            await client.PublishAsync(topic, message, Acks, null, cancellationToken).ConfigureAwait(false);
+            if (batch is [var single])
+            {
+                await client.PublishAsync(topic, single, Acks, null, cancellationToken).ConfigureAwait(false);
+            }
+            else
+            {
+                await client.PublishBatchAsync(topic, 0, batch, Acks, cancellationToken).ConfigureAwait(false);
+            }
+
             return true;
         }
         catch (WiberApiException)

@@ -2,6 +2,7 @@ using System.Management.Automation;
 using Wiber.Client.Api;
 using Wiber.Client.Backups;
 using Wiber.Client.Configuration;
+using Wiber.Client.Lifecycle;
 using Wiber.Client.Members;
 using Wiber.Client.Messages;
 using Wiber.Client.Processes;
@@ -170,6 +171,12 @@ internal static class FailureCatalog
             "NodeStartFailed",
             ErrorCategory.OpenError,
             "The error message is the node's own output. Run Get-WiberLog to see what it logged before."),
+        NodeControlException => new Failure(
+            "NodeControlFailed",
+            ErrorCategory.InvalidOperation,
+            "From another machine, an admin token can stop and restart a node. Run any other command on the node's host.",
+            EndsPipeline: true),
+        RollingRestartException => new Failure("RollingRestartFailed", ErrorCategory.OperationStopped, Look, EndsPipeline: true),
         MemberChangeException => new Failure("InvalidNode", ErrorCategory.InvalidArgument, "Run Get-WiberNode to list the nodes."),
         TimeoutException => new Failure("Timeout", ErrorCategory.OperationTimeout, Look),
         FileNotFoundException { FileName: "wiber-node" or "wiber-node.exe" } => new Failure(

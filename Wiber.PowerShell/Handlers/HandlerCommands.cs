@@ -87,6 +87,14 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     public int? Attempts { get; set; }
 
     /// <summary>
+    /// Specifies the member name. A handler that rejoins a group with the same name keeps its partitions. Default: a generated name.
+    /// </summary>
+    [Parameter]
+    [NoScriptBlock]
+    [ArgumentCompleter(typeof(NoCompleter))]
+    public string? Member { get; set; }
+
+    /// <summary>
     /// Specifies the backoff after the first failed attempt, in seconds or as a duration such as 500ms or 2m. The backoff doubles after
     /// each further attempt.
     /// </summary>
@@ -151,6 +159,7 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
         {
             Topics = [Topic],
             Queue = Queue is not null,
+            Member = Member,
             Start = (FetchStart)From,
             Parallel = Parallel,
             TimeLimit = (TimeSpan?)TimeLimit,

@@ -2,9 +2,9 @@ using System.Globalization;
 using System.Management.Automation;
 using System.Runtime.CompilerServices;
 using System.Threading.Channels;
+using Wiber.Client;
 using Wiber.Client.Configuration;
 using Wiber.Client.Logs;
-using Wiber.Client.Processes;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Errors;
@@ -13,10 +13,11 @@ using Wiber.PowerShell.Pipeline;
 
 namespace Wiber.PowerShell.Logs;
 
-/// <summary>Gets or follows the logs of nodes on this machine.</summary>
+/// <summary>Gets or follows the logs of nodes.</summary>
 /// <remarks>
-/// The nodes do not have to be running. With -Wait, the cmdlet continues across log rotation, and returns the lines of several nodes in the
-/// order they are written.
+/// Nodes on this machine do not have to be running. The log of a node on another host is read over the API, which requires an admin
+/// token if the cluster uses tokens. With -Wait, the cmdlet continues across log rotation and restarts, and returns the lines of several
+/// nodes in the order they are written.
 /// </remarks>
 /// <example>
 /// <code>Get-WiberLog n1 -Tail 20</code>
@@ -46,6 +47,10 @@ public sealed class GetWiberLogCommand : ClusterCommand
     [ValidateRange(0, long.MaxValue)]
     public long Tail { get; set; } = 50;
 
+    /// <summary>Returns JSON log lines unchanged in Line and Text, instead of formatting them as text.</summary>
+    [Parameter]
+    public SwitchParameter Raw { get; set; }
+
     /// <summary>Waits for new lines and returns them as they are written.</summary>
     [Parameter]
     [Alias("Follow")]
@@ -62,11 +67,15 @@ public sealed class GetWiberLogCommand : ClusterCommand
 
     internal override void ProcessInput()
     {
-        IReadOnlyList<NodeConfig> nodes = Connect().FindNodes(new NamePattern(Id));
+        ClusterConnection connection = Connect();
+        IReadOnlyList<NodeConfig> nodes = ClusterConnection.FindNodes(Await(connection.DiscoverAsync), new NamePattern(Id));
         if (Wait)
         {
             foreach (WiberLogLine line in Enumerate(token => IdleEnd.ReadAsync(
-                ending => LogLines.FollowAsync(nodes, Tail, ending), (TimeSpan?)Timeout, null, token)))
+                ending => LogLines.FollowAsync(nodes, node => new NodeLog(node, () => connection.Client, Raw), Tail, Warn, ending),
+                (TimeSpan?)Timeout,
+                null,
+                token)))
             {
                 WriteObject(line);
             }
@@ -76,49 +85,53 @@ public sealed class GetWiberLogCommand : ClusterCommand
 
         foreach (NodeConfig node in nodes)
         {
-            Guard(node.Id, () => ShowTail(node));
+            GuardNode(node, () => ShowTail(node, connection.Client));
         }
     }
 
-    private void ShowTail(NodeConfig node)
+    private void ShowTail(NodeConfig node, WiberClient client)
     {
         try
         {
-            foreach (WiberLogLine line in LogLines.ReadTail(node, Tail))
+            foreach (string line in Enumerate(token => new NodeLog(node, () => client, Raw).ReadTailAsync(Tail, token)))
             {
-                StopToken.ThrowIfCancellationRequested();
-                WriteObject(line);
+                WriteObject(WiberLogLine.Read(node.Id, line));
             }
         }
-        catch (Exception error) when (error is FileNotFoundException or DirectoryNotFoundException)
+        catch (FileNotFoundException error)
         {
             throw new CommandException(
                 new Failure("NoLog", ErrorCategory.ObjectNotFound, $"Run Start-WiberNode {node.Id} to start the node."),
-                $"{node.Id} has no log yet: {NodeFiles.ConsoleLog(node.DataDirectory)} does not exist",
+                error.Message,
                 node.Id,
                 error);
         }
     }
 }
 
-/// <summary>Reads the logs of nodes on this machine.</summary>
+/// <summary>Reads the logs of nodes.</summary>
 internal static class LogLines
 {
     private const int WaitingMax = 1_000;
 
-    /// <summary>The last lines of each node, one node after the other.</summary>
-    /// <exception cref="FileNotFoundException">There is no log.</exception>
-    public static IEnumerable<WiberLogLine> ReadTail(NodeConfig node, long lineCount) =>
-        new LogFollower(NodeFiles.ConsoleLog(node.DataDirectory)).ReadTail(lineCount).Select(
-            line => WiberLogLine.Read(node.Id, line));
-
     /// <summary>The last lines of each node and then those that come, as they come, without end.</summary>
     public static async IAsyncEnumerable<WiberLogLine> FollowAsync(
-        IReadOnlyList<NodeConfig> nodes, long lineCount, [EnumeratorCancellation] CancellationToken cancellationToken)
+        IReadOnlyList<NodeConfig> nodes,
+        Func<NodeConfig, NodeLog> open,
+        long lineCount,
+        Action<string> warn,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         Channel<WiberLogLine> lines = Channel.CreateBounded<WiberLogLine>(WaitingMax);
-        Task reading = Task.WhenAll(nodes.Select(node => CopyAsync(node, lineCount, lines.Writer, stop.Token)));
+        Task ReportAsync(string text)
+        {
+            warn(text);
+            return Task.CompletedTask;
+        }
+
+        Task reading = Task.WhenAll(nodes.Select(node => CopyAsync(
+            node, open(node).FollowAsync(lineCount, ReportAsync, stop.Token), lines.Writer, stop.Token)));
         try
         {
             await foreach (WiberLogLine line in lines.Reader.ReadAllAsync(cancellationToken).ConfigureAwait(false))
@@ -134,12 +147,11 @@ internal static class LogLines
     }
 
     private static async Task CopyAsync(
-        NodeConfig node, long lineCount, ChannelWriter<WiberLogLine> lines, CancellationToken cancellationToken)
+        NodeConfig node, IAsyncEnumerable<string> log, ChannelWriter<WiberLogLine> lines, CancellationToken cancellationToken)
     {
         try
         {
-            var log = new LogFollower(NodeFiles.ConsoleLog(node.DataDirectory));
-            await foreach (string line in log.FollowAsync(lineCount, cancellationToken).ConfigureAwait(false))
+            await foreach (string line in log.ConfigureAwait(false))
             {
                 await lines.WriteAsync(WiberLogLine.Read(node.Id, line), cancellationToken).ConfigureAwait(false);
             }

@@ -10,7 +10,7 @@ using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell.Nodes;
 
-/// <summary>A cmdlet that does something to nodes on this machine.</summary>
+/// <summary>A cmdlet that does something to nodes.</summary>
 public abstract class NodeCommand : ClusterCommand
 {
     /// <summary>Specifies the node IDs. Wildcards are permitted.</summary>
@@ -27,43 +27,49 @@ public abstract class NodeCommand : ClusterCommand
     /// <summary>What is asked about in -WhatIf and -Confirm.</summary>
     internal abstract string ActionName { get; }
 
+    /// <summary>Whether the action needs the node's process, so that addresses are not enough.</summary>
+    internal virtual bool NeedsHost => false;
+
     internal abstract Task ActAsync(
-        ClusterConnection connection, NodeProcess process, CancellationToken cancellationToken);
+        ClusterConnection connection, NodeControl control, CancellationToken cancellationToken);
 
     /// <summary>Does it to a node of a cluster, where more than its process matters.</summary>
     /// <returns>The cluster as it was then; null if nobody asked it.</returns>
-    internal virtual ClusterStatus? Act(ClusterConnection connection, NodeProcess process)
+    internal virtual ClusterStatus? Act(ClusterConnection connection, NodeControl control)
     {
-        Await(token => ActAsync(connection, process, token));
+        connection.Control(() => Await(token => ActAsync(connection, control, token)));
         return null;
     }
 
     internal sealed override void ProcessInput()
     {
         ClusterConnection connection = Connect();
+        ClusterConfig config = NeedsHost ? connection.RequireConfig() : Await(connection.DiscoverAsync);
         foreach (string name in Id)
         {
             Guard(name, () =>
             {
-                foreach (NodeConfig node in connection.FindNodes(new NamePattern([name])))
+                foreach (NodeConfig node in ClusterConnection.FindNodes(config, new NamePattern([name])))
                 {
-                    Guard(node.Id, () => Do(connection, node));
+                    Guard(node.Id, () => Do(connection, new NodeControl(config, node, () => connection.Client)));
                 }
             });
         }
     }
 
-    private void Do(ClusterConnection connection, NodeConfig node)
+    private void Do(ClusterConnection connection, NodeControl control)
     {
+        NodeConfig node = control.Node;
         if (!ShouldProcess($"node {node.Id} of {connection.ConfigOrAddresses}", ActionName))
         {
             return;
         }
 
-        NodeProcess process = connection.ProcessOf(node);
-        ClusterStatus? status = Act(connection, process);
-        NodeProcessState state = process.GetState();
-        Detail($"{node.Id} is {state.State.ToString().ToLowerInvariant()}{(state.Pid is { } pid ? $" (pid {pid})" : "")}");
+        ClusterStatus? status = Act(connection, control);
+        NodeProcessState state = control.GetLocalState();
+        Detail(state.Pid is { } pid
+            ? $"{node.Id} is {state.State.ToString().ToLowerInvariant()} (pid {pid})"
+            : $"{node.Id}: {ActionName} completed");
         if (PassThru)
         {
             status ??= Await(connection.Client.GetClusterStatusAsync);
@@ -93,15 +99,18 @@ public sealed class StartWiberNodeCommand : NodeCommand
 {
     internal override string ActionName => "Start";
 
+    internal override bool NeedsHost => true;
+
     internal override Task ActAsync(
-        ClusterConnection connection, NodeProcess process, CancellationToken cancellationToken) =>
-        process.StartAsync(cancellationToken);
+        ClusterConnection connection, NodeControl control, CancellationToken cancellationToken) =>
+        control.StartAsync(cancellationToken);
 }
 
-/// <summary>Stops nodes on this machine gracefully, or kills them to simulate a crash.</summary>
+/// <summary>Stops nodes gracefully, or kills them to simulate a crash.</summary>
 /// <remarks>
 /// A leader transfers leadership before it stops. A node that does not stop within 10 seconds is killed. With -Force, the node is killed
-/// immediately (SIGKILL). No acknowledged message is lost in either case.
+/// immediately (SIGKILL). No acknowledged message is lost in either case. A node on another host is stopped over the API, which requires an
+/// admin token. It can be killed or started only on its host.
 /// </remarks>
 /// <example>
 /// <code>Stop-WiberNode n2</code>
@@ -122,9 +131,11 @@ public sealed class StopWiberNodeCommand : NodeCommand
 
     internal override string ActionName => Force ? "Kill" : "Stop";
 
+    internal override bool NeedsHost => Force;
+
     internal override Task ActAsync(
-        ClusterConnection connection, NodeProcess process, CancellationToken cancellationToken) =>
-        Force ? process.KillAsync(cancellationToken) : process.StopAsync(cancellationToken);
+        ClusterConnection connection, NodeControl control, CancellationToken cancellationToken) =>
+        Force ? control.KillAsync(cancellationToken) : control.StopAsync(cancellationToken);
 }
 
 /// <summary>Suspends nodes on this machine to simulate a long pause.</summary>
@@ -146,9 +157,11 @@ public sealed class SuspendWiberNodeCommand : NodeCommand
 {
     internal override string ActionName => "Suspend";
 
+    internal override bool NeedsHost => true;
+
     internal override Task ActAsync(
-        ClusterConnection connection, NodeProcess process, CancellationToken cancellationToken) =>
-        process.SuspendAsync(cancellationToken);
+        ClusterConnection connection, NodeControl control, CancellationToken cancellationToken) =>
+        control.SuspendAsync(cancellationToken);
 }
 
 /// <summary>Resumes suspended nodes on this machine.</summary>
@@ -167,17 +180,20 @@ public sealed class ResumeWiberNodeCommand : NodeCommand
 {
     internal override string ActionName => "Resume";
 
+    internal override bool NeedsHost => true;
+
     internal override Task ActAsync(
-        ClusterConnection connection, NodeProcess process, CancellationToken cancellationToken) =>
-        process.ResumeAsync(cancellationToken);
+        ClusterConnection connection, NodeControl control, CancellationToken cancellationToken) =>
+        control.ResumeAsync(cancellationToken);
 }
 
-/// <summary>Restarts nodes on this machine, one at a time.</summary>
+/// <summary>Restarts nodes, one at a time.</summary>
 /// <remarks>
 /// Each node is stopped if it is running, and then started. The next node is stopped only after the previous one is back and has applied
 /// the entries committed so far, so a cluster of three or more nodes keeps its quorum. While the leader restarts, writes wait for a new
 /// leader. If a node does not catch up in time, the cmdlet reports a terminating error and does not restart the remaining nodes. If the
-/// cluster has no quorum, nodes cannot catch up, so the cmdlet only waits for each node to start.
+/// cluster has no quorum, nodes cannot catch up, so the cmdlet only waits for each node to start. A node on another host is restarted
+/// over the API, which requires an admin token. It then rereads cluster.toml and its certificates, but keeps its process and program.
 /// </remarks>
 /// <example>
 /// <code>Restart-WiberNode n1 -PassThru</code>
@@ -201,16 +217,16 @@ public sealed class RestartWiberNodeCommand : NodeCommand
     internal override string ActionName => "Restart";
 
     internal override Task ActAsync(
-        ClusterConnection connection, NodeProcess process, CancellationToken cancellationToken) =>
-        process.RestartAsync(cancellationToken);
+        ClusterConnection connection, NodeControl control, CancellationToken cancellationToken) =>
+        control.RestartAsync(cancellationToken);
 
-    internal override ClusterStatus? Act(ClusterConnection connection, NodeProcess process)
+    internal override ClusterStatus? Act(ClusterConnection connection, NodeControl control)
     {
-        string id = process.Node.Id;
+        string id = control.Node.Id;
         bool canCatchUp = CanCatchUp(Await(connection.Client.GetClusterStatusAsync), id);
         try
         {
-            _ = base.Act(connection, process);
+            _ = base.Act(connection, control);
             if (!canCatchUp)
             {
                 return null;
@@ -219,7 +235,7 @@ public sealed class RestartWiberNodeCommand : NodeCommand
             var wait = new ClusterWait(connection.Client, missing => Progress($"Restarting {id}", missing));
             return Await(token => wait.WaitAsync((TimeSpan)Timeout, node => node.Id == id, token));
         }
-        catch (Exception error) when (FailureCatalog.Find(error) is { } failure)
+        catch (Exception error) when (error is not (NodeControlException or CommandException) && FailureCatalog.Find(error) is { } failure)
         {
             throw new CommandException(
                 failure with { EndsPipeline = true }, $"{id} did not recover after the restart: {error.Message}", id, error);
@@ -252,8 +268,8 @@ public sealed class ConnectWiberNodeCommand : NodeCommand
     internal override string ActionName => "Heal";
 
     internal override Task ActAsync(
-        ClusterConnection connection, NodeProcess process, CancellationToken cancellationToken) =>
-        connection.Client.HealAsync(process.Node.ClientUri, cancellationToken);
+        ClusterConnection connection, NodeControl control, CancellationToken cancellationToken) =>
+        connection.Client.HealAsync(control.Node.ClientUri, cancellationToken);
 }
 
 /// <summary>Isolates nodes on this machine from the other nodes to simulate a network partition.</summary>
@@ -284,6 +300,6 @@ public sealed class DisconnectWiberNodeCommand : NodeCommand
     internal override string ActionName => From is null ? "Isolate" : $"Isolate from {string.Join(", ", From)}";
 
     internal override Task ActAsync(
-        ClusterConnection connection, NodeProcess process, CancellationToken cancellationToken) =>
-        connection.Client.IsolateAsync(process.Node.ClientUri, From, cancellationToken);
+        ClusterConnection connection, NodeControl control, CancellationToken cancellationToken) =>
+        connection.Client.IsolateAsync(control.Node.ClientUri, From, cancellationToken);
 }

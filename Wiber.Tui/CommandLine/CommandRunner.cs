@@ -74,7 +74,7 @@ internal sealed class CommandRunner(GlobalOptions options, CommandStreams stream
         NodeStartException start => (start.ExitCode == ExitCode.Usage ? ExitCode.Usage : ExitCode.Failed, start.LocalMessage),
         WiberApiException api => (ExitCodeOf(api), api.LocalMessage),
         TimeoutException => (ExitCode.NoLeader, error.Message),
-        BackupException or RollingRestartException => (ExitCode.Failed, error.Message),
+        BackupException or RollingRestartException or NodeControlException => (ExitCode.Failed, error.Message),
         IOException or UnauthorizedAccessException => (ExitCode.Failed, error.Message),
 
         // A fault of this program: its place is what a report of it needs.
@@ -119,6 +119,7 @@ internal sealed class CommandContext(
     private readonly CancellationTokenSource _ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
     private readonly CancellationTokenSource _kafkaLost = new();
     private volatile bool _isOver;
+    private WiberClient? _sharedClient;
 
     public ParseResult Arguments { get; } = arguments;
 
@@ -148,9 +149,28 @@ internal sealed class CommandContext(
     /// <summary>The configuration that the command has read, or null.</summary>
     public ClusterConfig? LoadedConfig { get; private set; }
 
-    /// <summary>Reads the cluster's configuration.</summary>
+    /// <summary>The node addresses that the user specified instead of a file, or null.</summary>
+    private IReadOnlyList<Uri>? Addresses => ClusterAddresses.TryParse(
+        ConfigPath is { Length: > 0 } ? ConfigPath : Environment.GetEnvironmentVariable(ClusterConfig.PathVariable),
+        out IReadOnlyList<Uri>? addresses) ? addresses : null;
+
+    /// <summary>Reads the cluster's configuration file, for a command that works with files or processes.</summary>
     /// <exception cref="ClusterConfigException">There is none, or it cannot be used.</exception>
-    public ClusterConfig LoadConfig() => LoadedConfig = ClusterConfig.Load(ClusterConfig.Locate(ConfigPath));
+    /// <exception cref="CommandException">The cluster was specified by addresses.</exception>
+    public ClusterConfig LoadConfig() => LoadedConfig = Addresses is null
+        ? ClusterConfig.Load(ClusterConfig.Locate(ConfigPath))
+        : throw new CommandException(
+            ExitCode.Usage,
+            "this command works with the cluster's files or processes, so node addresses are not enough; "
+            + "run it on the machine that has them, and specify its cluster.toml");
+
+    /// <summary>Reads the configuration file, or asks the specified addresses for the cluster's nodes.</summary>
+    public async Task<ClusterConfig> LoadClusterAsync() => Addresses is { } addresses
+        ? await ClusterAddresses.DiscoverAsync(addresses, ClientOptions, CancellationToken)
+        : LoadConfig();
+
+    /// <summary>Returns a factory of one client that is created on first use, and disposed with the command.</summary>
+    public Func<WiberClient> ConnectLazily(ClusterConfig config) => () => _sharedClient ??= Connect(config);
 
     public WiberClientOptions ClientOptions => new()
     {
@@ -160,10 +180,10 @@ internal sealed class CommandContext(
 
     public WiberClient Connect(ClusterConfig config) => new(config, ClientOptions);
 
-    /// <summary>A client of the cluster that is meant: that of --kafka, else that of cluster.toml.</summary>
+    /// <summary>A client of the cluster that is meant: that of --kafka, else that of --config.</summary>
     public async Task<WiberClient> ConnectAsync() => Arguments.GetValue(options.Kafka) is { } kafka
         ? await ConnectAsync(kafka)
-        : Connect(LoadConfig());
+        : Addresses is { } addresses ? new WiberClient(addresses, ClientOptions) : Connect(LoadConfig());
 
     /// <summary>A client of a Kafka cluster; what is between them ends with the verb.</summary>
     public async Task<WiberClient> ConnectAsync(KafkaPlace kafka)
@@ -197,6 +217,7 @@ internal sealed class CommandContext(
     {
         _isOver = true;
         _bridges.ForEach(bridge => bridge.Dispose());
+        _sharedClient?.Dispose();
         _ending.Dispose();
         _kafkaLost.Dispose();
     }

@@ -66,7 +66,11 @@ internal static class WiberCommandLine
     {
         try
         {
-            ClusterConfig.Locate();
+            if (!ClusterAddresses.TryParse(Environment.GetEnvironmentVariable(ClusterConfig.PathVariable), out _))
+            {
+                ClusterConfig.Locate();
+            }
+
             return true;
         }
         catch (ClusterConfigException)
@@ -133,7 +137,8 @@ internal static class WiberCommandLine
             MemberVerbs.Create, StatusVerb.Create, MonitorVerb.Create, GatewayVerb.Create,
             SendVerb.Create, ReceiveVerb.Create, HistoryVerb.Create, RequestVerb.Create, RunVerb.Create, DeadVerb.Create, TopicsVerb.Create,
             GroupsVerb.Create, MirrorVerb.Create, TimeVerb.Create,
-            LogsVerb.Create, DoctorVerb.Create, ReclaimVerb.Create, BackupVerbs.CreateBackup, BackupVerbs.CreateRestore,
+            LogsVerb.Create, DiagnosticsVerb.Create,
+            DoctorVerb.Create, ReclaimVerb.Create, BackupVerbs.CreateBackup, BackupVerbs.CreateRestore,
             BenchVerb.Create, DemoVerb.Create, InitVerb.Create, ServiceVerb.Create, CertVerb.Create, TokenVerb.Create,
         ];
         foreach (Func<CommandRunner, Verb> create in verbs)

@@ -131,6 +131,9 @@ internal sealed record DoctorFinding(string Result, string Check, string Target,
 /// <summary>What <c>wiber gateway --json</c> prints.</summary>
 internal sealed record GatewayDocument(string Url);
 
+/// <summary>The result of <c>wiber diagnostics</c>.</summary>
+internal sealed record DiagnosticsDocument(string File, IReadOnlyList<string> Missing);
+
 /// <summary>What <c>init</c> wrote, as JSON.</summary>
 internal sealed record InitDocument(string File, bool Overwritten, IReadOnlyList<int> Ports)
 {
@@ -204,6 +207,7 @@ internal sealed record TokensDocument(IReadOnlyList<TokenDocument> Tokens);
 [JsonSerializable(typeof(ServiceDocument))]
 [JsonSerializable(typeof(MemberChangeResult))]
 [JsonSerializable(typeof(LogLineDocument))]
+[JsonSerializable(typeof(DiagnosticsDocument))]
 [JsonSerializable(typeof(GatewayDocument))]
 [JsonSerializable(typeof(InitDocument))]
 [JsonSerializable(typeof(CertificatesDocument))]

@@ -89,6 +89,8 @@ internal static class JsonLine
 
     public static string Of(ServiceDocument service) => Write(service, Tui.ServiceDocument);
 
+    public static string Of(DiagnosticsDocument archive) => Write(archive, Tui.DiagnosticsDocument);
+
     public static string Of(GatewayDocument gateway) => Write(gateway, Tui.GatewayDocument);
 
     public static string Of(MirrorDocument mirror) => Write(mirror, Tui.MirrorDocument);

@@ -51,7 +51,7 @@ internal static class BackupVerbs
         verb.Subcommands.Add(CreateVerify(runner));
         runner.Bind(verb, async context =>
         {
-            ClusterConfig config = context.LoadConfig();
+            ClusterConfig config = context.Arguments.GetValue(offline) ? context.LoadConfig() : await context.LoadClusterAsync();
             BackupFile file = BackupFile.ForNew(context.Arguments.GetRequiredValue(target), config.Name, DateTimeOffset.UtcNow);
             string? id = context.Arguments.GetValue(node);
             if (context.Arguments.GetValue(offline))

@@ -41,7 +41,7 @@ internal static class BenchVerb
         LoadOptions load = options.ReadLoad(context.Arguments);
         string? given = context.Arguments.GetValue(options.Topic);
         string topic = given ?? $"wiber-bench-{RandomNumberGenerator.GetHexString(2 * TopicSuffixBytes, lowercase: true)}";
-        using WiberClient client = await context.ConnectToLeaderAsync(context.LoadConfig());
+        using WiberClient client = await context.ConnectToLeaderAsync(await context.LoadClusterAsync());
         if (given is null)
         {
             await client.CreateTopicAsync(new NewTopic { Topic = topic, Partitions = 1 }, context.CancellationToken);

@@ -47,7 +47,7 @@ internal static class DeadVerb
         Option<int?> partition = AddPartition(verb);
         runner.Bind(verb, async context =>
         {
-            using WiberClient client = await context.ConnectToLeaderAsync(context.LoadConfig());
+            using WiberClient client = await context.ConnectToLeaderAsync(await context.LoadClusterAsync());
             var table = new TextTable(">partition", ">offset", "from", "group", ">attempts", "reason");
             await foreach (DeadLetter letter in ReadAsync(
                 client, context, context.Arguments.GetRequiredValue(topic), context.Arguments.GetValue(partition)))
@@ -88,7 +88,7 @@ internal static class DeadVerb
         Option<int?> partition = AddPartition(verb);
         runner.Bind(verb, async context =>
         {
-            using WiberClient client = await context.ConnectToLeaderAsync(context.LoadConfig());
+            using WiberClient client = await context.ConnectToLeaderAsync(await context.LoadClusterAsync());
             DeadLetter letter = await FindAsync(
                 client,
                 context.Arguments.GetRequiredValue(topic),
@@ -138,7 +138,7 @@ internal static class DeadVerb
         {
             string name = context.Arguments.GetRequiredValue(topic);
             int? wanted = context.Arguments.GetValue(partition);
-            using WiberClient client = await context.ConnectToLeaderAsync(context.LoadConfig());
+            using WiberClient client = await context.ConnectToLeaderAsync(await context.LoadClusterAsync());
             IAsyncEnumerable<DeadLetter> letters = context.Arguments.GetValue(all)
                 ? ReadAsync(client, context, name, wanted)
                 : FindAllAsync(client, name, wanted ?? 0, context.Arguments.GetRequiredValue(offsets), context.CancellationToken);

@@ -17,6 +17,9 @@ internal static class DownVerb
             Messages remain on disk, and are available again after `wiber up`. The command is safe to run twice. A node that does
             not stop within 10 seconds is killed, which loses no acknowledged messages. With --json, prints the cluster status.
 
+            Nodes on other hosts are stopped over the API, which requires an admin token. They can be started again only on their
+            hosts. If a node may still be running, the exit code is 1.
+
             Examples:
               wiber down
               wiber down --json
@@ -27,10 +30,11 @@ internal static class DownVerb
 
     private static async Task<int> RunAsync(CommandContext context)
     {
-        ClusterConfig config = context.LoadConfig();
+        ClusterConfig config = await context.LoadClusterAsync();
         using WiberClient client = context.Connect(config);
         ClusterStatus? before = await ClusterControl.FindStatusToStopAsync(client, context.CancellationToken);
-        IReadOnlyList<StoppedNode> nodes = await new ClusterControl(config).StopAsync(before?.Leader, context.CancellationToken);
+        IReadOnlyList<StoppedNode> nodes =
+            await new ClusterControl(config).StopEverywhereAsync(client, before?.Leader, context.CancellationToken);
         TextWriter told = context.IsJson ? context.Error : context.Output;
         foreach (StoppedNode node in nodes)
         {

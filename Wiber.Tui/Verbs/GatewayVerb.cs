@@ -38,7 +38,7 @@ internal static class GatewayVerb
         (IPAddress address, int port) = place.Of(context);
         var options = new GatewayOptions
         {
-            Cluster = context.LoadConfig(),
+            Cluster = await context.LoadClusterAsync(),
             Address = address,
             Port = port,
             AllowPlaintext = place.IsPlaintextAllowed(context),

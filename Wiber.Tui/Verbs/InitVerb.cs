@@ -37,6 +37,11 @@ internal static class InitVerb
 
     private static async Task<int> RunAsync(CommandContext context, bool isForced, bool isForKafka)
     {
+        if (ClusterAddresses.TryParse(context.ConfigPath, out _))
+        {
+            throw new CommandException(ExitCode.Usage, "this command creates a file, so --config must be a path, not node addresses");
+        }
+
         string path = Path.GetFullPath(context.ConfigPath ?? ClusterConfig.DefaultFileName);
         bool exists = File.Exists(path);
         if (exists && !isForced)

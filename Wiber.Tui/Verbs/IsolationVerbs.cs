@@ -75,7 +75,7 @@ internal static class IsolationVerbs
 
         runner.Bind(verb, async context =>
         {
-            ClusterConfig config = context.LoadConfig();
+            ClusterConfig config = await context.LoadClusterAsync();
             NodeConfig found = CommandContext.FindNode(config, context.Arguments.GetRequiredValue(node));
             using WiberClient client = context.Connect(config);
             NodeIsolation result = await change(client, found.ClientUri, context);

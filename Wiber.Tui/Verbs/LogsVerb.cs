@@ -1,7 +1,6 @@
 using System.CommandLine;
 using Wiber.Client.Configuration;
 using Wiber.Client.Logs;
-using Wiber.Client.Processes;
 using Wiber.Client.Text;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
@@ -17,8 +16,9 @@ internal static class LogsVerb
     public static Verb Create(CommandRunner runner)
     {
         var verb = new Verb("logs", "Print the last lines of a node's log, or follow it.", """
-            Reads the log file on this machine, whether or not the node is running. --follow continues across log rotation. On a
-            terminal, control characters are escaped. JSON logs ([log] format in cluster.toml) are displayed as text unless you
+            Reads the log file of a node on this machine, whether or not it is running. The log of a node on another host is read over
+            the API, which requires an admin token if the cluster uses tokens. --follow continues across log rotation and restarts. On
+            a terminal, control characters are escaped. JSON logs ([log] format in cluster.toml) are displayed as text unless you
             specify --raw. With --json, prints {"node", "line"} for each log line.
 
             Examples:
@@ -43,44 +43,29 @@ internal static class LogsVerb
         verb.Options.Add(raw);
         runner.Bind(verb, async context =>
         {
-            NodeConfig found = CommandContext.FindNode(context.LoadConfig(), context.Arguments.GetRequiredValue(node));
-            var log = new LogFollower(
-                NodeFiles.ConsoleLog(found.DataDirectory), context.Arguments.GetValue(raw));
+            ClusterConfig config = await context.LoadClusterAsync();
+            NodeConfig found = CommandContext.FindNode(config, context.Arguments.GetRequiredValue(node));
+            var log = new NodeLog(found, context.ConnectLazily(config), context.Arguments.GetValue(raw));
             long lineCount = context.Arguments.GetValue(tail);
-            if (context.Arguments.GetValue(follow))
+            try
             {
                 await LinePrinter.PrintAsync(
                     context.Output,
-                    token => log.FollowAsync(lineCount, token),
+                    token => context.Arguments.GetValue(follow)
+                        ? log.FollowAsync(lineCount, context.Error.WriteLineAsync, token)
+                        : log.ReadTailAsync(lineCount, token),
                     line => Format(context, found, line),
                     countMax: null,
                     context.CancellationToken);
             }
-            else
+            catch (FileNotFoundException error)
             {
-                PrintTail(context, found, log, lineCount);
+                throw new CommandException(ExitCode.Failed, $"{error.Message}; start the node first");
             }
 
             return ExitCode.Done;
         });
         return verb;
-    }
-
-    private static void PrintTail(CommandContext context, NodeConfig node, LogFollower log, long lineCount)
-    {
-        try
-        {
-            foreach (string line in log.ReadTail(lineCount))
-            {
-                context.Output.WriteLine(Format(context, node, line));
-            }
-        }
-        catch (Exception error) when (error is FileNotFoundException or DirectoryNotFoundException)
-        {
-            throw new CommandException(
-                ExitCode.Failed, $"{node.Id} has no log yet: {NodeFiles.ConsoleLog(node.DataDirectory)} does not exist; "
-                    + "start the node first");
-        }
     }
 
     private static string Format(CommandContext context, NodeConfig node, string line) =>

@@ -114,7 +114,7 @@ internal static class MemberVerbs
             """);
         runner.Bind(verb, async context =>
         {
-            ClusterConfig config = context.LoadConfig();
+            ClusterConfig config = await context.LoadClusterAsync();
             using WiberClient client = await context.ConnectToLeaderAsync(config);
             MemberList members = await client.GetMembersAsync(context.CancellationToken);
             foreach (string line in context.IsJson ? [JsonLine.Of(members)] : MembersText.Of(members, config, context.Palette))

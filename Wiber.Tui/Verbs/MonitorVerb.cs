@@ -84,7 +84,7 @@ internal static class MonitorVerb
     private static async Task<int> RunAsync(CommandContext context, MonitorOptions options)
     {
         RequireTerminal(context);
-        ClusterConfig config = context.LoadConfig();
+        ClusterConfig config = await context.LoadClusterAsync();
         await new MonitorSession(config, options with
         {
             ConfigPath = context.ConfigPath,

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Wiber.Client.Configuration;
+using Wiber.Client.Lifecycle;
 using Wiber.Client.Processes;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
@@ -14,7 +15,7 @@ internal static class NodeVerbs
         """;
 
     public static Verb CreateStart(CommandRunner runner) => Create(runner, "start", "Start a node.", $"""
-        Does nothing if the node is already running.
+        Does nothing if the node is already running. Works only on the node's host.
         {JsonNote}
 
         Examples:
@@ -22,7 +23,8 @@ internal static class NodeVerbs
         """, StartAsync);
 
     public static Verb CreateStop(CommandRunner runner) => Create(runner, "stop", "Stop a node gracefully.", $"""
-        A node that does not stop within 10 seconds is killed.
+        A node that does not stop within 10 seconds is killed. A node on another host is stopped over the API, which requires an
+        admin token. It can be started again only on its host.
         {JsonNote}
 
         Examples:
@@ -31,7 +33,7 @@ internal static class NodeVerbs
 
     public static Verb CreateKill(CommandRunner runner) => Create(
         runner, "kill", "Kill a node immediately (SIGKILL) to simulate a crash.", $"""
-        No acknowledged message is lost.
+        No acknowledged message is lost. Works only on the node's host.
         {JsonNote}
 
         Examples:
@@ -44,16 +46,17 @@ internal static class NodeVerbs
         string name,
         string description,
         string notes,
-        Func<NodeProcess, CancellationToken, Task<NodeActionResult>> act)
+        Func<NodeControl, CancellationToken, Task<NodeActionResult>> act)
     {
         var verb = new Verb(name, description, notes);
         var node = new Argument<string>("NODE") { Description = "The node ID in cluster.toml, such as n1." };
         verb.Arguments.Add(node);
         runner.Bind(verb, async context =>
         {
-            ClusterConfig config = context.LoadConfig();
+            ClusterConfig config = await context.LoadClusterAsync();
             NodeConfig found = CommandContext.FindNode(config, context.Arguments.GetRequiredValue(node));
-            NodeActionResult result = await act(new NodeProcess(config, found), context.CancellationToken);
+            NodeActionResult result =
+                await act(new NodeControl(config, found, context.ConnectLazily(config)), context.CancellationToken);
             string pid = result.Pid is null ? "" : $" (pid {result.Pid})";
             context.Output.WriteLine(
                 context.IsJson ? JsonLine.Of(result) : $"{result.Id} {result.Outcome.Replace('_', ' ')}{pid}");
@@ -62,27 +65,27 @@ internal static class NodeVerbs
         return verb;
     }
 
-    private static async Task<NodeActionResult> StartAsync(NodeProcess process, CancellationToken cancellationToken)
+    private static async Task<NodeActionResult> StartAsync(NodeControl control, CancellationToken cancellationToken)
     {
-        NodeRunState before = process.GetState().State;
-        int pid = await process.StartAsync(cancellationToken);
-        return new NodeActionResult(process.Node.Id, before == NodeRunState.Down ? "started" : "was_up", pid);
+        NodeRunState before = control.GetLocalState().State;
+        int pid = await control.StartAsync(cancellationToken);
+        return new NodeActionResult(control.Node.Id, before == NodeRunState.Down ? "started" : "was_up", pid);
     }
 
-    private static async Task<NodeActionResult> StopAsync(NodeProcess process, CancellationToken cancellationToken)
+    private static async Task<NodeActionResult> StopAsync(NodeControl control, CancellationToken cancellationToken)
     {
-        string outcome = await process.StopAsync(cancellationToken) switch
+        string outcome = await control.StopAsync(cancellationToken) switch
         {
             NodeStopOutcome.WasDown => "was_down",
             NodeStopOutcome.Stopped => "stopped",
             _ => "killed",
         };
-        return new NodeActionResult(process.Node.Id, outcome, null);
+        return new NodeActionResult(control.Node.Id, outcome, null);
     }
 
-    private static async Task<NodeActionResult> KillAsync(NodeProcess process, CancellationToken cancellationToken)
+    private static async Task<NodeActionResult> KillAsync(NodeControl control, CancellationToken cancellationToken)
     {
-        bool wasUp = await process.KillAsync(cancellationToken);
-        return new NodeActionResult(process.Node.Id, wasUp ? "killed" : "was_down", null);
+        bool wasUp = await control.KillAsync(cancellationToken);
+        return new NodeActionResult(control.Node.Id, wasUp ? "killed" : "was_down", null);
     }
 }

@@ -37,7 +37,7 @@ internal static class ReclaimVerb
         verb.Options.Add(wait);
         runner.Bind(verb, async context =>
         {
-            using WiberClient client = context.Connect(context.LoadConfig());
+            using WiberClient client = context.Connect(await context.LoadClusterAsync());
             var timeout = TimeSpan.FromSeconds(context.Arguments.GetValue(wait));
             return Print(context, await ProgressLine.RunAsync(
                 context.Streams, report => new SpaceReclaim(client, report).RunAsync(timeout, context.CancellationToken)));

@@ -31,7 +31,7 @@ internal static class ReloadVerb
         verb.Arguments.Add(nodes);
         runner.Bind(verb, async context =>
         {
-            ClusterConfig config = context.LoadConfig();
+            ClusterConfig config = await context.LoadClusterAsync();
             string[] ids = context.Arguments.GetValue(nodes) ?? [];
             IEnumerable<NodeConfig> wanted = ids.Length == 0
                 ? config.Nodes

@@ -59,7 +59,7 @@ internal static class RequestVerb
                 0 => throw new CommandException(ExitCode.Usage, "--within must be greater than 0"),
                 { } ms => new RequestOptions { Timeout = TimeSpan.FromMilliseconds(ms) },
             };
-            using WiberClient client = await context.ConnectToLeaderAsync(context.LoadConfig());
+            using WiberClient client = await context.ConnectToLeaderAsync(await context.LoadClusterAsync());
             Message answer = await client.RequestAsync(
                 context.Arguments.GetRequiredValue(topic), request, options, context.CancellationToken);
             string shown = MessageText.Payload(answer);

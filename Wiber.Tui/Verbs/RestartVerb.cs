@@ -2,7 +2,6 @@ using System.CommandLine;
 using Wiber.Client;
 using Wiber.Client.Configuration;
 using Wiber.Client.Lifecycle;
-using Wiber.Client.Processes;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
 
@@ -14,12 +13,13 @@ internal static class RestartVerb
     public static Verb Create(CommandRunner runner)
     {
         var verb = new Verb("restart", "Restart a node, or perform a rolling restart while the cluster stays available.", """
-            Without --rolling, stops one node if it is running, and starts it again.
+            Without --rolling, stops one node if it is running, and starts it again. A node on another host is restarted over the
+            API, which requires an admin token. It then rereads cluster.toml and its certificates, but keeps its process and program.
 
             With --rolling, restarts the specified nodes, or all nodes, one at a time. Each restart waits until all members are up
             and have applied the entries committed so far. The leader is restarted last, after it transfers leadership. If a node
-            does not come back, the command exits with code 1 and does not restart the remaining nodes. For nodes that wiber does
-            not start itself, such as services, specify the restart command with --with. {id} and {host} in the command are replaced
+            does not come back, the command exits with code 1 and does not restart the remaining nodes. To restart nodes in another
+            way, such as through their service manager, specify a command with --with. {id} and {host} in the command are replaced
             with the node's ID and host.
 
             With --json: {"id", "outcome": "restarted", "pid"}, or with --rolling one line per node: {"id", "wasLeader",
@@ -54,20 +54,20 @@ internal static class RestartVerb
             verb.Options.Add(option);
         }
 
-        runner.Bind(verb, context =>
+        runner.Bind(verb, async context =>
         {
-            ClusterConfig config = context.LoadConfig();
+            ClusterConfig config = await context.LoadClusterAsync();
             NodeConfig[] named = [.. (context.Arguments.GetValue(nodes) ?? []).Select(id => CommandContext.FindNode(config, id))];
             string? with = context.Arguments.GetValue(command);
             return context.Arguments.GetValue(rolling)
-                ? RollAsync(context, config, new RollingRestartOptions
+                ? await RollAsync(context, config, new RollingRestartOptions
                 {
                     Nodes = named.Length == 0 ? null : [.. named.Select(node => node.Id)],
                     Command = with,
                     NodeTimeout = TimeSpan.FromSeconds(context.Arguments.GetValue(patience)),
                 })
                 : named is [var only] && with is null
-                    ? RestartAsync(context, config, only)
+                    ? await RestartAsync(context, config, only)
                     : throw new CommandException(
                         ExitCode.Usage,
                             "without --rolling, specify exactly one node and omit --with; "
@@ -78,9 +78,10 @@ internal static class RestartVerb
 
     private static async Task<int> RestartAsync(CommandContext context, ClusterConfig config, NodeConfig node)
     {
-        int pid = await new NodeProcess(config, node).RestartAsync(context.CancellationToken);
+        int? pid = await new NodeControl(config, node, context.ConnectLazily(config)).RestartAsync(context.CancellationToken);
         var result = new NodeActionResult(node.Id, "restarted", pid);
-        context.Output.WriteLine(context.IsJson ? JsonLine.Of(result) : $"{result.Id} {result.Outcome} (pid {pid})");
+        string how = pid is null ? "over the API" : $"(pid {pid})";
+        context.Output.WriteLine(context.IsJson ? JsonLine.Of(result) : $"{result.Id} {result.Outcome} {how}");
         return ExitCode.Done;
     }
 

@@ -58,7 +58,7 @@ internal static class StatusVerb
 
     private static async Task<int> RunAsync(CommandContext context, double? watchSeconds)
     {
-        ClusterConfig config = context.LoadConfig();
+        ClusterConfig config = await context.LoadClusterAsync();
         using WiberClient client = context.Connect(config);
         while (true)
         {

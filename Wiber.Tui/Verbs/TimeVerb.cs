@@ -75,7 +75,7 @@ internal static class TimeVerb
         CommandContext context, Func<WiberClient, Uri, CancellationToken, Task<T>> ask)
         where T : class
     {
-        ClusterConfig config = context.LoadConfig();
+        ClusterConfig config = await context.LoadClusterAsync();
         using WiberClient client = context.Connect(config);
         (string Id, T? Answer, WiberApiException? Error)[] all = await Task.WhenAll(config.Nodes.Select(async node =>
         {

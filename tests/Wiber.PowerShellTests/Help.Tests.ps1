@@ -4,9 +4,9 @@ BeforeDiscovery {
     Import-Module (Join-Path $PSScriptRoot 'Scenario.psm1') -Force
     Import-Module (Get-ModulePath)
 
-    # The monitor needs a terminal; what cannot run in a scenario is not run.
+    # The monitor needs a terminal, and the dashboard serves until it is stopped; what cannot run in a scenario is not run.
     $cmdlets = Get-Command -Module Wiber
-    $examples = foreach ($cmdlet in $cmdlets | Where-Object Name -NE 'Show-WiberMonitor') {
+    $examples = foreach ($cmdlet in $cmdlets | Where-Object Name -NotIn 'Show-WiberMonitor', 'Show-WiberDashboard') {
         $number = 0
         foreach ($example in (Get-Help $cmdlet.Name -Full).examples.example) {
             @{ Name = $cmdlet.Name; Number = ++$number; Code = $example.code }
@@ -57,7 +57,8 @@ BeforeAll {
         'scratch', 'log-a', 'test-a' | New-WiberTopic -ErrorAction Ignore | Out-Null
         Send-WiberMessage chat 'a lie' -Sender mallory
         switch ($Name) {
-            'Restore-WiberCluster' {
+            'New-WiberConfiguration' { Remove-Item new -Recurse -ErrorAction Ignore }
+            { $_ -in 'Restore-WiberCluster', 'Test-WiberBackup' } {
                 Remove-Item saved.wiberbackup, copy -Recurse -ErrorAction Ignore
                 Backup-WiberCluster saved.wiberbackup | Out-Null
                 $null = New-Item copy -ItemType Directory

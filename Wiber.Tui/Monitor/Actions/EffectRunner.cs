@@ -44,7 +44,9 @@ internal sealed class EffectRunner(NodeRoster roster, WiberClient client, EventQ
                 break;
             case Effect.StopAll stop:
                 Start(token => ActAsync(
-                    null, async () => ActionText.Of(await new ClusterControl(roster.Config).StopAsync(stop.Leader, token)), token));
+                    null,
+                    async () => ActionText.Of(await new ClusterControl(roster.Config).StopEverywhereAsync(client, stop.Leader, token)),
+                    token));
                 break;
             case Effect.Publish publish:
                 Start(token => ActAsync(null, () => PublishAsync(publish, token), token));
@@ -139,7 +141,7 @@ internal sealed class EffectRunner(NodeRoster roster, WiberClient client, EventQ
             text = await act();
         }
         catch (Exception error) when (error is WiberApiException or NodeStartException or TimeoutException or IOException
-            or UnauthorizedAccessException or System.ComponentModel.Win32Exception)
+            or NodeControlException or UnauthorizedAccessException or System.ComponentModel.Win32Exception)
         {
             isFailure = true;
             text = ActionText.Line(error.Message);
@@ -174,7 +176,7 @@ internal sealed class EffectRunner(NodeRoster roster, WiberClient client, EventQ
         ClusterConfig config = roster.Config;
         NodeConfig node = config.FindNode(id) ?? throw new IOException(
             $"cannot control node {id}: it is no longer defined in {config.FilePath}");
-        var process = new NodeProcess(config, node);
+        var process = new NodeControl(config, node, () => client);
         switch (steer.Command)
         {
             case MonitorCommand.KillNode:
@@ -199,8 +201,8 @@ internal sealed class EffectRunner(NodeRoster roster, WiberClient client, EventQ
         }
     }
 
-    private static string Started(string node, string how, int pid) =>
-        string.Create(CultureInfo.InvariantCulture, $"{node} {how} (pid {pid})");
+    private static string Started(string node, string how, int? pid) =>
+        pid is null ? $"{node} {how}" : string.Create(CultureInfo.InvariantCulture, $"{node} {how} (pid {pid})");
 
     private async Task<string> PublishAsync(Effect.Publish publish, CancellationToken cancellationToken)
     {

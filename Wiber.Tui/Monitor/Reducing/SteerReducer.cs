@@ -97,8 +97,8 @@ internal static class SteerReducer
         MonitorCommand.HealNode when node.IsolatedFrom.Length == 0 => $"{node.Id} is not isolated, so there is nothing to heal",
         MonitorCommand.KillNode or MonitorCommand.StopNode or MonitorCommand.SuspendOrResumeNode
             when node.Run == NodeRunState.Down => $"{node.Id} is down; s starts it",
-        MonitorCommand.KillNode or MonitorCommand.StopNode or MonitorCommand.SuspendOrResumeNode or MonitorCommand.RestartNode
-            when node is { Run: NodeRunState.Up, Pid: null } => $"{node.Id} runs on another host; control it from there",
+        MonitorCommand.KillNode or MonitorCommand.SuspendOrResumeNode
+            when node is { Run: NodeRunState.Up, Pid: null } => $"{node.Id} runs on another host; kill or suspend it from there",
         _ => null,
     };
 

@@ -1,49 +1,54 @@
+using Wiber.Client;
+using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Logs;
-using Wiber.Client.Processes;
+using Wiber.Tui.Monitor.Actions;
 using Wiber.Tui.Monitor.Events;
 
 namespace Wiber.Tui.Monitor.Sources;
 
 /// <summary>Brings a node's log, its last lines first, as many lines at a time as are there.</summary>
-internal sealed class LogSource(NodeConfig node, EventQueue queue)
+internal sealed class LogSource(NodeConfig node, WiberClient client, EventQueue queue)
 {
     private const int TailLines = 1_000;
     private const int BatchLinesMax = 500;
 
     private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan RejectionPause = TimeSpan.FromSeconds(30);
+
+    private long _tail = TailLines;
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         string? told = null;
-        long tail = TailLines;
         while (true)
         {
+            TimeSpan pause = RetryPause;
             try
             {
-                await FollowAsync(tail, cancellationToken);
+                await FollowAsync(cancellationToken);
             }
-            catch (Exception error) when (error is IOException or UnauthorizedAccessException)
+            catch (Exception error) when (error is WiberApiException or IOException or UnauthorizedAccessException)
             {
+                // A node logs every rejected request.
+                pause = error is WiberApiException ? RejectionPause : pause;
                 if (told != error.Message)
                 {
                     told = error.Message;
                     await queue.PostAsync(
-                        new MonitorEvent.Told($"cannot read the log of {node.Id}: {told}"), cancellationToken);
+                        new MonitorEvent.Told(ActionText.Line($"cannot read the log of {node.Id}: {told}")), cancellationToken);
                 }
             }
 
-            // What was read is not read again.
-            tail = 0;
-            await Task.Delay(RetryPause, cancellationToken);
+            await Task.Delay(pause, cancellationToken);
         }
     }
 
-    private async Task FollowAsync(long tail, CancellationToken cancellationToken)
+    private async Task FollowAsync(CancellationToken cancellationToken)
     {
         var lines = new List<string>();
-        IAsyncEnumerator<string> log = new LogFollower(NodeFiles.ConsoleLog(node.DataDirectory))
-            .FollowAsync(tail, cancellationToken)
+        IAsyncEnumerator<string> log = new NodeLog(node, () => client)
+            .FollowAsync(_tail, report: null, cancellationToken)
             .GetAsyncEnumerator(cancellationToken);
         await using (log)
         {
@@ -61,6 +66,8 @@ internal sealed class LogSource(NodeConfig node, EventQueue queue)
                     return;
                 }
 
+                // A retry must not read these lines again.
+                _tail = 0;
                 lines.Add(log.Current);
             }
         }

@@ -10,7 +10,7 @@ namespace Wiber.Tui.Monitor.Sources;
 
 /// <summary>
 /// Which nodes there are: those of cluster.toml, which is read again when it changes, and members that it does not name, as the
-/// leader says. Each has a poller and, if its files may be on this machine, a reader of its log, for as long as it is there.
+/// leader says. Each has a poller and, if it is configured, a reader of its log, for as long as it is there.
 /// </summary>
 internal sealed class NodeRoster(
     ClusterConfig config,
@@ -78,6 +78,12 @@ internal sealed class NodeRoster(
 
     private async Task ReadAgainAsync(CancellationToken cancellationToken)
     {
+        if (_config.Addresses is not null)
+        {
+            _config = _members.Count == 0 ? _config : ClusterAddresses.WithMembers(_config, _members);
+            return;
+        }
+
         if (!await _file.HasChangedAsync(cancellationToken))
         {
             return;
@@ -103,6 +109,11 @@ internal sealed class NodeRoster(
     private List<NodeConfig> Nodes()
     {
         ClusterConfig known = _config;
+        if (known.Addresses is not null)
+        {
+            return [.. known.Nodes];
+        }
+
         IEnumerable<NodeConfig> unlisted = _members
             .Where(member => known.FindNode(member.Id) is null)
             .Select(member => new NodeConfig
@@ -163,7 +174,7 @@ internal sealed class NodeRoster(
         yield return new NodePoller(node, process, client, queue, signal, time, NoteMembers).RunAsync;
         if (isConfigured)
         {
-            yield return new LogSource(node, queue).RunAsync;
+            yield return new LogSource(node, client, queue).RunAsync;
         }
     }
 }

@@ -1,26 +1,22 @@
 using Microsoft.AspNetCore.Http;
 using Wiber.Client.Api;
+using Wiber.Client.Configuration;
 using Wiber.Client.Lifecycle;
 using Wiber.Client.Processes;
 using Wiber.Gateway.Hosting;
 
 namespace Wiber.Gateway.Cluster;
 
-/// <summary>The nodes of this machine, all of them together.</summary>
+/// <summary>Lists, starts and stops all nodes.</summary>
 internal sealed class ClusterEndpoint(GatewayContext gateway)
 {
     private readonly ClusterControl _control = new(gateway.Cluster);
 
-    public Task HandleNodesAsync(HttpContext context)
+    public async Task HandleNodesAsync(HttpContext context)
     {
-        NodeDescription[] nodes = gateway.Cluster.Nodes
-            .Select(node => new NodeDescription(
-                node.Id,
-                node.Host,
-                node.Port,
-                new NodeProcess(gateway.Cluster, node).GetState().State != NodeRunState.Down))
-            .ToArray();
-        return JsonAnswer.WriteAsync(context, nodes, GatewayJsonContext.Default.NodeDescriptionArray);
+        NodeDescription[] nodes = await Task.WhenAll(gateway.Cluster.Nodes.Select(
+            async node => new NodeDescription(node.Id, node.Host, node.Port, await IsRunningAsync(node, context.RequestAborted))));
+        await JsonAnswer.WriteAsync(context, nodes, GatewayJsonContext.Default.NodeDescriptionArray);
     }
 
     public async Task HandleStartAsync(HttpContext context)
@@ -46,7 +42,7 @@ internal sealed class ClusterEndpoint(GatewayContext gateway)
     public async Task HandleStopAsync(HttpContext context)
     {
         ClusterStatus? cluster = await ClusterControl.FindStatusToStopAsync(gateway.Poller, context.RequestAborted);
-        IReadOnlyList<StoppedNode> nodes = await _control.StopAsync(cluster?.Leader, gateway.Ending);
+        IReadOnlyList<StoppedNode> nodes = await _control.StopEverywhereAsync(gateway.Client, cluster?.Leader, gateway.Ending);
         await JsonAnswer.WriteAsync(
             context,
             new StopAnswer(
@@ -55,6 +51,19 @@ internal sealed class ClusterEndpoint(GatewayContext gateway)
                 Those(nodes, NodeStopOutcome.Killed),
                 Those(nodes, NodeStopOutcome.WasDown)),
             GatewayJsonContext.Default.StopAnswer);
+    }
+
+    private async Task<bool> IsRunningAsync(NodeConfig node, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return gateway.FindControl(node.Id).GetLocalState().State != NodeRunState.Down
+                || (await gateway.Poller.GetStatusAsync(node.ClientUri, cancellationToken)).Node == node.Id;
+        }
+        catch (WiberApiException)
+        {
+            return false;
+        }
     }
 
     private static string[] Those(IEnumerable<StoppedNode> nodes, NodeStopOutcome outcome) =>

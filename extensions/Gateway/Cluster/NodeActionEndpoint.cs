@@ -1,6 +1,7 @@
 using System.Text.Json.Serialization;
 using Microsoft.AspNetCore.Http;
 using Wiber.Client.Api;
+using Wiber.Client.Lifecycle;
 using Wiber.Client.Processes;
 using Wiber.Gateway.Hosting;
 using Wiber.Gateway.Problems;
@@ -16,7 +17,7 @@ internal sealed class NodeActionEndpoint(GatewayContext gateway)
     {
         string id = (string)context.Request.RouteValues["id"]!;
         string action = (string)context.Request.RouteValues["action"]!;
-        NodeProcess process = gateway.FindProcess(id);
+        NodeControl process = gateway.FindControl(id);
         string done = action switch
         {
             "start" => await StartAsync(process),
@@ -39,25 +40,25 @@ internal sealed class NodeActionEndpoint(GatewayContext gateway)
             context, new NodeActionAnswer("ok", id, done), GatewayJsonContext.Default.NodeActionAnswer);
     }
 
-    private async Task<string> StartAsync(NodeProcess process)
+    private async Task<string> StartAsync(NodeControl process)
     {
-        bool wasDown = process.GetState().State == NodeRunState.Down;
+        bool wasDown = process.GetLocalState().State == NodeRunState.Down;
         await process.StartAsync(gateway.Ending);
         return wasDown ? "started" : "already running";
     }
 
-    private async Task<string> StopAsync(NodeProcess process)
+    private async Task<string> StopAsync(NodeControl process)
     {
         NodeStopOutcome outcome = await process.StopAsync(gateway.Ending);
         return Require(
             process.Node.Id, outcome != NodeStopOutcome.WasDown, outcome == NodeStopOutcome.Killed ? "killed" : "stopped");
     }
 
-    private async Task<string> RestartAsync(NodeProcess process)
+    private async Task<string> RestartAsync(NodeControl process)
     {
-        bool wasDown = process.GetState().State == NodeRunState.Down;
-        await process.RestartAsync(gateway.Ending);
-        return wasDown ? "started" : "restarted";
+        bool wasDown = process.GetLocalState().State == NodeRunState.Down;
+        int? pid = await process.RestartAsync(gateway.Ending);
+        return wasDown && pid is not null ? "started" : "restarted";
     }
 
     private async Task<string> LeadAsync(string id, CancellationToken cancellationToken)
@@ -67,7 +68,7 @@ internal sealed class NodeActionEndpoint(GatewayContext gateway)
     }
 
     /// <summary>Cuts a node off from the peers that the body names, or from all without a body.</summary>
-    private async Task<string> CutAsync(NodeProcess process, HttpContext context)
+    private async Task<string> CutAsync(NodeControl process, HttpContext context)
     {
         // What a body says is found by reading it: one that comes in chunks has no length in front.
         IsolationRequest request =
@@ -78,13 +79,13 @@ internal sealed class NodeActionEndpoint(GatewayContext gateway)
         return $"cut off from {string.Join(", ", isolation.IsolatedFrom)}";
     }
 
-    private async Task<string> HealAsync(NodeProcess process, CancellationToken cancellationToken)
+    private async Task<string> HealAsync(NodeControl process, CancellationToken cancellationToken)
     {
         await gateway.Client.HealAsync(process.Node.ClientUri, cancellationToken);
         return "healed";
     }
 
-    private async Task<string> SyncTimeAsync(NodeProcess process, CancellationToken cancellationToken)
+    private async Task<string> SyncTimeAsync(NodeControl process, CancellationToken cancellationToken)
     {
         NodeTime time = await gateway.Client.SyncTimeAsync(process.Node.ClientUri, cancellationToken);
         int reached = time.Peers.Count(peer => peer.Reached);
@@ -92,7 +93,7 @@ internal sealed class NodeActionEndpoint(GatewayContext gateway)
         return FormattableString.Invariant($"synchronized: {reached} of {time.Peers.Count} peers answered, {bound}");
     }
 
-    private async Task<string> ForceOrderingAsync(NodeProcess process, HttpContext context)
+    private async Task<string> ForceOrderingAsync(NodeControl process, HttpContext context)
     {
         string? topic = context.Request.Query["topic"];
         ForcedMessages forced = await gateway.Client.ForceOrderingAsync(

@@ -1,6 +1,7 @@
 using System.Net;
 using Wiber.Client;
 using Wiber.Client.Configuration;
+using Wiber.Client.Lifecycle;
 using Wiber.Client.Measuring;
 using Wiber.Client.Processes;
 using Wiber.Client.Security;
@@ -55,7 +56,7 @@ internal sealed class GatewayContext : IAsyncDisposable
         Cluster.FindNode(id) ?? throw new ProblemException(GatewayProblem.UnknownNode(id, Cluster.Nodes.Select(node => node.Id)));
 
     /// <inheritdoc cref="FindNode"/>
-    public NodeProcess FindProcess(string id) => new(Cluster, FindNode(id));
+    public NodeControl FindControl(string id) => new(Cluster, FindNode(id), () => Client);
 
     public Task EndAsync() => _ending.CancelAsync();
 

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
+using Wiber.Client.Logs;
 using Wiber.Gateway.Hosting;
 using Wiber.Gateway.Live.Documents;
 using Wiber.Gateway.Live.Feeds;
@@ -78,7 +79,7 @@ internal sealed class LiveSession : IAsyncDisposable
         Func<CancellationToken, Task>? run =
             command.Topic is { Length: > 0 } ? new TopicStream(_gateway, _outbox, id, command).RunAsync
             : command.Node is { } node && _gateway.Cluster.FindNode(node) is { } found
-                ? new LogStream(found, _outbox, id, command.Tail ?? 0).RunAsync
+                ? new LogStream(new NodeLog(found, () => _gateway.Client), _outbox, id, command.Tail ?? 0).RunAsync
             : null;
         if (run is null || !await _streams.BeginAsync(id, run))
         {

@@ -1,8 +1,8 @@
 using System.Globalization;
 using Microsoft.AspNetCore.Http;
+using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Logs;
-using Wiber.Client.Processes;
 using Wiber.Gateway.Hosting;
 using Wiber.Gateway.Problems;
 using Wiber.Gateway.Sockets;
@@ -22,18 +22,19 @@ internal sealed class NodeLogSocket(GatewayContext gateway)
         return SocketSession.RunAsync(context, gateway, (socket, ending) => ServeAsync(node, tail, socket, ending));
     }
 
-    private static async Task ServeAsync(NodeConfig node, int tail, TextSocket socket, CancellationToken cancellationToken)
+    private async Task ServeAsync(NodeConfig node, int tail, TextSocket socket, CancellationToken cancellationToken)
     {
-        string path = NodeFiles.ConsoleLog(node.DataDirectory);
-        if (!File.Exists(path))
+        Task ReportAsync(string detail) => socket.SendAsync(new SocketEvent("info") { Detail = detail }.ToJson(), cancellationToken);
+        try
         {
-            var waiting = new SocketEvent("info") { Detail = $"{node.Id} has no log on this machine yet; waiting for it" };
-            await socket.SendAsync(waiting.ToJson(), cancellationToken);
+            await foreach (string line in new NodeLog(node, () => gateway.Client).FollowAsync(tail, ReportAsync, cancellationToken))
+            {
+                await socket.SendAsync(new SocketEvent("log") { Line = line }.ToJson(), cancellationToken);
+            }
         }
-
-        await foreach (string line in new LogFollower(path).FollowAsync(tail, cancellationToken))
+        catch (WiberApiException error)
         {
-            await socket.SendAsync(new SocketEvent("log") { Line = line }.ToJson(), cancellationToken);
+            await ReportAsync(error.Detail);
         }
     }
 

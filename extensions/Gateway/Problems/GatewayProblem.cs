@@ -6,6 +6,7 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 using Wiber.Client.Api;
+using Wiber.Client.Lifecycle;
 using Wiber.Client.Processes;
 
 namespace Wiber.Gateway.Problems;
@@ -116,6 +117,7 @@ internal sealed partial class ProblemMiddleware(RequestDelegate next, ILogger<Pr
         BadHttpRequestException bad => new GatewayProblem(bad.StatusCode, "invalid_argument", bad.Message),
         NodeStartException start => new GatewayProblem(
             StatusCodes.Status500InternalServerError, "node_start_failed", start.Message),
+        NodeControlException control => new GatewayProblem(StatusCodes.Status409Conflict, "node_control_failed", control.Message),
         FileNotFoundException missing => new GatewayProblem(
             StatusCodes.Status500InternalServerError, "node_start_failed", missing.Message),
         TimeoutException slow => new GatewayProblem(StatusCodes.Status504GatewayTimeout, "timed_out", slow.Message),

@@ -1,9 +1,7 @@
 using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Logging;
 using Wiber.Client.Api;
-using Wiber.Client.Configuration;
 using Wiber.Client.Logs;
-using Wiber.Client.Processes;
 using Wiber.Client.Reading;
 using Wiber.Gateway.Hosting;
 using Wiber.Gateway.Live.Documents;
@@ -165,30 +163,24 @@ internal sealed class ReadableView(TimeProvider? clock = null)
     }
 }
 
-/// <summary>Follows the log of a node of this machine, also over its restarts.</summary>
-internal sealed class LogStream(NodeConfig node, Outbox page, string id, int tail)
+/// <summary>Follows the log of a node, also over its restarts.</summary>
+internal sealed class LogStream(NodeLog log, Outbox page, string id, int tail)
 {
     private const int LinesMax = 500;
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        string path = NodeFiles.ConsoleLog(node.DataDirectory);
-        if (!File.Exists(path))
-        {
-            string detail = $"{node.Id} has no log file on this machine yet";
-            await page.AddAsync(new NoticeFrame(id, detail).ToJson(), cancellationToken);
-        }
-
+        Task ReportAsync(string detail) => page.AddAsync(new NoticeFrame(id, detail).ToJson(), cancellationToken);
         int lines = Math.Clamp(tail, 0, GatewayLimits.TailLinesMax);
         try
         {
             await foreach (IReadOnlyList<string> batch in Batches.OfAsync(
-                ending => new LogFollower(path).FollowAsync(lines, ending), LinesMax, cancellationToken))
+                ending => log.FollowAsync(lines, ReportAsync, ending), LinesMax, cancellationToken))
             {
                 await page.AddAsync(new LogFrame(id, batch).ToJson(), cancellationToken);
             }
         }
-        catch (Exception error) when (error is IOException or UnauthorizedAccessException)
+        catch (Exception error) when (error is WiberApiException or IOException or UnauthorizedAccessException)
         {
             await page.AddAsync(new NoticeFrame(id, error.Message) { HasEnded = true }.ToJson(), cancellationToken);
         }

@@ -1,0 +1,121 @@
+using System.Diagnostics.CodeAnalysis;
+using Wiber.Client.Api;
+using Wiber.Client.Security;
+
+namespace Wiber.Client.Configuration;
+
+/// <summary>Works with a cluster that is specified by node addresses instead of a cluster.toml.</summary>
+public static class ClusterAddresses
+{
+    /// <summary>Parses comma-separated addresses such as <c>https://a:9101,https://b:9101</c>.</summary>
+    /// <returns>False if the text does not begin with http:// or https://, and so is a path.</returns>
+    /// <exception cref="ClusterConfigException">An address is invalid.</exception>
+    public static bool TryParse(string? text, [NotNullWhen(true)] out IReadOnlyList<Uri>? addresses)
+    {
+        addresses = null;
+        if (text is null || !(text.StartsWith("http://", StringComparison.OrdinalIgnoreCase)
+            || text.StartsWith("https://", StringComparison.OrdinalIgnoreCase)))
+        {
+            return false;
+        }
+
+        var found = new List<Uri>();
+        foreach (string part in text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
+        {
+            found.Add(Uri.TryCreate(part, UriKind.Absolute, out Uri? address)
+                && address is { Scheme: "http" or "https", PathAndQuery: "/", UserInfo: "" }
+                    ? address
+                    : throw new ClusterConfigException(
+                        part, null, null, "not a node address; specify addresses such as https://a:9101,https://b:9101"));
+        }
+
+        addresses = found;
+        return true;
+    }
+
+    /// <summary>
+    /// Asks the nodes for the cluster's name and members, and returns a configuration that has only these. Its nodes have no
+    /// files on this machine. See <see cref="ClusterConfig.Addresses"/>.
+    /// </summary>
+    /// <param name="addresses">The base addresses of some or all nodes.</param>
+    /// <param name="options">The client options, or null to use the defaults.</param>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
+    /// <exception cref="WiberApiException">No node responded, or the nodes rejected the client.</exception>
+    /// <exception cref="ClusterConfigException">The addresses belong to different clusters.</exception>
+    public static async Task<ClusterConfig> DiscoverAsync(
+        IReadOnlyList<Uri> addresses, WiberClientOptions? options = null, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(addresses);
+        options ??= new WiberClientOptions();
+        using var client = new WiberClient(addresses, options with { StatusTimeout = options.AttemptTimeout });
+        Task<NodeStatus>[] requests = [.. addresses.Select(address => client.GetStatusAsync(address, cancellationToken))];
+        await Task.WhenAll((Task[])requests).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        cancellationToken.ThrowIfCancellationRequested();
+        (Uri Address, NodeStatus Status)[] responses =
+        [
+            .. addresses.Zip(requests).Where(each => each.Second.IsCompletedSuccessfully).Select(each => (each.First, each.Second.Result)),
+        ];
+        if (responses.Length == 0)
+        {
+            // A rejected token or certificate explains more than a node that is down.
+            throw requests.Select(request => request.Exception!.InnerException!)
+                .OrderBy(error => error is WiberApiException { IsTransient: true }).First();
+        }
+
+        string text = Format(addresses);
+        string[] names = [.. responses.Select(each => each.Status.Cluster ?? "wiber").Distinct()];
+        if (names is not [var name])
+        {
+            throw new ClusterConfigException(text, null, null, $"the addresses belong to different clusters: {string.Join(", ", names)}");
+        }
+
+        // No directory has this name, so nothing on this machine is mistaken for a node's files.
+        string nowhere = Path.Combine(Path.GetTempPath(), $"wiber-remote-{Guid.NewGuid():N}");
+        bool hasToken = !string.IsNullOrEmpty(options.Token ?? ApiToken.FromEnvironment());
+        IEnumerable<NodeConfig> members = (responses.MaxBy(each => each.Status.CommitIndex).Status.Members ?? [])
+            .Select(member => ToNode(member, addresses));
+
+        // An address that worked takes precedence over the advertised one, which may be unreachable behind NAT.
+        IEnumerable<NodeConfig> nodes = responses
+            .Select(each => ToNode(each.Status.Node, each.Address.IdnHost, each.Address.Port, [each.Address]))
+            .Concat(members);
+        return Create(name, nowhere, addresses, nodes, new SecurityOptions { Tokens = hasToken ? Path.Combine(nowhere, "tokens") : null });
+    }
+
+    /// <summary>Returns a discovered configuration that has been updated after a membership change.</summary>
+    /// <param name="config">The result of <see cref="DiscoverAsync"/>.</param>
+    /// <param name="members">The current members. Nodes that are already known keep their addresses.</param>
+    public static ClusterConfig WithMembers(ClusterConfig config, IReadOnlyList<ClusterMember> members)
+    {
+        ArgumentNullException.ThrowIfNull(config);
+        IReadOnlyList<Uri> addresses = config.Addresses
+            ?? throw new ArgumentException("the configuration was read from a file", nameof(config));
+        IEnumerable<NodeConfig> nodes = members.Select(member => config.FindNode(member.Id) ?? ToNode(member, addresses));
+        return Create(config.Name, config.DataDirectory, addresses, nodes, config.Security);
+    }
+
+    private static ClusterConfig Create(
+        string name, string folder, IReadOnlyList<Uri> addresses, IEnumerable<NodeConfig> nodes, SecurityOptions security) =>
+        new(name, Path.Combine(folder, ClusterConfig.DefaultFileName), folder, new RaftOptions(),
+            nodes.DistinctBy(node => node.Id).OrderBy(node => node.Id, StringComparer.Ordinal))
+        {
+            Security = security,
+            Addresses = addresses,
+            FilePath = Format(addresses),
+        };
+
+    private static string Format(IEnumerable<Uri> addresses) =>
+        string.Join(',', addresses.Select(address => address.GetLeftPart(UriPartial.Authority)));
+
+    private static NodeConfig ToNode(ClusterMember member, IReadOnlyList<Uri> addresses) =>
+        ToNode(member.Id, member.Url?.IdnHost ?? member.Host, member.Url?.Port ?? member.Port, addresses);
+
+    /// <summary>The user's addresses decide about TLS, so that no response can make the client send its token without it.</summary>
+    private static NodeConfig ToNode(string id, string host, int port, IReadOnlyList<Uri> addresses) => new()
+    {
+        Id = id,
+        Host = host,
+        Port = port,
+        UsesTls = addresses.Any(address => address.Scheme == Uri.UriSchemeHttps),
+    };
+}

@@ -1,0 +1,46 @@
+using Wiber.Client.Api;
+using Wiber.Client.Configuration;
+using Wiber.Client.Logs;
+using Wiber.Client.Transport;
+
+namespace Wiber.Client;
+
+public sealed partial class WiberClient
+{
+    /// <summary>Asks a node to stop or restart. The node responds before it does so.</summary>
+    /// <param name="node">The node.</param>
+    /// <param name="action">The last segment of the path, with its query.</param>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
+    internal async Task ControlAsync(NodeConfig node, string action, CancellationToken cancellationToken) =>
+        await SendToNodeAsync(node, Change(HttpMethod.Post, PathOf(node, action), default), cancellationToken).ConfigureAwait(false);
+
+    internal async Task<LogStream> OpenLogAsync(NodeConfig node, string query, CancellationToken cancellationToken)
+    {
+        ApiRequest request = Get(PathOf(node, $"log?{query}"), TimeSpan.Zero) with { LeavesBody = true };
+        Attempt attempt = await SendToNodeAsync(node, request, cancellationToken).ConfigureAwait(false);
+        return new LogStream(node.ClientUri, attempt.Response!);
+    }
+
+    private static string PathOf(NodeConfig node, string action) => $"/v1/nodes/{PathSegment(node.Id, "node")}/{action}";
+
+    private async Task<Attempt> SendToNodeAsync(NodeConfig node, ApiRequest request, CancellationToken cancellationToken)
+    {
+        Attempt attempt = await _exchange.TryAsync(request, node.ClientUri, cancellationToken).ConfigureAwait(false);
+        if (attempt.Outcome == AttemptOutcome.Answered)
+        {
+            return attempt;
+        }
+
+        cancellationToken.ThrowIfCancellationRequested();
+        throw attempt.Error switch
+        {
+            { Code: "unknown_path" } error => new WiberApiException(
+                error.Code,
+                error.Status,
+                $"{node.Id} runs a release without remote management; run the command on its host, {node.Host}, or upgrade the node",
+                error),
+            { } error => error,
+            null => NotOfThisApi(null),
+        };
+    }
+}

@@ -1,0 +1,16 @@
+using System.Collections.Concurrent;
+using Wiber.Node.Api.Cluster;
+
+namespace Wiber.UnitTests.Api.OpenApi;
+
+/// <summary>Takes the place of the process for a node that runs inside the test.</summary>
+internal sealed class RecordingLifetime : INodeLifetime
+{
+    public ConcurrentQueue<string> Requests { get; } = new();
+
+    public void Stop() => Requests.Enqueue("stop");
+
+    public void Restart() => Requests.Enqueue("restart");
+
+    public Task ValidateRestartAsync() => Task.CompletedTask;
+}
