@@ -69,10 +69,10 @@ internal sealed class NodeServices : IAsyncDisposable
         CancellationToken stopping)
     {
         var addresses = new NodeAddresses(cluster, () => settings.Nodes);
-        NodeAddress address = addresses.At(node.Host, node.Port, node.PeerPort);
-        addresses.NoteFound(node.Id, address);
         var self = new NodeId(node.Id, log.Recovered.Disk);
         var member = new Member(self, MemberRole.Voter, node.Host, node.Port, node.PeerPort);
+        NodeAddress address = addresses.Own(member);
+        addresses.NoteFound(node.Id, address);
         _logger = loggers.CreateLogger(node.Id);
         _log = log;
         _archive = archive;
@@ -176,9 +176,9 @@ internal sealed class NodeServices : IAsyncDisposable
             .. ProcessMetrics.Of(node.Id, cluster.Name),
             .. RaftMetrics.Of(Loop, Applier, Peers),
             .. StorageMetrics.Of(log, _storage, Context.IsDiskFull),
-            .. DiskMetrics.Of(space, budget),
+            .. DiskMetrics.Of(space, budget, node.DataDirectory),
             .. UsageMetrics.Of(Context.Usage, Context.Archiver, broker),
-            .. BrokerMetrics.Of(broker, Applier),
+            .. BrokerMetrics.Of(broker, Applier, () => Clocks.Clock.Read().TimeUs),
             .. ClockMetrics.Of(Clocks),
             .. TlsMetrics.Of(security.Tls),
         ]);

@@ -9,7 +9,7 @@ namespace Wiber.Node.Host.Figures;
 /// <summary>Figures of the messages: what was stored and read, and who waits.</summary>
 internal static class BrokerMetrics
 {
-    public static IEnumerable<Metric> Of(MessageBroker broker, Applier applier)
+    public static IEnumerable<Metric> Of(MessageBroker broker, Applier applier, Func<long> nowUs)
     {
         ApplyCounters applied = applier.Counters;
         var groups = new GroupLag(broker.Groups);
@@ -69,6 +69,14 @@ internal static class BrokerMetrics
                 "Jobs of a queue by state: waiting, running, retrying or dead.",
                 () => broker.Groups.ListGroups().Where(group => group.Kind == GroupKind.Queue)
                     .SelectMany(group => CountJobs(group.Name, broker.Groups.DescribeGroup(group.Name)?.Jobs))),
+            Metric.Gauges(
+                "wiber.queue.oldest_lease.age",
+                MetricUnit.Seconds,
+                "How long a worker has held the oldest running job of a queue, or 0.",
+                () => broker.Groups.ListGroups().Where(group => group.Kind == GroupKind.Queue).Select(group => MetricSample.Of(
+                    broker.Groups.DescribeGroup(group.Name)?.Jobs?.OldestLeaseUs is { } leaseUs ? Math.Max(0, nowUs() - leaseUs) / 1e6 : 0,
+                    "group",
+                    group.Name))),
         ];
     }
 

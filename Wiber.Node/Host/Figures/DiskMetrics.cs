@@ -4,10 +4,10 @@ using Wiber.Node.Storage;
 
 namespace Wiber.Node.Host.Figures;
 
-/// <summary>The metrics of the free space and the reserve.</summary>
+/// <summary>The metrics of the free space, the reserve and backups.</summary>
 internal static class DiskMetrics
 {
-    public static IEnumerable<Metric> Of(DiskSpace space, DiskBudget budget) =>
+    public static IEnumerable<Metric> Of(DiskSpace space, DiskBudget budget, string dataDirectory) =>
     [
         Metric.Gauge(
             "wiber.storage.disk.free", MetricUnit.Bytes, "Free space, including the reserve.", () => space.Measure()?.FreeBytes ?? 0),
@@ -26,5 +26,10 @@ internal static class DiskMetrics
             MetricUnit.Count,
             "1 while producers are rejected because a voter's disk is full.",
             () => budget.FullDisk is null ? 0 : 1),
+        Metric.Gauge(
+            "wiber.backup.last_success.timestamp",
+            MetricUnit.Seconds,
+            "The Unix time of the last complete backup of this node, or 0.",
+            () => LastBackup.Read(dataDirectory)),
     ];
 }

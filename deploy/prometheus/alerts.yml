@@ -1,0 +1,112 @@
+# Prometheus alerting rules. Scrape each cluster in its own job, with a name that starts with "wiber".
+# After a change: promtool test rules alerts.test.yml
+groups:
+  - name: wiber
+    rules:
+      - alert: WiberNodeDown
+        expr: up{job=~"wiber.*"} == 0
+        for: 1m
+        labels: {severity: warning}
+        annotations: {summary: "Node {{ $labels.instance }} is down. Run `wiber doctor`."}
+
+      - alert: WiberAllNodesDown
+        expr: max by (job) (up{job=~"wiber.*"}) == 0
+        for: 30s
+        labels: {severity: critical}
+        annotations: {summary: "All nodes of {{ $labels.job }} are down."}
+
+      - alert: WiberNotScraped
+        expr: absent(up{job=~"wiber.*"})
+        for: 5m
+        labels: {severity: critical}
+        annotations: {summary: "Prometheus has no target in a job whose name starts with wiber."}
+
+      - alert: WiberNoLeader
+        expr: max by (job) (wiber_raft_is_leader) == 0
+        for: 30s
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.job }} has no leader and accepts no messages."}
+
+      - alert: WiberNoMargin
+        expr: max by (job) (wiber_raft_failure_tolerance) == 0 and max by (job) (wiber_raft_members) > 1
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "One more node failure would stop {{ $labels.job }}."}
+
+      - alert: WiberRepeatedElections
+        expr: increase(wiber_raft_elections_total[5m]) > 5
+        labels: {severity: warning}
+        annotations: {summary: "Node {{ $labels.instance }} keeps starting elections."}
+
+      - alert: WiberFollowerLag
+        expr: wiber_raft_follower_lag_entries > 10000
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "Follower {{ $labels.peer }} is more than 10,000 entries behind."}
+
+      - alert: WiberDiskLow
+        expr: wiber_storage_disk_low == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "The disk of {{ $labels.instance }} is almost full."}
+
+      - alert: WiberDiskFull
+        expr: max by (job) (wiber_storage_disk_rejecting + wiber_storage_disk_full) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "A disk of {{ $labels.job }} is full."}
+
+      - alert: WiberDiskSlow
+        expr: histogram_quantile(0.99, rate(wiber_storage_sync_duration_seconds_bucket[5m])) > 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "Disk syncs of {{ $labels.instance }} take more than 100 ms."}
+
+      - alert: WiberArchiveIncomplete
+        expr: wiber_archive_corrupt_files + wiber_archive_missing_entries > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "Node {{ $labels.instance }} lacks archived messages."}
+
+      - alert: WiberCertificateExpiring
+        expr: min by (job, instance) (wiber_tls_certificate_expiry_timestamp_seconds) - time() < 21 * 86400
+        labels: {severity: warning}
+        annotations: {summary: "A certificate of {{ $labels.instance }} expires within 21 days."}
+
+      # Any node may serve the backup, including one that is down now.
+      - alert: WiberBackupOld
+        expr: time() - max by (job) (max_over_time(wiber_backup_last_success_timestamp_seconds[26h])) > 26 * 3600
+        for: 1h
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.job }} has had no backup for 26 hours."}
+
+      - alert: WiberClockSkew
+        expr: wiber_clock_in_bound == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "The clock of {{ $labels.instance }} is off by more than max_skew_ms."}
+
+      - alert: WiberNearLimit
+        expr: wiber_limit_used / wiber_limit_max > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} uses more than 80% of the limit {{ $labels.limit }}."}
+
+      - alert: WiberRequestsRejected
+        expr: increase(wiber_limit_refused_total[5m]) > 0
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} rejects requests at the limit {{ $labels.limit }}."}
+
+      # Every node reports every group, and an isolated node reports old values, so only the leader counts.
+      - alert: WiberConsumerLag
+        expr: >-
+          sum by (job, group) (max by (job, group, topic, partition) (
+            wiber_group_lag_messages and on (job, instance) wiber_raft_is_leader == 1)) > 100000
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "Group {{ $labels.group }} is {{ $value }} messages behind."}
+
+      - alert: WiberJobStuck
+        expr: max by (job, group) (wiber_queue_oldest_lease_age_seconds and on (job, instance) wiber_raft_is_leader == 1) > 3600
+        labels: {severity: warning}
+        annotations: {summary: "A job of queue {{ $labels.group }} has been running for more than an hour."}
