@@ -1,3 +1,5 @@
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Primitives;
 using Wiber.Client.Configuration;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
@@ -68,6 +70,51 @@ public sealed class NodeAddressesTests
         Assert.Equal(["changed", "logged"], Hosts());
         _nodes = [];
         Assert.Empty(_addresses.Of("n2", null));
+    }
+
+    [Theory]
+    [InlineData("configured", null, null, "configured:9999")]
+    [InlineData("configured", "at-start", "reloaded", "reloaded:9999")]
+    [InlineData("configured", "at-start", null, "configured:9999")]
+    [InlineData("moved", null, "old", "moved:9999")]
+    [InlineData("moved", "[::1]:1", "old", "[::1]:1")]
+    public void Kafka_clients_are_sent_to_the_announced_address(string host, string? announced, string? configured, string expected)
+    {
+        _nodes = [_nodes[0] with { KafkaPort = 9092, KafkaAdvertised = configured }];
+
+        Announce("n2", At(host) with { Kafka = new KafkaListener(2, 9999, announced) });
+
+        Assert.Equal(expected, _addresses.KafkaAddressOf("n2")?.ToString());
+    }
+
+    [Fact]
+    public void The_Kafka_address_of_an_added_node_is_announced_and_that_of_an_older_release_is_configured()
+    {
+        _nodes = [_nodes[0] with { KafkaPort = 9092 }];
+
+        Announce("n2", At("configured"));
+        Announce("n4", At("added") with { Kafka = new KafkaListener(4, 9095, null) });
+
+        Assert.Equal(new KafkaAddress(2, "configured", 9092), _addresses.KafkaAddressOf("n2"));
+        Assert.Equal(new KafkaAddress(4, "added", 9095), _addresses.KafkaAddressOf("n4"));
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("0 9092")]
+    [InlineData("1 65536")]
+    [InlineData("1 9092 0.0.0.0")]
+    [InlineData("1 9092 a b")]
+    public void An_invalid_Kafka_announcement_is_ignored(string header) => Assert.Null(KafkaListener.FromHeader(header));
+
+    /// <summary>Passes the address through the headers of a peer request.</summary>
+    private void Announce(string name, NodeAddress address)
+    {
+        using var request = new HttpRequestMessage();
+        address.WriteTo(request.Headers);
+        var headers = new HeaderDictionary(request.Headers.ToDictionary(each => each.Key, each => new StringValues(each.Value.Single())));
+        Assert.True(NodeAddress.TryRead(headers, _addresses.Scheme, out NodeAddress? received));
+        _addresses.NoteSaid(name, received);
     }
 
     private NodeAddress At(string host) => _addresses.At(host, 9102, 10102);
