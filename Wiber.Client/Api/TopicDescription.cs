@@ -140,6 +140,10 @@ public sealed record PartitionDescription
     /// <summary>Gets the zero-based partition number.</summary>
     public required int Partition { get; init; }
 
+    /// <summary>Gets a value indicating whether this partition of a Kafka cluster has no reachable leader. Its offsets are then 0.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool Offline { get; init; }
+
     /// <summary>Gets the first readable offset.</summary>
     public long FirstOffset { get; init; }
 

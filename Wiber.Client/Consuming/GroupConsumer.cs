@@ -100,6 +100,7 @@ public sealed class GroupConsumer : IAsyncDisposable
         ArgumentNullException.ThrowIfNull(client);
         ArgumentNullException.ThrowIfNull(options);
         options.Require();
+        client.RequireSupported(options.Retry);
         var requests = new MemberRequests(client, group, options);
         GroupAssignment joined = await client.WaitForClusterAsync(
             () => requests.JoinAsync(cancellationToken), cancellationToken).ConfigureAwait(false);

@@ -67,7 +67,9 @@ internal static class TopicsText
             table.Add(
             [
                 new Cell(topic.Topic),
-                Cell.Of(topic.Partitions.Count),
+                topic.Partitions.Count(each => each.Offline) is > 0 and var offline
+                    ? new Cell($"{topic.Partitions.Count} ({offline} offline)", Tone.Warning)
+                    : Cell.Of(topic.Partitions.Count),
                 Cell.Of(topic.MessageCount),
                 new Cell(TopicText.Retention(topic)),
                 new Cell(topic.Acks),
@@ -120,8 +122,8 @@ internal static class GroupsText
                 new Cell(partition.Topic),
                 Cell.Of(partition.Partition),
                 Cell.Of(partition.Offset),
-                Cell.Of(partition.EndOffset),
-                new Cell($"{partition.Lag}", partition.Lag > 0 ? Tone.Warning : Tone.Plain),
+                Cell.Of(partition.Offline ? null : partition.EndOffset),
+                new Cell(partition.Offline ? "offline" : $"{partition.Lag}", partition.Lag > 0 || partition.Offline ? Tone.Warning : Tone.Plain),
                 new Cell(partition.Member is null ? "-" : partition.Revoking ? $"{partition.Member} (revoking)" : partition.Member));
         }
 

@@ -119,6 +119,12 @@ public sealed record GroupPartition
     /// <summary>Gets the committed offset, or null if there is none.</summary>
     public long? Offset { get; init; }
 
+    /// <summary>
+    /// Gets a value indicating whether this partition of a Kafka cluster has no reachable leader. Its end offset and lag are then 0.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool Offline { get; init; }
+
     /// <summary>Gets the offset after the last message.</summary>
     public required long EndOffset { get; init; }
 
