@@ -2,6 +2,7 @@ using System.Globalization;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Messages;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Topics;
@@ -155,7 +156,11 @@ internal sealed class ConfigsAnswer(NodeContext node, KafkaCluster cluster, Topi
         var result = new Result { ResourceType = resource.ResourceType, ResourceName = resource.ResourceName };
         TopicDescription? topic = resource.ResourceType == OfTopic ? node.Broker.FindTopic(resource.ResourceName) : null;
         IEnumerable<Setting> settings = [];
-        if (topic is not null)
+        if (resource.ResourceType == OfTopic && !call.May(ClientAction.DescribeSettings, resource.ResourceName))
+        {
+            result.ErrorCode = (short)KafkaError.TopicAuthorizationFailed;
+        }
+        else if (topic is not null)
         {
             settings = OfATopic(topic.Config);
         }

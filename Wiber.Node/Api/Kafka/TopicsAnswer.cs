@@ -57,6 +57,13 @@ internal sealed class TopicsAnswer(
         foreach ((string? given, Guid id) in all.Distinct())
         {
             string? name = given ?? cluster.FindTopic(id);
+            if (given is null && name is not null && !call.May(ClientAction.DescribeTopic, name))
+            {
+                // The response must not reveal the topic's name.
+                results.Add(new() { Name = null, TopicId = id, ErrorCode = (short)KafkaError.TopicAuthorizationFailed });
+                continue;
+            }
+
             var result = new DeleteTopicsResponse.DeletableTopicResult { Name = name, TopicId = id };
             (result.ErrorCode, result.ErrorMessage) = await TryAsync(call, name, () => name is null
                 ? throw new KafkaException(KafkaError.UnknownTopicId, $"no topic has the id {id}")

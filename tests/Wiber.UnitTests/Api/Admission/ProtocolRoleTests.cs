@@ -23,26 +23,32 @@ public sealed class ProtocolRoleTests(GuardedNode node) : IClassFixture<GuardedN
         Sample<ApiVersionsResponse>(null, ApiVersionsRequest.ApiKey, new ApiVersionsRequest().Write),
         Sample<SaslHandshakeResponse>(null, SaslHandshakeRequest.ApiKey, new SaslHandshakeRequest().Write),
         Sample<SaslAuthenticateResponse>(null, SaslAuthenticateRequest.ApiKey, new SaslAuthenticateRequest().Write),
-        Sample<MetadataResponse>(ApiRole.Read, MetadataRequest.ApiKey, new MetadataRequest().Write),
-        Sample<DescribeClusterResponse>(ApiRole.Read, DescribeClusterRequest.ApiKey, new DescribeClusterRequest().Write),
+        Sample<MetadataResponse>(ApiRole.Monitor, MetadataRequest.ApiKey, new MetadataRequest().Write),
+        Sample<DescribeClusterResponse>(ApiRole.Monitor, DescribeClusterRequest.ApiKey, new DescribeClusterRequest().Write),
         Sample<FetchResponse>(
-            ApiRole.Read, FetchRequest.ApiKey, new FetchRequest { Topics = [new() { Topic = "t", Partitions = [new()] }] }.Write),
+            ApiRole.Read, FetchRequest.ApiKey, new FetchRequest { Topics = [new() { Topic = "t", Partitions = [new()] }] }.Write)
+            with { VersionMax = 12 },
         Sample<ListOffsetsResponse>(
-            ApiRole.Read, ListOffsetsRequest.ApiKey, new ListOffsetsRequest { Topics = [new() { Name = "t", Partitions = [new()] }] }.Write),
+            ApiRole.Monitor, ListOffsetsRequest.ApiKey, new ListOffsetsRequest { Topics = [new() { Name = "t", Partitions = [new()] }] }.Write),
         Sample<OffsetForLeaderEpochResponse>(
-            ApiRole.Read,
+            ApiRole.Monitor,
             OffsetForLeaderEpochRequest.ApiKey,
             new OffsetForLeaderEpochRequest { Topics = [new() { Topic = "t", Partitions = [new()] }] }.Write),
         Sample<DescribeConfigsResponse>(
-            ApiRole.Read,
+            ApiRole.Monitor,
             DescribeConfigsRequest.ApiKey,
             new DescribeConfigsRequest { Resources = [new() { ResourceType = TopicResource, ResourceName = "t" }] }.Write),
         Sample<FindCoordinatorResponse>(
-            ApiRole.Read, FindCoordinatorRequest.ApiKey, new FindCoordinatorRequest { Key = "g", CoordinatorKeys = ["g"] }.Write),
+            ApiRole.Monitor, FindCoordinatorRequest.ApiKey, new FindCoordinatorRequest { Key = "g", CoordinatorKeys = ["g"] }.Write),
         Sample<OffsetFetchResponse>(
-            ApiRole.Read, OffsetFetchRequest.ApiKey, new OffsetFetchRequest { GroupId = "g", Groups = [new() { GroupId = "g" }] }.Write),
-        Sample<ListGroupsResponse>(ApiRole.Read, ListGroupsRequest.ApiKey, new ListGroupsRequest().Write),
-        Sample<DescribeGroupsResponse>(ApiRole.Read, DescribeGroupsRequest.ApiKey, new DescribeGroupsRequest { Groups = ["g"] }.Write),
+            ApiRole.Monitor,
+            OffsetFetchRequest.ApiKey,
+            new OffsetFetchRequest
+            {
+                GroupId = "g", Topics = [new() { Name = "t", PartitionIndexes = [0] }], Groups = [new() { GroupId = "g" }],
+            }.Write),
+        Sample<ListGroupsResponse>(ApiRole.Monitor, ListGroupsRequest.ApiKey, new ListGroupsRequest().Write),
+        Sample<DescribeGroupsResponse>(ApiRole.Monitor, DescribeGroupsRequest.ApiKey, new DescribeGroupsRequest { Groups = ["g"] }.Write),
         Sample<ProduceResponse>(
             ApiRole.Write, ProduceRequest.ApiKey, new ProduceRequest { Acks = 1, TopicData = [new() { Name = "t", PartitionData = [new()] }] }.Write),
         Sample<InitProducerIdResponse>(
@@ -77,11 +83,17 @@ public sealed class ProtocolRoleTests(GuardedNode node) : IClassFixture<GuardedN
         Sample<DeleteGroupsResponse>(ApiRole.Admin, DeleteGroupsRequest.ApiKey, new DeleteGroupsRequest { GroupsNames = ["g"] }.Write),
     }.ToDictionary(sample => sample.Key);
 
+    /// <summary>Requests whose samples name no resource; <see cref="TeamIsolationTests"/> checks what they list.</summary>
+    private static readonly short[] KafkaRequestsOfAnyTeam =
+    [
+        MetadataRequest.ApiKey, DescribeClusterRequest.ApiKey, ListGroupsRequest.ApiKey, InitProducerIdRequest.ApiKey,
+    ];
+
     /// <summary>An empty line has no response, so another command follows it.</summary>
     private static readonly (string Line, ApiRole? Role)[] LineSamples =
     [
         ("PING", null), ("QUIT", null), ("\nPING", null), ("NONSENSE", null), ("GET / HTTP/1.1", null), ("AUTH {token}", null),
-        ("SUB t", ApiRole.Read), ("HISTORY t 0", ApiRole.Read), ("TIME_SYNC 1", ApiRole.Read), ("PUB lines text", ApiRole.Write),
+        ("SUB t", ApiRole.Read), ("HISTORY t 0", ApiRole.Read), ("TIME_SYNC 1", ApiRole.Monitor), ("PUB lines text", ApiRole.Write),
     ];
 
     [Fact]
@@ -98,7 +110,7 @@ public sealed class ProtocolRoleTests(GuardedNode node) : IClassFixture<GuardedN
 
             // Produce is announced from version 0, as Kafka announces it, but has no schema for the first versions.
             short oldest = api.ApiKey == ProduceRequest.ApiKey ? ProduceRequest.VersionMin : api.MinVersion;
-            foreach (short version in (short[])[oldest, api.MaxVersion])
+            foreach (short version in (short[])[oldest, Math.Min(api.MaxVersion, sample.VersionMax)])
             {
                 using KafkaWire wire = await KafkaWire.ConnectAsync(node, role is { } known ? node.TokenOf(known) : null);
                 await wire.SendAsync(api.ApiKey, version, sample.Write);
@@ -112,6 +124,49 @@ public sealed class ProtocolRoleTests(GuardedNode node) : IClassFixture<GuardedN
         }
 
         Assert.Empty(wrong);
+    }
+
+    [Fact]
+    public async Task Every_Kafka_request_is_denied_to_another_team()
+    {
+        using KafkaWire wire = await KafkaWire.ConnectAsync(node, node.TeamToken);
+        ApiVersionsResponse table =
+            await wire.CallAsync<ApiVersionsResponse>(ApiVersionsRequest.ApiKey, 0, new ApiVersionsRequest().Write);
+        var wrong = new List<string>();
+        foreach (ApiVersionsResponse.ApiVersion api in table.ApiKeys.Where(each => KafkaSamples[each.ApiKey].Role is not null))
+        {
+            KafkaSample sample = KafkaSamples[api.ApiKey];
+            short oldest = api.ApiKey == ProduceRequest.ApiKey ? ProduceRequest.VersionMin : api.MinVersion;
+            for (short version = oldest; version <= Math.Min(api.MaxVersion, sample.VersionMax); version++)
+            {
+                await wire.SendAsync(api.ApiKey, version, sample.Write);
+                KafkaError error = sample.ErrorOf(version, (await wire.ReceiveAsync())!);
+                if (IsDenial(error) == KafkaRequestsOfAnyTeam.Contains(api.ApiKey))
+                {
+                    wrong.Add($"{KafkaApis.NameOf(api.ApiKey)} v{version}: {error}");
+                }
+            }
+        }
+
+        Assert.True(wrong.Count == 0, string.Join('\n', wrong));
+    }
+
+    [Fact]
+    public async Task Every_line_command_on_a_topic_and_the_chat_are_denied_to_another_team()
+    {
+        foreach ((string line, ApiRole? needed) in LineSamples.Where(sample => sample.Role is not null))
+        {
+            string? response = await TextWire.CallAsync(node.Context.Node.LinePort!.Value, $"AUTH {node.TeamToken}", line);
+            Assert.Equal((line, needed > ApiRole.Monitor), (line, response!.StartsWith("ERR forbidden", StringComparison.Ordinal)));
+        }
+
+        string producer = await node.AddTokenAsync("producer", ApiRole.Write, TokenRights.Parse("allow:write:topic:chat"));
+        foreach (string token in (string[])[node.TeamToken, producer])
+        {
+            string login = $$"""{"type":"login","sender":"ana","token":"{{token}}"}""";
+            Assert.Contains(
+                "not logged in", await TextWire.CallAsync(node.Context.Node.ChatPort!.Value, login), StringComparison.Ordinal);
+        }
     }
 
     [Theory]
@@ -173,7 +228,8 @@ public sealed class ProtocolRoleTests(GuardedNode node) : IClassFixture<GuardedN
     }
 
     private static bool IsDenial(KafkaError error) =>
-        error is KafkaError.TopicAuthorizationFailed or KafkaError.GroupAuthorizationFailed or KafkaError.ClusterAuthorizationFailed;
+        error is KafkaError.TopicAuthorizationFailed or KafkaError.GroupAuthorizationFailed or KafkaError.ClusterAuthorizationFailed
+            or KafkaError.TransactionalIdAuthorizationFailed;
 
     private static KafkaSample Sample<TResponse>(ApiRole? role, short key, Action<KafkaWriter, short> write)
         where TResponse : IKafkaMessage<TResponse> => new(role, key, write, (version, frame) =>
@@ -184,5 +240,9 @@ public sealed class ProtocolRoleTests(GuardedNode node) : IClassFixture<GuardedN
             return writer.Error;
         });
 
-    private sealed record KafkaSample(ApiRole? Role, short Key, Action<KafkaWriter, short> Write, Func<short, byte[], KafkaError> ErrorOf);
+    private sealed record KafkaSample(ApiRole? Role, short Key, Action<KafkaWriter, short> Write, Func<short, byte[], KafkaError> ErrorOf)
+    {
+        /// <summary>The last version that names the sample's topic; later ones take its id.</summary>
+        public short VersionMax { get; init; } = short.MaxValue;
+    }
 }

@@ -114,12 +114,14 @@ public sealed partial class AccessRulesTests(GuardedNode node) : IClassFixture<G
     /// </summary>
     private static ApiRole RoleOf(string route) => route switch
     {
-        "POST /sync" or "POST /time/correct" or "POST /request_vote" or "POST /append_entries" => ApiRole.Read,
+        "POST /time/correct" or "POST /request_vote" or "POST /append_entries" => ApiRole.Monitor,
+        "POST /sync" or "GET /messages" => ApiRole.Read,
+        _ when route.StartsWith("GET /v1/topics/{topic}/", StringComparison.Ordinal) => ApiRole.Read,
         "POST /send" or "POST /replicate" or "POST /v1/batches" or "GET /v1/publish" => ApiRole.Write,
         "POST /v1/topics/{topic}/messages" or "POST /v1/topics" => ApiRole.Write,
         "POST /v1/groups/{group}/commits" or "POST /v1/groups/{group}/attempts" => ApiRole.Write,
-        "GET /v1/backup" or "GET /v1/clients" => ApiRole.Admin,
-        _ when route.StartsWith("GET ", StringComparison.Ordinal) => ApiRole.Read,
+        "GET /v1/backup" or "GET /v1/clients" or "GET /v1/nodes/{id}/log" => ApiRole.Admin,
+        _ when route.StartsWith("GET ", StringComparison.Ordinal) => ApiRole.Monitor,
         _ when route.Contains("/members/", StringComparison.Ordinal) => ApiRole.Write,
         _ => ApiRole.Admin,
     };

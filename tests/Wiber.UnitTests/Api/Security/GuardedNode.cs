@@ -1,6 +1,7 @@
 using System.Net.Http.Headers;
 using Wiber.Client.Configuration;
 using Wiber.Client.Security;
+using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
 
 namespace Wiber.UnitTests.Api.Security;
@@ -8,14 +9,26 @@ namespace Wiber.UnitTests.Api.Security;
 /// <summary>
 /// A node within this process that wants tokens, and a token of each role; <see cref="SingleNode.Http"/> is an admin's.
 /// </summary>
-public sealed class GuardedNode : SingleNode
+public class GuardedNode : SingleNode
 {
     private readonly Dictionary<ApiRole, string> _tokens = [];
 
     public GuardedNode() => HasAllPorts = true;
 
+    /// <summary>The strongest token of a team: an admin of the topics <c>shop.*</c> and the groups <c>shop-*</c>.</summary>
+    public string TeamToken { get; private set; } = "";
+
     /// <summary>A token of a role.</summary>
     public string TokenOf(ApiRole role) => _tokens[role];
+
+    /// <summary>Adds a token to the token file, and waits until the node accepts it.</summary>
+    public async Task<string> AddTokenAsync(string name, ApiRole role, TokenRights rights)
+    {
+        string token = TokenFile.Add(Context.Cluster.Security.Tokens!, name, role, rights);
+        await TestCluster.WaitUntilAsync(
+            () => Task.FromResult(Context.Security.Tokens!.Find(token) is not null), "the node to read the token file");
+        return token;
+    }
 
     private protected override SecurityOptions Protect(string folder)
     {
@@ -25,6 +38,7 @@ public sealed class GuardedNode : SingleNode
             _tokens.Add(role, TokenFile.Add(path, TokenFile.NameOf(role), role));
         }
 
+        TeamToken = TokenFile.Add(path, "shop", ApiRole.Admin, TokenRights.Of(ApiRole.Admin, ["shop.*"], ["shop-*"]));
         Http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", _tokens[ApiRole.Admin]);
         return new SecurityOptions { Tokens = path };
     }
