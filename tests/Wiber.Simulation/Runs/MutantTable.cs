@@ -8,7 +8,7 @@ internal static partial class MutantTable
     /// <summary>What takes a long history is looked for again in runs of this length.</summary>
     private const int LongTicks = 20_000;
 
-    /// <summary>Prints the table of docs/internals/simulation.md. False if a bug was not found.</summary>
+    /// <summary>Prints how each mutant was found. False if a bug was not found.</summary>
     public static bool Print(SimulationCommandLine commandLine, TextWriter output)
     {
         bool isEachFound = true;
