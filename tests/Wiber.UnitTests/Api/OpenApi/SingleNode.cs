@@ -40,6 +40,9 @@ public class SingleNode : IAsyncLifetime
     /// <summary>How far the clock of the node is ahead of this machine.</summary>
     internal int ClockOffsetMs { get; init; }
 
+    /// <summary>Records requests to stop and restart, which this node does not carry out.</summary>
+    internal RecordingLifetime Lifetime { get; } = new();
+
     internal NodeContext Context => (_services ?? throw new InvalidOperationException("not started")).Context;
 
     internal OpenApiDocument Document => _document ?? throw new InvalidOperationException("not started");
@@ -132,7 +135,7 @@ public class SingleNode : IAsyncLifetime
             _stopping.Token);
         var streams = new PeerEndpoint(
             cluster.Name, PeerProtocol.Group, _services.Context.Self, _services.Peers, _services.Loop, NullLogger.Instance);
-        _server = NodeWebServer.Build(_services.Context, [IPAddress.Loopback], streams, _services.PeerClient, loggers);
+        _server = NodeWebServer.Build(_services.Context, [IPAddress.Loopback], streams, _services.PeerClient, Lifetime, loggers);
         await _server.StartAsync();
         _services.Start();
         await TestCluster.WaitUntilAsync(IsReadyAsync, "the node to be ready");
