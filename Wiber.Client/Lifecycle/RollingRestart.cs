@@ -81,7 +81,10 @@ public sealed class RollingRestart(
         {
             foreach (NodeConfig node in _options.Command is null ? nodes : [])
             {
-                await ControlOf(node).UsesApiToRestartAsync(cancellationToken).ConfigureAwait(false);
+                if (await ControlOf(node).UsesApiToRestartAsync(cancellationToken).ConfigureAwait(false))
+                {
+                    tell($"{node.Id} will restart over the API, which does not update its program");
+                }
             }
         }
         catch (NodeControlException error)

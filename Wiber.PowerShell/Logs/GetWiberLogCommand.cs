@@ -109,7 +109,7 @@ public sealed class GetWiberLogCommand : ClusterCommand
     }
 }
 
-/// <summary>Reads the logs of nodes.</summary>
+/// <summary>Follows the logs of several nodes.</summary>
 internal static class LogLines
 {
     private const int WaitingMax = 1_000;

@@ -40,6 +40,9 @@ internal sealed class HttpOperation(JsonNode document, string path, string metho
             from path in document["paths"]!.AsObject()
             from method in path.Value!.AsObject()
             where method.Key != "parameters"
+
+            // A run treats a node that stops as a failure.
+            where (string?)method.Value!["operationId"] is not ("stopNode" or "restartNode")
             select new HttpOperation(document, path.Key, method.Key);
 
         static void Materialize(JsonNode? parent)
