@@ -74,6 +74,20 @@ internal sealed class ClientOracle(IReadOnlyList<string> topics, LogModel model)
         }
     }
 
+    /// <summary>A client was told how the transaction ended that contains a stored batch.</summary>
+    public void Decided(ApplyOutcome batch, bool isCommit)
+    {
+        ModelTopic topic = model[batch.Entry.Index].Topic!;
+        ModelPartition partition = topic.Partitions[batch.Partition];
+        for (long offset = batch.BaseOffset; offset < batch.BaseOffset + batch.Count; offset++)
+        {
+            Check.That(
+                !partition.IsUndecided(offset) && partition.IsAborted(offset) != isCommit,
+                $"torn transaction: offset {offset} of {topic.Name}/{batch.Partition} was not {(isCommit ? "committed" : "aborted")}");
+            _acknowledged.Add(partition.Numbers[(int)offset], (topic, batch.Partition, offset));
+        }
+    }
+
     /// <summary>A client was told that a message is stored, but not where.</summary>
     public void Promise(ulong number) => _promised.Add(number);
 
@@ -102,9 +116,9 @@ internal sealed class ClientOracle(IReadOnlyList<string> topics, LogModel model)
         // A node that took over a snapshot may have less of the log than its state speaks of, until it hears of the trim.
         bool isShort = log.Previous > model.Offsets.TrimmedAt(applied) && result.FirstOffset > there.FirstAt(applied);
         Check.That(
-            (isShort || result.FirstOffset == there.FirstAt(applied)) && result.EndOffset == there.EndAt(applied),
+            (isShort || result.FirstOffset == there.FirstAt(applied)) && result.EndOffset == there.StableAt(applied),
             $"{node} shows topic {topicName} from {result.FirstOffset} to {result.EndOffset} after entry {applied}, "
-            + $"where {there.FirstAt(applied)} to {there.EndAt(applied)} is right");
+            + $"where {there.FirstAt(applied)} to {there.StableAt(applied)} is right");
 
         // The archive omits what was dead when it was written, and the state of a node that is catching up may be older.
         long archivedEnd = there.EndAt(log.Previous);

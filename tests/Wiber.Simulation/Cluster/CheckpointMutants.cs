@@ -1,5 +1,6 @@
 using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Lookups;
+using Wiber.Node.Broker.Transactions;
 using Wiber.Simulation.Runs;
 
 namespace Wiber.Simulation.Cluster;
@@ -29,8 +30,14 @@ internal static class CheckpointMutants
         },
         Mutant.AcknowledgementsNotStored =>
             delta with { Groups = delta.Groups with { Removed = delta.Groups.Removed with { Jobs = [] } } },
+        Mutant.AbortsNotStored => Omit(delta, TransactionRowKind.Aborted),
+        Mutant.HeldKeysNotStored => Omit(delta, TransactionRowKind.HeldKeys),
+        Mutant.TransactionsNotStored => Omit(delta, TransactionRowKind.Producer),
         _ => delta,
     };
+
+    private static BrokerDelta Omit(BrokerDelta delta, TransactionRowKind kind) =>
+        delta with { Transactions = [.. delta.Transactions.Where(row => row.Key.Kind != kind)] };
 
     private static BrokerDelta Change(BrokerDelta delta, Action<CompactionChanges> change)
     {

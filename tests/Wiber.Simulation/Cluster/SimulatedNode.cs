@@ -261,6 +261,7 @@ internal sealed partial class SimulatedNode
         _applier = new Applier(
             _broker, _store, Install, exception => throw new SimulationException($"{Name} could not apply", exception));
         _sessions = OpenSessions(_broker.Groups);
+        After(TransactionLookUs, () => WatchTransactions(new()));
         _leaves = [];
         OpenCoordinator();
         _timerWatch = new TimerWatch(Name, _profile.ElectionTimeoutTicksMax);

@@ -181,4 +181,19 @@ public enum Mutant
 
     /// <summary>The state store keeps the rows of finished jobs.</summary>
     AcknowledgementsNotStored,
+
+    /// <summary>The state store omits the aborted offsets.</summary>
+    AbortsNotStored,
+
+    /// <summary>The state store omits the keys that an open transaction holds back.</summary>
+    HeldKeysNotStored,
+
+    /// <summary>The state store omits the transactional ids and their open transactions.</summary>
+    TransactionsNotStored,
+
+    /// <summary>The leader stores some batches of a transaction as plain ones.</summary>
+    BatchNotMarked,
+
+    /// <summary>The leader never aborts a transaction that has timed out.</summary>
+    TransactionTimeoutIgnored,
 }

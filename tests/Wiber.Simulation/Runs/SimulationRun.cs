@@ -31,6 +31,7 @@ public sealed class SimulationRun
 
     /// <summary>Producers of Kafka have numbers of their own among the clients, from here on.</summary>
     private const int FirstProducer = 100;
+    private const int FirstTransactional = 200;
 
     private readonly SimulationOptions _options;
     private readonly World _world;
@@ -44,6 +45,7 @@ public sealed class SimulationRun
     private readonly List<KafkaProducer> _producers = [];
     private readonly List<KafkaConsumer> _kafkaConsumers = [];
     private readonly List<QueueWorker> _workers = [];
+    private readonly List<TransactionalClient> _transactional = [];
     private readonly TopicKeeper _keeper;
     private readonly LogModel _model = new();
     private long _tick;
@@ -106,6 +108,11 @@ public sealed class SimulationRun
         for (int number = 0; options.Seed % 3 == 0 && number < 3; number++)
         {
             _workers.Add(new QueueWorker(_world, $"worker{number}", _nodes));
+        }
+
+        for (int number = 0; options.Seed % 3 == 1 && number < 3; number++)
+        {
+            _transactional.Add(new TransactionalClient(_world, FirstTransactional + number, _nodes));
         }
 
         _keeper = new TopicKeeper(_world, _nodes);
@@ -178,6 +185,7 @@ public sealed class SimulationRun
         _producers.ForEach(producer => producer.Step());
         _kafkaConsumers.ForEach(consumer => consumer.Step());
         _workers.ForEach(worker => worker.Step());
+        _transactional.ForEach(client => client.Step());
         _keeper.Step();
         while (_world.Events.RunNext(_tick * World.TickUs))
         {
@@ -251,6 +259,7 @@ public sealed class SimulationRun
                 && node.Core.CommitIndex == node.Core.LastIndex
                 && node.AppliedIndex == node.Core.LastIndex
                 && node.IsArchiveAtRest
+                && node.Broker.Transactions.Open.Count == 0
                 && node.Broker.Groups.ListSessions().Count + node.Broker.Groups.ListClassic().Count == 0;
             if (!isAtRest)
             {

@@ -1,5 +1,6 @@
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.Transactions;
 
 namespace Wiber.Simulation.Checks.Models;
 
@@ -12,4 +13,7 @@ internal sealed record Expectation(
 {
     /// <summary>What becomes of it in its group, if it is for one.</summary>
     public GroupStatus? Group { get; init; }
+
+    /// <summary>The result of a transaction command.</summary>
+    public TransactionStatus? Transaction { get; init; }
 }

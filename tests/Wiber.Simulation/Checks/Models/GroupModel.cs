@@ -40,6 +40,16 @@ internal sealed class GroupModel(ModelTopics topics)
         return new Expectation(ApplyStatus.OfGroup) { Group = status };
     }
 
+    /// <summary>A transaction with these offsets commits.</summary>
+    public void CommitStaged(CommitClassicOffsets command)
+    {
+        foreach (PartitionOffset offset in command.Offsets.Where(offset => topics.Find(offset.Partition.Topic) is not null))
+        {
+            ModelGroup group = _groups.GetValueOrDefault(command.Group) ?? Add(command.Group);
+            group.Offsets[offset.Partition] = new CommittedOffset(offset.Offset, offset.Metadata);
+        }
+    }
+
     /// <summary>A topic was made, changed or deleted.</summary>
     public void ApplyTopicChange()
     {
@@ -265,7 +275,7 @@ internal sealed class GroupModel(ModelTopics topics)
     private GroupStatus? FindProblem(PartitionOffset offset) =>
         topics.Find(offset.Partition.Topic)?.FindPartition(offset.Partition.Partition) is not { } partition
             ? GroupStatus.UnknownPartition
-            : offset.Offset < 0 || offset.Offset > partition.EndOffset ? GroupStatus.OffsetOutOfRange : null;
+            : offset.Offset < 0 || offset.Offset > partition.StableOffset ? GroupStatus.OffsetOutOfRange : null;
 
     private ModelGroup Add(string name)
     {

@@ -4,6 +4,7 @@ using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Topics;
+using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Raft;
 
 namespace Wiber.Simulation.Checks.Models;
@@ -17,14 +18,16 @@ internal sealed class LogModel
     private readonly List<Expectation> _expected = [];
     private readonly TopicModel _topics;
     private readonly GroupModel _groups;
+    private readonly TransactionModel _transactions;
     private ulong _nextProducerId;
 
     public LogModel()
     {
         _topics = new TopicModel(Topics);
-        Messages = new MessageModel(Topics);
         Offsets = new OffsetModel(Topics);
         _groups = new GroupModel(Topics);
+        _transactions = new TransactionModel(Topics, _groups);
+        Messages = new MessageModel(Topics, _transactions);
         Queue = new QueueModel(Topics);
     }
 
@@ -80,6 +83,9 @@ internal sealed class LogModel
         Check.That(
             outcome.Group?.Status == expected.Group,
             $"{who}: entry {outcome.Entry.Index} came to {outcome.Group?.Status} and not to {expected.Group}");
+        Check.That(
+            outcome.Transaction?.Status == expected.Transaction,
+            $"{who}: entry {outcome.Entry.Index} came to {outcome.Transaction?.Status} and not to {expected.Transaction}");
         for (int position = 0; position < (expected.Places?.Count ?? 0); position++)
         {
             (int Partition, long Offset) place = (outcome[position].Partition, outcome[position].Offset);
@@ -92,7 +98,8 @@ internal sealed class LogModel
     /// <summary>The first node to apply an entry shows what it made of it.</summary>
     private void CheckFirst(string node, LogIndex index, Expectation expected, MessageBroker broker)
     {
-        if (expected.Status is ApplyStatus.TopicCreated or ApplyStatus.TopicAltered or ApplyStatus.TopicDeleted)
+        if (expected.Status is ApplyStatus.TopicCreated or ApplyStatus.TopicAltered or ApplyStatus.TopicDeleted
+            or ApplyStatus.OfTransaction)
         {
             CheckTopics(node, broker);
             _groups.Follow(index, broker.Groups);
@@ -137,7 +144,10 @@ internal sealed class LogModel
         {
             PartitionDescription there = topic.Partitions[partition];
             ModelPartition model = expected.Partitions[partition];
-            var must = new PartitionDescription(partition, model.FirstAt(at), model.EndAt(at), model.MessageCountAt(at));
+            var must = new PartitionDescription(partition, model.FirstAt(at), model.StableAt(at), model.MessageCountAt(at))
+            {
+                UnstableCount = model.EndAt(at) - model.StableAt(at),
+            };
             Check.That(there == must, $"{node}: in topic {topic.Name} there is after entry {at} {there}, and not {must}");
         }
     }
@@ -164,6 +174,7 @@ internal sealed class LogModel
         DeleteMessage delete => _topics.Apply(index, delete),
         GroupCommand { Group: QueueModel.Name } queue => Queue.Apply(index, queue),
         GroupCommand group => _groups.Apply(index, group),
+        TransactionCommand transaction => _transactions.Apply(entry, transaction),
         RaiseVersion raise => Offsets.Apply(raise),
         CompactPartitions compaction => Offsets.Apply(index, compaction),
         Reclaim => Offsets.Reclaim(index),

@@ -2,6 +2,7 @@ using System.Text;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Duplicates;
+using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Raft;
 
 namespace Wiber.Simulation.Checks.Models;
@@ -11,7 +12,7 @@ namespace Wiber.Simulation.Checks.Models;
 /// payload. A batch with a producer's sequence is stored once, and so is one whose messages the producer numbered; a message with
 /// an id is stored once in all of a topic, and again only if retention has removed it since.
 /// </summary>
-internal sealed class MessageModel(ModelTopics topics)
+internal sealed class MessageModel(ModelTopics topics, TransactionModel transactions)
 {
     private readonly HashSet<ulong> _stored = [];
 
@@ -123,6 +124,13 @@ internal sealed class MessageModel(ModelTopics topics)
     private Expectation ApplyNumbers(
         LogIndex index, ModelTopic topic, ModelPartition partition, MessageBatchReader batch, RecordNumbers numbers)
     {
+        RecordNumbers? marked = TransactionMark.IsSet(numbers) ? numbers : null;
+        if (marked is not null && transactions.CheckBatch(partition, numbers) is { } problem)
+        {
+            return new Expectation(problem, topic);
+        }
+
+        numbers = TransactionMark.Remove(numbers);
         ModelNumbers known = partition.NumbersOf(numbers.ProducerId);
         bool mayGoOn = (ulong)numbers.ProducerId <= topics.OldProducers.At(partition.CreatedAt);
         ApplyStatus status = known.Judge(numbers, batch.Count, mayGoOn, out long baseOffset);
@@ -132,6 +140,11 @@ internal sealed class MessageModel(ModelTopics topics)
                 return FindAgain(topic, partition, baseOffset, batch);
             case ApplyStatus.Stored:
                 known.Add(numbers, batch.Count, partition.EndOffset);
+                if (marked is not null)
+                {
+                    transactions.AddBatch(index, partition, marked.Value, batch.Count);
+                }
+
                 return new Expectation(ApplyStatus.Stored, topic, StoreNew(index, topic, batch));
             default:
                 return new Expectation(status, topic);

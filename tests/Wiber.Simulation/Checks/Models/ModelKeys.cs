@@ -6,23 +6,17 @@ namespace Wiber.Simulation.Checks.Models;
 internal sealed class ModelKeys(ModelPartition partition)
 {
     private readonly List<(string Key, bool IsTombstone)> _messages = [];
-    private readonly Dictionary<string, int> _latest = [];
 
     /// <summary>The tombstones before this offset have expired, and the ids of removed messages with them.</summary>
     public long ExpiredBefore { get; private set; }
 
     /// <summary>Every key that was ever written.</summary>
-    public IEnumerable<string> All => _latest.Keys;
+    public IEnumerable<string> All => _messages.Select(each => each.Key).Distinct();
 
-    public void Append(string key, bool isTombstone)
-    {
-        _latest[key] = _messages.Count;
-        _messages.Add((key, isTombstone));
-    }
+    public void Append(string key, bool isTombstone) => _messages.Add((key, isTombstone));
 
-    /// <summary>The offset of a key's last message as of an entry, even if it was removed; -1 if there is none.</summary>
-    public long FindLatestAt(string key, LogIndex index) =>
-        partition.EndAt(index) is > 0 and long end ? _messages.FindLastIndex((int)end - 1, each => each.Key == key) : -1;
+    /// <summary>The offset of a key's last committed, stable message as of an entry, even if it was removed; -1 if there is none.</summary>
+    public long FindLatestAt(string key, LogIndex index) => FindLatestBefore(partition.StableAt(index)).GetValueOrDefault(key, -1);
 
     public void Compact(LogIndex index, long compactBefore, long expireBefore)
     {
@@ -31,10 +25,12 @@ internal sealed class ModelKeys(ModelPartition partition)
             $"entry {index} expires the last message of a partition, so consumers would never reach its end");
         bool expires = expireBefore > ExpiredBefore;
         ExpiredBefore = Math.Max(ExpiredBefore, expireBefore);
-        for (int offset = (int)partition.FirstOffset; offset < _messages.Count; offset++)
+        long stable = partition.StableOffset;
+        Dictionary<string, int> latest = FindLatestBefore(stable);
+        for (int offset = (int)partition.FirstOffset; offset < stable; offset++)
         {
             (string key, bool isTombstone) = _messages[offset];
-            bool isSuperseded = _latest[key] != offset;
+            bool isSuperseded = latest.GetValueOrDefault(key, -1) != offset;
             bool isRemoved =
                 (isSuperseded && offset < compactBefore) || ((isSuperseded || isTombstone) && expires && offset < expireBefore);
             if (isRemoved && !partition.IsHole(offset))
@@ -42,5 +38,16 @@ internal sealed class ModelKeys(ModelPartition partition)
                 partition.Delete(index, offset);
             }
         }
+    }
+
+    private Dictionary<string, int> FindLatestBefore(long end)
+    {
+        var latest = new Dictionary<string, int>();
+        foreach (int offset in Enumerable.Range(0, (int)end).Where(offset => !partition.IsAborted(offset)))
+        {
+            latest[_messages[offset].Key] = offset;
+        }
+
+        return latest;
     }
 }

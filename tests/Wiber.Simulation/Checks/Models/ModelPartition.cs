@@ -9,6 +9,9 @@ internal sealed class ModelPartition(LogIndex createdAt)
     private readonly List<ulong> _numbers = [];
     private readonly Timeline<long> _firsts = new(0);
     private readonly Timeline<long> _ends = new(0);
+    private readonly Timeline<long> _stables = new(0);
+    private readonly Dictionary<long, List<long>> _undecided = [];
+    private readonly HashSet<long> _aborted = [];
     private readonly Timeline<long> _messageCounts = new(0);
     private readonly Dictionary<long, LogIndex> _holes = [];
     private readonly Dictionary<ulong, ModelProducer> _producers = [];
@@ -22,6 +25,9 @@ internal sealed class ModelPartition(LogIndex createdAt)
     public long FirstOffset => _firsts.Current;
 
     public long EndOffset => _numbers.Count;
+
+    /// <summary>The first undecided offset, or the end.</summary>
+    public long StableOffset => _undecided.Values.Select(offsets => offsets[0]).Append(EndOffset).Min();
 
     /// <summary>All messages that it ever had, by their offsets.</summary>
     public IReadOnlyList<ulong> Numbers => _numbers;
@@ -38,11 +44,36 @@ internal sealed class ModelPartition(LogIndex createdAt)
     /// <summary>The end after an entry; so it is the offset of the first message behind that entry.</summary>
     public long EndAt(LogIndex index) => _ends.At(index);
 
+    public long StableAt(LogIndex index) => _stables.At(index);
+
+    public bool IsAborted(long offset) => _aborted.Contains(offset);
+
+    public bool IsUndecided(long offset) => _undecided.Values.Any(offsets => offsets.Contains(offset));
+
+    /// <summary>The next messages that are appended belong to a producer's open transaction.</summary>
+    public void AddUndecided(long producerId, int count)
+    {
+        _undecided.TryAdd(producerId, []);
+        _undecided[producerId].AddRange(Enumerable.Range(0, count).Select(position => EndOffset + position));
+    }
+
+    public void Decide(LogIndex index, long producerId, bool isCommit)
+    {
+        if (_undecided.Remove(producerId, out List<long>? offsets) && !isCommit)
+        {
+            _aborted.UnionWith(offsets);
+            offsets.ForEach(offset => Delete(index, offset));
+        }
+
+        _stables.Set(index, StableOffset);
+    }
+
     public bool IsHoleAt(long offset, LogIndex index) =>
         _holes.TryGetValue(offset, out LogIndex deletedAt) && deletedAt <= index;
 
     /// <summary>Messages that could be read after an entry.</summary>
-    public long MessageCountAt(LogIndex index) => _messageCounts.At(index);
+    public long MessageCountAt(LogIndex index) => _messageCounts.At(index)
+        - Enumerable.Range((int)StableAt(index), (int)(EndAt(index) - StableAt(index))).Count(offset => !IsHoleAt(offset, index));
 
     /// <summary>Whether exactly this message lies there, or did.</summary>
     public bool HasAt(long offset, ulong number) => offset >= 0 && offset < EndOffset && _numbers[(int)offset] == number;
@@ -77,6 +108,7 @@ internal sealed class ModelPartition(LogIndex createdAt)
     {
         _numbers.Add(number);
         _ends.Set(index, EndOffset);
+        _stables.Set(index, StableOffset);
         _messageCounts.Set(index, _messageCounts.Current + 1);
     }
 

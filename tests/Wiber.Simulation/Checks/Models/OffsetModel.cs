@@ -51,7 +51,7 @@ internal sealed class OffsetModel(ModelTopics topics)
         {
             if (topics.Find(beginning.Topic)?.FindPartition(beginning.Partition) is { } partition)
             {
-                partition.BeginAt(index, Math.Min(beginning.FirstOffset, partition.EndOffset));
+                partition.BeginAt(index, Math.Min(beginning.FirstOffset, partition.StableOffset));
             }
         }
 

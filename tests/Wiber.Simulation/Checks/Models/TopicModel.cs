@@ -51,7 +51,7 @@ internal sealed class TopicModel(ModelTopics topics)
             return new Expectation(ApplyStatus.UnknownPartition, topic);
         }
 
-        if (command.Offset < partition.FirstOffset || command.Offset >= partition.EndOffset)
+        if (command.Offset < partition.FirstOffset || command.Offset >= partition.StableOffset)
         {
             return new Expectation(ApplyStatus.UnknownOffset, topic);
         }
