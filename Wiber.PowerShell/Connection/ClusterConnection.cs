@@ -44,7 +44,7 @@ internal sealed class ClusterConnection : IDisposable
     /// <exception cref="ClusterConfigException">The configuration cannot be used.</exception>
     public static ClusterConnection Open(ClusterTarget target, WiberClientOptions options) => new(
         target,
-        target.ConfigPath is { } path ? ClusterConfig.Load(ClusterConfig.Locate(path)) : null,
+        target.ConfigPath is { } path ? ClusterConfig.LoadWithEnvironment(ClusterConfig.Locate(path)) : null,
         options);
 
     /// <summary>The configuration, for what can only be done on the machine where the nodes are.</summary>

@@ -158,7 +158,7 @@ internal sealed class CommandContext(
     /// <exception cref="ClusterConfigException">There is none, or it cannot be used.</exception>
     /// <exception cref="CommandException">The cluster was specified by addresses.</exception>
     public ClusterConfig LoadConfig() => LoadedConfig = Addresses is null
-        ? ClusterConfig.Load(ClusterConfig.Locate(ConfigPath))
+        ? ClusterConfig.LoadWithEnvironment(ClusterConfig.Locate(ConfigPath))
         : throw new CommandException(
             ExitCode.Usage,
             "this command works with the cluster's files or processes, so node addresses are not enough; "

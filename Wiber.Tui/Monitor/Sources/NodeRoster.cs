@@ -91,7 +91,7 @@ internal sealed class NodeRoster(
 
         try
         {
-            _config = ClusterConfig.Load(_config.FilePath);
+            _config = _config.Reload();
             _problem = null;
         }
         catch (ClusterConfigException error) when (error.Message != _problem)
