@@ -1,217 +1,309 @@
+using System.Collections.Concurrent;
 using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 
 namespace Wiber.Client.Mirroring;
 
 /// <summary>
-/// Mirrors topics from one live cluster to another, preserving partitions, keys, headers, timestamps and consumer group
-/// offsets. Either side can be a Kafka cluster.
+/// Mirrors topics from one live cluster to another, preserving partitions, settings, keys, headers, timestamps and consumer
+/// group offsets. Either side can be a Kafka cluster. Call one method at a time.
 /// </summary>
 public sealed class ClusterMirror
 {
-    /// <summary>Partitions that are copied, or checked, at the same time.</summary>
-    private const int AtOnce = 8;
+    /// <summary>The topic on the target that holds the checkpoints. It is created automatically, and is never mirrored.</summary>
+    public const string CheckpointTopic = "wiber.mirror";
 
-    private readonly MirrorSide _source;
-    private readonly MirrorSide _target;
-    private readonly Action<string> _report;
-    private readonly PatientCalls _groupCalls;
+    /// <summary>The number of consecutive reloads without progress after which their cause is reported as a failure.</summary>
+    private const int ReloadsMax = 10;
 
-    /// <summary>Groups of which was said that they have consumers at the target.</summary>
-    private readonly HashSet<string> _active = new(StringComparer.Ordinal);
+    private static readonly TimeSpan ScanInterval = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan GroupInterval = TimeSpan.FromSeconds(10);
 
-    private ClusterMirror(MirrorSide source, MirrorSide target, IReadOnlyList<MirroredPartition> partitions, Action<string> report)
+    /// <summary>Gives a mirror that has fenced this one the time to write its claim.</summary>
+    private static readonly TimeSpan ReloadBackoff = TimeSpan.FromSeconds(1);
+
+    private readonly MirrorContext _context;
+    private readonly CheckpointLog _log;
+    private readonly MirroredTopics _topics;
+    private readonly GroupMirror _groups;
+
+    /// <summary>Whether the checkpoints in memory are those on the target, and no commit is in flight.</summary>
+    private bool _isLoaded;
+
+    private ClusterMirror(MirrorContext context)
     {
-        (_source, _target, Partitions, _report) = (source, target, partitions, report);
-        _groupCalls = new PatientCalls("group offset translation", report);
+        _context = context;
+        (_log, _topics, _groups) = (new CheckpointLog(context), new MirroredTopics(context), new GroupMirror(context));
     }
 
-    /// <summary>Gets the mirrored partitions and their progress.</summary>
-    public IReadOnlyList<MirroredPartition> Partitions { get; }
+    /// <summary>Gets the mirrored partitions and their progress. The list is replaced when topics or partitions are added.</summary>
+    public IReadOnlyList<MirroredPartition> Partitions { get; private set; } = [];
+
+    /// <summary>Gets the warnings so far. They name what is not copied, and what will behave differently on the target.</summary>
+    public IReadOnlyList<string> Warnings => _context.Warnings;
 
     /// <summary>Creates the topics that are missing on the target, and determines where an earlier run stopped.</summary>
     /// <param name="source">The source cluster.</param>
     /// <param name="target">The target cluster.</param>
     /// <param name="topics">The topics to mirror, or an empty list for all.</param>
-    /// <param name="report">A callback that receives human-readable messages about delays, or null.</param>
+    /// <param name="report">A callback that receives warnings and messages about delays, or null.</param>
     /// <param name="cancellationToken">The token to cancel the operation.</param>
-    /// <exception cref="WiberApiException">
-    /// A topic does not exist, has fewer partitions on the target, or a cluster does not respond.
-    /// </exception>
-    public static async Task<ClusterMirror> PrepareAsync(
+    /// <exception cref="WiberApiException">See <see cref="OpenAsync"/>.</exception>
+    public static Task<ClusterMirror> PrepareAsync(
         MirrorSide source,
         MirrorSide target,
         IReadOnlyList<string> topics,
         Action<string>? report = null,
         CancellationToken cancellationToken = default)
     {
-        ArgumentNullException.ThrowIfNull(source);
-        ArgumentNullException.ThrowIfNull(target);
         ArgumentNullException.ThrowIfNull(topics);
-        report ??= _ => { };
-        IReadOnlyList<TopicDescription> all = await source.Client.GetTopicsAsync(cancellationToken).ConfigureAwait(false);
-        if (topics.FirstOrDefault(name => !all.Any(each => each.Topic == name)) is { } missing)
-        {
-            throw new WiberApiException(WiberErrorCodes.UnknownTopic, null,
-                $"cannot mirror: the source cluster has no topic \"{missing}\"");
-        }
+        return OpenAsync(source, target, new MirrorOptions { Topics = topics, Report = report }, cancellationToken);
+    }
 
-        // What waits for its time goes to its topic by itself, and is copied from there.
-        TopicDescription[] wanted =
-            [.. all.Where(each => topics.Count == 0 ? each.Topic != PlannedDelivery.WaitingTopic : topics.Contains(each.Topic))];
-        string cluster = (await source.Client.GetClusterStatusAsync(cancellationToken).ConfigureAwait(false)).Cluster ?? "";
-        var partitions = new List<MirroredPartition>();
-        foreach (TopicDescription topic in wanted)
-        {
-            await RequireTopicAsync(target, topic, cancellationToken).ConfigureAwait(false);
-            partitions.AddRange(topic.Partitions.Select(
-                each => new MirroredPartition(source, target, cluster, topic.Topic, each.Partition, report)));
-        }
-
-        var mirror = new ClusterMirror(source, target, partitions, report);
-        await mirror.ForEachAsync((partition, token) => partition.FindPlaceAsync(token), cancellationToken).ConfigureAwait(false);
+    /// <summary>
+    /// Creates the topics that are missing on the target, fences any other mirror of them, and determines where it stopped.
+    /// </summary>
+    /// <exception cref="WiberApiException">
+    /// A topic does not exist or has fewer partitions on the target, the source is the target or is not the source of the
+    /// earlier copies, or a cluster does not respond.
+    /// </exception>
+    public static async Task<ClusterMirror> OpenAsync(
+        MirrorSide source, MirrorSide target, MirrorOptions options, CancellationToken cancellationToken = default)
+    {
+        var mirror = new ClusterMirror(
+            await MirrorContext.ConnectAsync(source, target, options, cancellationToken).ConfigureAwait(false));
+        await mirror.RunAsync(_ => Task.FromResult(true), cancellationToken).ConfigureAwait(false);
         return mirror;
     }
 
     /// <summary>Copies messages up to the current end of the source.</summary>
-    /// <exception cref="WiberApiException">A message cannot be stored on the target, or a cluster rejected a request.</exception>
-    public Task CopyAsync(CancellationToken cancellationToken = default) =>
-        ForEachAsync((partition, token) => partition.CopyAsync(isFollowing: false, token), cancellationToken);
+    /// <exception cref="WiberApiException">
+    /// A message cannot be stored on the target, a cluster rejected a request, or another mirror has taken over.
+    /// </exception>
+    public async Task CopyAsync(CancellationToken cancellationToken = default)
+    {
+        await RunAsync(
+            async token =>
+            {
+                await MirrorContext.ForEachAsync(Partitions, (each, stop) => each.CopyAsync(isFollowing: false, stop), token)
+                    .ConfigureAwait(false);
+                return !await HasChangedAsync(token).ConfigureAwait(false);
+            },
+            cancellationToken).ConfigureAwait(false);
+        await WarnOfDelaysAsync(cancellationToken).ConfigureAwait(false);
+    }
 
-    /// <summary>Copies existing and new messages until canceled.</summary>
-    /// <exception cref="WiberApiException">A message cannot be stored on the target, or a cluster rejected a request.</exception>
+    /// <summary>Copies existing and new messages, topics and partitions until canceled.</summary>
+    /// <exception cref="WiberApiException">
+    /// A message cannot be stored on the target, a cluster rejected a request, or another mirror has taken over.
+    /// </exception>
     /// <exception cref="OperationCanceledException">The operation was canceled.</exception>
-    public Task FollowAsync(CancellationToken cancellationToken = default) =>
-        ForEachAsync((partition, token) => partition.CopyAsync(isFollowing: true, token), cancellationToken, atOnce: Partitions.Count);
+    public async Task FollowAsync(CancellationToken cancellationToken = default)
+    {
+        await WarnOfDelaysAsync(cancellationToken).ConfigureAwait(false);
+        await RunAsync(FollowUntilChangeAsync, cancellationToken).ConfigureAwait(false);
+    }
 
     /// <summary>
-    /// Translates the committed offsets of the source's groups and commits them on the target. Groups with active consumers on
-    /// the target are skipped.
+    /// Translates the committed offsets of the source's groups and commits them on the target. A group never moves past a
+    /// message that it has not read, and groups with active consumers on the target are skipped.
     /// </summary>
     /// <returns>The groups whose offsets were committed.</returns>
     /// <exception cref="WiberApiException">A cluster rejected a request.</exception>
-    public async Task<IReadOnlyList<string>> CopyGroupsAsync(CancellationToken cancellationToken = default)
-    {
-        var moved = new List<string>();
-        var translations = new Dictionary<MirroredPartition, OffsetTranslation>();
-        foreach (GroupSummary each in await _groupCalls.RunAsync(
-            () => _source.Client.GetGroupsAsync(cancellationToken), cancellationToken).ConfigureAwait(false))
-        {
-            var offsets = new List<CommitOffset>();
-            foreach (GroupPartition place in await FindPlacesAsync(each.Group, cancellationToken).ConfigureAwait(false))
-            {
-                if (Partitions.FirstOrDefault(one => (one.Topic, one.Partition) == (place.Topic, place.Partition)) is not { } partition)
-                {
-                    continue;
-                }
-
-                if (!translations.TryGetValue(partition, out OffsetTranslation? translation))
-                {
-                    LastCopy? last = await partition.GetLastCopyAsync(cancellationToken).ConfigureAwait(false);
-                    translation = new OffsetTranslation(_target.Client, partition, last);
-                    translations.Add(partition, translation);
-                }
-
-                long offset = await translation.FindAsync(place.Offset!.Value, cancellationToken).ConfigureAwait(false);
-                offsets.Add(new CommitOffset { Topic = place.Topic, Partition = place.Partition, Offset = offset });
-            }
-
-            if (offsets.Count > 0 && await TryCommitAsync(each.Group, offsets, cancellationToken).ConfigureAwait(false))
-            {
-                moved.Add(each.Group);
-            }
-        }
-
-        return moved;
-    }
+    public Task<IReadOnlyList<string>> CopyGroupsAsync(CancellationToken cancellationToken = default) =>
+        _groups.CopyAsync(Partitions, cancellationToken);
 
     /// <summary>Reads all mirrored messages from both clusters and compares them one by one.</summary>
     /// <exception cref="WiberApiException">A cluster did not respond or rejected a request.</exception>
-    public async Task<IReadOnlyList<MirrorCheck>> CheckAsync(CancellationToken cancellationToken = default)
-    {
-        var checks = new MirrorCheck[Partitions.Count];
-        await Parallel.ForAsync(
-            0,
-            Partitions.Count,
-            new ParallelOptions { MaxDegreeOfParallelism = AtOnce, CancellationToken = cancellationToken },
-            async (i, token) => checks[i] = await MirrorCheck.RunAsync(_source.Client, _target.Client, Partitions[i], token)
-                .ConfigureAwait(false)).ConfigureAwait(false);
-        return checks;
-    }
+    public Task<IReadOnlyList<MirrorCheck>> CheckAsync(CancellationToken cancellationToken = default) =>
+        PartitionComparison.RunAsync(Partitions.Select(each => (each.Pair, each.Checkpoint)), cancellationToken);
 
-    private static async Task RequireTopicAsync(MirrorSide target, TopicDescription topic, CancellationToken cancellationToken)
+    /// <summary>Repeats work until it returns true. The state is reloaded first, after any change or interruption.</summary>
+    private async Task RunAsync(Func<CancellationToken, Task<bool>> work, CancellationToken cancellationToken)
     {
-        try
+        (int reloads, long progress) = (0, -1);
+        while (true)
         {
-            TopicDescription there = await target.Client.GetTopicAsync(topic.Topic, cancellationToken).ConfigureAwait(false);
-            if (there.Partitions.Count < topic.Partitions.Count)
+            using var attempt = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+            try
             {
-                throw new WiberApiException(
-                    "topic_exists",
-                    null,
-                    $"topic \"{topic.Topic}\" has {topic.Partitions.Count} partitions on the source but only "
-                        + $"{there.Partitions.Count} on the target; add partitions on the target");
-            }
-        }
-        catch (WiberApiException error) when (error.Code == WiberErrorCodes.UnknownTopic)
-        {
-            await target.Client.CreateTopicAsync(
-                new NewTopic
+                if (!_isLoaded)
                 {
-                    Topic = topic.Topic,
-                    Partitions = topic.Partitions.Count,
-                    RetentionMs = topic.CleanupPolicy == CleanupPolicies.Compact ? null : topic.RetentionMs,
-                    RetentionBytes = topic.CleanupPolicy == CleanupPolicies.Compact ? null : topic.RetentionBytes,
+                    await _context.Calls.RunAsync(() => LoadAsync(attempt.Token), attempt.Token).ConfigureAwait(false);
+                }
+                else if (_log.Transactions is null)
+                {
+                    // Nothing else fences a mirror that has been idle since another one took over.
+                    await _log.RequireOwnerAsync(attempt.Token).ConfigureAwait(false);
+                }
 
-                    // Older nodes reject the field.
-                    CleanupPolicy = topic.CleanupPolicy == CleanupPolicies.Delete ? null : topic.CleanupPolicy,
-                    TombstoneRetentionMs = topic.TombstoneRetentionMs,
-                    CompactionLagMs = topic.CompactionLagMs,
-                },
-                cancellationToken).ConfigureAwait(false);
-        }
-    }
-
-    /// <summary>Where a group of the source is; nothing if it was deleted meanwhile.</summary>
-    private async Task<IEnumerable<GroupPartition>> FindPlacesAsync(string group, CancellationToken cancellationToken)
-    {
-        try
-        {
-            GroupDescription found = await _groupCalls.RunAsync(
-                () => _source.Client.GetGroupAsync(group, cancellationToken), cancellationToken).ConfigureAwait(false);
-            return found.Partitions.Where(place => place.Offset is not null);
-        }
-        catch (WiberApiException error) when (error.Code == WiberErrorCodes.UnknownGroup)
-        {
-            return [];
-        }
-    }
-
-    private async Task<bool> TryCommitAsync(string group, IReadOnlyList<CommitOffset> offsets, CancellationToken cancellationToken)
-    {
-        try
-        {
-            await _groupCalls.RunAsync(
-                () => _target.Client.CommitAsync(group, new GroupCommit { Offsets = offsets }, cancellationToken), cancellationToken)
-                .ConfigureAwait(false);
-            return true;
-        }
-        catch (WiberApiException error) when (error.Code == "group_active")
-        {
-            if (_active.Add(group))
-            {
-                _report($"group {group} has active consumers on the target, so its offsets are not copied");
+                _isLoaded = false;
+                if (await work(attempt.Token).ConfigureAwait(false))
+                {
+                    _isLoaded = true;
+                    return;
+                }
             }
+            catch (WiberApiException error) when (MirrorErrors.IsOfState(error))
+            {
+                long copied = Partitions.Sum(each => each.CopiedCount + each.Next);
+                (reloads, progress) = (copied == progress ? reloads + 1 : 1, copied);
+                if (reloads > ReloadsMax)
+                {
+                    throw;
+                }
 
-            return false;
+                await Task.Delay(ReloadBackoff, cancellationToken).ConfigureAwait(false);
+            }
+            finally
+            {
+                // Ends the prefetches.
+                await attempt.CancelAsync().ConfigureAwait(false);
+            }
         }
     }
 
-    /// <summary>Does something with each partition. The first that cannot go on ends the others, too.</summary>
-    private Task ForEachAsync(
-        Func<MirroredPartition, CancellationToken, Task> act, CancellationToken cancellationToken, int atOnce = AtOnce) =>
-        Parallel.ForEachAsync(
-            Partitions,
-            new ParallelOptions { MaxDegreeOfParallelism = Math.Max(1, atOnce), CancellationToken = cancellationToken },
-            async (partition, token) => await act(partition, token).ConfigureAwait(false));
+    private async Task<bool> LoadAsync(CancellationToken cancellationToken)
+    {
+        TopicDescription[] topics = await _context.ListTopicsAsync(cancellationToken).ConfigureAwait(false);
+        if (Partitions.Count == 0 && topics.Length > 0)
+        {
+            await RequireTwoClustersAsync(topics[0].Topic, cancellationToken).ConfigureAwait(false);
+        }
+
+        await _log.ClaimAsync([.. topics.Select(each => each.Topic)], cancellationToken).ConfigureAwait(false);
+        var pairs = new ConcurrentBag<PartitionPair>();
+        await MirrorContext.ForEachAsync(topics, (topic, token) => PairAsync(topic.Topic, pairs, token), cancellationToken)
+            .ConfigureAwait(false);
+        Dictionary<(string, int), MirroredPartition> known = Partitions.ToDictionary(each => (each.Topic, each.Partition));
+        (PartitionPair Pair, MirroredPartition Mirror)[] loaded =
+        [
+            .. pairs.OrderBy(each => each.Topic, StringComparer.Ordinal).ThenBy(each => each.Partition)
+                .Select(each => (each, known.GetValueOrDefault((each.Topic, each.Partition)) ?? new MirroredPartition(each))),
+        ];
+        await MirrorContext.ForEachAsync(
+            loaded, (each, token) => each.Mirror.ResumeAsync(each.Pair, _log, token), cancellationToken, parallelism: 32)
+            .ConfigureAwait(false);
+        foreach (string deleted in Partitions.Select(each => each.Topic).Except(topics.Select(each => each.Topic)))
+        {
+            _context.Warn($"topic \"{deleted}\" was deleted on the source; its copy stays on the target");
+        }
+
+        Partitions = [.. loaded.Select(each => each.Mirror)];
+        return true;
+    }
+
+    private async Task PairAsync(string topic, ConcurrentBag<PartitionPair> pairs, CancellationToken cancellationToken)
+    {
+        TopicState source = await _context.Source.FindTopicAsync(topic, cancellationToken).ConfigureAwait(false)
+            ?? throw MirrorErrors.Changed(topic);
+        await _topics.RequireAsync(source.Description, mayGrow: _log.Find(topic, 0) is not null, cancellationToken)
+            .ConfigureAwait(false);
+        if (await _context.Target.FindTopicAsync(topic, cancellationToken).ConfigureAwait(false) is not { } target
+            || target.Description.Partitions.Count < source.Description.Partitions.Count)
+        {
+            throw MirrorErrors.Changed(topic);
+        }
+
+        _topics.Compare(source.Description, target.Description);
+        await _topics.WarnOfConfigsAsync(topic, cancellationToken).ConfigureAwait(false);
+        foreach (PartitionDescription partition in source.Description.Partitions)
+        {
+            pairs.Add(new PartitionPair(_context, source, target, partition.Partition));
+        }
+    }
+
+    private async Task RequireTwoClustersAsync(string topic, CancellationToken cancellationToken)
+    {
+        if (_context.Source.Name == _context.Target.Name
+            && await _context.Source.IdentifyAsync(topic, cancellationToken).ConfigureAwait(false) is { } source
+            && await _context.Target.IdentifyAsync(topic, cancellationToken).ConfigureAwait(false) is { } target
+            && source.MayEqual(target)
+            && ((source.IsUnique && target.IsUnique) || await _log.IsVisibleOnSourceAsync(cancellationToken).ConfigureAwait(false)))
+        {
+            throw new WiberApiException("invalid_argument", null, "cannot mirror: the source and the target are the same cluster");
+        }
+    }
+
+    private async Task WarnOfDelaysAsync(CancellationToken cancellationToken)
+    {
+        if (await _context.Calls.RunAsync(() => PendingDelays.DescribeAsync(_context, _log, cancellationToken), cancellationToken)
+            .ConfigureAwait(false) is { } delays)
+        {
+            _context.Warn(delays);
+        }
+    }
+
+    /// <summary>Follows all partitions, and returns false when the state must be reloaded.</summary>
+    private async Task<bool> FollowUntilChangeAsync(CancellationToken cancellationToken)
+    {
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        Task[] tasks =
+        [
+            WatchAsync(),
+            _context.Options.FollowGroups ? FollowGroupsAsync() : Task.Delay(Timeout.Infinite, stop.Token),
+            .. Partitions.Select(each => Task.Run(() => each.CopyAsync(isFollowing: true, stop.Token), stop.Token)),
+        ];
+        Task first = await Task.WhenAny(tasks).ConfigureAwait(false);
+        await stop.CancelAsync().ConfigureAwait(false);
+        await Task.WhenAll(tasks).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await first.ConfigureAwait(false);
+        return false;
+
+        async Task WatchAsync()
+        {
+            // A scan of many topics takes at most a fifth of the time.
+            for (long scanMs = 0; ;)
+            {
+                await Task.Delay(ScanInterval + TimeSpan.FromMilliseconds(Math.Min(4 * scanMs, 30_000)), stop.Token)
+                    .ConfigureAwait(false);
+                long start = Environment.TickCount64;
+                if (await HasChangedAsync(stop.Token).ConfigureAwait(false))
+                {
+                    return;
+                }
+
+                scanMs = Partitions.Count < 100 ? 0 : Environment.TickCount64 - start;
+            }
+        }
+
+        async Task FollowGroupsAsync()
+        {
+            while (true)
+            {
+                await _groups.CopyAsync(Partitions, stop.Token).ConfigureAwait(false);
+                await Task.Delay(GroupInterval, stop.Token).ConfigureAwait(false);
+            }
+        }
+    }
+
+    /// <summary>Whether topics or partitions were added, deleted or recreated since the state was loaded.</summary>
+    /// <exception cref="WiberApiException">Another mirror has taken over.</exception>
+    private Task<bool> HasChangedAsync(CancellationToken cancellationToken) => _context.Calls.RunAsync(
+        async () =>
+        {
+            await _log.RequireOwnerAsync(cancellationToken).ConfigureAwait(false);
+            TopicDescription[] topics = await _context.ListTopicsAsync(cancellationToken).ConfigureAwait(false);
+            Dictionary<string, PartitionPair> pairs =
+                Partitions.Where(each => each.Partition == 0).ToDictionary(each => each.Topic, each => each.Pair);
+            bool hasChanged = topics.Length != pairs.Count;
+            await MirrorContext.ForEachAsync(topics, CompareAsync, cancellationToken).ConfigureAwait(false);
+            return hasChanged;
+
+            async Task CompareAsync(TopicDescription topic, CancellationToken token)
+            {
+                if (pairs.GetValueOrDefault(topic.Topic) is { } pair
+                    && topic.Partitions.Count == pair.Source.Description.Partitions.Count
+                    && await _context.Target.FindTopicAsync(topic.Topic, token).ConfigureAwait(false) is { } target
+                    && target.Identity.MayEqual(pair.Target.Identity))
+                {
+                    await pair.RequireSourceAsync(token).ConfigureAwait(false);
+                    _topics.Compare(topic, target.Description);
+                }
+                else
+                {
+                    hasChanged = true;
+                }
+            }
+        },
+        cancellationToken);
 }

@@ -1,18 +1,10 @@
-using System.Buffers;
-using System.Runtime.CompilerServices;
-using System.Security.Cryptography;
-using Wiber.Client.Api;
+using System.Globalization;
 
 namespace Wiber.Client.Mirroring;
 
-/// <summary>
-/// Represents the result of comparing a partition with its mirror. Messages that either cluster no longer retains are not
-/// compared.
-/// </summary>
+/// <summary>Represents the result of comparing a partition with its mirror, up to the mirror's checkpoint.</summary>
 public sealed record MirrorCheck
 {
-    private const int PageMessages = 5_000;
-
     /// <summary>Gets the topic.</summary>
     public required string Topic { get; init; }
 
@@ -20,132 +12,66 @@ public sealed record MirrorCheck
     public required int Partition { get; init; }
 
     /// <summary>Gets the number of messages present on both sides.</summary>
-    public long Count { get; private set; }
+    public long Count { get; internal set; }
 
     /// <summary>Gets the number of those messages that differ in key, payload, headers or timestamp.</summary>
-    public long DifferentCount { get; private set; }
+    public long DifferentCount { get; internal set; }
 
     /// <summary>Gets the number of messages missing from the target.</summary>
-    public long MissingCount { get; private set; }
+    public long MissingCount { get; internal set; }
 
     /// <summary>Gets the number of copies that are duplicated or out of order.</summary>
-    public long RepeatedCount { get; private set; }
+    public long RepeatedCount { get; internal set; }
+
+    /// <summary>
+    /// Gets the number of keys of a compacted topic that have a value on the target but not on the source, typically because
+    /// their tombstones expired before they were copied.
+    /// </summary>
+    public long StaleCount { get; internal set; }
+
+    /// <summary>Gets the number of offsets that the source removed before they were copied.</summary>
+    public long ExpiredCount { get; internal set; }
+
+    /// <summary>Gets the number of copies whose originals were deleted individually.</summary>
+    public long DeletedCount { get; internal set; }
+
+    /// <summary>Gets the number of source messages whose copies the target's retention has removed.</summary>
+    public long TrimmedCount { get; internal set; }
 
     /// <summary>
     /// Gets the hexadecimal SHA-256 hash of the messages present on both sides. Identical messages produce the same hash.
     /// </summary>
-    public string Hash { get; private set; } = "";
+    public string Hash { get; internal set; } = "";
 
     /// <summary>Gets the source offset of the first mismatch, or null if there is none.</summary>
-    public long? FirstFault { get; private set; }
+    public long? FirstFault { get; internal set; }
 
-    /// <summary>Gets a value indicating whether every mirrored message is present exactly once, in order and unchanged.</summary>
+    /// <summary>
+    /// Gets a value indicating whether every mirrored message is present exactly once, in order and unchanged, unless it was
+    /// removed from either side since.
+    /// </summary>
     public bool IsRight => FirstFault is null;
 
-    internal static async Task<MirrorCheck> RunAsync(
-        WiberClient source, WiberClient target, MirroredPartition partition, CancellationToken cancellationToken)
+    /// <summary>Gets a value indicating whether there is no mismatch, and no removal that made the two sides differ.</summary>
+    public bool IsIdentical => IsRight && ExpiredCount + DeletedCount + TrimmedCount == 0;
+
+    /// <summary>Describes the result in a few words, such as <c>identical</c> or <c>2 missing, first at 17</c>.</summary>
+    public string Describe()
     {
-        var check = new MirrorCheck { Topic = partition.Topic, Partition = partition.Partition };
-        if (await partition.GetLastCopyAsync(cancellationToken).ConfigureAwait(false) is not { } last)
-        {
-            return check;
-        }
-
-        using var all = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        IAsyncEnumerator<Message> originals = ReadAsync(source, partition, last.Source, cancellationToken).GetAsyncEnumerator(cancellationToken);
-        await using (originals.ConfigureAwait(false))
-        {
-            bool hasOriginal = await originals.MoveNextAsync().ConfigureAwait(false);
-            long before = -1;
-            bool isFirst = true;
-            await foreach (Message copy in ReadAsync(target, partition, last.Target, cancellationToken).ConfigureAwait(false))
-            {
-                if (MirrorCopy.FindOffset(copy) is not { } offset)
-                {
-                    continue;
-                }
-
-                if (offset <= before)
-                {
-                    check.RepeatedCount++;
-                    check.Fault(offset);
-                    continue;
-                }
-
-                // Where the target keeps less than the source, its first messages are gone.
-                bool isRemoved = isFirst && copy.Offset > 0;
-                (before, isFirst) = (offset, false);
-                while (hasOriginal && originals.Current.Offset < offset)
-                {
-                    check.MissingCount += isRemoved ? 0 : 1;
-                    check.Fault(isRemoved ? null : originals.Current.Offset);
-                    hasOriginal = await originals.MoveNextAsync().ConfigureAwait(false);
-                }
-
-                if (hasOriginal && originals.Current.Offset == offset)
-                {
-                    check.Compare(originals.Current, copy, all);
-                    hasOriginal = await originals.MoveNextAsync().ConfigureAwait(false);
-                }
-            }
-
-            while (hasOriginal)
-            {
-                check.MissingCount++;
-                check.Fault(originals.Current.Offset);
-                hasOriginal = await originals.MoveNextAsync().ConfigureAwait(false);
-            }
-        }
-
-        check.Hash = Convert.ToHexString(all.GetHashAndReset());
-        return check;
+        (long Count, string Text)[] findings =
+        [
+            (MissingCount, "missing"),
+            (RepeatedCount, "repeated"),
+            (DifferentCount, "different"),
+            (StaleCount, "stale (key deleted on the source)"),
+            (ExpiredCount, "expired before copying"),
+            (DeletedCount, "deleted on the source only"),
+            (TrimmedCount, "expired on the target only"),
+        ];
+        string text = string.Join(
+            ", ",
+            findings.Where(each => each.Count > 0)
+                .Select(each => string.Create(CultureInfo.InvariantCulture, $"{each.Count} {each.Text}")));
+        return IsIdentical ? "identical" : IsRight ? text : string.Create(CultureInfo.InvariantCulture, $"{text}, first at {FirstFault}");
     }
-
-    private static async IAsyncEnumerable<Message> ReadAsync(
-        WiberClient client, MirroredPartition partition, long last, [EnumeratorCancellation] CancellationToken cancellationToken)
-    {
-        FetchStart start = FetchStart.Earliest;
-        while (true)
-        {
-            FetchStart from = start;
-            FetchAnswer page = await partition.Calls.RunAsync(
-                () => client.FetchAsync(
-                    partition.Topic, from, PageMessages, partition: partition.Partition, cancellationToken: cancellationToken),
-                cancellationToken).ConfigureAwait(false);
-            foreach (Message message in page.Messages)
-            {
-                if (message.Offset > last)
-                {
-                    yield break;
-                }
-
-                yield return message;
-            }
-
-            if (page.NextOffset > last || page is { Messages.Count: 0, Complete: not false })
-            {
-                yield break;
-            }
-
-            start = FetchStart.At(page.NextOffset);
-        }
-    }
-
-    private void Compare(Message original, Message copy, IncrementalHash all)
-    {
-        var content = new ArrayBufferWriter<byte>();
-        MirrorCopy.WriteContent(content, original);
-        byte[] hash = SHA256.HashData(content.WrittenSpan);
-        content.ResetWrittenCount();
-        MirrorCopy.WriteContent(content, copy);
-        Count++;
-        all.AppendData(hash);
-        if (!hash.AsSpan().SequenceEqual(SHA256.HashData(content.WrittenSpan)))
-        {
-            DifferentCount++;
-            Fault(original.Offset);
-        }
-    }
-
-    private void Fault(long? offset) => FirstFault ??= offset;
 }

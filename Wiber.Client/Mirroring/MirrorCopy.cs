@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using System.Globalization;
+using System.Security.Cryptography;
 using System.Text;
 using Wiber.Client.Api;
 using Wiber.Client.Kafka;
@@ -8,21 +9,44 @@ using Wiber.Client.Messages;
 
 namespace Wiber.Client.Mirroring;
 
-/// <summary>What a message is at the other cluster: the same, and where it is from.</summary>
+/// <summary>Creates, recognizes and compares the copies of messages.</summary>
 internal static class MirrorCopy
 {
-    /// <summary>The header with a message's offset in the partition of the same number that it is from.</summary>
+    /// <summary>The header with the offset of a copy's original.</summary>
     public const string OffsetHeader = "wiber-mirror-offset";
 
+    /// <summary>The header with the comma-separated tags of the partitions that a copy came through, the original's first.</summary>
+    public const string PathHeader = "wiber-mirror-path";
+
+    private const int TagBytes = 6;
+
+    /// <summary>The length of 16 tags with their separators.</summary>
+    private const int PathCharsMax = 16 * ((2 * TagBytes) + 1);
+
     /// <summary>
-    /// A copy to publish. A Kafka cluster may have the same id several times, and a cluster of Wiber would store only one of them: from there
-    /// the id comes as the header that it is.
+    /// Returns the copy to publish. A Kafka cluster may hold an id several times, and Wiber would store only one of those
+    /// messages, so an id from Kafka stays a header.
     /// </summary>
-    public static OutgoingMessage Of(Message message, bool isFromKafka)
+    public static OutgoingMessage Of(Message message, CopyMark? mark, string tag, bool isFromKafka)
     {
         string? ownId = message.HasOwnId ? message.Id : null;
-        MessageHeader[] id = ownId is not null && isFromKafka ? [new MessageHeader(OwnHeaders.Id, ownId)] : [];
-        var offset = new MessageHeader(OffsetHeader, message.Offset.ToString(CultureInfo.InvariantCulture));
+        IReadOnlyList<MessageHeader> original = message.ReadHeaders();
+        var headers = new List<MessageHeader>(original.Count + 3);
+        for (int i = 0; i < original.Count; i++)
+        {
+            if (!IsMark(original[i]))
+            {
+                headers.Add(original[i]);
+            }
+        }
+
+        if (ownId is not null && isFromKafka)
+        {
+            headers.Add(new MessageHeader(OwnHeaders.Id, ownId));
+        }
+
+        headers.Add(new MessageHeader(PathHeader, mark is { Path.Length: > 0 and < PathCharsMax } ? $"{mark.Path},{tag}" : tag));
+        headers.Add(new MessageHeader(OffsetHeader, message.Offset.ToString(CultureInfo.InvariantCulture)));
         return new OutgoingMessage
         {
             Payload = message.IsPayloadNull ? default : message.GetStoredPayload(),
@@ -33,16 +57,47 @@ internal static class MirrorCopy
             KeyBytes = message.KeyBytes,
             Sender = message.Sender,
             Recipient = message.Recipient,
-            HeaderList = [.. HeadersOf(message), .. id, offset],
+            HeaderList = headers,
             Timestamp = message.ClientTimestamp ?? message.Timestamp,
             Clock = message.GetClock(),
             IsCopy = true,
         };
     }
 
-    /// <summary>The offset that a copy is from; null if the message is no copy.</summary>
-    public static long? FindOffset(Message message) =>
-        long.TryParse(FindHeader(message, OffsetHeader), NumberStyles.None, CultureInfo.InvariantCulture, out long offset) ? offset : null;
+    /// <summary>
+    /// Reads the mirror's headers, or returns null if the message is not a copy. A mirror writes them last, so a message with
+    /// later headers, such as a dead letter, has only inherited them.
+    /// </summary>
+    public static CopyMark? FindMark(Message message)
+    {
+        IReadOnlyList<MessageHeader> headers = message.ReadHeaders();
+        int last = headers.Count - 1;
+        while (last >= 0
+            && headers[last].Name is OwnHeaders.Id or OwnHeaders.Sender or OwnHeaders.Recipient or OwnHeaders.ContentType)
+        {
+            last--;
+        }
+
+        return last >= 0 && headers[last].Name == OffsetHeader
+            && long.TryParse(headers[last].FindText(), NumberStyles.None, CultureInfo.InvariantCulture, out long offset)
+            && offset < long.MaxValue
+            ? new CopyMark(last > 0 && headers[last - 1].Name == PathHeader ? headers[last - 1].FindText() ?? "" : "", offset)
+            : null;
+    }
+
+    /// <summary>Returns a hash that a message and its copy have in common.</summary>
+    public static string Fingerprint(Message message)
+    {
+        var content = new ArrayBufferWriter<byte>();
+        WriteContent(content, message);
+        return Convert.ToHexString(SHA256.HashData(content.WrittenSpan), 0, sizeof(long));
+    }
+
+    public static string ShortHash(string text) => Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(text)), 0, TagBytes);
+
+    /// <summary>Returns a hash of a message's key, whether it is text or binary.</summary>
+    public static Guid KeyOf(Message message) =>
+        new(SHA256.HashData((message.KeyBytes ?? Bytes(message.Key) ?? default).Span).AsSpan(0, 16));
 
     /// <summary>Writes all that a message and its copy must have in common.</summary>
     public static void WriteContent(IBufferWriter<byte> target, Message message)
@@ -52,25 +107,29 @@ internal static class MirrorCopy
         BinaryPrimitives.WriteInt64LittleEndian(
             target.GetSpan(sizeof(long)), (message.ClientTimestamp ?? message.Timestamp)?.ToUnixTimeMilliseconds() ?? 0);
         target.Advance(sizeof(long));
-        string? id = message.HasOwnId ? message.Id : null;
-        foreach (MessageHeader header in HeadersOf(message).Where(each => each.Name != OwnHeaders.Id))
+        string? headerId = null;
+        IReadOnlyList<MessageHeader> headers = message.ReadHeaders();
+        for (int i = 0; i < headers.Count; i++)
         {
-            Write(target, Bytes(header.Name));
-            Write(target, header.IsNull ? null : header.Bytes ?? Bytes(header.Value));
+            MessageHeader header = headers[i];
+            if (header.Name == OwnHeaders.Id)
+            {
+                headerId = header.FindText();
+            }
+            else if (!IsMark(header))
+            {
+                Write(target, Bytes(header.Name));
+                Write(target, header.IsNull ? null : header.Bytes ?? Bytes(header.Value));
+            }
         }
 
-        Write(target, Bytes(id ?? FindHeader(message, OwnHeaders.Id)));
+        Write(target, Bytes(message.HasOwnId ? message.Id : headerId));
         Write(target, Bytes(message.Sender));
         Write(target, Bytes(message.Recipient));
         Write(target, Bytes(message.ContentType));
     }
 
-    /// <summary>Without that of an earlier mirror.</summary>
-    private static IEnumerable<MessageHeader> HeadersOf(Message message) =>
-        message.ReadHeaders().Where(header => header.Name != OffsetHeader);
-
-    private static string? FindHeader(Message message, string name) =>
-        message.ReadHeaders().LastOrDefault(header => header.Name == name).FindText();
+    private static bool IsMark(MessageHeader header) => header.Name is OffsetHeader or PathHeader;
 
     private static ReadOnlyMemory<byte>? Bytes(string? text) => text is null ? null : Encoding.UTF8.GetBytes(text);
 
@@ -81,3 +140,8 @@ internal static class MirrorCopy
         target.Write((value ?? default).Span);
     }
 }
+
+/// <summary>The mirror's headers on a copy.</summary>
+/// <param name="Path">The <see cref="MirrorCopy.PathHeader"/>; empty on a copy by release 0.2.0.</param>
+/// <param name="Offset">The <see cref="MirrorCopy.OffsetHeader"/>.</param>
+internal sealed record CopyMark(string Path, long Offset);

@@ -2,67 +2,52 @@ using Wiber.Client.Api;
 
 namespace Wiber.Client.Mirroring;
 
-/// <summary>Finds offsets of a source at its target, where they differ once a message was removed, or others were there before.</summary>
-internal sealed class OffsetTranslation(WiberClient target, MirroredPartition partition, LastCopy? last)
+/// <summary>Translates a group's source offset into a target offset that skips only copies of messages that it has read.</summary>
+internal static class OffsetTranslation
 {
-    private const int ProbeMessages = 100;
+    private const int LookBack = 1_000;
 
-    /// <summary>Where a reader goes on at the target who is at an offset of the source: at the first copy from there on.</summary>
-    public async Task<long> FindAsync(long offset, CancellationToken cancellationToken)
+    /// <summary>Returns the offset of the first target message that the group has not read.</summary>
+    /// <param name="pair">The partition.</param>
+    /// <param name="checkpoint">Its checkpoint.</param>
+    /// <param name="from">The group's position on the target.</param>
+    /// <param name="sourceOffset">The group's position on the source.</param>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
+    /// <returns>The offset, and whether copies that the group has read follow it.</returns>
+    public static async Task<(long Offset, bool IsBlocked)> FindAsync(
+        PartitionPair pair, MirrorCheckpoint checkpoint, long from, long sourceOffset, CancellationToken cancellationToken)
     {
-        if (last is null)
+        // Copies have ascending source offsets. A message that repeats one has only inherited its headers.
+        long near = Math.Max(checkpoint.TargetStart, from - LookBack);
+        long previous = await FindHighestAsync(near, from).ConfigureAwait(false)
+            ?? await FindHighestAsync(checkpoint.TargetStart, near).ConfigureAwait(false)
+            ?? -1;
+        await foreach (Message message in pair.ReadTargetAsync(from, long.MaxValue, cancellationToken).ConfigureAwait(false))
         {
-            return 0;
-        }
-
-        if (offset > last.Source)
-        {
-            return last.Target + 1;
-        }
-
-        // Most often both clusters count alike from some message on.
-        long guess = Math.Max(0, last.Target - (last.Source - offset));
-        if (await FindCopyAsync(guess, cancellationToken).ConfigureAwait(false) is { } copy && copy == (offset, guess))
-        {
-            return guess;
-        }
-
-        (long low, long high) = (0, last.Target);
-        while (low < high)
-        {
-            long middle = low + ((high - low) / 2);
-            bool isBehind = await FindCopyAsync(middle, cancellationToken).ConfigureAwait(false) is { } found && found.Source < offset;
-            (low, high) = isBehind ? (middle + 1, high) : (low, middle);
-        }
-
-        return low;
-    }
-
-    /// <summary>The first copy from an offset of the target on.</summary>
-    private async Task<(long Source, long Target)?> FindCopyAsync(long from, CancellationToken cancellationToken)
-    {
-        while (true)
-        {
-            long start = from;
-            FetchAnswer answer = await partition.Calls.RunAsync(
-                () => target.FetchAsync(
-                    partition.Topic,
-                    FetchStart.At(start),
-                    ProbeMessages,
-                    partition: partition.Partition,
-                    cancellationToken: cancellationToken),
-                cancellationToken).ConfigureAwait(false);
-            if (answer.Messages.FirstOrDefault(message => MirrorCopy.FindOffset(message) is not null) is { } copy)
+            if (checkpoint.FindOriginal(message) is not { } original || original <= previous)
             {
-                return (MirrorCopy.FindOffset(copy)!.Value, copy.Offset);
+                return (message.Offset, previous < Math.Min(sourceOffset - 1, checkpoint.LastOffset ?? -1));
             }
 
-            if (answer is { Messages.Count: 0, Complete: not false })
+            if (original >= sourceOffset)
             {
-                return null;
+                return (message.Offset, false);
             }
 
-            from = answer.NextOffset;
+            (previous, from) = (original, message.Offset + 1);
+        }
+
+        return (from, false);
+
+        async Task<long?> FindHighestAsync(long start, long end)
+        {
+            long? highest = null;
+            await foreach (Message message in pair.ReadTargetAsync(start, end, cancellationToken).ConfigureAwait(false))
+            {
+                highest = checkpoint.FindOriginal(message) is { } original && !(highest > original) ? original : highest;
+            }
+
+            return highest;
         }
     }
 }

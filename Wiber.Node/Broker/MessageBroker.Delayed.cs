@@ -1,5 +1,9 @@
+using System.Globalization;
 using Wiber.Client.Api;
+using Wiber.Client.Messages;
+using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Reading;
+using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker;
 
@@ -10,6 +14,16 @@ internal sealed partial class MessageBroker
     /// </summary>
     public long FindWaiting(long offset) =>
         _state.Topics.Find(PlannedDelivery.WaitingTopic)?.Partitions[0].SkipDeleted(offset) ?? offset;
+
+    /// <summary>
+    /// The id with which a delayed message is delivered if its sender gave it none. The log position alone recurs in other
+    /// clusters, whose messages a mirror may bring, so the time is added. A leader of release 0.2.0 would not add it to a
+    /// repeated delivery.
+    /// </summary>
+    public string GenerateDelayedId(in MessageView message, LogIndex index, int position, long? timestampUs) =>
+        HasArchive && !message.Has(MessageFields.Id)
+            ? string.Create(CultureInfo.InvariantCulture, $"{MessageId.ToString(message, index, position)}-{timestampUs:x}")
+            : MessageId.ToString(message, index, position);
 
     /// <summary>
     /// Whether the topic that a delayed message was sent to was deleted. A topic that was created after the message is another

@@ -155,6 +155,8 @@ internal sealed record MirrorDocument
 
     /// <summary>The consumer groups that go on at the target.</summary>
     public required IReadOnlyList<string> Groups { get; init; }
+
+    public required IReadOnlyList<string> Warnings { get; init; }
 }
 
 /// <summary>What <c>wiber token create --json</c> prints.</summary>
@@ -212,6 +214,7 @@ internal sealed record TokensDocument(IReadOnlyList<TokenDocument> Tokens);
 [JsonSerializable(typeof(InitDocument))]
 [JsonSerializable(typeof(CertificatesDocument))]
 [JsonSerializable(typeof(MirrorDocument))]
+[JsonSerializable(typeof(CutoverReport))]
 [JsonSerializable(typeof(NewTokenDocument))]
 [JsonSerializable(typeof(TokensDocument))]
 [JsonSerializable(typeof(RevokedTokenDocument))]

@@ -95,6 +95,8 @@ internal static class JsonLine
 
     public static string Of(MirrorDocument mirror) => Write(mirror, Tui.MirrorDocument);
 
+    public static string Of(Client.Mirroring.CutoverReport report) => Write(report, Tui.CutoverReport);
+
     public static string Of(LogLineDocument line) => Write(line, Tui.LogLineDocument);
 
     public static string Of(ReclaimDocument reclaim) => Write(reclaim, Tui.ReclaimDocument);

@@ -23,20 +23,17 @@ internal static class MirrorText
                 Cell.Of(check.Partition),
                 Cell.Of(check.Count),
                 new Cell(hash, Tone.Faint),
-                check.IsRight ? new Cell("identical", Tone.Good) : new Cell(Describe(check), Tone.Bad));
+                new Cell(check.Describe(), check.IsIdentical ? Tone.Good : Tone.Bad));
         }
 
         return table.Lines(palette);
     }
 
-    private static string Describe(MirrorCheck check)
-    {
-        string[] faults =
-        [
-            .. check.MissingCount > 0 ? [$"{check.MissingCount} missing"] : Array.Empty<string>(),
-            .. check.RepeatedCount > 0 ? [$"{check.RepeatedCount} repeated"] : Array.Empty<string>(),
-            .. check.DifferentCount > 0 ? [$"{check.DifferentCount} different"] : Array.Empty<string>(),
-        ];
-        return $"{string.Join(", ", faults)}, first at {check.FirstFault}";
-    }
+    public static IEnumerable<string> Of(CutoverReport report, Palette palette) =>
+    [
+        .. Of(report.Topics, palette),
+        .. report.Warnings.Select(each => $"warning: {each}"),
+        .. report.Reasons.Select(each => $"not ready: {each}"),
+        report.Ready ? "ready: the source can be switched off" : "do not switch the source off yet",
+    ];
 }

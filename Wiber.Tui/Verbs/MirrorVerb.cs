@@ -4,7 +4,6 @@ using System.Runtime.InteropServices;
 using Wiber.Client.Configuration;
 using Wiber.Client.Kafka;
 using Wiber.Client.Mirroring;
-using Wiber.Client.Text;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
 
@@ -15,7 +14,6 @@ internal static class MirrorVerb
 {
     private static readonly TimeSpan TerminalPace = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan LogPace = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan GroupPace = TimeSpan.FromSeconds(10);
 
     public static Verb Create(CommandRunner runner)
     {
@@ -23,19 +21,23 @@ internal static class MirrorVerb
             CLUSTER is a cluster.toml file, kafka://BROKER:PORT,BROKER:PORT, or a librdkafka properties file NAME.properties. Kafka
             clusters require the Wiber.Kafka tool.
 
-            Topics that are missing on the target are created. Partitions, keys, headers and timestamps are preserved. Each copy
-            carries its source offset in the header wiber-mirror-offset, so after any interruption you can run the command again to
-            resume. When everything is copied, the command reads both clusters and compares them. With --follow, it keeps copying
-            new messages until you press Ctrl+C.
+            Topics that are missing on the target are created. Partitions, settings, keys, headers and timestamps are preserved, and
+            a warning names whatever is not. The checkpoint is stored in the target's topic wiber.mirror, so after any interruption
+            you can run the command again to resume. When everything is copied, the command reads both clusters and compares them.
+            With --follow, it keeps copying new messages, topics and partitions until you press Ctrl+C.
 
-            The exit code is 1 if the comparison finds differences.
-            With --json: {"topics": [{"topic", "partition", "count", "missingCount", "repeatedCount", "differentCount", "hash",
-            "firstFault"}], "copiedCount", "groups": [...]}.
+            The exit code is 1 if the comparison finds differences, or if messages expired before this run could copy them.
+            With --json: {"topics": [{"topic", "partition", "count", "missingCount", "repeatedCount", "differentCount", "staleCount",
+            "expiredCount", "deletedCount", "trimmedCount", "hash", "firstFault"}], "copiedCount", "groups", "warnings"}.
+
+            With --check-cutover, the command copies nothing, and reports whether the source can be switched off. The exit code is 0
+            only if it can. With --json: {"ready", "reasons", "warnings", "topics"}.
 
             Examples:
               wiber mirror --from cluster.toml --to kafka://broker1:9092
               wiber mirror --from kafka://broker1:9092 --to cluster.toml --topic orders --topic prices
               wiber mirror --from cluster.toml --to client.properties --groups --follow
+              wiber mirror --from cluster.toml --to client.properties --check-cutover
             """);
         Option<string> from = ClusterOption("--from", "The source cluster.");
         Option<string> to = ClusterOption("--to", "The target cluster.");
@@ -51,27 +53,50 @@ internal static class MirrorVerb
         };
         var follow = new Option<bool>("--follow", "-f") { Description = "Keep copying new messages as they arrive." };
         var noCheck = new Option<bool>("--no-check") { Description = "Skip the final comparison." };
-        foreach (Option option in (Option[])[from, to, topics, groups, follow, noCheck])
+        var cutover = new Option<bool>("--check-cutover")
+        {
+            Description = "Copy nothing; report whether the source can be switched off, and why not.",
+        };
+        var newSource = new Option<bool>("--accept-new-source")
+        {
+            Description = "Copy a topic from its beginning if its earlier copies came from another cluster, or from before a restore.",
+        };
+        foreach (Option option in (Option[])[from, to, topics, groups, follow, noCheck, cutover, newSource])
         {
             verb.Options.Add(option);
         }
 
         runner.Bind(verb, async context =>
         {
+            bool isFollowing = context.Arguments.GetValue(follow);
+            if (context.Arguments.GetValue(cutover) && (isFollowing || context.Arguments.GetValue(newSource)))
+            {
+                throw new CommandException(
+                    ExitCode.Usage, "--check-cutover copies nothing, so it cannot be combined with --follow or --accept-new-source");
+            }
+
             MirrorSide source = await OpenAsync(context, context.Arguments.GetRequiredValue(from));
             MirrorSide target = await OpenAsync(context, context.Arguments.GetRequiredValue(to));
             using (source.Client)
             using (target.Client)
             {
-                ClusterMirror mirror = await ClusterMirror.PrepareAsync(
-                    source,
-                    target,
-                    context.Arguments.GetValue(topics)!,
-                    text => context.Error.WriteLine($"wiber: {text}"),
-                    context.CancellationToken);
+                string[] wanted = context.Arguments.GetValue(topics)!;
+                if (context.Arguments.GetValue(cutover))
+                {
+                    bool compare = !context.Arguments.GetValue(noCheck);
+                    return Print(context, await CutoverCheck.RunAsync(source, target, wanted, compare, context.CancellationToken));
+                }
+
                 bool hasGroups = context.Arguments.GetValue(groups);
-                bool isFollowing = context.Arguments.GetValue(follow);
-                await CopyAsync(context, mirror, isFollowing, hasGroups);
+                var options = new MirrorOptions
+                {
+                    Topics = wanted,
+                    FollowGroups = hasGroups,
+                    AcceptNewSource = context.Arguments.GetValue(newSource),
+                    Report = text => context.Error.WriteLine($"{(context.Streams.IsErrorTerminal ? "\r\e[K" : "")}wiber: {text}"),
+                };
+                ClusterMirror mirror = await ClusterMirror.OpenAsync(source, target, options, context.CancellationToken);
+                await CopyAsync(context, mirror, isFollowing);
 
                 // Where one Ctrl+C ended the copying, the next one ends the rest.
                 using var ending = CancellationTokenSource.CreateLinkedTokenSource(
@@ -86,7 +111,8 @@ internal static class MirrorVerb
                 }
 
                 Print(context, mirror, checks, moved);
-                return checks.All(check => check.IsRight) ? ExitCode.Done : ExitCode.Failed;
+                bool isComplete = checks.All(check => check.IsRight) && mirror.Partitions.All(each => each.ExpiredCount == 0);
+                return isComplete ? ExitCode.Done : ExitCode.Failed;
             }
         });
         return verb;
@@ -111,41 +137,37 @@ internal static class MirrorVerb
             : throw new CommandException(ExitCode.Usage, problem);
     }
 
-    /// <summary>Copies, tells how far it is, and lets groups follow. With --follow Ctrl+C ends it, and is no failure.</summary>
-    private static async Task CopyAsync(CommandContext context, ClusterMirror mirror, bool isFollowing, bool hasGroups)
+    /// <summary>Copies and reports progress. With --follow, Ctrl+C ends it successfully.</summary>
+    private static async Task CopyAsync(CommandContext context, ClusterMirror mirror, bool isFollowing)
     {
-        using var ending = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
-        Task copying = isFollowing ? mirror.FollowAsync(ending.Token) : mirror.CopyAsync(ending.Token);
-        Task grouping = Task.CompletedTask;
+        Task copying = isFollowing ? mirror.FollowAsync(context.CancellationToken) : mirror.CopyAsync(context.CancellationToken);
         var progress = new MirrorProgress(mirror);
-        long groupsAt = Environment.TickCount64;
         bool isTerminal = context.Streams.IsErrorTerminal;
+        while (await Task.WhenAny(copying, Task.Delay(isTerminal ? TerminalPace : LogPace)) != copying)
+        {
+            string line = progress.Describe();
+            context.Error.Write(isTerminal ? $"\r{line}\e[K" : $"wiber: {line}{Environment.NewLine}");
+        }
+
+        context.Error.Write(isTerminal ? "\r\e[K" : "");
         try
         {
-            while (await Task.WhenAny(copying, Task.Delay(isTerminal ? TerminalPace : LogPace)) != copying)
-            {
-                string line = progress.Describe();
-                context.Error.Write(isTerminal ? $"\r{line}\e[K" : $"wiber: {line}{Environment.NewLine}");
-                if (hasGroups && grouping.IsCompleted && Environment.TickCount64 - groupsAt > GroupPace.TotalMilliseconds)
-                {
-                    await grouping;
-                    grouping = mirror.CopyGroupsAsync(ending.Token);
-                    groupsAt = Environment.TickCount64;
-                }
-            }
-
-            context.Error.Write(isTerminal ? "\r\e[K" : "");
             await copying;
         }
         catch (OperationCanceledException) when (isFollowing && context.CancellationToken.IsCancellationRequested)
         {
-            // That is how it ends.
+            // This is how following ends.
         }
-        finally
+    }
+
+    private static int Print(CommandContext context, CutoverReport report)
+    {
+        foreach (string line in context.IsJson ? [JsonLine.Of(report)] : MirrorText.Of(report, context.Palette))
         {
-            await ending.CancelAsync();
-            await Task.WhenAll(copying, grouping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            context.Output.WriteLine(line);
         }
+
+        return report.Ready ? ExitCode.Done : ExitCode.Failed;
     }
 
     private static void Print(
@@ -154,7 +176,8 @@ internal static class MirrorVerb
         long copied = mirror.Partitions.Sum(each => each.CopiedCount);
         if (context.IsJson)
         {
-            context.Output.WriteLine(JsonLine.Of(new MirrorDocument { Topics = checks, CopiedCount = copied, Groups = groups }));
+            context.Output.WriteLine(JsonLine.Of(
+                new MirrorDocument { Topics = checks, CopiedCount = copied, Groups = groups, Warnings = mirror.Warnings }));
             return;
         }
 
@@ -169,23 +192,8 @@ internal static class MirrorVerb
             1 => "; offsets of 1 group copied",
             _ => $"; offsets of {groups.Count} groups copied",
         };
-        context.Output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{copied:N0} messages copied{groupsPart}"));
-    }
-}
-
-/// <summary>Says how far a mirror is, and how long it will take.</summary>
-internal sealed class MirrorProgress(ClusterMirror mirror)
-{
-    private readonly long _start = Environment.TickCount64;
-
-    public string Describe()
-    {
-        long copied = mirror.Partitions.Sum(each => each.CopiedCount);
         long left = mirror.Partitions.Sum(each => Math.Max(0, each.End - each.Next));
-        double perSecond = copied * 1_000.0 / Math.Max(1, Environment.TickCount64 - _start);
-        string time = left == 0 ? "nothing left"
-            : perSecond < 1 ? string.Create(CultureInfo.InvariantCulture, $"{left:N0} left")
-            : string.Create(CultureInfo.InvariantCulture, $"{left:N0} left, {Quantity.RoughTime((long)(left / perSecond * 1_000))}");
-        return string.Create(CultureInfo.InvariantCulture, $"{copied:N0} messages copied, {perSecond:N0}/s, {time}");
+        string leftPart = left == 0 ? "" : string.Create(CultureInfo.InvariantCulture, $", {left:N0} left");
+        context.Output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{copied:N0} messages copied{leftPart}{groupsPart}"));
     }
 }

@@ -21,6 +21,8 @@ internal sealed class BridgeServer : IAsyncDisposable
     private readonly byte[] _authorization;
     private readonly TopicsEndpoint _topics;
     private readonly PublishEndpoint _publish;
+    private readonly TopicDetailsEndpoint _details;
+    private readonly TransactionsEndpoint _transactions;
     private readonly FetchEndpoint _fetch;
     private readonly GroupsEndpoint _groups;
     private readonly MembersEndpoint _members;
@@ -33,6 +35,8 @@ internal sealed class BridgeServer : IAsyncDisposable
         var offsets = new TopicOffsets(kafka);
         _topics = new TopicsEndpoint(kafka, offsets);
         _publish = new PublishEndpoint(kafka);
+        _details = new TopicDetailsEndpoint(kafka, offsets);
+        _transactions = new TransactionsEndpoint(kafka);
         _fetch = new FetchEndpoint(kafka, offsets);
         _members = new MembersEndpoint(kafka);
         _groups = new GroupsEndpoint(kafka, offsets, _members);
@@ -65,6 +69,7 @@ internal sealed class BridgeServer : IAsyncDisposable
     public async Task LeaveAsync()
     {
         _publish.Dispose();
+        _transactions.Dispose();
         await _members.CloseAsync();
     }
 
@@ -125,6 +130,9 @@ internal sealed class BridgeServer : IAsyncDisposable
         ("DELETE", ["v1", "topics", var topic]) => _topics.DeleteAsync(context, topic),
         ("GET", ["v1", "topics", var topic, "messages"]) => _fetch.HandleAsync(context, topic),
         ("POST", ["v1", "topics", var topic, "messages"]) => _publish.HandleMessagesAsync(context, topic),
+        ("GET", ["v1", "topics", var topic, "details"]) => _details.HandleAsync(context, topic),
+        ("POST", ["v1", "transactions", var id, "init"]) => _transactions.InitAsync(context, id),
+        ("POST", ["v1", "transactions", var id, "commit"]) => _transactions.CommitAsync(context, id),
         ("POST", ["v1", "batches"]) => _publish.HandleBatchAsync(context),
         ("DELETE", ["v1", "topics", _, "messages", _]) => throw BridgeProblem.NeedsWiber(
             "Apache Kafka cannot delete a single message; this requires a Wiber cluster"),

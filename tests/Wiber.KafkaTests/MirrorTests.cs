@@ -78,7 +78,7 @@ public sealed class MirrorTests(KafkaNodes nodes) : IClassFixture<KafkaNodes>
         Assert.Equal([true, false, false, false], copies.Messages.Select(each => each.Key is null && each.KeyBytes is null));
         Assert.Equal([false, true, false, false], copies.Messages.Select(each => each.IsPayloadNull));
         Assert.All(copies.Messages, each => Assert.Equal(
-            ["h", "h", "wiber-id", "wiber-mirror-offset"], each.GetHeaders().Select(header => header.Name)));
+            ["h", "h", "wiber-id", "wiber-mirror-path", "wiber-mirror-offset"], each.GetHeaders().Select(header => header.Name)));
         Assert.All(copies.Messages, each => Assert.Equal(1_700_000_000_000, each.ClientTimestamp!.Value.ToUnixTimeMilliseconds()));
     }
 
@@ -89,10 +89,11 @@ public sealed class MirrorTests(KafkaNodes nodes) : IClassFixture<KafkaNodes>
         const string Topic = "groups-mirrored";
         await PublishAsync(other.Client, Topic, partitions: 1);
 
-        // The target counts otherwise than the source: some messages are removed there, and one was here before.
+        // The target counts otherwise than the source: a message is removed there, and the target once had another.
         await other.Client.DeleteMessageAsync(Topic, 0, 5);
         await nodes.Cluster.Client.CreateTopicAsync(new NewTopic { Topic = Topic, Partitions = 1 });
         await nodes.Cluster.Client.PublishAsync(Topic, OutgoingMessage.Text("before"));
+        await nodes.Cluster.Client.DeleteMessageAsync(Topic, 0, 0);
         foreach ((string group, long offset) in ((string, long)[])[("early", 3), ("late", 20_000), ("done", Count)])
         {
             await other.Client.CommitAsync(

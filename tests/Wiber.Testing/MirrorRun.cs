@@ -24,9 +24,14 @@ public sealed class MirrorRun : IDisposable
     /// <param name="from">The source, as the verb takes it.</param>
     /// <param name="to">The target.</param>
     /// <param name="options">Further ones.</param>
-    public static MirrorRun Start(string from, string to, params string[] options)
+    public static MirrorRun Start(string from, string to, params string[] options) =>
+        Start(ConsoleExecutable.CreateStart(), from, to, options);
+
+    /// <summary>Starts the <c>wiber</c> at a path, which may be of another build.</summary>
+    public static MirrorRun StartProgram(string path, string from, string to) => Start(new ProcessStartInfo(path), from, to, []);
+
+    private static MirrorRun Start(ProcessStartInfo start, string from, string to, string[] options)
     {
-        ProcessStartInfo start = ConsoleExecutable.CreateStart();
         foreach (string argument in (string[])["mirror", "--from", from, "--to", to, .. options])
         {
             start.ArgumentList.Add(argument);

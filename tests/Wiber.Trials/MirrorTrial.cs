@@ -15,7 +15,8 @@ namespace Wiber.Trials;
 /// </summary>
 internal static class MirrorTrial
 {
-    private const string Topic = "mirrored";
+    public const string Topic = "mirrored";
+
     private const int Partitions = 3;
     private const int BatchMessages = 1_000;
     private const int PageMessages = 10_000;
@@ -50,7 +51,7 @@ internal static class MirrorTrial
         }
     }
 
-    private static async Task FillAsync(TestCluster cluster, int messages)
+    public static async Task FillAsync(TestCluster cluster, int messages)
     {
         await cluster.Client.CreateTopicAsync(new NewTopic { Topic = Topic, Partitions = Partitions });
         await Parallel.ForAsync(0, Partitions, async (partition, stop) =>
@@ -131,26 +132,22 @@ internal static class MirrorTrial
         }
     }
 
-    /// <summary>Looks at every message: each number must be at its own offset.</summary>
+    /// <summary>Reads every message: the numbers must be consecutive. Offsets have gaps where transactions ended.</summary>
     private static async Task<int> CountFaultsAsync(WiberClient reader, int partition, int messages)
     {
-        int faults = 0;
-        long next = 0;
+        (int faults, long count, long next) = (0, 0, 0);
         while (true)
         {
             FetchAnswer page = await reader.FetchAsync(
                 Topic, FetchStart.At(next), PageMessages, partition: partition, consistency: ReadConsistency.Linearizable);
             if (page is { Messages.Count: 0, Complete: not false })
             {
-                Console.WriteLine($"partition {partition}: {next:N0} messages");
-                return faults + (next == messages ? 0 : 1);
+                Console.WriteLine($"partition {partition}: {count:N0} messages");
+                return faults + (count == messages ? 0 : 1);
             }
 
-            foreach (Message message in page.Messages)
-            {
-                faults += message.GetText().TrimEnd() == message.Offset.ToString(CultureInfo.InvariantCulture) && message.Offset == next ? 0 : 1;
-                next = message.Offset + 1;
-            }
+            faults += page.Messages.Count(each => each.GetText().TrimEnd() != (count++).ToString(CultureInfo.InvariantCulture));
+            next = page.NextOffset;
         }
     }
 }

@@ -17,6 +17,7 @@ return args switch
     ["clients", .. var rest] => await ClientsTrial.RunAsync(clients: Number(rest, 8_180)),
     ["mirror", .. var rest] => await MirrorTrial.RunAsync(
         messages: Number([.. rest.Take(1)], 1_000_000), brokers: rest.ElementAtOrDefault(1)),
+    ["mirror-speed", var before, var after, .. var rest] => await MirrorSpeedTrial.RunAsync(before, after, Number(rest, 1_000_000)),
     ["sample", var folder] => await SampleFolder.MakeAsync(folder),
     ["histories", .. var rest] when HistoriesOptions.Parse(rest) is { } options => await HistoriesTrial.RunAsync(options),
     ["soak", .. var rest] when SoakOptions.Parse(rest) is { } options => await SoakTrial.RunAsync(options),
@@ -65,6 +66,9 @@ static int Usage()
                                  MESSAGES (1,000,000) mirrored through the Kafka protocol to another cluster and on, with kills of
                                  the mirror, of what speaks to Kafka, and of leaders: every one is there once, in order. The other
                                  cluster is Wiber's too, or the one that these brokers belong to
+          mirror-speed OLD NEW [MESSAGES]
+                                 MESSAGES (1,000,000) mirrored by the programs OLD and NEW in turns, to a Wiber cluster and to its
+                                 Kafka port: NEW is not slower
           sample FOLDER          makes a node's folder and a backup with the sample data, for tests/Wiber.ClusterTests/Samples
           soak [--minutes N] [--seed N]
                                  load, consumers and every kind of fault for N (60) minutes, checked all the time (tests/soak)

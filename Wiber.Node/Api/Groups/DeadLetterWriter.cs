@@ -110,15 +110,18 @@ internal sealed class DeadLetterWriter(MessageBroker broker, Leadership leadersh
     private static DeadLetterPlace PlaceOf(string topic, int partition, long offset) =>
         new() { Topic = topic, Partition = partition, Offset = offset };
 
-    /// <summary>The same for every attempt to store it.</summary>
-    private static string IdOf(FailedMessage failed, int time)
+    /// <summary>
+    /// The same for every attempt to store it. Positions recur in other clusters, whose dead letters a mirror may bring, so the
+    /// id includes the cluster's history.
+    /// </summary>
+    private string IdOf(FailedMessage failed, int time)
     {
         string group = failed.Group.Length <= GroupCharsMax
             ? failed.Group
             : Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(failed.Group)));
-        return string.Create(
-            CultureInfo.InvariantCulture,
-            $"dead:{group}:{failed.Partition.Topic}:{failed.Partition.Partition}:{failed.Attempt.Offset}{(time == 1 ? "" : $":{time}")}");
+        string position = $"{Text(failed.Partition.Topic)}:{Text(failed.Partition.Partition)}:{Text(failed.Attempt.Offset)}";
+        string history = broker.HistoryId is { } id ? string.Create(CultureInfo.InvariantCulture, $"@{id:x}") : "";
+        return $"dead:{group}:{position}{(time == 1 ? "" : $":{Text(time)}")}{history}";
     }
 
     private RoutedBatch Write(TopicDescription topic, StoredMessage stored, FailedMessage failed, int time)

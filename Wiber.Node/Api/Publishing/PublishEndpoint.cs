@@ -158,7 +158,7 @@ internal static class PublishAnswer
         IReadOnlyList<MessagePart> places,
         AnswerShape shape)
     {
-        string[][] ids = [.. outcomes.Select(ReadIds)];
+        string[][] ids = [.. outcomes.Select(outcome => ReadIds(outcome, broker))];
         return WriteAllAsync(response, shape, places, (json, place) =>
         {
             ApplyOutcome outcome = outcomes[place.Part];
@@ -175,7 +175,7 @@ internal static class PublishAnswer
     public static void WriteOne(Utf8JsonWriter json, ApplyOutcome outcome)
     {
         json.WriteStartObject();
-        WriteFields(json, outcome, outcome[0], ReadIds(outcome)[0], outcome.Entry.Header.TimestampUs);
+        WriteFields(json, outcome, outcome[0], ReadIds(outcome, broker: null)[0], outcome.Entry.Header.TimestampUs);
         json.WriteEndObject();
     }
 
@@ -234,23 +234,25 @@ internal static class PublishAnswer
             },
             ContentTypeOf(shape));
 
-    private static string[] ReadIds(ApplyOutcome outcome)
+    /// <summary>The broker is needed only if the messages may be delayed.</summary>
+    private static string[] ReadIds(ApplyOutcome outcome, MessageBroker? broker)
     {
         string[] ids = new string[outcome.Count];
         MessageBatchReader batch = outcome.OpenBatch();
         while (batch.MoveNext())
         {
-            ids[batch.Position] = FindPlannedId(outcome, batch.Current)
+            ids[batch.Position] = FindPlannedId(broker, outcome, batch.Current, batch.Position)
                 ?? MessageId.ToString(batch.Current, outcome.IdIndex, batch.Position);
         }
 
         return ids;
     }
 
-    /// <summary>A message that waits for its time has the id of its sender in a header.</summary>
-    private static string? FindPlannedId(ApplyOutcome outcome, in MessageView message) =>
+    /// <summary>The id with which a delayed message will be delivered. Its sender's id is in a header.</summary>
+    private static string? FindPlannedId(MessageBroker? broker, ApplyOutcome outcome, in MessageView message, int position) =>
         outcome.Topic == PlannedDelivery.WaitingTopic
             ? PlannedDelivery.Find(message.Headers.ToArray(), out _)?.Id
+                ?? broker?.GenerateDelayedId(message, outcome.IdIndex, position, FindTimestamp(broker, outcome, outcome[position]))
             : null;
 
     private static void WriteFields(

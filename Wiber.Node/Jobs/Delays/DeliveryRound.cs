@@ -1,7 +1,6 @@
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Raft;
 using TopicDescription = Wiber.Node.Broker.Topics.TopicDescription;
@@ -73,7 +72,7 @@ internal sealed class DeliveryRound(MessageBroker broker)
         }
 
         headers.RemoveRange(senderHeaders, headers.Count - senderHeaders);
-        string id = planned.Id ?? MessageId.ToString(message, stored.Entry.Index, stored.Position);
+        string id = planned.Id ?? broker.GenerateDelayedId(message, stored.Entry.Index, stored.Position, stored.TimestampUs);
         DeliveryPart part = FindPart(topic, planned.Partition, message, place.Offset);
         bool isAdded = message.Payload.Length <= topic.Config.MessageBytesMax
             && part.Batch.TryAdd(StoredContent.With(message, id, headers.ToArray()), out _);

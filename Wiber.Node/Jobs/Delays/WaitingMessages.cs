@@ -1,7 +1,6 @@
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Topics;
@@ -123,13 +122,14 @@ internal sealed class WaitingMessages(MessageBroker broker, ReplicaLoop loop, Ca
     }
 
     /// <summary>A copy has no id of its own, or it would be a duplicate; it carries the one that it will have when it is delivered.</summary>
-    private static bool TryCopy(StoredMessage stored, MessageBatchWriter copies)
+    private bool TryCopy(StoredMessage stored, MessageBatchWriter copies)
     {
         MessageView message = stored.Open();
         List<MessageHeader> headers = [.. message.Headers.ToArray()];
         if (PlannedDelivery.Find(headers, out _) is { Id: null })
         {
-            var id = new MessageHeader(PlannedDeliveryHeaders.Id, MessageId.ToString(message, stored.Entry.Index, stored.Position));
+            var id = new MessageHeader(
+                PlannedDeliveryHeaders.Id, broker.GenerateDelayedId(message, stored.Entry.Index, stored.Position, stored.TimestampUs));
             MessageHeader[] withId = [.. headers, id];
             if (copies.TryAdd(StoredContent.With(message, null, withId), out _))
             {

@@ -58,17 +58,17 @@ internal sealed class PublishEndpoint(KafkaConnection kafka) : IDisposable
             [answer], WiberJsonContext.Default.BatchPublishAnswerArray, cancellationToken: context.RequestAborted);
     }
 
-    public void Dispose() => _producers.Dispose();
-
-    private static ulong ReadHeader(HttpContext context, string name) =>
-        ulong.TryParse(context.Request.Headers[name], CultureInfo.InvariantCulture, out ulong value) ? value : 0;
-
-    private static async Task<byte[]> ReadBodyAsync(HttpContext context)
+    public static async Task<byte[]> ReadBodyAsync(HttpContext context)
     {
         using var body = new MemoryStream((int)(context.Request.ContentLength ?? 0));
         await context.Request.Body.CopyToAsync(body, context.RequestAborted);
         return body.Length == body.Capacity ? body.GetBuffer() : body.ToArray();
     }
+
+    public void Dispose() => _producers.Dispose();
+
+    private static ulong ReadHeader(HttpContext context, string name) =>
+        ulong.TryParse(context.Request.Headers[name], CultureInfo.InvariantCulture, out ulong value) ? value : 0;
 
     private static Acks ReadAcks(HttpContext context) =>
         Enum.TryParse(context.Request.Query["acks"], ignoreCase: true, out Acks given) ? given : Acks.Quorum;

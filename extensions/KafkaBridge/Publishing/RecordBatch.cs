@@ -14,7 +14,11 @@ internal static class RecordBatch
     /// <param name="body">The batch in its <see cref="BatchFrame"/>.</param>
     /// <param name="head">What the batch says of itself.</param>
     /// <exception cref="BridgeProblem">It is damaged.</exception>
-    public static IReadOnlyList<Record> Read(ReadOnlySpan<byte> body, out BatchHead head)
+    public static IReadOnlyList<Record> Read(ReadOnlySpan<byte> body, out BatchHead head) => ReadNext(ref body, out head);
+
+    /// <summary>Reads the first of several batches, and advances the body past it.</summary>
+    /// <exception cref="BridgeProblem">The batch is corrupt.</exception>
+    public static IReadOnlyList<Record> ReadNext(ref ReadOnlySpan<byte> body, out BatchHead head)
     {
         head = default;
         if (!BatchFrame.TryRead(ref body, out ReadOnlySpan<byte> encoded, out _, out string problem))

@@ -25,6 +25,10 @@ internal sealed class TopicsEndpoint(KafkaConnection kafka, TopicOffsets offsets
 
     private static readonly TimeSpan SpreadPause = TimeSpan.FromMilliseconds(50);
 
+    /// <summary>The configs that a <see cref="TopicDescription"/> includes.</summary>
+    public static IReadOnlyList<string> Configs { get; } =
+        [RetentionMs, RetentionBytes, MessageBytesMax, CleanupPolicy, TombstoneRetentionMs, CompactionLagMs];
+
     public async Task ListAsync(HttpContext context)
     {
         Metadata metadata = await Task.Run(() => kafka.Admin.GetMetadata(KafkaTimes.Answer), context.RequestAborted);
@@ -52,6 +56,12 @@ internal sealed class TopicsEndpoint(KafkaConnection kafka, TopicOffsets offsets
             ReplicationFactor = -1,
             Configs = ToConfigs(wanted),
         };
+        if (wanted is { Topic: Client.Mirroring.ClusterMirror.CheckpointTopic, CleanupPolicy: CleanupPolicies.Compact })
+        {
+            // A mirror reads the whole topic when it starts, and Kafka compacts only closed segments.
+            topic.Configs["segment.bytes"] = $"{16 << 20}";
+        }
+
         try
         {
             await kafka.Admin.CreateTopicsAsync([topic], new CreateTopicsOptions { RequestTimeout = KafkaTimes.Change });

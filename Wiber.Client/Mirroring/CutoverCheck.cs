@@ -1,0 +1,184 @@
+using System.Collections.Concurrent;
+using System.Globalization;
+using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
+
+namespace Wiber.Client.Mirroring;
+
+/// <summary>Represents the result of a <see cref="CutoverCheck"/>.</summary>
+public sealed record CutoverReport
+{
+    /// <summary>Gets a value indicating whether the source can be switched off.</summary>
+    public bool Ready => Reasons.Count == 0;
+
+    /// <summary>Gets the reasons why switching the source off now would lose messages or stop consumers.</summary>
+    public required IReadOnlyList<string> Reasons { get; init; }
+
+    /// <summary>Gets the differences that keeping the source running would not resolve.</summary>
+    public required IReadOnlyList<string> Warnings { get; init; }
+
+    /// <summary>Gets the comparison of each partition. It is empty if the comparison was skipped.</summary>
+    public required IReadOnlyList<MirrorCheck> Topics { get; init; }
+}
+
+/// <summary>Determines whether the source of a mirror can be switched off. It only reads, so a mirror can keep running.</summary>
+public sealed class CutoverCheck
+{
+    /// <summary>The minimum time for which the source must receive no message.</summary>
+    private static readonly TimeSpan QuietTime = TimeSpan.FromSeconds(2);
+
+    private readonly MirrorContext _context;
+    private readonly CheckpointLog _log;
+    private readonly ConcurrentBag<string> _reasons = [];
+    private readonly ConcurrentBag<(PartitionPair Pair, MirrorCheckpoint Checkpoint)> _partitions = [];
+
+    private CutoverCheck(MirrorContext context) => (_context, _log) = (context, new CheckpointLog(context));
+
+    /// <summary>Runs the check.</summary>
+    /// <param name="source">The source cluster.</param>
+    /// <param name="target">The target cluster.</param>
+    /// <param name="topics">The topics that are being moved, or an empty list for all.</param>
+    /// <param name="compare">Whether to also read all messages from both clusters and compare them.</param>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
+    /// <exception cref="WiberApiException">A cluster did not respond or rejected a request.</exception>
+    public static async Task<CutoverReport> RunAsync(
+        MirrorSide source,
+        MirrorSide target,
+        IReadOnlyList<string> topics,
+        bool compare = true,
+        CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(topics);
+        MirrorContext context = await MirrorContext
+            .ConnectAsync(source, target, new MirrorOptions { Topics = topics }, cancellationToken).ConfigureAwait(false);
+        return await new CutoverCheck(context).RunAsync(compare, cancellationToken).ConfigureAwait(false);
+    }
+
+    private async Task<CutoverReport> RunAsync(bool compare, CancellationToken cancellationToken)
+    {
+        TopicDescription[] before = await _context.ListTopicsAsync(cancellationToken).ConfigureAwait(false);
+        Task quiet = Task.Delay(QuietTime, cancellationToken);
+        await _log.ReadAsync(cancellationToken).ConfigureAwait(false);
+        await MirrorContext.ForEachAsync(before, (topic, token) => CheckTopicAsync(topic.Topic, token), cancellationToken)
+            .ConfigureAwait(false);
+        await CheckGroupsAsync(before.Select(each => each.Topic).ToHashSet(), cancellationToken).ConfigureAwait(false);
+        IReadOnlyList<MirrorCheck> checks = await PartitionComparison.RunAsync(
+            _partitions.Where(_ => compare).OrderBy(each => each.Pair.Topic, StringComparer.Ordinal).ThenBy(each => each.Pair.Partition),
+            cancellationToken).ConfigureAwait(false);
+        foreach (MirrorCheck check in checks.Where(each => !each.IsRight || each.DeletedCount + each.TrimmedCount > 0))
+        {
+            (check.IsRight ? _context.Warn : (Action<string>)_reasons.Add)($"{check.Topic}[{check.Partition}]: {check.Describe()}");
+        }
+
+        // In this order, a delayed message is found either while it waits or as a new message of its topic.
+        await quiet.ConfigureAwait(false);
+        if (await PendingDelays.DescribeAsync(_context, _log, cancellationToken).ConfigureAwait(false) is { } delays)
+        {
+            _reasons.Add(delays);
+        }
+
+        await _context.Source.Client.PreferLeaderAsync(cancellationToken).ConfigureAwait(false);
+        Dictionary<string, long> ends = before.ToDictionary(each => each.Topic, each => each.Partitions.Sum(one => one.EndOffset));
+        foreach (TopicDescription topic in await _context.ListTopicsAsync(cancellationToken).ConfigureAwait(false))
+        {
+            if (topic.Partitions.Sum(each => each.EndOffset) != ends.GetValueOrDefault(topic.Topic, -1))
+            {
+                _reasons.Add($"topic \"{topic.Topic}\" is still receiving messages on the source; move its producers");
+            }
+        }
+
+        return new CutoverReport
+        {
+            Reasons = [.. _reasons.Order(StringComparer.Ordinal)],
+            Warnings = _context.Warnings,
+            Topics = checks,
+        };
+    }
+
+    private async Task CheckTopicAsync(string topic, CancellationToken cancellationToken)
+    {
+        TopicState source = await _context.Source.FindTopicAsync(topic, cancellationToken).ConfigureAwait(false)
+            ?? throw MirrorErrors.Changed(topic);
+        if (await _context.Target.FindTopicAsync(topic, cancellationToken).ConfigureAwait(false) is not { } target
+            || target.Description.Partitions.Count < source.Description.Partitions.Count)
+        {
+            _reasons.Add($"topic \"{topic}\" or some of its partitions are missing on the target; run the mirror");
+            return;
+        }
+
+        var settings = new MirroredTopics(_context);
+        settings.Compare(source.Description, target.Description);
+        if (await settings.WarnOfConfigsAsync(topic, cancellationToken).ConfigureAwait(false) is { HasOpenTransactions: true })
+        {
+            _reasons.Add($"topic \"{topic}\" has open transactions on the source, which hide the messages after them");
+        }
+
+        await MirrorContext.ForEachAsync(
+            source.Description.Partitions,
+            (each, token) => CheckPartitionAsync(new PartitionPair(_context, source, target, each.Partition), token),
+            cancellationToken).ConfigureAwait(false);
+    }
+
+    private async Task CheckPartitionAsync(PartitionPair pair, CancellationToken cancellationToken)
+    {
+        MirrorCheckpoint checkpoint;
+        try
+        {
+            checkpoint = await ResumePoint.FindAsync(pair, _log.Find(pair.Topic, pair.Partition), cancellationToken)
+                .ConfigureAwait(false);
+        }
+        catch (WiberApiException error) when (error.Code == WiberErrorCodes.UnknownPosition)
+        {
+            _reasons.Add(error.Detail);
+            return;
+        }
+
+        if (pair.Source.Description.CleanupPolicy != CleanupPolicies.Compact && pair.Topic != PlannedDelivery.WaitingTopic)
+        {
+            long uncounted = Math.Max(0, pair.SourceRange.FirstOffset - checkpoint.Next);
+            checkpoint = checkpoint with { ExpiredCount = checkpoint.ExpiredCount + uncounted };
+        }
+
+        if (checkpoint.ExpiredCount > 0)
+        {
+            _context.Warn($"{pair.Name}: {checkpoint.ExpiredCount} offsets expired on the source before they were copied");
+        }
+
+        _partitions.Add((pair, checkpoint));
+        var returned = new ReturnedCopies(pair, checkpoint.Returned);
+        await foreach (Message message in pair.ReadSourceAsync(checkpoint.Next, long.MaxValue, cancellationToken).ConfigureAwait(false))
+        {
+            if (MirrorCopy.FindMark(message) is not { } mark
+                || !await returned.SkipAsync(message, mark, cancellationToken).ConfigureAwait(false))
+            {
+                _reasons.Add(string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"{pair.Name} is not copied from offset {message.Offset} on; run the mirror until it reports nothing left"));
+                return;
+            }
+        }
+    }
+
+    private async Task CheckGroupsAsync(HashSet<string> topics, CancellationToken cancellationToken)
+    {
+        var groups = new GroupMirror(_context);
+        foreach (GroupDescription group in await groups.ListAsync(topics, cancellationToken).ConfigureAwait(false))
+        {
+            GroupDescription? onTarget = await groups.FindAsync(_context.Target, group.Group, cancellationToken).ConfigureAwait(false);
+            groups.WarnOfState(group, onTarget);
+            HashSet<(string, int)> known =
+                [.. onTarget?.Partitions.Where(each => each.Offset is not null).Select(each => (each.Topic, each.Partition)) ?? []];
+            if (group.Members.Count > 0)
+            {
+                _reasons.Add($"group {group.Group} still has consumers on the source; move them");
+            }
+            else if (group.Partitions.FirstOrDefault(
+                each => topics.Contains(each.Topic) && each.Offset is not null && !known.Contains((each.Topic, each.Partition))) is { } lacking)
+            {
+                _reasons.Add(
+                    $"group {group.Group} has no offset in {lacking.Topic}[{lacking.Partition}] on the target; "
+                    + "mirror the groups, or delete the group on the source");
+            }
+        }
+    }
+}

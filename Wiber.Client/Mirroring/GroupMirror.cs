@@ -1,0 +1,157 @@
+using System.Collections.Concurrent;
+using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
+
+namespace Wiber.Client.Mirroring;
+
+/// <summary>Copies the offsets of consumer groups.</summary>
+internal sealed class GroupMirror(MirrorContext context)
+{
+    private const int OffsetsPerCommit = 256;
+
+    private readonly PatientCalls _calls = context.CallsOf("group offset translation");
+
+    /// <summary>Lists the source's groups that have an offset in one of the topics.</summary>
+    public async Task<List<GroupDescription>> ListAsync(IReadOnlySet<string> topics, CancellationToken cancellationToken)
+    {
+        var groups = new List<GroupDescription>();
+        foreach (GroupSummary summary in await _calls.RunAsync(
+            () => context.Source.Client.GetGroupsAsync(cancellationToken), cancellationToken).ConfigureAwait(false))
+        {
+            if (await FindAsync(context.Source, summary.Group, cancellationToken).ConfigureAwait(false) is { } group
+                && group.Partitions.Any(each => topics.Contains(each.Topic)))
+            {
+                groups.Add(group);
+            }
+        }
+
+        return groups;
+    }
+
+    public Task<GroupDescription?> FindAsync(MirroredCluster side, string group, CancellationToken cancellationToken) =>
+        _calls.RunAsync(() => side.FindGroupAsync(group, cancellationToken), cancellationToken);
+
+    /// <summary>Warns about the state of a group that offsets cannot carry.</summary>
+    public void WarnOfState(GroupDescription group, GroupDescription? onTarget)
+    {
+        if (group.Paused && onTarget?.Paused != true)
+        {
+            context.Warn($"group {group.Group} is paused on the source but not on the target");
+        }
+
+        if (group.Jobs is { } jobs
+            && (jobs.Running + jobs.Retrying > 0 || group.Partitions.Any(each => each.Lag < each.EndOffset - each.Offset)))
+        {
+            context.Warn(
+                $"queue {group.Group} resumes on the target at its oldest unfinished job: later jobs that have finished run "
+                + "again, and attempt counts restart; to avoid this, let the queue drain first");
+        }
+    }
+
+    /// <summary>Translates and commits the offsets of all groups without consumers on the target, and returns those groups.</summary>
+    public async Task<IReadOnlyList<string>> CopyAsync(
+        IReadOnlyList<MirroredPartition> partitions, CancellationToken cancellationToken)
+    {
+        var idle = new List<(GroupDescription Source, GroupDescription? Target)>();
+        foreach (GroupDescription group in
+            await ListAsync(partitions.Select(each => each.Topic).ToHashSet(), cancellationToken).ConfigureAwait(false))
+        {
+            GroupDescription? onTarget = await FindAsync(context.Target, group.Group, cancellationToken).ConfigureAwait(false);
+            WarnOfState(group, onTarget);
+            if (onTarget is { Members.Count: > 0 })
+            {
+                WarnOfConsumers(group.Group);
+            }
+            else
+            {
+                idle.Add((group, onTarget));
+            }
+        }
+
+        var offsets = new ConcurrentBag<(string Group, CommitOffset Offset)>();
+        await MirrorContext.ForEachAsync(partitions, (each, token) => TranslateAsync(each, idle, offsets, token), cancellationToken)
+            .ConfigureAwait(false);
+        var moved = new List<string>();
+        foreach (IGrouping<string, CommitOffset> group in offsets.GroupBy(each => each.Group, each => each.Offset)
+            .OrderBy(each => each.Key, StringComparer.Ordinal))
+        {
+            if (await TryCommitAsync(group.Key, group, cancellationToken).ConfigureAwait(false))
+            {
+                moved.Add(group.Key);
+            }
+        }
+
+        return moved;
+    }
+
+    private static long? OffsetOf(GroupDescription? group, PartitionPair pair) =>
+        group?.Partitions.FirstOrDefault(each => each.Topic == pair.Topic && each.Partition == pair.Partition)?.Offset;
+
+    private async Task TranslateAsync(
+        MirroredPartition partition,
+        List<(GroupDescription Source, GroupDescription? Target)> groups,
+        ConcurrentBag<(string Group, CommitOffset Offset)> offsets,
+        CancellationToken cancellationToken)
+    {
+        // A partition without an offset gets one too: a consumer might otherwise start at its end.
+        PartitionPair pair = partition.Pair;
+        (string Group, long From, long Source)[] readers =
+        [
+            .. groups.Where(each => each.Source.Partitions.Any(one => one.Topic == pair.Topic))
+                .Select(each => (each.Source.Group, From: OffsetOf(each.Target, pair) ?? 0, Source: OffsetOf(each.Source, pair) ?? 0))
+                .OrderBy(each => each.From).ThenBy(each => each.Source),
+        ];
+        if (readers.Length == 0)
+        {
+            return;
+        }
+
+        await pair.RequireSourceAsync(cancellationToken).ConfigureAwait(false);
+        long first = (await pair.DescribeAsync(context.Target, cancellationToken).ConfigureAwait(false)).FirstOffset;
+        (long From, long Offset) previous = (-1, 0);
+        foreach ((string group, long from, long source) in readers)
+        {
+            // Groups that start at the same offset share one scan.
+            long start = from == previous.From ? previous.Offset : Math.Max(from, first);
+            (long offset, bool isBlocked) = await OffsetTranslation
+                .FindAsync(pair, partition.Checkpoint, start, source, cancellationToken).ConfigureAwait(false);
+            previous = (from, offset);
+            offsets.Add((group, new CommitOffset { Topic = pair.Topic, Partition = pair.Partition, Offset = offset }));
+            if (isBlocked)
+            {
+                context.Warn(
+                    $"group {group} resumes at offset {offset} of {pair.Name} on the target, which it has not read; "
+                    + "it will receive some later messages a second time");
+            }
+        }
+    }
+
+    private async Task<bool> TryCommitAsync(string group, IEnumerable<CommitOffset> offsets, CancellationToken cancellationToken)
+    {
+        try
+        {
+            foreach (CommitOffset[] chunk in offsets.Chunk(OffsetsPerCommit))
+            {
+                CommitAnswer result = await _calls.RunAsync(
+                    () => context.Target.Client.CommitAsync(group, new GroupCommit { Offsets = chunk }, cancellationToken),
+                    cancellationToken).ConfigureAwait(false);
+                if (result.Refused is [var refused, ..])
+                {
+                    context.Warn(
+                        $"the target rejected the offset of group {group} in {refused.Topic}[{refused.Partition}] ({refused.Code})");
+                    return false;
+                }
+            }
+
+            return true;
+        }
+        catch (WiberApiException error) when (error.Code == "group_active")
+        {
+            WarnOfConsumers(group);
+            return false;
+        }
+    }
+
+    private void WarnOfConsumers(string group) =>
+        context.Warn($"group {group} has active consumers on the target, so its offsets are not copied");
+}

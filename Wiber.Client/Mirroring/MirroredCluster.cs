@@ -1,0 +1,142 @@
+using System.Runtime.CompilerServices;
+using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
+
+namespace Wiber.Client.Mirroring;
+
+/// <summary>Reads from one side of a mirror, and hides the differences between Wiber and Kafka.</summary>
+internal sealed class MirroredCluster(MirrorSide side, string name)
+{
+    public const int PageMessages = 5_000;
+
+    public WiberClient Client => side.Client;
+
+    public bool IsKafka => side.IsKafka;
+
+    /// <summary>The name of a Wiber cluster, or the id of a Kafka cluster.</summary>
+    public string Name => name;
+
+    /// <exception cref="WiberApiException">The cluster does not respond.</exception>
+    public static async Task<MirroredCluster> ConnectAsync(MirrorSide side, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(side);
+
+        // A status request reports no reason if nobody responds.
+        await side.Client.GetTopicsAsync(cancellationToken).ConfigureAwait(false);
+        await side.Client.PreferLeaderAsync(cancellationToken).ConfigureAwait(false);
+        for (int attempt = 0; attempt < 10; attempt++)
+        {
+            if ((await side.Client.GetClusterStatusAsync(cancellationToken).ConfigureAwait(false)).Cluster is { } cluster)
+            {
+                return new MirroredCluster(side, cluster);
+            }
+        }
+
+        throw new WiberApiException(WiberErrorCodes.Unreachable, null, "cannot mirror: a cluster did not report its name");
+    }
+
+    /// <summary>Returns the current incarnation of a topic, or null if it does not exist.</summary>
+    public async Task<TopicIdentity?> IdentifyAsync(string topic, CancellationToken cancellationToken)
+    {
+        try
+        {
+            if (IsKafka)
+            {
+                KafkaTopicDetails details =
+                    await Client.GetKafkaTopicAsync(topic, withConfigs: false, cancellationToken).ConfigureAwait(false);
+                return new TopicIdentity(name, null, details.TopicId, details.IsUnique);
+            }
+
+            return TopicIdentity.Of(
+                name, await FetchAsync(topic, 0, FetchStart.Latest, 1, cancellationToken).ConfigureAwait(false));
+        }
+        catch (WiberApiException error) when (error.Code == WiberErrorCodes.UnknownTopic)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Returns a topic, or null if it does not exist. The description is at least as new as the identity.</summary>
+    public async Task<TopicState?> FindTopicAsync(string topic, CancellationToken cancellationToken) =>
+        await IdentifyAsync(topic, cancellationToken).ConfigureAwait(false) is { } identity
+            ? new TopicState(await Client.GetTopicAsync(topic, cancellationToken).ConfigureAwait(false), identity)
+            : null;
+
+    /// <summary>Returns a group, or null if it does not exist.</summary>
+    public async Task<GroupDescription?> FindGroupAsync(string group, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await Client.GetGroupAsync(group, cancellationToken).ConfigureAwait(false);
+        }
+        catch (WiberApiException error) when (error.Code == WiberErrorCodes.UnknownGroup)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Fetches a page that includes all acknowledged messages.</summary>
+    public Task<FetchAnswer> FetchAsync(
+        string topic, int partition, FetchStart start, int limit, CancellationToken cancellationToken) => Client.FetchAsync(
+            topic, start, limit, partition: partition, consistency: ReadConsistency.Linearizable, cancellationToken: cancellationToken);
+
+    /// <summary>Returns the message at an offset, or null if there is none.</summary>
+    public async Task<Message?> FindMessageAsync(
+        PatientCalls calls, string topic, int partition, long offset, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await foreach (Message message in ReadAsync(calls, topic, partition, offset, offset + 1, cancellationToken)
+                .ConfigureAwait(false))
+            {
+                return message;
+            }
+        }
+        catch (WiberApiException error) when (error.Code == "offset_out_of_range")
+        {
+            // The offset is past the end.
+        }
+
+        return null;
+    }
+
+    /// <summary>Reads a range of offsets, at most to the end of the partition, and prefetches the next page.</summary>
+    public async IAsyncEnumerable<Message> ReadAsync(
+        PatientCalls calls,
+        string topic,
+        int partition,
+        long from,
+        long until,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        using var reading = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        Task<FetchAnswer>? next = from < until ? FetchPageAsync(from) : null;
+        try
+        {
+            while (next is not null)
+            {
+                FetchAnswer page = await next.ConfigureAwait(false);
+                bool isLast = page.NextOffset >= until || page is { Messages.Count: 0, Complete: not false };
+                next = isLast ? null : FetchPageAsync(page.NextOffset);
+                foreach (Message message in page.Messages.Where(each => each.Offset >= from && each.Offset < until))
+                {
+                    yield return message;
+                }
+            }
+        }
+        finally
+        {
+            await reading.CancelAsync().ConfigureAwait(false);
+            await ((Task?)next ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        Task<FetchAnswer> FetchPageAsync(long offset) => calls.RunAsync(
+            () => FetchAsync(topic, partition, FetchStart.At(offset), (int)Math.Min(until - offset, PageMessages), reading.Token),
+            reading.Token);
+    }
+}
+
+/// <summary>Represents the source or target cluster of a mirror.</summary>
+/// <param name="Client">The client of the cluster.</param>
+/// <param name="IsKafka">Whether it is a Kafka cluster; see <see cref="Kafka.KafkaBridge"/>.</param>
+public sealed record MirrorSide(WiberClient Client, bool IsKafka);

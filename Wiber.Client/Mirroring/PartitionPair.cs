@@ -1,0 +1,58 @@
+using System.Globalization;
+using Wiber.Client.Api;
+
+namespace Wiber.Client.Mirroring;
+
+/// <summary>A source partition and its target partition, as they were when the mirror loaded its state.</summary>
+internal sealed class PartitionPair(MirrorContext context, TopicState source, TopicState target, int partition)
+{
+    public MirrorContext Context => context;
+
+    public TopicState Source => source;
+
+    public TopicState Target => target;
+
+    public string Topic => source.Name;
+
+    public int Partition => partition;
+
+    public string Name { get; } = NameOf(source.Name, partition);
+
+    public PatientCalls Calls { get; } = context.CallsOf(NameOf(source.Name, partition));
+
+    public PartitionDescription SourceRange => source.Description.Partitions[partition];
+
+    public PartitionDescription TargetRange => target.Description.Partitions[partition];
+
+    public IAsyncEnumerable<Message> ReadSourceAsync(long from, long until, CancellationToken cancellationToken) =>
+        context.Source.ReadAsync(Calls, Topic, partition, from, until, cancellationToken);
+
+    public IAsyncEnumerable<Message> ReadTargetAsync(long from, long until, CancellationToken cancellationToken) =>
+        context.Target.ReadAsync(Calls, Topic, partition, from, until, cancellationToken);
+
+    /// <summary>Returns the message at an offset of one side, or null.</summary>
+    public Task<Message?> FindAsync(MirroredCluster side, long offset, CancellationToken cancellationToken) =>
+        side.FindMessageAsync(Calls, Topic, partition, offset, cancellationToken);
+
+    /// <summary>Returns the current offsets of one side.</summary>
+    public async Task<PartitionDescription> DescribeAsync(MirroredCluster side, CancellationToken cancellationToken)
+    {
+        TopicDescription topic = await Calls.RunAsync(() => side.Client.GetTopicAsync(Topic, cancellationToken), cancellationToken)
+            .ConfigureAwait(false);
+        return topic.Partitions.ElementAtOrDefault(partition) ?? throw MirrorErrors.Changed(Topic);
+    }
+
+    /// <summary>Confirms that what was read from the source so far belongs to the expected incarnation of the topic.</summary>
+    /// <exception cref="WiberApiException">It does not.</exception>
+    public async Task RequireSourceAsync(CancellationToken cancellationToken)
+    {
+        TopicIdentity? now = await Calls.RunAsync(() => context.Source.IdentifyAsync(Topic, cancellationToken), cancellationToken)
+            .ConfigureAwait(false);
+        if (now?.MayEqual(source.Identity) != true)
+        {
+            throw MirrorErrors.Changed(Topic);
+        }
+    }
+
+    private static string NameOf(string topic, int partition) => string.Create(CultureInfo.InvariantCulture, $"{topic}[{partition}]");
+}

@@ -1,0 +1,77 @@
+using System.Globalization;
+using System.Text.Json.Serialization;
+using Wiber.Client.Api;
+using Wiber.Client.Messages;
+using Wiber.Client.Mirroring;
+using Wiber.Client.Transport;
+
+namespace Wiber.Client;
+
+public sealed partial class WiberClient
+{
+    /// <summary>A Kafka cluster creates its transaction log on first use. The bridge waits 30 s for that.</summary>
+    private static readonly TimeSpan KafkaInitTimeout = TimeSpan.FromSeconds(45);
+
+    /// <summary>Encodes messages as a framed batch for <see cref="CommitTransactionAsync"/>.</summary>
+    /// <exception cref="ArgumentException">A message exceeds a limit.</exception>
+    internal static ReadOnlyMemory<byte> EncodeFrame(
+        string topic, int partition, IReadOnlyList<OutgoingMessage> messages, int capacityBytes)
+    {
+        var batch = new MessageBatchWriter(BatchFrame.HeaderBytes, capacityBytes);
+        batch.Begin(topic, partition);
+        Encode(batch, messages);
+        return batch.Frame();
+    }
+
+    /// <summary>Takes over a transactional id and fences its earlier holders, or continues as its holder after an abort.</summary>
+    internal Task<TransactionEpoch> InitTransactionsAsync(
+        string id, TransactionEpoch? holder, CancellationToken cancellationToken) => SendTransactionAsync(
+            Change(HttpMethod.Post, $"/v1/transactions/{id}/init{holder?.ToQuery()}", default), KafkaInitTimeout, cancellationToken);
+
+    /// <summary>Stores framed batches atomically, and returns the epoch of the next commit. A resend stores nothing.</summary>
+    internal Task<TransactionEpoch> CommitTransactionAsync(
+        string id, TransactionEpoch holder, ReadOnlyMemory<byte> frames, CancellationToken cancellationToken)
+    {
+        ApiRequest request = Change(HttpMethod.Post, $"/v1/transactions/{id}/commit{holder.ToQuery()}", frames);
+        return SendTransactionAsync(request with { ContentType = BatchFrame.MediaType }, _options.CallTimeout, cancellationToken);
+    }
+
+    /// <summary>Returns what the Kafka bridge knows about a topic beyond its description.</summary>
+    internal async Task<KafkaTopicDetails> GetKafkaTopicAsync(string topic, bool withConfigs, CancellationToken cancellationToken)
+    {
+        string path = $"{TopicPath(topic)}/details{(withConfigs ? "?configs" : "")}";
+        byte[] body = await _sender.SendAsync(Get(path, TimeSpan.Zero), cancellationToken).ConfigureAwait(false);
+        return Read(body, MirrorJsonContext.Default.KafkaTopicDetails);
+    }
+
+    private async Task<TransactionEpoch> SendTransactionAsync(
+        ApiRequest request, TimeSpan kafkaTimeout, CancellationToken cancellationToken)
+    {
+        // The bridge is the only node, so an earlier resend would gain nothing.
+        request = _options.Kafka is null ? request : request with { Timeout = kafkaTimeout, AttemptTimeout = kafkaTimeout };
+        byte[] body = await _sender.SendAsync(request, cancellationToken).ConfigureAwait(false);
+        return Read(body, MirrorJsonContext.Default.TransactionEpoch);
+    }
+}
+
+/// <summary>Identifies the holder of a transactional id, and its next transaction.</summary>
+internal sealed record TransactionEpoch(string ProducerId, int Epoch)
+{
+    public string ToQuery() => string.Create(CultureInfo.InvariantCulture, $"?producerId={ProducerId}&epoch={Epoch}");
+}
+
+/// <summary>Describes a topic of a Kafka cluster.</summary>
+/// <param name="TopicId">The topic id, or null if the brokers are too old to have one.</param>
+/// <param name="IsUnique">Whether no topic of another cluster has the same id.</param>
+/// <param name="Configs">The names of the configs that are set on the topic and that a topic description lacks.</param>
+/// <param name="HasOpenTransactions">Whether some messages are not readable yet. Set together with the configs.</param>
+internal sealed record KafkaTopicDetails(
+    string? TopicId, bool IsUnique, IReadOnlyList<string> Configs, bool HasOpenTransactions);
+
+[JsonSourceGenerationOptions(
+    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
+[JsonSerializable(typeof(TransactionEpoch))]
+[JsonSerializable(typeof(KafkaTopicDetails))]
+[JsonSerializable(typeof(MirrorCheckpoint))]
+[JsonSerializable(typeof(MirrorClaim))]
+internal sealed partial class MirrorJsonContext : JsonSerializerContext;

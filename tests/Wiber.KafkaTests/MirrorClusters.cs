@@ -1,0 +1,67 @@
+using Wiber.Client;
+using Wiber.Client.Api;
+using Wiber.Client.Kafka;
+using Wiber.Client.Mirroring;
+using Wiber.Testing;
+
+namespace Wiber.KafkaTests;
+
+/// <summary>Two single-node clusters with the same name, each reachable over HTTP and through its Kafka port.</summary>
+public sealed class MirrorClusters : IAsyncLifetime
+{
+    private readonly List<IDisposable> _disposables = [];
+    private TestCluster[] _clusters = [];
+    private MirrorSide[] _kafka = [];
+    private int _topics;
+
+    public WiberClient A => _clusters[0].Client;
+
+    public WiberClient B => _clusters[1].Client;
+
+    public static Task SendAsync(WiberClient client, string topic, params string[] texts) =>
+        client.PublishAsync(topic, [.. texts.Select(OutgoingMessage.Text)], partition: 0);
+
+    public static async Task<IReadOnlyList<Message>> ReadAsync(WiberClient client, string topic, long from = 0, int partition = 0) =>
+        (await client.FetchAsync(topic, FetchStart.At(from), 10_000, partition: partition)).Messages;
+
+    /// <summary>Returns the payloads of a partition, separated by spaces.</summary>
+    public static async Task<string> TextsAsync(WiberClient client, string topic, long from = 0, int partition = 0) =>
+        string.Join(' ', (await ReadAsync(client, topic, from, partition)).Select(each => each.GetText()));
+
+    /// <summary>Opens a mirror and copies once.</summary>
+    public static async Task<ClusterMirror> CopyAsync(MirrorSide source, MirrorSide target, params string[] topics)
+    {
+        ClusterMirror mirror = await ClusterMirror.PrepareAsync(source, target, topics);
+        await mirror.CopyAsync();
+        return mirror;
+    }
+
+    public MirrorSide SideA(bool isKafka = false) => isKafka ? _kafka[0] : new MirrorSide(A, false);
+
+    public MirrorSide SideB(bool isKafka = false) => isKafka ? _kafka[1] : new MirrorSide(B, false);
+
+    /// <summary>Creates a topic with a new name in A, and sends messages to it.</summary>
+    public async Task<string> CreateTopicAsync(params string[] texts)
+    {
+        string topic = $"t{Interlocked.Increment(ref _topics)}";
+        await A.CreateTopicAsync(new NewTopic { Topic = topic, Partitions = 1 });
+        await SendAsync(A, topic, texts);
+        return topic;
+    }
+
+    public async Task InitializeAsync()
+    {
+        _clusters = await Task.WhenAll(Enumerable.Range(0, 2).Select(
+            _ => TestCluster.StartAsync(nodes: 1, hasKafkaPorts: true, profile: TestProfile.Local)));
+        KafkaBridge[] bridges = await Task.WhenAll(
+            _clusters.Select(each => KafkaBridge.StartAsync(new KafkaPlace(each.Config.Nodes[0].KafkaAddress!.ToString()))));
+        _kafka = [.. bridges.Select(each => new MirrorSide(each.Connect(), true))];
+        _disposables.AddRange([.. _kafka.Select(each => each.Client), .. bridges]);
+    }
+
+    public async Task DisposeAsync()
+    {
+        _disposables.ForEach(each => each.Dispose());
+        await Task.WhenAll(_clusters.Select(each => each.DisposeAsync().AsTask()));
+    }
+}

@@ -1,0 +1,171 @@
+using Wiber.Client;
+using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
+using Wiber.Client.Consuming;
+using Wiber.Client.Mirroring;
+using Wiber.Testing;
+using static Wiber.KafkaTests.MirrorClusters;
+
+namespace Wiber.KafkaTests;
+
+/// <summary>
+/// Goal: a mirror moves everything or names it, and no group skips a message. Method: two clusters, and mirrors in this process.
+/// </summary>
+[Collection(nameof(MirrorClusters))]
+public sealed class MirrorCompletenessTests(MirrorClusters clusters)
+{
+    private WiberClient A => clusters.A;
+
+    private WiberClient B => clusters.B;
+
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    public async Task A_group_stops_before_a_message_that_was_sent_to_the_target(bool isKafka, bool inheritsHeaders)
+    {
+        string topic = await clusters.CreateTopicAsync("1", "2");
+        await CommitAsync(A, topic, 2);
+        await (await CopyAsync(clusters.SideA(), clusters.SideB(isKafka), topic)).CopyGroupsAsync();
+        await B.PublishAsync(topic, OutgoingMessage.Text("direct") with
+        {
+            HeaderList = inheritsHeaders ? (await ReadAsync(B, topic))[0].GetHeaders() : null,
+        });
+        await SendAsync(A, topic, "3", "4");
+        await CommitAsync(A, topic, 3);
+
+        ClusterMirror mirror = await CopyAsync(clusters.SideA(), clusters.SideB(isKafka), topic);
+
+        Assert.Equal([topic], await mirror.CopyGroupsAsync());
+        Assert.Equal("direct 3 4", await TextsAsync(B, topic, (await B.GetGroupAsync(topic)).Partitions.Single().Offset!.Value));
+        Assert.Contains(mirror.Warnings, each => each.Contains("a second time", StringComparison.Ordinal));
+        Assert.True(Assert.Single(await mirror.CheckAsync()).IsIdentical);
+    }
+
+    [Fact]
+    public async Task Generated_ids_do_not_collide_with_mirrored_ones()
+    {
+        // New clusters, so that both logs and topics are numbered alike.
+        TestCluster[] both = await Task.WhenAll(
+            TestCluster.StartAsync(nodes: 1, profile: TestProfile.Local), TestCluster.StartAsync(nodes: 1, profile: TestProfile.Local));
+        await using TestCluster source = both[0];
+        await using TestCluster target = both[1];
+        foreach (WiberClient client in both.Select(each => each.Client))
+        {
+            await SendAsync(client, "jobs", "job");
+            await TestCluster.WaitUntilAsync(
+                async () => (await client.FetchAsync("jobs", FetchStart.Earliest)).History is not null, "the cluster version");
+            await client.CountAttemptAsync("g", new GroupAttempt
+            {
+                Topic = "jobs", Partition = 0, Offset = 0, Reason = "failed", Attempts = 1,
+            });
+            for (int i = 0; i < 10; i++)
+            {
+                await client.PublishAsync("later", OutgoingMessage.Text("x") with { Delay = TimeSpan.FromMilliseconds(200) });
+            }
+
+            await TestCluster.WaitUntilAsync(async () => (await ReadAsync(client, "later")).Count == 10, "the deliveries");
+        }
+
+        await CopyAsync(new MirrorSide(source.Client, false), new MirrorSide(target.Client, false), "later", "jobs.dead");
+
+        Assert.Equal((20, 2), ((await ReadAsync(target.Client, "later")).Count, (await ReadAsync(target.Client, "jobs.dead")).Count));
+    }
+
+    [Fact]
+    public async Task Settings_are_copied_or_named()
+    {
+        var settings = new NewTopic
+        {
+            Topic = "settings", Partitions = 2, RetentionMs = 3_600_000, RetentionMessages = 9, MessageBytesMax = 500, Acks = "leader",
+        };
+        await A.CreateTopicAsync(settings);
+        await A.CreateTopicAsync(settings with { Topic = "settings-kafka" });
+
+        ClusterMirror wiber = await CopyAsync(clusters.SideA(), clusters.SideB(), "settings");
+        ClusterMirror kafka = await CopyAsync(clusters.SideA(), clusters.SideB(isKafka: true), "settings-kafka");
+
+        TopicDescription copy = await B.GetTopicAsync("settings");
+        Assert.Equal((3_600_000, 9, 500, "leader"), (copy.RetentionMs, copy.RetentionMessages, copy.MessageBytesMax, copy.Acks));
+        Assert.Empty(wiber.Warnings);
+        Assert.All(
+            ["retentionMessages is 9", "messageBytesMax is 500", "acks is leader", "map keys to other partitions"],
+            text => Assert.Contains(kafka.Warnings, each => each.Contains(text, StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public async Task Messages_that_expired_before_they_were_copied_are_named()
+    {
+        string topic = await clusters.CreateTopicAsync("1");
+        await CopyAsync(clusters.SideA(), clusters.SideB(), topic);
+        await SendAsync(A, topic, "2", "3", "4");
+        await A.AlterTopicAsync(topic, new TopicSettings { RetentionMessages = 1 });
+        await TestCluster.WaitUntilAsync(async () => await TextsAsync(A, topic) == "4", "retention");
+
+        ClusterMirror mirror = await CopyAsync(clusters.SideA(), clusters.SideB(), topic);
+
+        Assert.Equal(2, Assert.Single(mirror.Partitions).ExpiredCount);
+        Assert.Equal("2 expired before copying", Assert.Single(await mirror.CheckAsync()).Describe());
+    }
+
+    [Fact]
+    public async Task A_key_whose_tombstone_expired_on_the_source_is_a_difference()
+    {
+        const string Topic = "prices";
+        await A.CreateTopicAsync(new NewTopic { Topic = Topic, Partitions = 1, CleanupPolicy = CleanupPolicies.Compact });
+        await A.PublishAsync(Topic, [Keyed("gone", "1"), Keyed("changed", "1"), Keyed("kept", "1")]);
+        await CopyAsync(clusters.SideA(isKafka: true), clusters.SideB(), Topic);
+        await A.AlterTopicAsync(Topic, new TopicSettings { TombstoneRetentionMs = 1 });
+        await A.PublishAsync(Topic, [Keyed("gone", "") with { IsPayloadNull = true }, Keyed("changed", "2")]);
+        await TestCluster.WaitUntilAsync(async () => await TextsAsync(A, Topic) == "1 2", "the tombstone to expire");
+
+        MirrorCheck check = Assert.Single(await (await CopyAsync(clusters.SideA(), clusters.SideB(), Topic)).CheckAsync());
+
+        Assert.Equal((1, 0, false), (check.StaleCount, check.MissingCount, check.IsRight));
+        Assert.Equal(0, (await B.GetTopicAsync(Topic)).RetentionMs);
+
+        static OutgoingMessage Keyed(string key, string text) => OutgoingMessage.Text(text) with { Key = key };
+    }
+
+    [Fact]
+    public async Task The_cutover_check_gives_every_reason_until_none_is_left()
+    {
+        string topic = await clusters.CreateTopicAsync("1");
+        await CopyAsync(clusters.SideA(), clusters.SideB(), topic);
+        await SendAsync(A, topic, "2");
+        await A.PublishAsync(topic, OutgoingMessage.Text("tomorrow") with { Delay = TimeSpan.FromDays(1) });
+        await CommitAsync(A, topic, 1);
+        GroupConsumer worker = await GroupConsumer.JoinAsync(A, $"{topic}-queue", new() { Topics = [topic], Queue = true });
+        await using (worker)
+        await using (IAsyncEnumerator<Message> jobs = worker.ReceiveAsync().GetAsyncEnumerator())
+        {
+            Assert.True(await jobs.MoveNextAsync());
+            await A.PauseGroupAsync(topic);
+            Task<CutoverReport> checking = CutoverCheck.RunAsync(clusters.SideA(), clusters.SideB(), [topic]);
+            while (await Task.WhenAny(checking, Task.Delay(200)) != checking)
+            {
+                await SendAsync(A, topic, "more");
+            }
+
+            CutoverReport early = await checking;
+            Assert.All(
+                ["not copied from offset 1", "delayed messages", "has no offset", "still has consumers", "still receiving"],
+                text => Assert.Contains(early.Reasons, each => each.Contains(text, StringComparison.Ordinal)));
+            Assert.All(
+                ["is paused", "oldest unfinished job"],
+                text => Assert.Contains(early.Warnings, each => each.Contains(text, StringComparison.Ordinal)));
+        }
+
+        ClusterMirror mirror = await CopyAsync(clusters.SideA(), clusters.SideB(), topic);
+        Assert.Contains(mirror.Warnings, each => each.Contains("delayed messages", StringComparison.Ordinal));
+        await mirror.CopyGroupsAsync();
+        await CopyAsync(clusters.SideA(), clusters.SideB(), PlannedDelivery.WaitingTopic);
+
+        Assert.Empty((await CutoverCheck.RunAsync(clusters.SideA(), clusters.SideB(), [topic])).Reasons);
+        Assert.Equal("tomorrow", await TextsAsync(B, PlannedDelivery.WaitingTopic));
+    }
+
+    /// <summary>Commits for a group that has the name of its topic.</summary>
+    private static Task<CommitAnswer> CommitAsync(WiberClient client, string topic, long offset) =>
+        client.CommitAsync(topic, new GroupCommit { Offsets = [new CommitOffset { Topic = topic, Partition = 0, Offset = offset }] });
+}
