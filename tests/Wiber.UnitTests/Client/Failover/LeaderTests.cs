@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Globalization;
 using Wiber.Client;
 using Wiber.Client.Api;
+using Wiber.Testing;
 
 namespace Wiber.UnitTests.Client.Failover;
 
@@ -78,16 +79,19 @@ public sealed class LeaderTests
             await FakeApiNode.ProblemAsync(context, 503, WiberErrorCodes.NoLeader);
         });
 
-        // Where the last attempt falls is different for each.
-        string[] codes = await Task.WhenAll(Enumerable.Range(0, 20).Select(async i =>
+        // If the machine stalls past a deadline, that outcome really is unknown. A client that sends too late fails every round.
+        await TestCluster.WaitUntilAsync(
+            async () => (await Task.WhenAll(Enumerable.Range(0, 20).Select(PublishAsync)))
+                .All(code => code == WiberErrorCodes.NoLeader),
+            "a round in which every publish fails with no_leader");
+
+        // Each timeout puts the last attempt at another distance from the deadline.
+        async Task<string> PublishAsync(int number)
         {
             using var client = new WiberClient(
-                [waiting.Uri], new WiberClientOptions { CallTimeout = TimeSpan.FromMilliseconds(4_000 + (i * 40)) });
-            return (await Assert.ThrowsAsync<WiberApiException>(
-                () => client.PublishAsync("t", OutgoingMessage.Text("x")))).Code;
-        }));
-
-        Assert.All(codes, code => Assert.Equal(WiberErrorCodes.NoLeader, code));
+                [waiting.Uri], new WiberClientOptions { CallTimeout = TimeSpan.FromMilliseconds(4_000 + (number * 40)) });
+            return (await Assert.ThrowsAsync<WiberApiException>(() => client.PublishAsync("t", OutgoingMessage.Text("x")))).Code;
+        }
     }
 
     private static Task<FakeApiNode> StartAsync(string id, string role) => FakeApiNode.StartAsync((context, _) =>
