@@ -150,7 +150,7 @@ public sealed partial class WiberClient
     {
         ArgumentNullException.ThrowIfNull(group);
         ArgumentException.ThrowIfNullOrEmpty(group);
-        return $"/v1/groups/{PathSegment(group, "group")}";
+        return $"/v1/groups/{GroupSegment.Encode(group)}";
     }
 
     private static string MemberPath(string group, string member)

@@ -65,6 +65,10 @@ public sealed record TopicDescription
     /// <summary>Gets the minimum age in milliseconds of a message that compaction removes, or null without compaction.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public long? CompactionLagMs { get; init; }
+
+    /// <summary>Gets the key hash, <c>murmur2</c> or <c>crc32</c>, or null for the default, <c>crc32c</c>.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? KeyHash { get; init; }
 }
 
 /// <summary>Represents the topics of a cluster.</summary>
@@ -125,6 +129,13 @@ public record TopicSettings
     /// <summary>Gets the minimum age in milliseconds of a message that compaction removes. The default is 0.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public long? CompactionLagMs { get; init; }
+
+    /// <summary>
+    /// Gets the hash that maps keys to partitions: <c>crc32c</c> (the default), <c>murmur2</c> (Kafka's Java producer) or
+    /// <c>crc32</c> (librdkafka).
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? KeyHash { get; init; }
 }
 
 /// <summary>Specifies a topic to create.</summary>

@@ -32,9 +32,7 @@ internal static class KafkaRule
     public static int? NumberIn(string id)
     {
         int start = id.AsSpan().LastIndexOfAnyExceptInRange('0', '9') + 1;
-        return int.TryParse(id.AsSpan(start), NumberStyles.None, CultureInfo.InvariantCulture, out int number) && number > 0
-            ? number
-            : null;
+        return int.TryParse(id.AsSpan(start), NumberStyles.None, CultureInfo.InvariantCulture, out int number) ? number : null;
     }
 
     /// <summary>The first key of a node that cannot be used, and why; null if there is none.</summary>
@@ -45,9 +43,9 @@ internal static class KafkaRule
             return ("kafka_port", $"must be between 1 and {ushort.MaxValue}, not {node.KafkaPort}");
         }
 
-        if (node.KafkaNodeId is < 1)
+        if (node.KafkaNodeId is < 0)
         {
-            return ("kafka_node_id", $"must be between 1 and {int.MaxValue}, not {node.KafkaNodeId}");
+            return ("kafka_node_id", $"must be between 0 and {int.MaxValue}, not {node.KafkaNodeId}");
         }
 
         if (node.KafkaAdvertised is { } advertised && FindProblem(advertised) is { } problem)
@@ -56,7 +54,7 @@ internal static class KafkaRule
         }
 
         return node is { KafkaPort: not null, KafkaNodeId: null }
-            ? ("id", $"Kafka requires a numeric broker id, and \"{node.Id}\" does not end in a number from 1 to {int.MaxValue}; "
+            ? ("id", $"Kafka requires a numeric broker id, and \"{node.Id}\" does not end in a number from 0 to {int.MaxValue}; "
                 + "set kafka_node_id")
             : null;
     }

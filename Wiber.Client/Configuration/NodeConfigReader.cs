@@ -94,7 +94,7 @@ internal static class NodeConfigReader
             ChatPort = section.OptionalInteger("chat_port", 1, ushort.MaxValue),
             KafkaPort = section.OptionalInteger("kafka_port", 1, ushort.MaxValue),
             KafkaAdvertised = section.OptionalString("kafka_advertised"),
-            KafkaNodeId = section.OptionalInteger("kafka_node_id", 1, int.MaxValue),
+            KafkaNodeId = section.OptionalInteger("kafka_node_id", 0, int.MaxValue),
             Certificate = section.OptionalPath("certificate"),
             Key = section.OptionalPath("key"),
         };

@@ -49,7 +49,7 @@ internal static class NodeWebServer
         var topicChanges = new TopicChanges(node.Broker, node.Leadership, node.Settings, proposer, gate, node.Delays);
         KafkaPort? kafka = node.Node.KafkaPort is null
             ? null
-            : new KafkaPort(node, publisher, topicChanges, proposer, gate, logger);
+            : new KafkaPort(node, publisher, topicChanges, peers, gate, logger);
 
         // The fast path has no authentication or TLS, so either one disables it.
         var kinds = new RequestKinds();
@@ -76,7 +76,7 @@ internal static class NodeWebServer
         WebApplication app = builder.Build();
         var changes = new MemberChanges(node, peers);
         IApplicationBuilder ofPeers = ((IApplicationBuilder)app).New();
-        PeerRoutes.Map(ofPeers, node, PeerGate.Of(node.Security, logger), streams, changes);
+        PeerRoutes.Map(ofPeers, node, PeerGate.Of(node.Security, logger), streams, changes, kafka);
         var peerServer = new PeerServer(
             new PeerServerOptions(
                 addresses,

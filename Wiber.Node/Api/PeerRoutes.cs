@@ -15,8 +15,10 @@ internal static class PeerRoutes
     /// <param name="gate">Asks peers for a proof; null if there is none to ask for.</param>
     /// <param name="streams">Decides on streams.</param>
     /// <param name="changes">Takes members in again.</param>
+    /// <param name="kafka">Null if the node has no Kafka port.</param>
     public static void Map(
-        IApplicationBuilder branch, NodeContext node, PeerGate? gate, PeerEndpoint streams, MemberChanges changes)
+        IApplicationBuilder branch, NodeContext node, PeerGate? gate, PeerEndpoint streams, MemberChanges changes,
+        KafkaPort? kafka)
     {
         var identity = new IdentityEndpoint(
             node.Cluster, node.Self, node.Addresses, node.Loop, node.Peers, node.RestoredTo);
@@ -59,6 +61,7 @@ internal static class PeerRoutes
             ("POST", PeerProtocol.JoinPath) => join.HandleAsync(context),
             ("POST", PeerProtocol.ProducerIdsPath) => producerIds.HandleAsync(context),
             ("POST", PeerProtocol.ArchivePath) => archive.HandleAsync(context),
+            ("POST", PeerProtocol.KafkaPath) when kafka is not null => kafka.Forwarded.HandleAsync(context),
             _ => RefuseClientAsync(context),
         });
     }

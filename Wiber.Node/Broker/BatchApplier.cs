@@ -140,6 +140,7 @@ internal sealed partial class BatchApplier(AppliedState state)
             state.Keys.Add(partition, step.Entry, batch, skipped, state.Changes);
         }
 
+        partition.NoteTimestampLead(summary.ClientTimestampUsMax - step.Entry.Header.TimestampUs, state);
         partition.Append(step.Entry, storedCount, skipped, state);
         if (storedCount > 0)
         {
@@ -285,6 +286,9 @@ internal readonly record struct BatchSummary(MessageFields Fields, int PayloadBy
     private const MessageFields FilterFields =
         MessageFields.Key | MessageFields.Sender | MessageFields.Recipient | MessageFields.Headers;
 
+    /// <summary>The highest timestamp that a producer has set, or 0.</summary>
+    public long ClientTimestampUsMax { get; private init; }
+
     /// <summary>Some message has an id of its own.</summary>
     public bool HasIds => (Fields & MessageFields.Id) != 0;
 
@@ -298,6 +302,7 @@ internal readonly record struct BatchSummary(MessageFields Fields, int PayloadBy
         MessageFields fields = MessageFields.None;
         MessageFields common = MessageFields.Key;
         int payloadBytesMax = 0;
+        long timestampUsMax = 0;
         uint fingerprint = uint.MaxValue;
         while (batch.MoveNext())
         {
@@ -305,6 +310,7 @@ internal readonly record struct BatchSummary(MessageFields Fields, int PayloadBy
             fields |= message.Fields;
             common &= message.Fields;
             payloadBytesMax = Math.Max(payloadBytesMax, message.Payload.Length);
+            timestampUsMax = Math.Max(timestampUsMax, message.ClientTimestampUs ?? 0);
             if (hasSequence)
             {
                 fingerprint = Add(fingerprint, message.Id);
@@ -316,7 +322,10 @@ internal readonly record struct BatchSummary(MessageFields Fields, int PayloadBy
             }
         }
 
-        summary = new BatchSummary(fields, payloadBytesMax, ~fingerprint, common == MessageFields.Key);
+        summary = new BatchSummary(fields, payloadBytesMax, ~fingerprint, common == MessageFields.Key)
+        {
+            ClientTimestampUsMax = timestampUsMax,
+        };
         error = batch.Error;
         return error == MessageBatchError.None;
     }

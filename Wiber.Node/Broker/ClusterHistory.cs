@@ -25,6 +25,9 @@ internal readonly record struct ClusterHistory(
     /// <summary>Leaves epochs for future terms, even if the clock is wrong by decades.</summary>
     private const int FirstEpochMax = 2_000_000_000;
 
+    /// <summary>An epoch that was derived from the clock is higher than this.</summary>
+    private const int ForeignEpochMax = 1_000_000;
+
     /// <summary>The history that an entry begins.</summary>
     public static ClusterHistory Begin(ProducerHorizon parent, RaiseVersion command, LogEntry entry)
     {
@@ -46,6 +49,12 @@ internal readonly record struct ClusterHistory(
 
     /// <summary>Whether a Kafka leader epoch belongs to the history that the backup was taken from.</summary>
     public bool IsParentEpoch(int epoch) => RestoredTo > LogIndex.Zero && epoch >= ParentFirstEpoch && epoch < FirstEpoch;
+
+    /// <summary>
+    /// Whether a Kafka leader epoch belongs to a history that shares no messages with this one. A low epoch is unknown instead:
+    /// clients send 0 for none, and offsets that were copied from a Kafka cluster have that cluster's epochs.
+    /// </summary>
+    public bool IsLostEpoch(int epoch) => epoch > ForeignEpochMax && epoch < FirstEpoch && !IsParentEpoch(epoch);
 
     /// <summary>
     /// Removes the group members that came with the backup. They may still be running, at offsets that the backup does not have.

@@ -148,11 +148,33 @@ internal sealed class PeerClient : IDisposable
     /// <exception cref="PeerAnswerException">The node is unreachable, or cannot serve the request.</exception>
     public async Task<byte[]> FetchArchiveAsync(Uri peer, NodeId id, byte[] body, int bytesMax, CancellationToken cancellationToken)
     {
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        timeout.CancelAfter(ArchiveTimeout);
         using var request = new HttpRequestMessage(HttpMethod.Post, new Uri(peer, PeerProtocol.ArchivePath));
         request.Content = new ByteArrayContent(body);
         request.Headers.Add(PeerProtocol.ToDiskHeader, id.Disk.ToString(CultureInfo.InvariantCulture));
+        return await ExchangeBytesAsync(request, bytesMax, cancellationToken);
+    }
+
+    /// <summary>Forwards a Kafka request with its client's token, and returns the body of the response.</summary>
+    /// <exception cref="PeerAnswerException">The node is unreachable, or cannot serve the request.</exception>
+    public async Task<byte[]> ForwardKafkaAsync(
+        Uri leader, ReadOnlyMemory<byte> body, string? token, int bytesMax, CancellationToken cancellationToken)
+    {
+        using var request = new HttpRequestMessage(HttpMethod.Post, new Uri(leader, PeerProtocol.KafkaPath));
+        request.Content = new ReadOnlyMemoryContent(body);
+        if (token is not null)
+        {
+            request.Headers.TryAddWithoutValidation(PeerProtocol.ClientTokenHeader, token);
+        }
+
+        return await ExchangeBytesAsync(request, bytesMax, cancellationToken);
+    }
+
+    public void Dispose() => _http.Dispose();
+
+    private async Task<byte[]> ExchangeBytesAsync(HttpRequestMessage request, int bytesMax, CancellationToken cancellationToken)
+    {
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        timeout.CancelAfter(ArchiveTimeout);
         _secret?.WriteTo(request);
         try
         {
@@ -162,11 +184,9 @@ internal sealed class PeerClient : IDisposable
         }
         catch (Exception exception) when (IsFailure(exception, cancellationToken))
         {
-            throw Failed(peer, exception);
+            throw Failed(request.RequestUri!, exception);
         }
     }
-
-    public void Dispose() => _http.Dispose();
 
     private async Task<HttpResponseMessage> SendAsync(
         HttpMethod method, Uri uri, HttpContent? content, CancellationToken cancellationToken)

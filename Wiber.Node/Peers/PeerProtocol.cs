@@ -36,6 +36,12 @@ internal static class PeerProtocol
     /// <summary>POST: archived messages for a node that lacks them. Releases without an archive return 404.</summary>
     public const string ArchivePath = "/raft/v1/archive";
 
+    /// <summary>POST to the leader: a Kafka admin request that a follower has received.</summary>
+    public const string KafkaPath = "/raft/v1/kafka";
+
+    /// <summary>The API token of the client whose Kafka request is forwarded.</summary>
+    public const string ClientTokenHeader = "Wiber-Client-Token";
+
     public const string ContentType = "application/vnd.wiber.raft";
     public const string ClusterHeader = "Wiber-Cluster";
     public const string GroupHeader = "Wiber-Group";

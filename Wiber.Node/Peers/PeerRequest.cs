@@ -23,6 +23,9 @@ internal static class PeerRequest
     /// <summary>Bytes of a request's body; that of a stream is none.</summary>
     public const int BodyBytesMax = 16 * 1024;
 
+    /// <summary>Bytes of a forwarded Kafka request, which may name a thousand topics with their configs.</summary>
+    private const int KafkaBodyBytesMax = 256 * 1024;
+
     private static readonly HttpParser<HeadFeature> Parser = new();
 
     private static ReadOnlySpan<byte> LineEnd => "\r\n"u8;
@@ -75,7 +78,8 @@ internal static class PeerRequest
         long bytes = long.TryParse(length ?? "0", NumberStyles.None, CultureInfo.InvariantCulture, out long declared)
             ? declared
             : throw Broken();
-        byte[] body = new byte[bytes <= BodyBytesMax ? bytes : throw TooLarge()];
+        int bytesMax = request.Path == PeerProtocol.KafkaPath ? KafkaBodyBytesMax : BodyBytesMax;
+        byte[] body = new byte[bytes <= bytesMax ? bytes : throw TooLarge()];
         request.Body = input.TryRead(body) ? new MemoryStream(body) : throw Broken();
     }
 

@@ -79,6 +79,13 @@ public abstract class TopicSettingsCommand : ClusterCommand
     [ArgumentCompleter(typeof(AgeCompleter))]
     public object? CompactionLag { get; set; }
 
+    /// <summary>
+    /// Specifies the hash that maps keys to partitions: Crc32C, Murmur2 (Java's Kafka producer) or Crc32 (librdkafka). Default:
+    /// unchanged, or Crc32C for a new topic.
+    /// </summary>
+    [Parameter]
+    public KeyHashKind? KeyHash { get; set; }
+
     /// <summary>Receives the pipeline object, whose properties supply omitted settings. Do not specify this parameter directly.</summary>
     [Parameter(ValueFromPipeline = true, DontShow = true)]
     public object? PipelineObject { get; set; }
@@ -94,6 +101,7 @@ public abstract class TopicSettingsCommand : ClusterCommand
             RetentionMessages = RetentionMessages ?? ReadColumn<long>(nameof(RetentionMessages)),
             MessageBytesMax = MessageBytesMax ?? ReadColumn<int>(nameof(MessageBytesMax)),
             Acks = (Acks ?? ReadColumn<Acks>(nameof(Acks)))?.ToString().ToLowerInvariant(),
+            KeyHash = (KeyHash ?? ReadColumn<KeyHashKind>(nameof(KeyHash)))?.ToString().ToLowerInvariant(),
             TombstoneRetentionMs =
                 (long?)((TimeSpan?)TombstoneRetention ?? ReadColumn<TimeSpan>(nameof(TombstoneRetention)))?.TotalMilliseconds,
             CompactionLagMs =
@@ -170,6 +178,7 @@ public sealed class NewWiberTopicCommand : TopicSettingsCommand
                         CleanupPolicy = settings.CleanupPolicy,
                         TombstoneRetentionMs = settings.TombstoneRetentionMs,
                         CompactionLagMs = settings.CompactionLagMs,
+                        KeyHash = settings.KeyHash,
                     };
                     TopicDescription made = Await(token => connection.Client.CreateTopicAsync(topic, token));
                     WriteObject(new WiberTopic(made, connection.ConfigOrAddresses));

@@ -51,12 +51,24 @@ internal sealed class TopicSettingOptions
         "In a compacted topic, keep every message for at least this long. Default: 0.",
         QuantityRule.Time("--compaction-lag"));
 
-    public TopicSettingOptions() => _acks.AcceptOnlyFromAmong("quorum", "leader", "none");
+    private readonly Option<string?> _keyHash = new("--key-hash")
+    {
+        Description =
+            "The hash that maps keys to partitions. Java's Kafka producer uses murmur2, librdkafka crc32. Default: crc32c.",
+        HelpName = "crc32c|murmur2|crc32",
+    };
+
+    public TopicSettingOptions()
+    {
+        _acks.AcceptOnlyFromAmong("quorum", "leader", "none");
+        _keyHash.AcceptOnlyFromAmong("crc32c", "murmur2", "crc32");
+    }
 
     public void AddTo(Command command)
     {
         Option[] options =
-            [_partitions, _age, _bytes, _messages, _messageBytesMax, _acks, _compact, _tombstoneRetention, _compactionLag];
+            [_partitions, _age, _bytes, _messages, _messageBytesMax, _acks, _compact, _tombstoneRetention, _compactionLag,
+                _keyHash];
         foreach (Option option in options)
         {
             command.Options.Add(option);
@@ -75,6 +87,7 @@ internal sealed class TopicSettingOptions
             Acks = arguments.GetValue(_acks),
             TombstoneRetentionMs = arguments.GetValue(_tombstoneRetention),
             CompactionLagMs = arguments.GetValue(_compactionLag),
+            KeyHash = arguments.GetValue(_keyHash),
         };
         return arguments.GetValue(_compact) ? settings with { CleanupPolicy = CleanupPolicies.CompactWith(settings) } : settings;
     }

@@ -90,6 +90,7 @@ internal static class TopicsVerb
                 CleanupPolicy = settings.CleanupPolicy,
                 TombstoneRetentionMs = settings.TombstoneRetentionMs,
                 CompactionLagMs = settings.CompactionLagMs,
+                KeyHash = settings.KeyHash,
             };
             using WiberClient client = await context.ConnectAsync();
             verbs.Print(context, await client.CreateTopicAsync(wanted, context.CancellationToken));

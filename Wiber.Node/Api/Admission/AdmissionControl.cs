@@ -68,7 +68,7 @@ internal sealed class AdmissionControl(
         ThrowIfRejected(Authorize(operation) ?? ValidateName(operation) ?? CommandRules.Validate(command));
         ThrowIfRejected(caller.Grant is { } grant ? _commands.AuthorizeTopics(grant, command) : null);
         ThrowIfRejected(_commands.ValidateCompaction(command) ?? _commands.ValidateSession(command));
-        ThrowIfRejected(_commands.ValidateGroupVersion(command));
+        ThrowIfRejected(_commands.ValidateGroupVersion(command) ?? _commands.ValidateTopicOptions(command));
         limits.Require(command);
         if (command is Reclaim && broker.ClusterVersion < ClusterVersion.Archive)
         {
@@ -135,10 +135,10 @@ internal sealed class AdmissionControl(
         }
     }
 
-    private static Problem? ValidateName(in Operation operation) =>
+    private Problem? ValidateName(in Operation operation) =>
         operation.Resource is not { } name || TopicName.TryValidate(name, out string problem) ? null
         : ActionRules.KindOf(operation.Action) == ResourceKind.TransactionalId ? null
-        : ActionRules.KindOf(operation.Action) == ResourceKind.Group ? GroupProblems.InvalidName(name, "group")
+        : ActionRules.KindOf(operation.Action) == ResourceKind.Group ? GroupProblems.ValidateName(name, broker.ClusterVersion)
         : TopicProblems.InvalidSettings(problem);
 
     private Problem? Authorize(in Operation operation)

@@ -83,6 +83,13 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
                 "compacted topics are not available because not all nodes are upgraded yet; upgrade the remaining nodes")
         : null;
 
+    /// <summary>The reason why the key hash or Kafka configs of a topic cannot be in the log yet, or null.</summary>
+    public Problem? ValidateTopicOptions(BrokerCommand command) =>
+        command is TopicConfigCommand { Config.HasOptions: true } && broker.ClusterVersion < ClusterVersion.Archive
+            ? Problem.InvalidArgument(
+                "key hashes and LogAppendTime are not available until all nodes are upgraded; upgrade the remaining nodes")
+            : null;
+
     /// <summary>
     /// Rejects a commit by a member that came with a backup. <see cref="ClusterHistory.RemoveRestoredMembers"/> removes such
     /// members, but only some time after the first election. A history that began in an older version keeps them, so the rule

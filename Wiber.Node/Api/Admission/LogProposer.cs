@@ -23,6 +23,19 @@ internal sealed class LogProposer(ReplicaLoop loop, Leadership leadership, Admis
     /// <summary>Proposes batches that are appended and completed one by one.</summary>
     public void ProposeEach(IReadOnlyList<PendingBatch> batches) => loop.ProposeEach(batches);
 
+    /// <summary>Proposes batches that are appended next to each other or not at all, and completed one by one.</summary>
+    public void ProposeTogether(IReadOnlyList<PendingBatch> batches)
+    {
+        foreach (PendingBatch batch in loop.TryPropose(batches) ? [] : batches)
+        {
+            batch.End(new ProposalResult(ProposalStatus.Overloaded));
+        }
+    }
+
+    /// <summary>Checks whether a command would be admitted.</summary>
+    /// <exception cref="ProblemException">It would be rejected.</exception>
+    public void Validate(BrokerCommand command, Caller caller) => admission.RequireCommand(caller, command);
+
     /// <inheritdoc cref="ProposeAsync(BrokerCommand, Caller)"/>
     public Task<ApplyOutcome> ProposeAsync(BrokerCommand command, HttpRequest request) => ProposeAsync(command, Caller.Of(request));
 

@@ -30,7 +30,7 @@ internal sealed class DeadLetterWriter(MessageBroker broker, Leadership leadersh
     /// <summary>How often a message may have become a dead letter anew, for <see cref="Find"/>.</summary>
     private const int TimesMax = 20;
 
-    /// <summary>Longer names of groups go into ids as their hashes.</summary>
+    /// <summary>An id has the hash of a group name that is longer, or that contains special characters.</summary>
     private const int GroupCharsMax = 180;
 
     /// <exception cref="ProblemException">The caller may not publish to the topic, or it cannot be created.</exception>
@@ -116,7 +116,7 @@ internal sealed class DeadLetterWriter(MessageBroker broker, Leadership leadersh
     /// </summary>
     private string IdOf(FailedMessage failed, int time)
     {
-        string group = failed.Group.Length <= GroupCharsMax
+        string group = failed.Group.Length <= GroupCharsMax && TopicName.TryValidate(failed.Group, out _)
             ? failed.Group
             : Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(failed.Group)));
         string position = $"{Text(failed.Partition.Topic)}:{Text(failed.Partition.Partition)}:{Text(failed.Attempt.Offset)}";

@@ -1,7 +1,9 @@
+using Wiber.Client.Api.Groups;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Security;
+using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
 
 namespace Wiber.Node.Api.Groups;
@@ -41,6 +43,12 @@ internal static class GroupProblems
         $"the cluster has reached its limit of {max} consumer groups; delete unused groups");
 
     public static Problem Invalid(string detail) => Problem.InvalidArgument(detail);
+
+    /// <summary>The reason to reject a group name that does not follow the rule for topic names, or null.</summary>
+    public static Problem? ValidateName(string name, int clusterVersion) =>
+        clusterVersion < ClusterVersion.Archive ? InvalidName(name, "group")
+        : GroupName.IsValid(name) ? null
+        : Invalid($"a group name must be 1 to {GroupName.BytesMax} bytes of text without a zero byte");
 
     public static Problem InvalidName(string name, string kind) => Invalid($"\"{name}\" is not a valid {kind} name; {TopicName.Rule}");
 
@@ -100,7 +108,7 @@ internal static class GroupProblems
 internal static class GroupPath
 {
     /// <summary>The group, which admission has validated.</summary>
-    public static string Group(HttpContext context) => (string)context.Request.RouteValues["group"]!;
+    public static string Group(HttpContext context) => GroupSegment.Decode((string)context.Request.RouteValues["group"]!);
 
     public static string Member(HttpContext context) => RequireMemberName((string)context.Request.RouteValues["member"]!);
 
@@ -133,5 +141,5 @@ internal static class GroupPath
     }
 
     private static string RequireMemberName(string name) =>
-        GroupName.IsValid(name) ? name : throw new ProblemException(GroupProblems.InvalidName(name, "member"));
+        GroupName.IsPlain(name) ? name : throw new ProblemException(GroupProblems.InvalidName(name, "member"));
 }

@@ -105,7 +105,7 @@ internal sealed class GroupsEndpoint(MessageBroker broker, Leadership leadership
                     Topic = partitions.NameOf(each.Partition),
                     Partition = each.Partition.Partition,
                     Offset = each.Offset,
-                    Metadata = AttemptCount.Read(each.Metadata) is { Text.Length: > 0 } kept ? kept.Text : null,
+                    Metadata = KafkaCommit.Read(each.Offset, each.Metadata) is { Text.Length: > 0 } kept ? kept.Text : null,
                 }),
             ],
         };

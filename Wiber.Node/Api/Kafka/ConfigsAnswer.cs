@@ -1,16 +1,13 @@
 using System.Globalization;
-using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Topics;
-using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Topics;
 using Result = Wiber.Node.Api.Kafka.Protocol.DescribeConfigsResponse.DescribeConfigsResult;
 using Setting = Wiber.Node.Api.Kafka.Protocol.DescribeConfigsResponse.DescribeConfigsResourceResult;
-using TopicDescription = Wiber.Node.Broker.Topics.TopicDescription;
 
 namespace Wiber.Node.Api.Kafka;
 
@@ -22,12 +19,11 @@ internal sealed class ConfigsAnswer(NodeContext node, KafkaCluster cluster, Topi
     private const sbyte SetForTopic = 1;
     private const sbyte SetInFile = 4;
     private const sbyte ByDefault = 5;
-    private const sbyte OperationSet = 0;
-    private const sbyte OperationDelete = 1;
-    private const string MinInSync = "min.insync.replicas";
+
+    private readonly TopicConfigEdit _edit = new(node);
 
     public ValueTask<DescribeConfigsResponse> DescribeAsync(DescribeConfigsRequest request, KafkaCall call) =>
-        new(new DescribeConfigsResponse { Results = [.. request.Resources.Select(resource => Describe(resource, call))] });
+        new(new DescribeConfigsResponse { Results = [.. request.Resources.Select(each => Describe(each, request, call))] });
 
     public async ValueTask<IncrementalAlterConfigsResponse> ChangeAsync(IncrementalAlterConfigsRequest request, KafkaCall call)
     {
@@ -37,15 +33,8 @@ internal sealed class ConfigsAnswer(NodeContext node, KafkaCluster cluster, Topi
             (KafkaError error, string? text) = await ChangeAsync(
                 resource.ResourceType,
                 resource.ResourceName,
-                new TopicSettings(),
-                resource.Configs.Select(each => (each.Name, each.ConfigOperation switch
-                {
-                    OperationSet => each.Value,
-                    OperationDelete => null,
-                    _ => throw new KafkaException(
-                        KafkaError.InvalidConfig,
-                        $"the config {each.Name} supports only the SET and DELETE operations, not APPEND or SUBTRACT"),
-                })),
+                [.. resource.Configs.Select(each =>
+                    new ConfigChange(each.Name, each.Value, (ConfigOperation)each.ConfigOperation))],
                 request.ValidateOnly,
                 call);
             responses.Add(new()
@@ -60,27 +49,21 @@ internal sealed class ConfigsAnswer(NodeContext node, KafkaCluster cluster, Topi
         return new IncrementalAlterConfigsResponse { Responses = responses };
     }
 
-    /// <summary>Replaces all settings: those that are not named return to their defaults, except the cleanup policy.</summary>
+    /// <summary>Replaces all settings: omitted ones return to their defaults, except the cleanup policy and key hash.</summary>
     public async ValueTask<AlterConfigsResponse> ReplaceAsync(AlterConfigsRequest request, KafkaCall call)
     {
         var responses = new List<AlterConfigsResponse.AlterConfigsResourceResponse>();
-        TopicConfig otherwise = TopicConfig.Default;
         foreach (AlterConfigsRequest.AlterConfigsResource resource in request.Resources)
         {
-            var settings = new TopicSettings
-            {
-                RetentionMs = otherwise.RetentionMs,
-                RetentionBytes = otherwise.RetentionBytes,
-                RetentionMessages = otherwise.RetentionMessages,
-                MessageBytesMax = otherwise.MessageBytesMax,
-                TombstoneRetentionMs = CompactionConfig.Default.TombstoneRetentionMs,
-                CompactionLagMs = CompactionConfig.Default.LagMs,
-            };
+            IEnumerable<string> omitted = TopicSetting.All.Select(each => each.Name)
+                .Except([TopicSetting.CleanupPolicy, TopicSetting.KeyHash, .. resource.Configs.Select(each => each.Name)]);
             (KafkaError error, string? text) = await ChangeAsync(
                 resource.ResourceType,
                 resource.ResourceName,
-                settings,
-                resource.Configs.Select(each => (each.Name, each.Value)),
+                [
+                    .. omitted.Select(name => new ConfigChange(name, null)),
+                    .. resource.Configs.Select(each => new ConfigChange(each.Name, each.Value)),
+                ],
                 request.ValidateOnly,
                 call);
             responses.Add(new()
@@ -95,34 +78,8 @@ internal sealed class ConfigsAnswer(NodeContext node, KafkaCluster cluster, Topi
         return new AlterConfigsResponse { Responses = responses };
     }
 
-    /// <summary>Takes over the settings that a client gives for a topic.</summary>
-    /// <exception cref="KafkaException">One of them cannot be.</exception>
-    public TopicSettings Read(TopicSettings settings, IEnumerable<(string Name, string? Value)> given)
-    {
-        foreach ((string name, string? value) in given)
-        {
-            if (name != MinInSync)
-            {
-                settings = TopicSetting.Merge(settings, name, value);
-            }
-            else if (value is not null && (!int.TryParse(value, CultureInfo.InvariantCulture, out int number) || number < 1 || number > Majority))
-            {
-                throw new KafkaException(
-                    KafkaError.InvalidConfig,
-                    $"{MinInSync} must be between 1 and {Majority}, not {value}: "
-                    + "Wiber commits a message when a majority of the nodes has it on disk");
-            }
-        }
-
-        // Also for a request that only validates.
-        _ = CompactionSettings.Merge(TopicConfig.Default, settings);
-        return settings;
-    }
-
-    private int Majority => (node.Loop.Status.Membership.Members.Count / 2) + 1;
-
     private async ValueTask<(KafkaError Error, string? Text)> ChangeAsync(
-        sbyte type, string name, TopicSettings settings, IEnumerable<(string Name, string? Value)> given, bool isTrial, KafkaCall call)
+        sbyte type, string name, ConfigChange[] changes, bool isDryRun, KafkaCall call)
     {
         try
         {
@@ -133,12 +90,7 @@ internal sealed class ConfigsAnswer(NodeContext node, KafkaCluster cluster, Topi
 
             call.Require(name);
             call.RequireFirstChange(name);
-            settings = Read(settings, given);
-            if (!isTrial)
-            {
-                await topics.AlterAsync(call.Access.Caller, name, settings, call.Ended);
-            }
-
+            await topics.AlterAsync(call.Access.Caller, name, config => _edit.Apply(config, changes), isDryRun, call.Ended);
             return (KafkaError.None, null);
         }
         catch (KafkaException exception)
@@ -151,10 +103,11 @@ internal sealed class ConfigsAnswer(NodeContext node, KafkaCluster cluster, Topi
         }
     }
 
-    private Result Describe(DescribeConfigsRequest.DescribeConfigsResource resource, KafkaCall call)
+    private Result Describe(
+        DescribeConfigsRequest.DescribeConfigsResource resource, DescribeConfigsRequest request, KafkaCall call)
     {
         var result = new Result { ResourceType = resource.ResourceType, ResourceName = resource.ResourceName };
-        TopicDescription? topic = resource.ResourceType == OfTopic ? node.Broker.FindTopic(resource.ResourceName) : null;
+        TopicConfig? topic = resource.ResourceType == OfTopic ? node.Broker.FindConfig(resource.ResourceName) : null;
         IEnumerable<Setting> settings = [];
         if (resource.ResourceType == OfTopic && !call.May(ClientAction.DescribeSettings, resource.ResourceName))
         {
@@ -162,7 +115,7 @@ internal sealed class ConfigsAnswer(NodeContext node, KafkaCluster cluster, Topi
         }
         else if (topic is not null)
         {
-            settings = OfATopic(topic.Config);
+            settings = OfATopic(topic);
         }
         else if (resource.ResourceType == OfNode && IsNode(resource.ResourceName))
         {
@@ -174,7 +127,13 @@ internal sealed class ConfigsAnswer(NodeContext node, KafkaCluster cluster, Topi
             result.ErrorMessage = call.ErrorMessage($"resource \"{resource.ResourceName}\" does not exist, or is not a topic or a broker");
         }
 
-        result.Configs = [.. settings.Where(each => resource.ConfigurationKeys?.Contains(each.Name) ?? true)];
+        result.Configs =
+            [.. settings.Where(each => resource.ConfigurationKeys is not { Count: > 0 } keys || keys.Contains(each.Name))];
+        foreach (Setting setting in request.IncludeSynonyms ? result.Configs : [])
+        {
+            setting.Synonyms = [new() { Name = setting.Name, Value = setting.Value, Source = setting.ConfigSource }];
+        }
+
         call.Memory.ReserveResponse(result.Configs.Count);
         return result;
     }
@@ -184,14 +143,9 @@ internal sealed class ConfigsAnswer(NodeContext node, KafkaCluster cluster, Topi
         name.Length == 0 || cluster.Nodes.Any(each => each.NodeId.ToString(CultureInfo.InvariantCulture) == name);
 
     private IEnumerable<Setting> OfATopic(TopicConfig config) =>
-        TopicSetting.All
-            .Select(each => Make(
-                each.Name,
-                each.Read(config),
-                each.Type,
-                each.Read(config) == each.Read(TopicConfig.Default) ? ByDefault : SetForTopic,
-                isReadOnly: each.IsReadOnly))
-            .Append(Make(MinInSync, Majority.ToString(CultureInfo.InvariantCulture), SettingType.Int, ByDefault, isReadOnly: true));
+        from setting in TopicSetting.All
+        let found = _edit.Read(setting, config)
+        select Make(setting.Name, found.Value, setting.Type, found.IsSet ? SetForTopic : ByDefault, isReadOnly: false);
 
     private IEnumerable<Setting> OfANode()
     {
@@ -205,7 +159,7 @@ internal sealed class ConfigsAnswer(NodeContext node, KafkaCluster cluster, Topi
             ("log.retention.bytes", "-1", SettingType.Long),
             ("log.retention.ms", "-1", SettingType.Long),
             ("message.max.bytes", MessageBatchLimits.PayloadBytesMax.ToString(CultureInfo.InvariantCulture), SettingType.Int),
-            (MinInSync, Majority.ToString(CultureInfo.InvariantCulture), SettingType.Int),
+            (TopicSetting.MinInSync, _edit.Majority.ToString(CultureInfo.InvariantCulture), SettingType.Int),
             ("num.partitions", made.Partitions.ToString(CultureInfo.InvariantCulture), SettingType.Int),
             ("offsets.topic.replication.factor", members, SettingType.Int),
         ];

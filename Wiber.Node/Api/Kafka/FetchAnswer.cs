@@ -132,11 +132,12 @@ internal sealed class FetchAnswer(NodeContext node, KafkaCluster cluster)
         using BatchReadResult read = ReadBatches(topic, asked.Partition, asked.FetchOffset, Math.Max(bytesMax, 1));
         var writer = new RecordBatchWriter(read.Batches.Sum(batch => batch.Bytes));
         pass.Writers.Add(writer);
+        bool hasLogTimestamps = node.Broker.FindConfig(topic)?.Kafka.IsLogAppendTime ?? false;
         foreach (StoredBatch batch in read.Batches)
         {
             bool isFirst = pass.Bytes + writer.Bytes == 0;
-            var selection = new RecordSelection(
-                asked.FetchOffset, isFirst ? Math.Max(bytesMax, FirstBatchBytesMax) : bytesMax, isFirst, pass.Leader.Epoch);
+            int limit = isFirst ? Math.Max(bytesMax, FirstBatchBytesMax) : bytesMax;
+            var selection = new RecordSelection(asked.FetchOffset, limit, isFirst, pass.Leader.Epoch, hasLogTimestamps);
             if (!StoredRecords.Write(writer, batch, selection))
             {
                 pass.IsFull = responseBytesLeft <= asked.PartitionMaxBytes;

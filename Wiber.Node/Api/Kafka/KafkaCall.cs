@@ -26,6 +26,9 @@ internal sealed record KafkaCall(
 
     public required KafkaMemory Memory { get; init; }
 
+    /// <summary>Whether a follower has forwarded the request. It is not forwarded again.</summary>
+    public bool IsForwarded { get; init; }
+
     /// <summary>The request's buffer, which decoded records refer to.</summary>
     public KafkaRequest? Request { get; set; }
 

@@ -5,6 +5,7 @@ using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Api.Topics;
+using Wiber.Node.Peers;
 
 namespace Wiber.Node.Api.Kafka;
 
@@ -13,12 +14,16 @@ internal sealed class KafkaPort : IAsyncDisposable
 {
     private readonly MetadataAnswer _metadata;
     private readonly GroupCoordinator _coordinator;
+    private readonly AdminForwarder _forwarder;
 
     public KafkaPort(
-        NodeContext node, Publisher publisher, TopicChanges topicChanges, LogProposer proposer, ReadGate gate, ILogger logger)
+        NodeContext node, Publisher publisher, TopicChanges topicChanges, PeerClient peers, ReadGate gate, ILogger logger)
     {
+        LogProposer proposer = node.Proposer;
         _coordinator = new GroupCoordinator(node.Broker, node.Loop, proposer, gate, node.OnFatal);
-        var router = new KafkaRouter();
+        _forwarder = new AdminForwarder(node, gate, peers);
+        var router = new KafkaRouter(_forwarder);
+        Forwarded = new ForwardedAdminEndpoint(node, router);
         var eviction = new KafkaEviction(node);
         var cluster = new KafkaCluster(node, gate, eviction);
         _metadata = new MetadataAnswer(node, cluster, publisher);
@@ -38,7 +43,9 @@ internal sealed class KafkaPort : IAsyncDisposable
             ListOffsetsRequest.ApiKey, (1, 7), ClientAction.DescribeTopic, offsets.AnswerAsync);
         var configs = new ConfigsAnswer(node, cluster, topicChanges);
         AddTools(router, offsets, configs);
-        AddTopics(router, new TopicsAnswer(node, cluster, topicChanges, configs, proposer));
+        router.Add<DescribeLogDirsRequest, DescribeLogDirsResponse>(
+            DescribeLogDirsRequest.ApiKey, (1, 4), ClientAction.DescribeCluster, new LogDirsHandler(node).DescribeAsync);
+        AddTopics(router, new TopicsAnswer(node, cluster, topicChanges, proposer));
         AddMembership(router, new MembershipAnswer(_coordinator));
         AddGroups(
             router,
@@ -51,6 +58,9 @@ internal sealed class KafkaPort : IAsyncDisposable
     /// <summary>Serves the connections of the port.</summary>
     public ConnectionServer Connections { get; }
 
+    /// <summary>Serves the admin requests that followers forward.</summary>
+    public ForwardedAdminEndpoint Forwarded { get; }
+
     /// <summary>What counts the requests.</summary>
     public IReadOnlyList<KafkaMeter> Meters { get; }
 
@@ -61,6 +71,7 @@ internal sealed class KafkaPort : IAsyncDisposable
     {
         await _coordinator.DisposeAsync();
         _metadata.Dispose();
+        _forwarder.Dispose();
     }
 
     private void AddTools(KafkaRouter router, OffsetsAnswer offsets, ConfigsAnswer configs)

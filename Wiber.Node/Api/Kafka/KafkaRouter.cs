@@ -28,10 +28,17 @@ internal sealed record KafkaApi(short Key, short VersionMin, short VersionMax, C
 
     /// <summary>Whether it may be taken while those before it are not answered yet.</summary>
     public bool IsPipelined { get; init; }
+
+    /// <summary>Decodes the body of a request and passes it to the <see cref="Handler"/>.</summary>
+    public ValueTask<Task<KafkaAnswer?>> BeginAsync(ReadOnlyMemory<byte> body, KafkaCall call)
+    {
+        var reader = new KafkaReader(body) { Budget = call.Memory };
+        return Handler(ref reader, call);
+    }
 }
 
 /// <summary>The kinds of requests that a node answers, by their numbers.</summary>
-internal sealed class KafkaRouter
+internal sealed class KafkaRouter(AdminForwarder forwarder)
 {
     private readonly Dictionary<short, KafkaApi> _apis = [];
 
@@ -62,8 +69,17 @@ internal sealed class KafkaRouter
 
         async ValueTask<Task<KafkaAnswer?>> AnswerAsync(TRequest request, KafkaCall call)
         {
-            TResponse response = await answer(request, call);
+            TResponse response =
+                AdminForwarder.IsForwarded(key) && await forwarder.TryForwardAsync(key, request.Write, call) is { } body
+                ? Decode(body, call.Version)
+                : await answer(request, call);
             return Task.FromResult<KafkaAnswer?>(writer => response.Write(writer, call.Version));
+        }
+
+        static TResponse Decode(byte[] body, short version)
+        {
+            var reader = new KafkaReader(body);
+            return TResponse.Read(ref reader, version);
         }
     }
 }

@@ -124,7 +124,7 @@ internal sealed class KafkaSession : ClientSession
                 await _answered;
             }
 
-            Task<KafkaAnswer?> answer = await Begin(api, body, call);
+            Task<KafkaAnswer?> answer = await api.BeginAsync(body, call);
             Interlocked.Increment(ref _open);
             call.Request = request;
             _answered = AnswerBehindAsync(_answered, answer, header, call, new Metered(api.Meter, started));
@@ -180,12 +180,6 @@ internal sealed class KafkaSession : ClientSession
     {
         piece.CopyTo(output.GetMemory(piece.Length));
         output.Advance(piece.Length);
-    }
-
-    private static ValueTask<Task<KafkaAnswer?>> Begin(KafkaApi api, ReadOnlyMemory<byte> body, KafkaCall call)
-    {
-        var reader = new KafkaReader(body) { Budget = call.Memory };
-        return api.Handler(ref reader, call);
     }
 
     private async Task AnswerBehindAsync(

@@ -21,6 +21,10 @@ internal sealed class MetadataAnswer(NodeContext node, KafkaCluster cluster, Pub
 
     private const int ClusterOperations = 8096;
 
+    /// <summary>Tools probe for these topics, and would take an empty one for Kafka's own.</summary>
+    private static readonly string[] InternalTopics =
+        ["__consumer_offsets", "__transaction_state", "__share_group_state", "__cluster_metadata"];
+
     private static readonly TimeSpan LeaderTimeout = TimeSpan.FromSeconds(5);
 
     // Most nodes never ask the leader to make a topic, and start faster without.
@@ -45,9 +49,9 @@ internal sealed class MetadataAnswer(NodeContext node, KafkaCluster cluster, Pub
         {
             // As in Kafka, a topic that is named twice is described once.
             foreach (MetadataRequest.MetadataRequestTopic asked
-                in request.Topics!.DistinctBy(topic => (topic.Name, topic.Name is null ? topic.TopicId : Guid.Empty)))
+                in request.Topics!.DistinctBy(topic => (topic.Name, topic.Name is null or "" ? topic.TopicId : Guid.Empty)))
             {
-                topics.Add(await FindAsync(asked, request.AllowAutoTopicCreation, leader, call));
+                topics.Add(await FindAsync(asked, request, leader, call));
             }
         }
 
@@ -99,9 +103,12 @@ internal sealed class MetadataAnswer(NodeContext node, KafkaCluster cluster, Pub
         call.OperationsOn(ResourceKind.Cluster, AccessRule.Wildcard, ClusterOperations);
 
     private async ValueTask<MetadataResponse.MetadataResponseTopic> FindAsync(
-        MetadataRequest.MetadataRequestTopic asked, bool mayMake, KafkaLeader leader, KafkaCall call)
+        MetadataRequest.MetadataRequestTopic asked, MetadataRequest request, KafkaLeader leader, KafkaCall call)
     {
-        string? name = asked.Name ?? cluster.FindTopic(asked.TopicId);
+        // The Java client sends an empty name with an id.
+        string? name = asked.Name is null || (asked.Name.Length == 0 && asked.TopicId != Guid.Empty)
+            ? cluster.FindTopic(asked.TopicId)
+            : asked.Name;
         if (name is null)
         {
             return new() { ErrorCode = (short)KafkaError.UnknownTopicId, Name = null, TopicId = asked.TopicId };
@@ -113,6 +120,7 @@ internal sealed class MetadataAnswer(NodeContext node, KafkaCluster cluster, Pub
             return new() { ErrorCode = (short)error, Name = asked.Name, TopicId = asked.TopicId };
         }
 
+        bool mayMake = request.AllowAutoTopicCreation && !InternalTopics.Contains(name);
         try
         {
             TopicDescription? topic = node.Broker.FindTopic(name);
@@ -123,7 +131,7 @@ internal sealed class MetadataAnswer(NodeContext node, KafkaCluster cluster, Pub
 
             if (topic is not null)
             {
-                return Write(call, topic, leader, withOperations: true);
+                return Write(call, topic, leader, request.IncludeTopicAuthorizedOperations);
             }
 
             error = mayMake && node.Settings.Topics.AutoCreate ? KafkaError.LeaderNotAvailable : KafkaError.UnknownTopicOrPartition;

@@ -17,11 +17,6 @@ internal sealed class OffsetsAnswer(NodeContext node, KafkaCluster cluster)
     private const long Earliest = -2;
     private const long HighestTimestamp = -3;
 
-    /// <summary>
-    /// The log is searched by the leader's time, and clients ask for the producers'. Their clocks may be ahead of it by so much.
-    /// </summary>
-    private const long ClockSkewUs = 60_000_000;
-
     private const long UsPerMs = 1_000;
     private const int ScanBytes = 1024 * 1024;
 
@@ -92,9 +87,9 @@ internal sealed class OffsetsAnswer(NodeContext node, KafkaCluster cluster)
             ClusterHistory history = node.Broker.History;
             try
             {
-                answer.EndOffset = asked.LeaderEpoch < 0 || asked.LeaderEpoch >= history.FirstEpoch ? bounds.Value.EndOffset
-                    : history.IsParentEpoch(asked.LeaderEpoch) ? node.Broker.FindRestoredEnd(topic, asked.Partition)
-                    : bounds.Value.FirstOffset;
+                answer.EndOffset = history.IsParentEpoch(asked.LeaderEpoch) ? node.Broker.FindRestoredEnd(topic, asked.Partition)
+                    : history.IsLostEpoch(asked.LeaderEpoch) ? bounds.Value.FirstOffset
+                    : bounds.Value.EndOffset;
                 answer.LeaderEpoch = asked.LeaderEpoch;
             }
             catch (ArchiveCorruptException)
@@ -119,8 +114,8 @@ internal sealed class OffsetsAnswer(NodeContext node, KafkaCluster cluster)
                 {
                     Latest => (bounds.EndOffset, -1),
                     Earliest => (bounds.FirstOffset, -1),
-                    HighestTimestamp => FindLast(topic, asked.PartitionIndex, bounds),
-                    _ => FindTime(topic, asked.PartitionIndex, asked.Timestamp, ended),
+                    HighestTimestamp => FindHighest(topic, asked.PartitionIndex, bounds.EndOffset, ended),
+                    _ => FindTime(topic, asked.PartitionIndex, asked.Timestamp, bounds.EndOffset, ended),
                 };
             }
             catch (ArchiveCorruptException)
@@ -136,63 +131,67 @@ internal sealed class OffsetsAnswer(NodeContext node, KafkaCluster cluster)
         return answer;
     }
 
-    /// <summary>The last message: the producers' clocks are close enough to one another for it to have the highest time.</summary>
-    private (long Offset, long TimestampMs) FindLast(string topic, int partition, PartitionBounds bounds)
+    /// <summary>The first message with the highest timestamp; -1 if there is none.</summary>
+    private (long Offset, long TimestampMs) FindHighest(string topic, int partition, long end, CancellationToken ended)
     {
-        StoredMessage? last = bounds.EndOffset > bounds.FirstOffset
-            ? node.Broker.FindMessage(topic, partition, bounds.EndOffset - 1)
-            : null;
-        return last is { } found ? (found.Offset, StoredRecords.TimestampMs(found.Open(), found.TimestampUs)) : (-1, -1);
+        // The highest timestamp is at least that of the last message, which limits the search.
+        long lastMs = node.Broker.ReadLast(topic, partition, 1, 1).Messages is [var last] && last.Offset < end
+            ? StoredRecords.TimestampMs(last.Open(), last.TimestampUs, HasLogTimestamps(topic))
+            : 0;
+        return Scan(topic, partition, lastMs, end, ended)
+            .Aggregate((Offset: -1L, TimestampMs: -1L), (highest, each) =>
+                each.TimestampMs > highest.TimestampMs ? each : highest);
     }
 
     /// <summary>The first message of a time or later; -1 if there is none.</summary>
-    private (long Offset, long TimestampMs) FindTime(string topic, int partition, long timestampMs, CancellationToken ended)
-    {
-        if (timestampMs > StoredRecords.TimestampMsMax)
-        {
-            return (-1, -1);
-        }
+    private (long Offset, long TimestampMs) FindTime(
+        string topic, int partition, long timestampMs, long end, CancellationToken ended) =>
+        timestampMs > StoredRecords.TimestampMsMax
+            ? (-1, -1)
+            : Scan(topic, partition, Math.Max(timestampMs, 0), end, ended).FirstOrDefault((-1, -1));
 
-        long next = node.Broker.FindOffsetByTime(topic, partition, (timestampMs * UsPerMs) - ClockSkewUs) ?? 0;
-        while (!ended.IsCancellationRequested)
+    /// <summary>Returns the messages with at least this timestamp before an end offset.</summary>
+    private IEnumerable<(long Offset, long TimestampMs)> Scan(
+        string topic, int partition, long timestampMs, long end, CancellationToken ended)
+    {
+        bool hasLogTimestamps = HasLogTimestamps(topic);
+        long next = node.Broker.FindSearchStart(topic, partition, timestampMs * UsPerMs);
+        while (next < end)
         {
+            ended.ThrowIfCancellationRequested();
             using BatchReadResult read = node.Broker.ReadBatches(topic, partition, next, ScanBytes);
-            foreach (StoredBatch batch in read.Batches)
+            foreach ((long Offset, long TimestampMs) found
+                in read.Batches.SelectMany(batch => ReadTimes(batch, hasLogTimestamps)))
             {
-                if (FindIn(batch, timestampMs) is { } found)
+                if (found.TimestampMs >= timestampMs && found.Offset < end)
                 {
-                    return found;
+                    yield return found;
                 }
             }
 
-            if (read.Status != ReadStatus.Found || read.IsComplete)
-            {
-                break;
-            }
-
-            next = read.NextOffset;
+            next = read.IsComplete ? end : read.NextOffset;
         }
-
-        return (-1, -1);
     }
 
-    private static (long Offset, long TimestampMs)? FindIn(StoredBatch stored, long timestampMs)
+    private bool HasLogTimestamps(string topic) => node.Broker.FindConfig(topic)?.Kafka.IsLogAppendTime ?? false;
+
+    private static List<(long Offset, long TimestampMs)> ReadTimes(StoredBatch stored, bool hasLogTimestamps)
     {
         bool opened = MessageBatchReader.TryOpen(stored.Body.Span, out MessageBatchReader batch, out _);
         Invariant.Require(opened);
+        var times = new List<(long Offset, long TimestampMs)>(batch.Count);
         long offset = stored.Place.BaseOffset;
         while (batch.MoveNext())
         {
-            long foundMs = StoredRecords.TimestampMs(batch.Current, stored.Place.TimestampUs);
             bool isStored = stored.Place.IsStored(batch.Position);
-            if (isStored && stored.Place.IsReadable(batch.Position) && foundMs >= timestampMs)
+            if (isStored && stored.Place.IsReadable(batch.Position))
             {
-                return (offset, foundMs);
+                times.Add((offset, StoredRecords.TimestampMs(batch.Current, stored.Place.TimestampUs, hasLogTimestamps)));
             }
 
             offset += isStored ? 1 : 0;
         }
 
-        return null;
+        return times;
     }
 }

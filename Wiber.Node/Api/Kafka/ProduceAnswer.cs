@@ -1,11 +1,9 @@
-using System.Text;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Kafka.Records;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Broker;
-using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 using PartitionAnswer = Wiber.Node.Api.Kafka.Protocol.ProduceResponse.PartitionProduceResponse;
 using TopicDescription = Wiber.Node.Broker.Topics.TopicDescription;
@@ -20,10 +18,6 @@ internal sealed class ProduceAnswer(NodeContext node, KafkaCluster cluster)
 {
     /// <summary>What a client calls "all": every replica that keeps up.</summary>
     private const short AcksOfAll = -1;
-
-    /// <summary>A record seldom takes so many bytes more in the log than as it came, and the header of a batch never more than these.</summary>
-    private const int GrowthBytes = 4;
-    private const int HeaderBytesMax = 512;
 
     /// <summary>An estimate for the proposal and the result of a batch, beyond its records.</summary>
     private const int BatchOverheadBytes = 1_024;
@@ -57,15 +51,24 @@ internal sealed class ProduceAnswer(NodeContext node, KafkaCluster cluster)
                 long reserved = call.Memory.Reserved;
                 ProducedPart part = error == KafkaError.None
                     ? Place(call, known!, data, numbers, bytesLeft)
-                    : new ProducedPart(data.Index, null, error, null);
+                    : new ProducedPart(data.Index, [], error, null);
                 parts.Add(part);
-                if (part.Proposal is { } proposal)
+                if (part.Batches is [var only])
                 {
-                    proposals.Add(proposal);
+                    proposals.Add(only);
+                }
+                else if (part.Batches.Count > 1)
+                {
+                    // The parts of one record batch must get consecutive offsets.
+                    node.Proposer.ProposeEach(proposals);
+                    proposals.Clear();
+                    node.Proposer.ProposeTogether(part.Batches);
                 }
 
                 // A rejected batch counts too, or a small request could keep the node decompressing for minutes.
-                bytesLeft -= part.Proposal?.Proposal.BodyBytes ?? (int)(call.Memory.Reserved - reserved);
+                bytesLeft -= part.Batches.Count > 0
+                    ? part.Batches.Sum(batch => batch.Proposal.BodyBytes)
+                    : (int)(call.Memory.Reserved - reserved);
             }
         }
 
@@ -80,7 +83,7 @@ internal sealed class ProduceAnswer(NodeContext node, KafkaCluster cluster)
         {
             foreach (ProduceRequest.PartitionProduceData data in topic.PartitionData)
             {
-                if (parts[next++].Proposal is { IsRefused: false } proposal)
+                if (parts[next++].Batches is [{ IsRefused: false } proposal, ..])
                 {
                     call.Runs.NoteProposed(topic.Name, data.Index, proposal, answer);
                 }
@@ -165,81 +168,29 @@ internal sealed class ProduceAnswer(NodeContext node, KafkaCluster cluster)
             call.Memory.Reserve(BatchOverheadBytes);
             using RecordBatch batch = RecordBatch.Open(
                 data.Records ?? default, Math.Clamp(bytesLeft, 0, MessageBatchLimits.BatchBytesMax), call.Memory);
-            var admitted = AdmittedBatch.Admit(node.Admission, call.Access.Caller, topic, Encode(topic, data.Index, numbers, batch));
-            return new ProducedPart(data.Index, new PendingBatch(admitted) { IsAnsweredAtOnce = true }, KafkaError.None, null);
+            List<PendingBatch> batches = BatchEncoder
+                .Encode(topic, data.Index, numbers, batch, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds())
+                .ConvertAll(encoded =>
+                    new PendingBatch(AdmittedBatch.Admit(node.Admission, call.Access.Caller, topic, encoded))
+                    {
+                        IsAnsweredAtOnce = true,
+                    });
+            return new ProducedPart(data.Index, batches, KafkaError.None, null)
+            {
+                HasLogTimestamps = topic.Config.Kafka.IsLogAppendTime,
+            };
         }
         catch (KafkaException exception)
         {
-            return new ProducedPart(data.Index, null, exception.Error, exception.Message);
+            return new ProducedPart(data.Index, [], exception.Error, exception.Message)
+            {
+                RecordIndexes = exception.RecordIndexes,
+            };
         }
         catch (ProblemException exception)
         {
-            return new ProducedPart(data.Index, null, KafkaProblems.Of(exception.Problem), exception.Message);
+            return new ProducedPart(data.Index, [], KafkaProblems.Of(exception.Problem), exception.Message);
         }
-    }
-
-    private static EncodedBatch Encode(TopicDescription topic, int partition, RecordNumbers? numbers, RecordBatch batch)
-    {
-        if (batch.Count > MessageBatchLimits.MessagesMax)
-        {
-            throw KafkaProblems.Of(MessageBatchError.TooManyMessages);
-        }
-
-        var messages = new MessageBatchWriter(LogRecordHeader.Bytes, batch.Bytes + (batch.Count * GrowthBytes) + HeaderBytesMax);
-        if (numbers is not null)
-        {
-            messages.Begin(topic.Name, partition, numbers.Value);
-        }
-        else
-        {
-            messages.Begin(topic.Name, partition);
-        }
-
-        int largestValueBytes = 0;
-        foreach (RecordView record in batch)
-        {
-            largestValueBytes = Math.Max(largestValueBytes, record.Value?.Length ?? 0);
-            if (record.TimestampMs > StoredRecords.TimestampMsMax)
-            {
-                throw new KafkaException(
-                    KafkaError.InvalidTimestamp,
-                    $"the record timestamp {record.TimestampMs} is after the year 9999; it must be in milliseconds since the Unix epoch");
-            }
-
-            var message = new MessageContent
-            {
-                TakesBytes = true,
-                Key = Field(record.Key),
-                Payload = Field(record.Value),
-                ClientTimestampUs = record.TimestampMs < 0 ? null : record.TimestampMs * 1_000,
-                Headers = record.HeaderCount == 0 ? [] : ReadHeaders(record),
-            };
-            if (!messages.TryAdd(message, out MessageBatchError error))
-            {
-                throw KafkaProblems.Of(error);
-            }
-        }
-
-        return EncodedBatch.Seal(messages, largestValueBytes);
-    }
-
-    private static MessageField Field(ReadOnlyMemory<byte>? value) => value is { } bytes ? bytes.Span : default(MessageField);
-
-    private static MessageHeader[] ReadHeaders(RecordView record)
-    {
-        if (record.HeaderCount > MessageBatchLimits.WideHeadersMax)
-        {
-            throw KafkaProblems.Of(MessageBatchError.TooManyHeaders);
-        }
-
-        var headers = new MessageHeader[record.HeaderCount];
-        int position = 0;
-        foreach (RecordHeader header in record.Headers)
-        {
-            headers[position++] = MessageHeader.OfBytes(Encoding.UTF8.GetString(header.Name.Span), header.Value);
-        }
-
-        return headers;
     }
 
     private async Task<KafkaAnswer?> EndAsync(ProduceRequest request, short version, List<ProducedPart> parts)
@@ -278,22 +229,43 @@ internal sealed class ProduceAnswer(NodeContext node, KafkaCluster cluster)
         {
             Index = part.Partition, ErrorCode = (short)part.Error, ErrorMessage = part.Text, BaseOffset = -1,
         };
-        if (part.Proposal is null)
+        if (part.RecordIndexes.Count > 0)
         {
-            return answer;
+            answer.RecordErrors =
+                [.. part.RecordIndexes.Select(index => new ProduceResponse.BatchIndexAndErrorMessage { BatchIndex = index })];
         }
 
-        ProposalResult result = await part.Proposal.Task;
-        answer.ErrorCode = (short)KafkaProblems.Of(result);
-        if (result.Outcome is { IsStored: true } outcome)
+        KafkaError error = part.Error;
+        for (int i = 0; i < part.Batches.Count; i++)
         {
-            answer.BaseOffset = outcome[0].Offset;
-            answer.LogStartOffset = node.Broker.FindBounds(outcome.Topic, outcome.Partition)?.FirstOffset ?? -1;
+            ProposalResult result = await part.Batches[i].Task;
+            KafkaError found = KafkaProblems.Of(result);
+            if (i == 0 && result.Outcome is { IsStored: true } outcome)
+            {
+                answer.BaseOffset = outcome[0].Offset;
+                answer.LogStartOffset = node.Broker.FindBounds(outcome.Topic, outcome.Partition)?.FirstOffset ?? -1;
+                answer.LogAppendTimeMs = part.HasLogTimestamps ? outcome.Entry.Header.TimestampUs / 1_000 : -1;
+            }
+            else if (result.Outcome is { IsStored: true } later
+                && later[0].Offset != answer.BaseOffset + ((long)i * MessageBatchLimits.MessagesMax))
+            {
+                // An election came between the parts of a retried batch. Clients take this code as a success without offsets.
+                found = KafkaError.DuplicateSequenceNumber;
+            }
+
+            error = found != KafkaError.None && error is KafkaError.None or KafkaError.DuplicateSequenceNumber ? found : error;
         }
 
+        answer.ErrorCode = (short)error;
+        answer.BaseOffset = error == KafkaError.None ? answer.BaseOffset : -1;
         return answer;
     }
 
-    /// <summary>A partition's batch, or why it was not proposed.</summary>
-    private sealed record ProducedPart(int Partition, PendingBatch? Proposal, KafkaError Error, string? Text);
+    /// <summary>The proposals for a partition's record batch, or why there are none.</summary>
+    private sealed record ProducedPart(int Partition, IReadOnlyList<PendingBatch> Batches, KafkaError Error, string? Text)
+    {
+        public IReadOnlyList<int> RecordIndexes { get; init; } = [];
+
+        public bool HasLogTimestamps { get; init; }
+    }
 }

@@ -1,19 +1,22 @@
-using Wiber.Client.Api;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Topics;
+using Wiber.Node.Broker;
 using Wiber.Node.Broker.Retention;
-using TopicDescription = Wiber.Node.Broker.Topics.TopicDescription;
+using Wiber.Node.Broker.Topics;
 
 namespace Wiber.Node.Api.Kafka;
 
-/// <summary>Makes, grows and deletes topics, and removes their first messages. Clients ask the leader for it.</summary>
-internal sealed class TopicsAnswer(
-    NodeContext node, KafkaCluster cluster, TopicChanges topics, ConfigsAnswer configs, LogProposer proposer)
+/// <summary>Creates, grows and deletes topics, and deletes their first messages, on the leader.</summary>
+internal sealed class TopicsAnswer(NodeContext node, KafkaCluster cluster, TopicChanges topics, LogProposer proposer)
 {
     private const int ByDefault = -1;
     private const long ToTheEnd = -1;
+    private const sbyte SetForTopic = 1;
+    private const sbyte DefaultConfig = 5;
+
+    private readonly TopicConfigEdit _edit = new(node);
 
     public async ValueTask<CreateTopicsResponse> CreateAsync(CreateTopicsRequest request, KafkaCall call)
     {
@@ -24,23 +27,20 @@ internal sealed class TopicsAnswer(
             (result.ErrorCode, result.ErrorMessage) = await TryAsync(call, topic.Name, async () =>
             {
                 call.RequireFirstChange(topic.Name);
-                NewTopic wanted = Read(topic);
-                if (request.ValidateOnly)
-                {
-                    RequireNew(topic.Name);
-                    return;
-                }
-
-                (TopicDescription made, bool isNew) = await topics.CreateAsync(call.Access.Caller, wanted);
+                TopicConfig config = Read(topic);
+                (TopicDescription? created, bool isNew) =
+                    await topics.CreateAsync(
+                        call.Access.Caller, new CreateTopic(topic.Name, config), request.ValidateOnly, call.Ended);
                 if (!isNew)
                 {
-                    RequireNew(topic.Name);
+                    throw new ProblemException(TopicProblems.Exists(topic.Name));
                 }
 
-                result.TopicId = KafkaCluster.TopicId(made.Number);
-                result.NumPartitions = made.Partitions.Count;
+                result.TopicId = created is null ? Guid.Empty : KafkaCluster.TopicId(created.Number);
+                result.NumPartitions = config.Partitions;
                 result.ReplicationFactor = (short)node.Loop.Status.Membership.Members.Count;
-                result.Configs = [];
+                result.Configs = Describe(config);
+                call.Memory.ReserveResponse(TopicSetting.All.Count);
             });
             results.Add(result);
         }
@@ -83,18 +83,8 @@ internal sealed class TopicsAnswer(
             (result.ErrorCode, result.ErrorMessage) = await TryAsync(call, topic.Name, async () =>
             {
                 call.RequireFirstChange(topic.Name);
-                int count = node.Broker.FindTopic(topic.Name)?.Partitions.Count ?? 0;
-                if (count >= topic.Count)
-                {
-                    throw new KafkaException(
-                        KafkaError.InvalidPartitions,
-                        $"topic \"{topic.Name}\" already has {count} partitions; the new partition count must be higher");
-                }
-
-                if (!request.ValidateOnly)
-                {
-                    await topics.AlterAsync(call.Access.Caller, topic.Name, new TopicSettings { Partitions = topic.Count }, call.Ended);
-                }
+                await topics.AlterAsync(
+                    call.Access.Caller, topic.Name, config => Grow(config, topic), request.ValidateOnly, call.Ended);
             });
             results.Add(result);
         }
@@ -128,7 +118,7 @@ internal sealed class TopicsAnswer(
 
     private async Task<long> DeleteRecordsAsync(string topic, int partition, long before, KafkaCall call, Task<KafkaError> confirmed)
     {
-        KafkaError refusal = await confirmed;
+        KafkaError refusal = cluster.Leader.IsHere ? await confirmed : KafkaError.NotLeaderOrFollower;
         if (refusal != KafkaError.None)
         {
             throw new KafkaException(refusal, "this node is not the leader, or has not yet confirmed its leadership; retry shortly");
@@ -163,7 +153,7 @@ internal sealed class TopicsAnswer(
         return node.Broker.FindBounds(topic, partition)?.FirstOffset ?? first;
     }
 
-    private NewTopic Read(CreateTopicsRequest.CreatableTopic topic)
+    private TopicConfig Read(CreateTopicsRequest.CreatableTopic topic)
     {
         int members = node.Loop.Status.Membership.Members.Count;
         if (topic.ReplicationFactor is 0 or < ByDefault || topic.ReplicationFactor > members)
@@ -175,33 +165,67 @@ internal sealed class TopicsAnswer(
         }
 
         int partitions = topic.Assignments.Count > 0 ? topic.Assignments.Count : topic.NumPartitions;
-        if (partitions is 0 or < ByDefault)
+        partitions = partitions == ByDefault ? node.Settings.Topics.Partitions : partitions;
+        RequirePartitions(partitions, min: 1);
+        if (!topic.Assignments.Select(each => each.PartitionIndex).Order()
+            .SequenceEqual(Enumerable.Range(0, topic.Assignments.Count)))
         {
-            throw new KafkaException(KafkaError.InvalidPartitions, $"a topic must have at least one partition, not {partitions}");
+            throw new KafkaException(
+                KafkaError.InvalidReplicaAssignment, "the assigned partitions must be consecutive, starting at 0");
         }
 
-        TopicSettings settings = configs.Read(new TopicSettings(), topic.Configs.Select(each => (each.Name, each.Value)));
-        return new NewTopic
-        {
-            Topic = topic.Name,
-            Partitions = partitions == ByDefault ? null : partitions,
-            RetentionMs = settings.RetentionMs,
-            RetentionBytes = settings.RetentionBytes,
-            RetentionMessages = settings.RetentionMessages,
-            MessageBytesMax = settings.MessageBytesMax,
-            CleanupPolicy = settings.CleanupPolicy,
-            TombstoneRetentionMs = settings.TombstoneRetentionMs,
-            CompactionLagMs = settings.CompactionLagMs,
-        };
+        RequireReplicas(topic.Assignments.Select(each => each.BrokerIds));
+        TopicConfig config = TopicDefaults.Of(topic.Name, partitions);
+        return _edit.Apply(
+            topic is { Assignments.Count: 0, NumPartitions: ByDefault } ? config : config with { Partitions = partitions },
+            [.. topic.Configs.Select(each => new ConfigChange(each.Name, each.Value))]);
     }
 
-    private void RequireNew(string topic)
+    private TopicConfig Grow(TopicConfig config, CreatePartitionsRequest.CreatePartitionsTopic topic)
     {
-        if (node.Broker.FindTopic(topic) is not null)
+        RequirePartitions(topic.Count, min: config.Partitions + 1);
+        if (topic.Assignments is { Count: > 0 } assignments && assignments.Count != topic.Count - config.Partitions)
         {
-            throw new KafkaException(KafkaError.TopicAlreadyExists, $"topic \"{topic}\" already exists");
+            throw new KafkaException(
+                KafkaError.InvalidReplicaAssignment,
+                $"the request adds {topic.Count - config.Partitions} partitions, but assigns {assignments.Count}");
+        }
+
+        RequireReplicas(topic.Assignments?.Select(each => each.BrokerIds) ?? []);
+        return config with { Partitions = topic.Count };
+    }
+
+    private static void RequirePartitions(int count, int min)
+    {
+        if (count < min || count > BrokerLimits.PartitionsPerTopic)
+        {
+            throw new KafkaException(
+                KafkaError.InvalidPartitions,
+                $"the partition count must be at least {min} and at most {BrokerLimits.PartitionsPerTopic}, not {count}");
         }
     }
+
+    /// <summary>Validates replica assignments. They have no effect, because every node has every partition.</summary>
+    private void RequireReplicas(IEnumerable<IReadOnlyList<int>> assignments)
+    {
+        int[] brokers = [.. cluster.Nodes.Select(each => each.NodeId)];
+        if (assignments.Any(replicas => replicas.Count == 0 || replicas.Intersect(brokers).Count() < replicas.Count))
+        {
+            throw new KafkaException(
+                KafkaError.InvalidReplicaAssignment,
+                $"a replica assignment must list one or more of the brokers {string.Join(", ", brokers)}, each at most once");
+        }
+    }
+
+    private CreateTopicsResponse.CreatableTopicConfigs[] Describe(TopicConfig config) =>
+    [
+        .. from setting in TopicSetting.All
+           let found = _edit.Read(setting, config)
+           select new CreateTopicsResponse.CreatableTopicConfigs
+           {
+               Name = setting.Name, Value = found.Value, ConfigSource = found.IsSet ? SetForTopic : DefaultConfig,
+           },
+    ];
 
     private static async ValueTask<(short Error, string? Text)> TryAsync(KafkaCall call, string? topic, Func<Task> change)
     {
@@ -214,6 +238,10 @@ internal sealed class TopicsAnswer(
         catch (KafkaException exception)
         {
             return ((short)exception.Error, call.ErrorMessage(exception.Message));
+        }
+        catch (ProblemException exception) when (exception.Problem.Code == ProblemCode.TopicExists)
+        {
+            return ((short)KafkaError.TopicAlreadyExists, call.ErrorMessage($"Topic '{topic}' already exists."));
         }
         catch (ProblemException exception)
         {

@@ -119,7 +119,7 @@ internal sealed class Publisher(
 
         // A retry must go where the first try went.
         ulong turn = sequence ?? Interlocked.Increment(ref _nextKeyless);
-        return new PartitionRoute(partitions, partition, (int)(turn % (ulong)partitions));
+        return new PartitionRoute(partitions, partition, (int)(turn % (ulong)partitions)) { KeyHash = topic.Config.KeyHash };
     }
 
     /// <summary>Stores one message on the disks of a majority, whatever acks its topic has.</summary>
@@ -374,8 +374,10 @@ internal readonly record struct PartitionRoute(int Partitions, int? Chosen, int 
     /// <summary>Of how many partitions this node chose; 0 if the client did.</summary>
     public int ChosenOutOf => Chosen is null ? Partitions : 0;
 
+    public KeyHashKind KeyHash { get; init; }
+
     public int Of(in MessageField key) =>
-        Chosen ?? (key.IsPresent ? KeyPartition.Of(key, Partitions) : Keyless);
+        Chosen ?? (key.IsPresent ? KeyPartition.Of(key, Partitions, KeyHash) : Keyless);
 }
 
 /// <summary>A message that is ready to be proposed.</summary>

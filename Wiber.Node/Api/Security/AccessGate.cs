@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Wiber.Client.Api.Groups;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Connections;
@@ -33,7 +34,7 @@ internal sealed class AccessGate(RequestDelegate next, NodeContext node)
         string? resource = ActionRules.KindOf(action) switch
         {
             ResourceKind.Topic => request.RouteValues["topic"] as string ?? FixedTopicOf(context.GetEndpoint()),
-            ResourceKind.Group => request.RouteValues["group"] as string,
+            ResourceKind.Group => request.RouteValues["group"] is string group ? GroupSegment.Decode(group) : null,
             _ => null,
         };
         node.Admission.Require(new Operation(new Caller { Grant = grant, Request = request }, action, resource));

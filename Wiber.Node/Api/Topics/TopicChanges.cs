@@ -30,28 +30,59 @@ internal sealed class TopicChanges(
     {
         leadership.Require(caller.Request);
         TopicConfig config = TopicConfigReader.Merge(TopicDefaults.Of(wanted.Topic, settings.Topics.Partitions), wanted);
-        ApplyOutcome outcome = await proposer.ProposeAsync(new CreateTopic(wanted.Topic, config), caller);
-        return outcome.Status switch
+        (TopicDescription? topic, bool isNew) =
+            await CreateAsync(caller, new CreateTopic(wanted.Topic, config), isDryRun: false, CancellationToken.None);
+        return isNew || topic!.Config with { Kafka = config.Kafka } == config
+            ? (topic!, isNew)
+            : throw new ProblemException(TopicProblems.Exists(wanted.Topic));
+    }
+
+    /// <summary>Creates a topic unless it exists. A dry run performs the same checks, and returns null for a new topic.</summary>
+    /// <exception cref="ProblemException">The command was rejected, or its outcome is unknown.</exception>
+    public async Task<(TopicDescription? Topic, bool IsNew)> CreateAsync(
+        Caller caller, CreateTopic command, bool isDryRun, CancellationToken aborted)
+    {
+        leadership.Require(caller.Request);
+        if (isDryRun)
         {
-            ApplyStatus.TopicCreated => (outcome.TopicDescription!, true),
-            ApplyStatus.TopicExists when outcome.TopicDescription!.Config == config => (outcome.TopicDescription, false),
-            ApplyStatus.TopicExists => throw new ProblemException(TopicProblems.Exists(wanted.Topic)),
-            _ => throw new ProblemException(TopicProblems.Of(outcome, wanted.Topic)),
-        };
+            await gate.ConfirmAsync(aborted);
+            proposer.Validate(command, caller);
+            TopicDescription? known = broker.FindTopic(command.Name);
+            return (known, known is null);
+        }
+
+        ApplyOutcome outcome = await proposer.ProposeAsync(command, caller);
+        return outcome.Status is ApplyStatus.TopicCreated or ApplyStatus.TopicExists
+            ? (outcome.TopicDescription, outcome.Status == ApplyStatus.TopicCreated)
+            : throw new ProblemException(TopicProblems.Of(outcome, command.Name));
     }
 
     /// <summary>Alters a topic; what is null in the changes stays as it is.</summary>
     /// <exception cref="ProblemException">Refused, or not known.</exception>
+    public Task<TopicDescription> AlterAsync(Caller caller, string topic, TopicSettings changes, CancellationToken aborted) =>
+        AlterAsync(caller, topic, config => TopicConfigReader.Merge(config, changes), isDryRun: false, aborted);
+
+    /// <summary>Alters a topic. A dry run performs the same checks, and returns the unchanged topic.</summary>
+    /// <exception cref="ProblemException">The command was rejected, or its outcome is unknown.</exception>
     public async Task<TopicDescription> AlterAsync(
-        Caller caller, string topic, TopicSettings changes, CancellationToken aborted)
+        Caller caller, string topic, Func<TopicConfig, TopicConfig> change, bool isDryRun, CancellationToken aborted)
     {
         leadership.Require(caller.Request);
         await _altering.WaitAsync(aborted);
         try
         {
             TopicDescription known = await FindAsync(topic, aborted);
-            TopicConfig config = TopicConfigReader.Merge(known.Config, changes);
-            ApplyOutcome outcome = await proposer.ProposeAsync(new AlterTopic(topic, config), caller);
+            var command = new AlterTopic(topic, change(known.Config));
+            if (isDryRun)
+            {
+                proposer.Validate(command, caller);
+                return known.Config.AllowsCompactionOf(
+                    command.Config, known.Partitions.All(each => each.FirstOffset == each.EndOffset))
+                    ? known
+                    : throw new ProblemException(TopicProblems.CompactionFixed(known));
+            }
+
+            ApplyOutcome outcome = await proposer.ProposeAsync(command, caller);
             return outcome.Status == ApplyStatus.TopicAltered
                 ? outcome.TopicDescription!
                 : throw new ProblemException(TopicProblems.Of(outcome, topic));
@@ -153,6 +184,10 @@ internal static class TopicProblems
         ProblemCode.UnknownMessage,
         $"there is no message at offset {offset} of partition {partition} of topic \"{topic}\"");
 
+    public static Problem CompactionFixed(TopicDescription topic) => Problem.InvalidArgument(topic.Config.Compaction is null
+        ? $"compaction cannot be enabled for topic \"{topic.Name}\" because it has messages; copy them to a new compacted topic"
+        : $"compaction cannot be disabled for topic \"{topic.Name}\"; copy its messages to a new topic");
+
     /// <summary>Why a command came to nothing.</summary>
     public static Problem Of(ApplyOutcome outcome, string topic, int partition = 0, long offset = 0) => outcome.Status switch
     {
@@ -165,9 +200,7 @@ internal static class TopicProblems
             StatusCodes.Status409Conflict,
             ProblemCode.TooManyDeleted,
             "the cluster has reached its limit of individually deleted messages; retry after retention has removed some of them"),
-        ApplyStatus.CompactionFixed => Problem.InvalidArgument(outcome.TopicDescription!.Config.Compaction is null
-            ? $"compaction cannot be enabled for topic \"{topic}\" because it has messages; copy them to a new compacted topic"
-            : $"compaction cannot be disabled for topic \"{topic}\"; copy its messages to a new topic"),
+        ApplyStatus.CompactionFixed => CompactionFixed(outcome.TopicDescription!),
         ApplyStatus.FewerPartitions => InvalidSettings("the partition count of a topic can only be increased"),
         _ => throw new InvariantException($"internal error: unexpected result of a topic change: {outcome.Status}"),
     };

@@ -95,8 +95,8 @@ internal sealed class TopicsEndpoint(
 
     private static Problem Invalid(string detail) => TopicProblems.InvalidSettings(
         $"{detail}; expected {{\"topic\", \"partitions\"?, \"retentionMs\"?, \"retentionBytes\"?, \"retentionMessages\"?, "
-        + $"\"messageBytesMax\"?, \"acks\"?, \"cleanupPolicy\"?, \"tombstoneRetentionMs\"?, \"compactionLagMs\"?}}, "
-        + "where ? marks an optional field");
+        + $"\"messageBytesMax\"?, \"acks\"?, \"cleanupPolicy\"?, \"tombstoneRetentionMs\"?, \"compactionLagMs\"?, "
+        + "\"keyHash\"?}, where ? marks an optional field");
 
     private void WriteAll(Utf8JsonWriter json, Caller caller)
     {
@@ -148,6 +148,11 @@ internal sealed class TopicsEndpoint(
             json.WriteNumber("compactionLagMs"u8, compaction.LagMs);
         }
 
+        if (topic.Config.KeyHash != KeyHashKind.Crc32C)
+        {
+            json.WriteString("keyHash"u8, KeyHashText.Of(topic.Config.KeyHash));
+        }
+
         json.WriteEndObject();
     }
 }
@@ -177,6 +182,7 @@ internal static class TopicConfigReader
         MessageBytesMax = (int)Check(
             settings.MessageBytesMax, "messageBytesMax", 1, MessageBatchLimits.PayloadBytesMax, config.MessageBytesMax),
         Compaction = CompactionSettings.Merge(config, settings),
+        KeyHash = settings.KeyHash is null ? config.KeyHash : KeyHashText.Parse(settings.KeyHash),
         Acks = settings.Acks is null ? config.Acks
             : AcksText.TryParse(settings.Acks, out TopicAcks acks) ? acks
             : throw new ProblemException(TopicProblems.InvalidSettings(

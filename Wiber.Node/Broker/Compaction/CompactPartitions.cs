@@ -31,7 +31,11 @@ internal sealed record CompactPartitions(IReadOnlyList<CompactionStep> Steps) : 
     public static List<CompactPartitions> Plan(TopicTable topics, Func<long, long> findExpired, LogIndex sealedThrough) =>
     [
         .. FindCompacted(topics)
-            .Select(each => each.Partition.PlanCompaction(each.Config, findExpired, sealedThrough))
+            .Select(each => each.Partition.PlanCompaction(
+                each.Config,
+                topics.Find(each.Partition.Topic)?.Config.Kafka.FindDurationMs("max.compaction.lag.ms"),
+                findExpired,
+                sealedThrough))
             .OfType<CompactionStep>()
             .Chunk(BrokerLimits.PartitionsPerTrim)
             .Select(steps => new CompactPartitions(steps)),

@@ -169,10 +169,10 @@ internal readonly record struct CommittedOffset(long Offset, string Metadata)
     public int Attempts => AttemptCount.Read(Metadata).Attempts;
 
     /// <summary>What the consumer keeps with it; may be empty.</summary>
-    public string Text => NegativeOffset.Read(Metadata)?.Text ?? AttemptCount.Read(Metadata).Text;
+    public string Text => Kafka.Text;
 
-    /// <summary>The offset as a Kafka client committed it, which may be a <see cref="NegativeOffset"/>.</summary>
-    public long KafkaOffset => NegativeOffset.Read(Metadata)?.Offset ?? Offset;
+    /// <summary>The commit as a Kafka client sees it. Its offset may be a <see cref="NegativeOffset"/>.</summary>
+    public KafkaCommit Kafka => KafkaCommit.Read(Offset, Metadata);
 
     /// <summary>Bytes of the metadata in UTF-8.</summary>
     public int MetadataBytes => Encoding.UTF8.GetByteCount(Metadata);
@@ -199,8 +199,17 @@ internal readonly record struct TopicPartition(int Topic, int Partition) : IComp
         Topic != other.Topic ? Topic.CompareTo(other.Topic) : Partition.CompareTo(other.Partition);
 }
 
-/// <summary>The rule for the names of groups and of their members: that of topic names.</summary>
+/// <summary>The rules for the names of groups and of their members.</summary>
 internal static class GroupName
 {
-    public static bool IsValid(string name) => TopicName.TryValidate(name, out _);
+    /// <summary>The longest name in UTF-8. Even with every byte percent-encoded, it fits into an HTTP request line.</summary>
+    public const int BytesMax = 2048;
+
+    /// <summary>
+    /// As in Kafka, any text is a group name. Below <see cref="ClusterVersion.Archive"/>, admission allows fewer.
+    /// </summary>
+    public static bool IsValid(string name) => name.Length > 0 && GroupCommand.IsText(name, BytesMax);
+
+    /// <summary>Members are named like topics.</summary>
+    public static bool IsPlain(string name) => TopicName.TryValidate(name, out _);
 }

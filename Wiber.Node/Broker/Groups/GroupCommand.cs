@@ -99,11 +99,11 @@ internal sealed record JoinGroup(
 
     public override bool IsValid =>
         base.IsValid
-        && GroupName.IsValid(Member)
+        && GroupName.IsPlain(Member)
         && IsText(Client, GroupLimits.ClientBytesMax)
         && SessionTimeoutMs is >= GroupLimits.SessionTimeoutMsMin and <= GroupLimits.SessionTimeoutMsMax
         && Topics.Count is >= 1 and <= GroupLimits.TopicsPerMember
-        && Topics.All(GroupName.IsValid);
+        && Topics.All(GroupName.IsPlain);
 
     private protected override BrokerCommandType Type => IsQueue ? BrokerCommandType.JoinQueue : BrokerCommandType.JoinGroup;
 
@@ -158,7 +158,7 @@ internal sealed record JoinGroup(
 internal sealed record LeaveGroup(string Group, string Member, LogIndex JoinedAt, LeaveReason Reason) : GroupCommand(Group)
 {
     public override bool IsValid =>
-        base.IsValid && GroupName.IsValid(Member) && Enum.IsDefined(Reason);
+        base.IsValid && GroupName.IsPlain(Member) && Enum.IsDefined(Reason);
 
     private protected override BrokerCommandType Type => BrokerCommandType.LeaveGroup;
 
@@ -205,7 +205,7 @@ internal sealed record ReleasePartitions(
     : GroupCommand(Group)
 {
     public override bool IsValid =>
-        base.IsValid && GroupName.IsValid(Member) && Partitions.Count is >= 1 and <= GroupLimits.PartitionsPerCommand;
+        base.IsValid && GroupName.IsPlain(Member) && Partitions.Count is >= 1 and <= GroupLimits.PartitionsPerCommand;
 
     private protected override BrokerCommandType Type => BrokerCommandType.ReleasePartitions;
 

@@ -139,7 +139,7 @@ internal sealed class GroupReader(GroupTable table, ITopicPartitions topics)
 
     /// <summary>A negative offset other than "earliest" counts as no offset, as it does for Kafka's own consumers.</summary>
     private static CommittedOffset? FindPosition(ConsumerGroup group, TopicPartition partition) =>
-        group.FindOffset(partition) is { KafkaOffset: >= 0 or NegativeOffset.Earliest } committed ? committed : null;
+        group.FindOffset(partition) is { Kafka.Offset: >= 0 or NegativeOffset.Earliest } committed ? committed : null;
 
     /// <summary>Kafka clients may have committed behind it.</summary>
     private long EndOf(TopicPartition partition) => topics.FindBounds(partition)?.EndOffset ?? 0;

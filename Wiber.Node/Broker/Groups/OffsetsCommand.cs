@@ -57,7 +57,7 @@ internal abstract record OffsetsCommand(string Group, IReadOnlyList<PartitionOff
 internal sealed record CommitOffsets(
     string Group, string? Member, LogIndex JoinedAt, IReadOnlyList<PartitionOffset> Offsets) : OffsetsCommand(Group, Offsets)
 {
-    public override bool IsValid => base.IsValid && (Member is null || GroupName.IsValid(Member));
+    public override bool IsValid => base.IsValid && (Member is null || GroupName.IsPlain(Member));
 
     private protected override BrokerCommandType Type => BrokerCommandType.CommitOffsets;
 

@@ -48,6 +48,9 @@ internal readonly record struct PartitionRow(
     /// <summary>Null unless the partition is compacted.</summary>
     public CompactionProgress? Compaction { get; init; }
 
+    /// <summary>The most that a producer's timestamp was ahead of the leader's; 0 if it was never more than a minute.</summary>
+    public long TimestampLeadUs { get; init; }
+
     /// <summary>A partition without messages.</summary>
     public static PartitionRow Empty(int topic, int partition, LogIndex createdAt) =>
         new(topic, partition, createdAt, 0, 0, LogIndex.Zero, long.MinValue, 0, 0, 0, 0, 0);

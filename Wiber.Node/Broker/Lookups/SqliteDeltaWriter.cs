@@ -35,6 +35,7 @@ internal sealed class SqliteDeltaWriter : IDisposable
     private readonly SqliteGroupWriter _groups;
     private readonly SqliteBlockWriter _blocks;
     private readonly SqliteCompactionWriter _compaction;
+    private readonly SqliteTopicOptions _options;
     private readonly SqliteIdSweep _idSweep;
     private readonly SqliteKeyWriter _keys;
     private readonly SqliteTopicSweep _topicSweep;
@@ -67,6 +68,7 @@ internal sealed class SqliteDeltaWriter : IDisposable
         _groups = new SqliteGroupWriter(connection);
         _blocks = new SqliteBlockWriter(connection);
         _compaction = new SqliteCompactionWriter(connection);
+        _options = new SqliteTopicOptions(connection);
         _idSweep = new SqliteIdSweep(connection);
         _keys = new SqliteKeyWriter(connection);
         _topicSweep = new SqliteTopicSweep(connection);
@@ -117,6 +119,7 @@ internal sealed class SqliteDeltaWriter : IDisposable
         _groups.Dispose();
         _blocks.Dispose();
         _compaction.Dispose();
+        _options.Dispose();
         _idSweep.Dispose();
         _keys.Dispose();
         _topicSweep.Dispose();
@@ -167,6 +170,7 @@ internal sealed class SqliteDeltaWriter : IDisposable
         _groups.Write(delta.Groups);
         _blocks.Write(delta);
         _compaction.Write(delta);
+        _options.Write(delta);
         _idSweep.Step(delta.Trims.Count > 0, delta.MessageIds.Count);
         _keys.Write(delta);
         _topicSweep.Step(delta);

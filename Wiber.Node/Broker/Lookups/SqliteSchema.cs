@@ -97,6 +97,7 @@ internal static class SqliteSchema
         connection.Execute(SqliteTransactions.Tables);
         connection.Execute(SqliteClassicGroups.Tables);
         connection.Execute(SqliteCompactionTables.Tables);
+        connection.Execute(SqliteTopicOptions.Tables);
         connection.Execute(SqliteQueues.Tables);
     }
 }

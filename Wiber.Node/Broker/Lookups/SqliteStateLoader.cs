@@ -29,12 +29,13 @@ internal static class SqliteStateLoader
             logBytes,
             trim,
             nextTopic,
-            connection.ReadAll("SELECT * FROM topic LEFT JOIN compacted_topic USING (topic)", ReadTopic),
-            connection.ReadAll(
+            SqliteTopicOptions.Complete(
+                connection, connection.ReadAll("SELECT * FROM topic LEFT JOIN compacted_topic USING (topic)", ReadTopic)),
+            SqliteTopicOptions.Complete(connection, connection.ReadAll(
                 "SELECT partition.*, ifnull(forgotten_to, 0), compacted_before, expired_before, expiring_before, "
                     + "expiring_since_us FROM partition LEFT JOIN partition_producers USING (topic, partition) "
                     + $"LEFT JOIN compacted_partition USING (topic, partition) {OfTopics}",
-                ReadPartition),
+                ReadPartition)),
             connection.ReadAll(
                 "SELECT topic, partition, base_offset, log_index, timestamp_us_before, record_bytes_before "
                     + $"FROM offset_index {OfTopics}",

@@ -66,8 +66,13 @@ internal sealed partial class PartitionState
     public long FindCompactable(CompactionConfig config, Func<long, long> findExpired) =>
         config.LagMs == 0 ? StableOffset : Math.Min(StableOffset, FindFirstUnexpired(findExpired(config.LagMs)));
 
-    /// <summary>Returns null unless more messages were sealed, most bytes are superseded, or tombstones have expired.</summary>
-    public CompactionStep? PlanCompaction(CompactionConfig config, Func<long, long> findExpired, LogIndex sealedThrough)
+    /// <summary>
+    /// Returns null unless more messages were sealed or have reached the maximum lag, most bytes are superseded, or tombstones
+    /// have
+    /// expired.
+    /// </summary>
+    public CompactionStep? PlanCompaction(
+        CompactionConfig config, long? lagMsMax, Func<long, long> findExpired, LogIndex sealedThrough)
     {
         lock (_gate)
         {
@@ -76,8 +81,10 @@ internal sealed partial class PartitionState
                 return null;
             }
 
+            long overdue = lagMsMax is { } lagMs ? FindFirstUnexpired(findExpired(lagMs)) : 0;
             long before = Math.Min(
-                Math.Max(progress.CompactedBefore, FindFirstOffsetAfter(sealedThrough)), FindCompactable(config, findExpired));
+                Math.Max(Math.Max(progress.CompactedBefore, overdue), FindFirstOffsetAfter(sealedThrough)),
+                FindCompactable(config, findExpired));
             long expireBefore =
                 progress.ExpiringSinceUs <= findExpired(config.TombstoneRetentionMs) ? progress.ExpiringBefore : 0;
             long worthBytes = Math.Max(SupersededBytesMin, _live!.Bytes / 2);

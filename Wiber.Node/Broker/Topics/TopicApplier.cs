@@ -49,11 +49,8 @@ internal sealed class TopicApplier(AppliedState state)
             return ApplyOutcome.OfTopic(entry, ApplyStatus.TooManyPartitions, topic);
         }
 
-        // The key index has only messages that were stored under compaction, and only it hides the values of expired tombstones.
-        bool isAllowed = topic.Config.Compaction is null
-            ? command.Config.Compaction is null || topic.Partitions.All(each => each.Bounds.FirstOffset == each.EndOffset)
-            : command.Config.Compaction is not null;
-        if (!isAllowed)
+        if (!topic.Config.AllowsCompactionOf(
+            command.Config, topic.Partitions.All(each => each.Bounds.FirstOffset == each.EndOffset)))
         {
             return ApplyOutcome.OfTopic(entry, ApplyStatus.CompactionFixed, topic);
         }

@@ -12,16 +12,21 @@ namespace Wiber.Node.Broker.Topics;
 /// configuration, see <see cref="TopicConfig"/>
 /// name, ASCII
 /// only for a compacted topic: a zero byte and the <see cref="CompactionConfig"/>
+/// only with <see cref="TopicConfig.HasOptions"/>: the byte 1, u8 key hash, the <see cref="KafkaConfigs"/> in ASCII
 /// </code>
 /// </summary>
 /// <param name="Name">The topic's name, a valid one.</param>
 /// <param name="Config">Within its limits.</param>
 internal abstract record TopicConfigCommand(string Name, TopicConfig Config) : BrokerCommand
 {
+    private const byte OptionsMark = 1;
+
     public override bool IsValid => Config.IsValid && TopicName.TryValidate(Name, out _);
 
     private protected override int FieldBytes =>
-        TopicConfig.Bytes + Name.Length + (Config.Compaction is null ? 0 : 1 + CompactionConfig.Bytes);
+        TopicConfig.Bytes + Name.Length + CompactionBytes + (Config.HasOptions ? 2 + Config.Kafka.Text.Length : 0);
+
+    private int CompactionBytes => Config.Compaction is null ? 0 : 1 + CompactionConfig.Bytes;
 
     private protected static bool TryRead(
         ReadOnlySpan<byte> fields, [NotNullWhen(true)] out string? name, [NotNullWhen(true)] out TopicConfig? config)
@@ -29,7 +34,7 @@ internal abstract record TopicConfigCommand(string Name, TopicConfig Config) : B
         name = null;
         config = null;
         ReadOnlySpan<byte> rest = fields[Math.Min(TopicConfig.Bytes, fields.Length)..];
-        int separator = rest.IndexOf((byte)0);
+        int separator = rest.IndexOfAny((byte)0, OptionsMark);
         ReadOnlySpan<byte> nameBytes = separator < 0 ? rest : rest[..separator];
         if (!TopicName.IsValid(nameBytes))
         {
@@ -37,9 +42,21 @@ internal abstract record TopicConfigCommand(string Name, TopicConfig Config) : B
         }
 
         name = Encoding.ASCII.GetString(nameBytes);
-        config =
-            TopicConfig.Read(fields) with { Compaction = separator < 0 ? null : CompactionConfig.Read(rest[(separator + 1)..]) };
-        return config.IsValid && (separator < 0 || config.Compaction is not null);
+        config = TopicConfig.Read(fields);
+        rest = rest[nameBytes.Length..];
+        if (rest is [0, ..] && rest.Length > CompactionConfig.Bytes
+            && CompactionConfig.Read(rest.Slice(1, CompactionConfig.Bytes)) is { } compaction)
+        {
+            config = config with { Compaction = compaction };
+            rest = rest[(1 + CompactionConfig.Bytes)..];
+        }
+
+        if (rest is [OptionsMark, var hash, .. var configs])
+        {
+            config = config with { KeyHash = (KeyHashKind)hash, Kafka = new KafkaConfigs(Encoding.Latin1.GetString(configs)) };
+        }
+
+        return config.IsValid && rest.IsEmpty != config.HasOptions;
     }
 
     private protected override void WriteFields(Span<byte> target)
@@ -47,10 +64,18 @@ internal abstract record TopicConfigCommand(string Name, TopicConfig Config) : B
         Invariant.Require(IsValid);
         Config.Write(target);
         Encoding.ASCII.GetBytes(Name, target[TopicConfig.Bytes..]);
+        target = target[(TopicConfig.Bytes + Name.Length)..];
         if (Config.Compaction is { } compaction)
         {
-            target[TopicConfig.Bytes + Name.Length] = 0;
-            compaction.Write(target[^CompactionConfig.Bytes..]);
+            target[0] = 0;
+            compaction.Write(target[1..]);
+        }
+
+        if (Config.HasOptions)
+        {
+            target[CompactionBytes] = OptionsMark;
+            target[CompactionBytes + 1] = (byte)Config.KeyHash;
+            Encoding.ASCII.GetBytes(Config.Kafka.Text, target[(CompactionBytes + 2)..]);
         }
     }
 }

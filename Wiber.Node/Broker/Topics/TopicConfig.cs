@@ -28,6 +28,15 @@ internal sealed record TopicConfig(
     /// <summary>Null unless the topic is compacted. It is not a part of the encoded form.</summary>
     public CompactionConfig? Compaction { get; init; }
 
+    /// <summary>Maps keys to partitions. It is not a part of the encoded form.</summary>
+    public KeyHashKind KeyHash { get; init; }
+
+    /// <summary>The configs that Kafka clients have set. They are not a part of the encoded form.</summary>
+    public KafkaConfigs Kafka { get; init; } = KafkaConfigs.None;
+
+    /// <summary>Whether the key hash or a Kafka config is set, which requires <see cref="ClusterVersion.Archive"/>.</summary>
+    public bool HasOptions => KeyHash != KeyHashKind.Crc32C || Kafka.Text.Length > 0;
+
     /// <summary>Whether something is removed by its age or amount.</summary>
     public bool HasRetention =>
         (RetentionMs > 0 || RetentionBytes > 0 || RetentionMessages > 0) && Compaction is not { HasRetention: false };
@@ -40,7 +49,16 @@ internal sealed record TopicConfig(
         && RetentionMessages >= 0
         && MessageBytesMax is >= 1 and <= MessageBatchLimits.PayloadBytesMax
         && Acks <= TopicAcks.None
-        && Compaction is not { IsValid: false };
+        && Compaction is not { IsValid: false }
+        && Enum.IsDefined(KeyHash)
+        && Kafka.IsValid;
+
+    /// <summary>
+    /// Whether the topic can change to the compaction of another configuration. The key index has only messages that were stored
+    /// under compaction, and only it hides the values of expired tombstones.
+    /// </summary>
+    public bool AllowsCompactionOf(TopicConfig next, bool isEmpty) =>
+        Compaction is null ? next.Compaction is null || isEmpty : next.Compaction is not null;
 
     /// <summary>Reads what <see cref="Write"/> wrote; it need not be valid.</summary>
     public static TopicConfig Read(ReadOnlySpan<byte> source) => new(

@@ -166,10 +166,12 @@ internal sealed class TopicState
     {
         int before = _partitions.Length;
         Invariant.Require(config.Partitions >= before);
+
+        // Another hash moves keys as more partitions do, so a retry may have been stored in another partition.
+        PartitionsAddedAt = config.Partitions > before || config.KeyHash != _config.KeyHash ? entry : PartitionsAddedAt;
         _config = config;
         if (config.Partitions > before)
         {
-            PartitionsAddedAt = entry;
             _partitions = Extend(_partitions, config.Partitions, entry);
         }
 

@@ -106,8 +106,9 @@ internal sealed class DeliveryRound(MessageBroker broker)
     private DeliveryPart FindPart(TopicDescription topic, int? chosen, in MessageView message, long offset)
     {
         int partitions = topic.Partitions.Count;
-        int partition = chosen
-            ?? (message.Has(MessageFields.Key) ? KeyPartition.Of(message.Key, partitions) : (int)(offset % partitions));
+        int partition = chosen ?? (message.Has(MessageFields.Key)
+            ? KeyPartition.Of(message.Key, partitions, topic.Config.KeyHash)
+            : (int)(offset % partitions));
         if (!_parts.TryGetValue((topic.Name, partition), out DeliveryPart? part))
         {
             part = new DeliveryPart(topic.Name);

@@ -11,7 +11,8 @@ internal sealed class OldestJobEndpoint(GatewayContext gateway)
     public async Task HandleAsync(HttpContext context)
     {
         GroupDescription group =
-            await gateway.Client.GetGroupAsync((string)context.Request.RouteValues["group"]!, context.RequestAborted);
+            await gateway.Client.GetGroupAsync(
+                GroupSegment.Decode((string)context.Request.RouteValues["group"]!), context.RequestAborted);
         OldestJob? oldest = await gateway.Client.FindOldestUnfinishedAsync(group, context.RequestAborted) is { } job
             ? new OldestJob(job.Topic, job.Partition, job.Offset, job.Timestamp)
             : null;

@@ -18,6 +18,7 @@ internal static class MemoryCompactionCodec
         WriteRows(contents.Partitions.Values.Select(row => row.Compaction is { } progress
             ? [progress.CompactedBefore, progress.ExpiredBefore, progress.ExpiringBefore, progress.ExpiringSinceUs]
             : Array.Empty<long>()));
+        WriteRows(contents.Partitions.Values.Select(row => new[] { row.TimestampLeadUs }));
         writer.Write(contents.ReclaimRequestedAt.Value);
         writer.Write((long)contents.LiveBlocks.Count);
         writer.Write((long)contents.Keys.Count);
@@ -61,6 +62,11 @@ internal static class MemoryCompactionCodec
             {
                 Compaction = values.Count == 4 ? new CompactionProgress(values[0], values[1], values[2], values[3]) : null,
             };
+        }
+
+        foreach ((PartitionRow row, List<long> values) in contents.Partitions.Values.ToArray().Zip(ReadRows()))
+        {
+            contents.Partitions[(row.Topic, row.Partition)] = row with { TimestampLeadUs = values[0] };
         }
 
         contents.ReclaimRequestedAt = new LogIndex(reader.ReadUInt64());

@@ -17,8 +17,10 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
     /// <summary>From this version on OffsetFetch asks for several groups.</summary>
     private const short ManyGroupsVersion = 8;
 
-    /// <summary>With 4 KiB of metadata for each offset, a command stays well below the maximum size of a log entry.</summary>
-    private const int OffsetsPerCommand = 1_000;
+    /// <summary>
+    /// With 8 KiB of encoded metadata for each offset, a command stays well below the maximum size of a log entry.
+    /// </summary>
+    private const int OffsetsPerCommand = 500;
 
     /// <summary>An offset in the copy that the broker returns of a group's offsets.</summary>
     private const int CopiedOffsetBytes = 32;
@@ -29,7 +31,8 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
         var errors = new Dictionary<TopicPartition, KafkaError>();
         if (error == KafkaError.None)
         {
-            PartitionOffset[] offsets = [.. request.Topics.Where(topic => MayRead(call, topic.Name)).SelectMany(FindOffsets)];
+            PartitionOffset[] offsets =
+                [.. request.Topics.Where(topic => MayRead(call, topic.Name)).SelectMany(topic => FindOffsets(topic, errors))];
             foreach (PartitionOffset[] part in offsets.Chunk(OffsetsPerCommand))
             {
                 string? member = request.MemberId.Length == 0 ? null : request.MemberId;
@@ -40,7 +43,7 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
 
         return Answer(request, (topic, partition) => error != KafkaError.None ? error
             : !MayRead(call, topic.Name) ? KafkaError.TopicAuthorizationFailed
-            : FindError(topic, partition, errors));
+            : FindError(topic.Name, partition.PartitionIndex, errors));
     }
 
     public async ValueTask<OffsetFetchResponse> FetchAsync(OffsetFetchRequest request, KafkaCall call)
@@ -67,7 +70,8 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
                                         .. topic.Select(each => new OffsetFetchResponse.OffsetFetchResponsePartitions
                                         {
                                             PartitionIndex = each.Partition,
-                                            CommittedOffset = each.Committed?.KafkaOffset ?? -1,
+                                            CommittedOffset = each.Committed?.Offset ?? -1,
+                                            CommittedLeaderEpoch = each.Committed?.LeaderEpoch ?? -1,
                                             Metadata = each.Committed?.Text ?? "",
                                             ErrorCode = (short)AdmitTopic(call, topic.Key),
                                         }),
@@ -95,7 +99,9 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
                             .. topic.Select(each => new OffsetFetchResponse.OffsetFetchResponsePartition
                             {
                                 PartitionIndex = each.Partition,
-                                CommittedOffset = error == KafkaError.None && each.Committed is { } committed ? committed.KafkaOffset : -1,
+                                CommittedOffset =
+                                    error == KafkaError.None && each.Committed is { } committed ? committed.Offset : -1,
+                                CommittedLeaderEpoch = error == KafkaError.None ? each.Committed?.LeaderEpoch ?? -1 : -1,
                                 Metadata = error == KafkaError.None && each.Committed is { } kept ? kept.Text : "",
                                 ErrorCode = (short)(error == KafkaError.None ? AdmitTopic(call, topic.Key) : partitionError),
                             }),
@@ -212,29 +218,30 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
         }
     }
 
-    private IEnumerable<PartitionOffset> FindOffsets(OffsetCommitRequest.OffsetCommitRequestTopic topic) =>
-        broker.FindTopic(topic.Name) is not { } found
-            ? []
-            : topic.Partitions.Where(each => IsWithinLimits(each) && FindRestoreError(topic.Name, each) is null)
-                .Select(partition => new PartitionOffset(
-                    new TopicPartition(found.Number, partition.PartitionIndex),
-                    Math.Max(partition.CommittedOffset, 0),
-                    TextOf(partition)));
+    /// <summary>Returns the offsets to store, and adds the rejected ones to <paramref name="errors"/>.</summary>
+    private List<PartitionOffset> FindOffsets(
+        OffsetCommitRequest.OffsetCommitRequestTopic topic, Dictionary<TopicPartition, KafkaError> errors)
+    {
+        var offsets = new List<PartitionOffset>();
+        int? number = broker.FindTopic(topic.Name)?.Number;
+        foreach (OffsetCommitRequest.OffsetCommitRequestPartition each in number is null ? [] : topic.Partitions)
+        {
+            var partition = new TopicPartition(number!.Value, each.PartitionIndex);
+            PartitionOffset? offset =
+                new KafkaCommit(each.CommittedOffset, each.CommittedLeaderEpoch, each.CommittedMetadata ?? "")
+                .Encode(partition, broker.ClusterVersion);
+            if ((offset is null ? KafkaError.OffsetMetadataTooLarge : FindRestoreError(topic.Name, each)) is { } error)
+            {
+                errors[partition] = error;
+            }
+            else
+            {
+                offsets.Add(offset!.Value);
+            }
+        }
 
-    private static string TextOf(OffsetCommitRequest.OffsetCommitRequestPartition partition) =>
-        partition.CommittedOffset < 0
-            ? NegativeOffset.Write(partition.CommittedOffset, partition.CommittedMetadata ?? "")
-            : AttemptCount.Write(0, partition.CommittedMetadata ?? "");
-
-    private static bool IsWithinLimits(OffsetCommitRequest.OffsetCommitRequestPartition partition) =>
-        GroupCommand.IsText(TextOf(partition), ClassicLimits.MetadataBytesMax);
-
-    private KafkaError FindError(
-        OffsetCommitRequest.OffsetCommitRequestTopic topic,
-        OffsetCommitRequest.OffsetCommitRequestPartition partition,
-        Dictionary<TopicPartition, KafkaError> errors) =>
-        !IsWithinLimits(partition) ? KafkaError.OffsetMetadataTooLarge
-        : FindRestoreError(topic.Name, partition) ?? FindError(topic.Name, partition.PartitionIndex, errors);
+        return offsets;
+    }
 
     /// <summary>
     /// Rejects an offset that was read before a restore, and is past the backup. This fences consumers that assign their partitions
@@ -262,7 +269,7 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
             : KafkaError.UnknownTopicOrPartition;
 
     /// <summary>Where a group goes on in the partitions given, or in all where it ever committed, by topic.</summary>
-    private ILookup<string, (int Partition, CommittedOffset? Committed)> Fetch(
+    private ILookup<string, (int Partition, KafkaCommit? Committed)> Fetch(
         KafkaCall call, string group, IEnumerable<(string Name, IReadOnlyList<int> Partitions)>? wanted)
     {
         IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets =
@@ -286,10 +293,12 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
             .ToLookup(each => each.Topic, each => (each.Partition, each.Committed));
     }
 
-    private static CommittedOffset? Reserve(KafkaCall call, CommittedOffset? committed)
+    /// <summary>Omits the epoch of a lost history, for which a consumer would detect a truncation and start over.</summary>
+    private KafkaCommit? Reserve(KafkaCall call, CommittedOffset? committed)
     {
         call.Memory.ReserveResponse(items: 1, committed?.MetadataBytes ?? 0);
-        return committed;
+        KafkaCommit? commit = committed?.Kafka;
+        return commit is { } found && broker.History.IsLostEpoch(found.LeaderEpoch) ? found with { LeaderEpoch = -1 } : commit;
     }
 
     private static CommittedOffset? Find(IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets, int? topic, int partition) =>

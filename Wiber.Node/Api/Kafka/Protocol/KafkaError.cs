@@ -73,4 +73,7 @@ internal enum KafkaError : short
 internal sealed class KafkaException(KafkaError error, string message) : Exception(message)
 {
     public KafkaError Error => error;
+
+    /// <summary>The positions of the records that caused a batch to be rejected, if they are known.</summary>
+    public IReadOnlyList<int> RecordIndexes { get; init; } = [];
 }

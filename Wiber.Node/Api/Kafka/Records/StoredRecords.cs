@@ -31,7 +31,10 @@ internal static class StoredRecords
         bool isWhole = place is { Stored.IsEmpty: true, Removed.IsEmpty: true };
         long offset = place.BaseOffset;
         bool isFirst = selection.IsFirst;
-        target.Begin(Math.Max(offset, selection.FromOffset), selection.LeaderEpoch);
+        target.Begin(
+            Math.Max(offset, selection.FromOffset),
+            selection.LeaderEpoch,
+            selection.HasLogTimestamps ? RecordBatchFormat.HasLogTimestamps : 0);
         for (int position = 0; position < batch.Count; position++)
         {
             bool isStored = isWhole || place.IsStored(position);
@@ -39,7 +42,8 @@ internal static class StoredRecords
             Invariant.Require(isReadable ? batch.MoveNext() : batch.Skip());
             if (isReadable)
             {
-                Add(target, offset, place.TimestampUs, batch.Current);
+                MessageView message = batch.Current;
+                Add(target, offset, TimestampMs(message, place.TimestampUs, selection.HasLogTimestamps), message);
                 if (target.Bytes > selection.BytesMax && !isFirst)
                 {
                     target.RemoveLast();
@@ -57,18 +61,20 @@ internal static class StoredRecords
         return true;
     }
 
-    /// <summary>The time of a message as Kafka's programs know it: its producer's, or the leader's if that gave none.</summary>
-    public static long TimestampMs(in MessageView message, long leaderTimestampUs) =>
-        Math.Max(0, (message.ClientTimestampUs ?? leaderTimestampUs) / UsPerMs);
+    /// <summary>
+    /// The timestamp that Kafka clients see: the producer's, or the leader's without one or with LogAppendTime.
+    /// </summary>
+    public static long TimestampMs(in MessageView message, long leaderTimestampUs, bool hasLogTimestamps) =>
+        Math.Max(0, (hasLogTimestamps ? leaderTimestampUs : message.ClientTimestampUs ?? leaderTimestampUs) / UsPerMs);
 
-    private static void Add(RecordBatchWriter target, long offset, long leaderTimestampUs, in MessageView message)
+    private static void Add(RecordBatchWriter target, long offset, long timestampMs, in MessageView message)
     {
         MessageHeaderReader headers = message.Headers;
         int ownHeaders = Count(message, MessageFields.Id) + Count(message, MessageFields.Sender)
             + Count(message, MessageFields.Recipient) + Count(message, MessageFields.ContentType);
         target.Add(
             offset,
-            TimestampMs(message, leaderTimestampUs),
+            timestampMs,
             message.Key,
             message.Has(MessageFields.Key),
             message.Payload,
@@ -105,4 +111,6 @@ internal static class StoredRecords
 /// <param name="BytesMax">The limit for everything in the writer.</param>
 /// <param name="IsFirst">Whether the response is still empty. Its first record may exceed the limit.</param>
 /// <param name="LeaderEpoch">The epoch to write into the batch.</param>
-internal readonly record struct RecordSelection(long FromOffset, int BytesMax, bool IsFirst, int LeaderEpoch);
+/// <param name="HasLogTimestamps">Whether the topic has <c>message.timestamp.type=LogAppendTime</c>.</param>
+internal readonly record struct RecordSelection(
+    long FromOffset, int BytesMax, bool IsFirst, int LeaderEpoch, bool HasLogTimestamps);

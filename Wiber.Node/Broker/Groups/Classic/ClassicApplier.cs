@@ -81,6 +81,10 @@ internal sealed class ClassicApplier(GroupStep step)
         {
             return refusal;
         }
+        else if (edit.Group.HasJobs)
+        {
+            return GroupStep.Refuse(command, GroupStatus.QueueInUse);
+        }
         else if (edit.Group.IsVoid)
         {
             edit.SetClassic(ClassicGroup.Empty with { UsedUs = step.TimestampUs });

@@ -122,7 +122,7 @@ internal sealed record CommitClassicOffsets(
 {
     public override bool IsValid => base.IsValid && IsText(Member ?? "", ClassicLimits.NameBytesMax);
 
-    private protected override int MetadataBytesMax => ClassicLimits.MetadataBytesMax;
+    private protected override int MetadataBytesMax => KafkaCommit.EncodedBytesMax;
 
     private protected override BrokerCommandType Type => BrokerCommandType.CommitClassicOffsets;
 

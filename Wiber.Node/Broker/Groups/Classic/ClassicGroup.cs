@@ -81,9 +81,6 @@ internal static class ClassicLimits
 
     /// <summary>How long a group without members is kept that nobody uses, as in Kafka.</summary>
     public const long UnusedMsMax = 7 * 24 * 60 * 60_000L;
-
-    /// <summary>What a client keeps with an offset, in UTF-8: as much as Kafka allows.</summary>
-    public const int MetadataBytesMax = 4096;
 }
 
 /// <summary>A <see cref="ClassicGroup"/> as bytes, in the log and in the lookups.</summary>

@@ -40,7 +40,7 @@ internal sealed record ExchangeJobs(string Group, string Member, LogIndex Joined
 
     public override bool IsValid =>
         base.IsValid
-        && GroupName.IsValid(Member)
+        && GroupName.IsPlain(Member)
         && Max is >= 0 and <= QueueLimits.JobsPerLease
         && Backoff.IsValid
         && Results.All(result => result.Count > 0 && Enum.IsDefined(result.Kind))

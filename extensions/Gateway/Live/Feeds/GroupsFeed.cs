@@ -109,5 +109,7 @@ internal sealed class GroupLags
 
     /// <summary><c>GET /cluster/groups/{group}/lag</c>.</summary>
     public Task HandleAsync(HttpContext context) => JsonAnswer.WriteAsync(
-        context, new LagAnswer(Of((string)context.Request.RouteValues["group"]!)), GatewayJsonContext.Default.LagAnswer);
+        context,
+        new LagAnswer(Of(GroupSegment.Decode((string)context.Request.RouteValues["group"]!))),
+        GatewayJsonContext.Default.LagAnswer);
 }

@@ -24,6 +24,7 @@ public sealed class ProtocolRoleTests(GuardedNode node) : IClassFixture<GuardedN
         Sample<SaslHandshakeResponse>(null, SaslHandshakeRequest.ApiKey, new SaslHandshakeRequest().Write),
         Sample<SaslAuthenticateResponse>(null, SaslAuthenticateRequest.ApiKey, new SaslAuthenticateRequest().Write),
         Sample<MetadataResponse>(ApiRole.Monitor, MetadataRequest.ApiKey, new MetadataRequest().Write),
+        Sample<DescribeLogDirsResponse>(ApiRole.Monitor, DescribeLogDirsRequest.ApiKey, new DescribeLogDirsRequest().Write),
         Sample<DescribeClusterResponse>(ApiRole.Monitor, DescribeClusterRequest.ApiKey, new DescribeClusterRequest().Write),
         Sample<FetchResponse>(
             ApiRole.Read, FetchRequest.ApiKey, new FetchRequest { Topics = [new() { Topic = "t", Partitions = [new()] }] }.Write)
@@ -87,6 +88,7 @@ public sealed class ProtocolRoleTests(GuardedNode node) : IClassFixture<GuardedN
     private static readonly short[] KafkaRequestsOfAnyTeam =
     [
         MetadataRequest.ApiKey, DescribeClusterRequest.ApiKey, ListGroupsRequest.ApiKey, InitProducerIdRequest.ApiKey,
+        DescribeLogDirsRequest.ApiKey,
     ];
 
     /// <summary>An empty line has no response, so another command follows it.</summary>

@@ -41,7 +41,7 @@ public sealed class KafkaConfigTests
         ClusterConfig config = Parse(
             Node("n1", 1, "kafka_port = 9092", "kafka_advertised = \"[fd00::1]\""),
             Node("spare", 2, "kafka_port = 9093", "kafka_node_id = 2147483647"),
-            Node("n3", 3, "kafka_node_id = 4"),
+            Node("n3", 3, "kafka_node_id = 0"),
             Node("n4", 4));
 
         string written = config.ToToml();
@@ -67,19 +67,17 @@ public sealed class KafkaConfigTests
     [InlineData("n2", "kafka_port = 9093\nkafka_node_id = 1",
         "13: node[1].kafka_node_id: the Kafka broker id 1 of n2 is already used by n1 (line 4); set another kafka_node_id")]
     [InlineData("spare", "kafka_port = 9093",
-        "9: node[1].id: Kafka requires a numeric broker id, and \"spare\" does not end in a number from 1 to 2147483647; set "
+        "9: node[1].id: Kafka requires a numeric broker id, and \"spare\" does not end in a number from 0 to 2147483647; set "
         + "kafka_node_id")]
-    [InlineData("n0", "kafka_port = 9093",
-        "9: node[1].id: Kafka requires a numeric broker id, and \"n0\" does not end in a number from 1 to 2147483647; set kafka_node_id")]
     [InlineData("n2147483648", "kafka_port = 9093",
-        "9: node[1].id: Kafka requires a numeric broker id, and \"n2147483648\" does not end in a number from 1 to 2147483647; "
+        "9: node[1].id: Kafka requires a numeric broker id, and \"n2147483648\" does not end in a number from 0 to 2147483647; "
         + "set kafka_node_id")]
     [InlineData("n2", "kafka_port = 9092",
         "12: node[1].kafka_port: cannot use 127.0.0.1:9092 as the Kafka port of n2: it is already the Kafka port of n1 (line 7)")]
     [InlineData("n2", "kafka_port = 1002",
         "12: node[1].kafka_port: cannot use 127.0.0.1:1002 as the Kafka port of n2: it is already the peer port of n2 (line 11)")]
     [InlineData("n2", "kafka_port = 0", "12: node[1].kafka_port: 0 is out of range; it must be between 1 and 65535")]
-    [InlineData("n2", "kafka_node_id = 0", "12: node[1].kafka_node_id: 0 is out of range; it must be between 1 and 2147483647")]
+    [InlineData("n2", "kafka_node_id = -1", "12: node[1].kafka_node_id: -1 is out of range; it must be between 0 and 2147483647")]
     [InlineData("n2", "kafka_port = 9093\nkafka_advertised = \"LOCALHOST:9092\"",
         "13: node[1].kafka_advertised: cannot use LOCALHOST:9092 as the advertised Kafka address of n2: it is already the advertised "
         + "Kafka address of n1 (line 7)")]

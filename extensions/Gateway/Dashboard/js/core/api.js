@@ -46,7 +46,22 @@ export function remove(path) {
 
 /** A path of parts that may hold anything. */
 export function path(strings, ...parts) {
-  return strings.reduce((whole, text, i) => `${whole}${encodeURIComponent(parts[i - 1])}${text}`);
+  return strings.reduce(
+    (whole, text, i) => `${whole}${(whole.endsWith('/groups/') ? groupSegment : encodeURIComponent)(parts[i - 1])}${text}`);
+}
+
+/**
+ * Encodes a group name as GroupSegment.cs does.
+ * @param {string} name
+ * @returns {string}
+ */
+function groupSegment(name) {
+  if (!/^\.\.?$|^~|%/.test(name)) {
+    return encodeURIComponent(name);
+  }
+
+  const base64 = btoa(String.fromCharCode(...new TextEncoder().encode(name)));
+  return `~${base64.replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '')}`;
 }
 
 /** A query of what is given; what is null or empty is left out. */

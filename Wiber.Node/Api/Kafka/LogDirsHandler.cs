@@ -1,0 +1,50 @@
+using Wiber.Node.Api.Admission;
+using Wiber.Node.Api.Kafka.Protocol;
+using Wiber.Node.Broker.Topics;
+using LogDirPartition = Wiber.Node.Api.Kafka.Protocol.DescribeLogDirsResponse.DescribeLogDirsPartition;
+using LogDirTopic = Wiber.Node.Api.Kafka.Protocol.DescribeLogDirsResponse.DescribeLogDirsTopic;
+
+namespace Wiber.Node.Api.Kafka;
+
+/// <summary>
+/// Handles DescribeLogDirs: a node has one directory, with a replica of every partition that the caller may describe.
+/// </summary>
+internal sealed class LogDirsHandler(NodeContext node)
+{
+    /// <summary>The real path is not disclosed to every reader.</summary>
+    private const string Directory = "/wiber";
+
+    public ValueTask<DescribeLogDirsResponse> DescribeAsync(DescribeLogDirsRequest request, KafkaCall call)
+    {
+        IEnumerable<(string Name, IEnumerable<int> Partitions)> wanted =
+            request.Topics?.Select(topic => (topic.Topic, topic.Partitions.Distinct()))
+            ?? node.Broker.ListTopics().Select(topic => (topic.Name, PartitionsOf(topic)));
+        var directory = new DescribeLogDirsResponse.DescribeLogDirsResult
+        {
+            LogDir = Directory,
+            UsableBytes = Math.Max(node.Disk.Report().HeadroomBytes, 0),
+            Topics =
+            [
+                .. wanted.Where(topic => call.May(ClientAction.DescribeTopic, topic.Name))
+                    .Select(topic => Describe(topic.Name, topic.Partitions, call))
+                    .Where(topic => topic.Partitions.Count > 0),
+            ],
+        };
+        return new(new DescribeLogDirsResponse { Results = [directory] });
+    }
+
+    private static IEnumerable<int> PartitionsOf(TopicDescription topic) => Enumerable.Range(0, topic.Partitions.Count);
+
+    private LogDirTopic Describe(string topic, IEnumerable<int> partitions, KafkaCall call)
+    {
+        LogDirPartition[] found =
+        [
+            .. from partition in partitions
+               let bytes = node.Broker.FindPartitionBytes(topic, partition)
+               where bytes is not null
+               select new LogDirPartition { PartitionIndex = partition, PartitionSize = bytes.Value },
+        ];
+        call.Memory.ReserveResponse(found.Length + 1, topic.Length);
+        return new LogDirTopic { Name = topic, Partitions = found };
+    }
+}

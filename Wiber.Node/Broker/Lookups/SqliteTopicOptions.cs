@@ -1,0 +1,74 @@
+using Microsoft.Data.Sqlite;
+using Wiber.Client.Messages;
+using Wiber.Node.Broker.Topics;
+
+namespace Wiber.Node.Broker.Lookups;
+
+/// <summary>
+/// Stores the key hash and Kafka configs of topics, and how far the timestamps of a partition are ahead. The tables stay empty
+/// until the cluster has <see cref="ClusterVersion.Archive"/>. Writes are part of the transaction of
+/// <see cref="SqliteDeltaWriter"/>.
+/// </summary>
+internal sealed class SqliteTopicOptions(SqliteConnection connection) : IDisposable
+{
+    public const string Tables = """
+        CREATE TABLE IF NOT EXISTS topic_options (
+            topic INTEGER PRIMARY KEY, key_hash INTEGER NOT NULL, kafka_configs TEXT NOT NULL);
+        CREATE TABLE IF NOT EXISTS timestamp_lead (
+            topic INTEGER NOT NULL, partition INTEGER NOT NULL, lead_us INTEGER NOT NULL,
+            PRIMARY KEY (topic, partition)) WITHOUT ROWID;
+        """;
+
+    private readonly SqliteStatement _options = new(connection, "INSERT INTO topic_options VALUES (?, ?, ?)");
+    private readonly SqliteStatement _deleteOptions = new(connection, "DELETE FROM topic_options WHERE topic = ?");
+    private readonly SqliteStatement _lead = new(connection, "INSERT OR REPLACE INTO timestamp_lead VALUES (?, ?, ?)");
+
+    /// <summary>Adds the stored options to topics.</summary>
+    public static List<TopicRow> Complete(SqliteConnection connection, List<TopicRow> topics)
+    {
+        Dictionary<int, (KeyHashKind Hash, KafkaConfigs Configs)> stored = connection.ReadAll(
+            "SELECT topic, key_hash, kafka_configs FROM topic_options",
+            row => (row.GetInt32(0), ((KeyHashKind)row.GetInt32(1), new KafkaConfigs(row.GetString(2))))).ToDictionary();
+        return topics.ConvertAll(topic => stored.TryGetValue(topic.Topic, out (KeyHashKind Hash, KafkaConfigs Configs) options)
+            ? topic with { Config = topic.Config with { KeyHash = options.Hash, Kafka = options.Configs } }
+            : topic);
+    }
+
+    /// <summary>Adds the stored timestamp leads to partitions.</summary>
+    public static List<PartitionRow> Complete(SqliteConnection connection, List<PartitionRow> partitions)
+    {
+        Dictionary<(int, int), long> stored = connection.ReadAll(
+            "SELECT topic, partition, lead_us FROM timestamp_lead",
+            row => ((row.GetInt32(0), row.GetInt32(1)), row.GetInt64(2))).ToDictionary();
+        return partitions.ConvertAll(row => row with { TimestampLeadUs = stored.GetValueOrDefault((row.Topic, row.Partition)) });
+    }
+
+    public void Write(BrokerDelta delta)
+    {
+        foreach (int topic in delta.DeletedTopics)
+        {
+            _deleteOptions.Bind(topic).Run();
+        }
+
+        foreach (TopicRow row in delta.Topics)
+        {
+            _deleteOptions.Bind(row.Topic).Run();
+            if (row.Config.HasOptions)
+            {
+                _options.Bind(row.Topic).Bind((long)row.Config.KeyHash).Bind(row.Config.Kafka.Text).Run();
+            }
+        }
+
+        foreach (PartitionRow row in delta.Partitions.Where(each => each.TimestampLeadUs > 0))
+        {
+            _lead.Bind(row.Topic).Bind(row.Partition).Bind(row.TimestampLeadUs).Run();
+        }
+    }
+
+    public void Dispose()
+    {
+        _options.Dispose();
+        _deleteOptions.Dispose();
+        _lead.Dispose();
+    }
+}

@@ -1,0 +1,20 @@
+using Wiber.Node.Broker.Partitions;
+using Wiber.Node.Broker.Topics;
+
+namespace Wiber.Node.Broker;
+
+internal sealed partial class MessageBroker
+{
+    /// <summary>Returns the settings of a topic without describing its partitions, or null if it does not exist.</summary>
+    public TopicConfig? FindConfig(string topic) => _state.Topics.Find(topic)?.Config;
+
+    /// <summary>Returns the uncompressed size of a partition's messages, or null if it does not exist.</summary>
+    public long? FindPartitionBytes(string topic, int partition) =>
+        _state.Topics.Find(topic)?.FindPartition(partition)?.KeptBytes;
+
+    /// <summary>Returns an offset before which no message has a producer's timestamp of this time or later.</summary>
+    public long FindSearchStart(string topic, int partition, long timestampUs) =>
+        TryFind(topic, partition, out PartitionState? state, out _)
+            ? _reader.FindOffsetByTime(state!, timestampUs - state!.TimestampLeadUs)
+            : 0;
+}
