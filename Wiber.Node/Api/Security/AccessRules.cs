@@ -37,12 +37,18 @@ internal static class AccessRules
             "POST /request_vote",
             "POST /append_entries",
         ],
-        [ClientAction.ReadTopic] =
+        [ClientAction.DescribeTopic] =
+        [
+            "GET /v1/topics/{topic}",
+        ],
+        [ClientAction.ReadFiltered] =
         [
             "GET /v1/topics/{topic}/messages",
-            "GET /v1/topics/{topic}/batches",
             "GET /v1/topics/{topic}/stream",
-            "GET /v1/topics/{topic}",
+        ],
+        [ClientAction.ReadTopic] =
+        [
+            "GET /v1/topics/{topic}/batches",
             "GET /messages",
             "POST /sync",
         ],
@@ -72,11 +78,17 @@ internal static class AccessRules
             "POST /v1/groups/{group}/commits",
             "POST /v1/groups/{group}/attempts",
         ],
-        [ClientAction.ManageTopic] =
+        [ClientAction.ConfigureTopic] =
         [
             "PATCH /v1/topics/{topic}",
+        ],
+        [ClientAction.ManageTopic] =
+        [
             "DELETE /v1/topics/{topic}",
             "DELETE /v1/topics/{topic}/messages",
+        ],
+        [ClientAction.DeleteMessage] =
+        [
             "DELETE /v1/topics/{topic}/messages/{offset}",
         ],
         [ClientAction.ManageGroup] =
@@ -122,7 +134,7 @@ internal static class AccessRules
     {
         if (endpoint is not RouteEndpoint route)
         {
-            // The response is 404 or 405, which any reader may see.
+            // The response is 404 or 405, which any token may see.
             return ClientAction.DescribeCluster;
         }
 
