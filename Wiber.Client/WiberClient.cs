@@ -65,7 +65,8 @@ public sealed partial class WiberClient : IDisposable
         _options = options ?? new WiberClientOptions();
         _directory = new NodeDirectory(nodes);
         _guard = config is null ? null : new ClusterGuard(config, tls, _options.ConnectTimeout / 2);
-        _exchange = new NodeExchange(_options.ConnectTimeout, tls, _options.Token ?? ApiToken.FromEnvironment(), _guard)
+        string? token = _options.Token ?? ApiToken.FromEnvironment() ?? ClientLogin.Find(config);
+        _exchange = new NodeExchange(_options.ConnectTimeout, tls, token, _guard)
         {
             Speaker = _options.Kafka,
         };
@@ -210,8 +211,8 @@ public sealed record WiberClientOptions
     public Action<string>? Report { get; init; }
 
     /// <summary>
-    /// Gets the API token. If null, the client uses WIBER_TOKEN or the file specified by WIBER_TOKEN_FILE. If empty, no token
-    /// is sent.
+    /// Gets the API token. If null, the client uses WIBER_TOKEN, the file specified by WIBER_TOKEN_FILE, or login.token next to
+    /// cluster.toml. If empty, no token is sent.
     /// </summary>
     public string? Token { get; init; }
 

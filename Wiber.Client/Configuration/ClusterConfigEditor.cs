@@ -69,6 +69,37 @@ public static class ClusterConfigEditor
         });
     }
 
+    /// <summary>Changes the host of a node.</summary>
+    internal static ClusterConfigEdit SetHost(string path, string id, string host) => Edit(path, lines =>
+    {
+        int position = IndexOf(lines, path, id);
+        _ = NodeHeaders(lines, path);
+        TomlDocument.Parse(lines.ToString(), path).TryGet("node", out TomlEntry? nodes);
+        SetString(lines, (TomlTable)((TomlArray)nodes!.Value)[position], "host", host);
+    });
+
+    /// <summary>Returns the text of a valid cluster.toml with another data directory.</summary>
+    internal static string WithDataDirectory(string text, string path, string dataDirectory)
+    {
+        var lines = new TextLines(text);
+        TomlDocument.Parse(text, path).TryGet("cluster", out TomlEntry? cluster);
+        SetString(lines, (TomlTable)cluster!.Value, "data", dataDirectory);
+        return lines.ToString();
+    }
+
+    /// <summary>Replaces the line of a key, or inserts one after the table's header. The caller validates the result.</summary>
+    private static void SetString(TextLines lines, TomlTable table, string key, string value)
+    {
+        int place = table.Position.Line;
+        if (table.TryGet(key, out TomlEntry? entry))
+        {
+            place = entry.KeyPosition.Line - 1;
+            lines.Remove(place, place + 1);
+        }
+
+        lines.Insert(place, [$"{key} = {TomlText.String(value)}{lines.NewLine}"]);
+    }
+
     private static ClusterConfigEdit Edit(string path, Action<TextLines> change)
     {
         // Also tells every fault that the file has already, with its line.

@@ -26,7 +26,7 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
         ((IEnumerable<ClusterFinding>[])
         [
             CheckLeader(), CheckNodes(), CheckMargin(), CheckMembers(), CheckLag(), CheckAgreement(), CheckClocks(),
-            CheckVersions(), CheckReserve(), CheckArchives(),
+            CheckVersions(), CheckReserve(), CheckArchives(), CheckCertificates(),
         ])
         .SelectMany(findings => findings);
 
@@ -41,7 +41,8 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
                 "Leader",
                 _cluster,
                 "the cluster has no leader, so it cannot accept writes",
-                answers.Count > status.Nodes.Count / 2
+                HasLostMajority() ? "Restore the cluster; see the finding Margin."
+                : answers.Count > status.Nodes.Count / 2
                     ? "A majority is running. Check again shortly; if this persists, check the network between the nodes."
                     : "Start nodes until a majority is up.")
             : leaders.Length > 1
@@ -171,6 +172,19 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
             yield break;
         }
 
+        if (HasLostMajority())
+        {
+            string[] lost = LostVoters();
+            string survivor = answers.Where(node => !lost.Contains(node.Node)).MaxBy(node => node.LastLogIndex)!.Node;
+            yield return ClusterFinding.Error(
+                "Margin",
+                _cluster,
+                $"{string.Join(", ", lost)} lost their data, so the other voters cannot form a majority and readmit them",
+                $"Put their data directories back, or back up {survivor} offline and restore the cluster from that backup; "
+                    + "see docs/guides/operations.md#backup-and-restore.");
+            yield break;
+        }
+
         int majority = (voters.Length / 2) + 1;
         NodeStatus[] up = [.. answers.Where(answer => voters.Any(voter => voter.Id == answer.Node))];
         NodeStatus[] usable = [.. up.Where(node => node.Role != "waiting" && node.DiskFull is not true && _links.IsInTouch(node))];
@@ -208,6 +222,25 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
                 $"the cluster can tolerate {spare} more node {(spare == 1 ? "failure" : "failures")}"),
         };
     }
+
+    /// <summary>The voters that run with an empty data directory.</summary>
+    private string[] LostVoters() =>
+    [
+        .. answers
+            .Where(node => node is { Role: "waiting", LastLogIndex: 0 }
+                && Members().Any(member => member.Id == node.Node && member.Role == "voter"))
+            .Select(node => node.Node),
+    ];
+
+    private bool HasLostMajority()
+    {
+        int voters = Members().Count(member => member.Role == "voter");
+        return status.Leader is null && LostVoters().Length is > 0 and var lost && lost < answers.Count && voters - lost <= voters / 2;
+    }
+
+    private IEnumerable<ClusterFinding> CheckCertificates() => answers
+        .Where(node => node.CertificateExpiresAt is not null)
+        .Select(node => CertificateExpiry.Check(node.Node, "the certificate", node.CertificateExpiresAt!.Value, advice.RenewCertificates));
 
     private IEnumerable<ClusterFinding> CheckMembers()
     {

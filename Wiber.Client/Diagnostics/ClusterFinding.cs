@@ -66,4 +66,7 @@ public interface IClusterAdvice
 
     /// <summary>Gets the command that shows the clocks.</summary>
     public string ShowTime { get; }
+
+    /// <summary>Gets the command that renews the node certificates.</summary>
+    public string RenewCertificates => "wiber cert renew";
 }

@@ -42,6 +42,10 @@ public static class DurableFile
     public static void Create(string path, ReadOnlySpan<byte> content, bool isSecret = false) =>
         Write(path, content, isSecret, overwrite: false);
 
+    /// <summary>Atomically replaces a file or link with a new file, which inherits nothing from it.</summary>
+    internal static void Overwrite(string path, ReadOnlySpan<byte> content, bool isSecret) =>
+        Write(path, content, isSecret, overwrite: true);
+
     /// <summary>Durably renames a file whose contents have been flushed to disk.</summary>
     /// <param name="from">The current path, in the same directory.</param>
     /// <param name="path">The new path.</param>
@@ -93,8 +97,9 @@ public static class DurableFile
         string temporary = $"{path}.{Path.GetRandomFileName()}.tmp";
         try
         {
-            using (var file = new FileStream(
-                temporary, isSecret ? FileRights.NewSecret() : new() { Mode = FileMode.CreateNew, Access = FileAccess.Write }))
+            using (FileStream file = keepFrom is not null && OperatingSystem.IsWindows() ? WindowsAcl.CreateLike(temporary, keepFrom)
+                : isSecret ? FileRights.CreateSecret(temporary)
+                : new FileStream(temporary, FileMode.CreateNew, FileAccess.Write))
             {
                 file.Write(content);
                 if (keepFrom is not null && !OperatingSystem.IsWindows())

@@ -12,12 +12,52 @@ public sealed class ClusterControl(ClusterConfig config, NodeProcessOptions? opt
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(25);
 
-    /// <summary>Starts all stopped nodes concurrently, and completes when each is running or has failed.</summary>
+    /// <summary>Starts the stopped nodes of this machine concurrently, and completes when each is running or has failed.</summary>
+    /// <returns>The local nodes. See <see cref="LocalCluster.IsLocal"/>.</returns>
     /// <exception cref="FileNotFoundException">The node executable was not found.</exception>
+    /// <exception cref="NodeControlException">No node belongs to this machine.</exception>
     public async Task<IReadOnlyList<StartedNode>> StartAsync(CancellationToken cancellationToken)
     {
+        NodeConfig[] local = config.Addresses is null ? [.. config.Nodes.Where(LocalCluster.IsLocal)] : [];
+        if (local.Length == 0)
+        {
+            throw new NodeControlException(
+                $"no node of cluster {config.Name} can be started from this machine; start each node on its host: "
+                + string.Join(", ", config.Nodes.Select(node => $"{node.Id} on {node.Host}")));
+        }
+
         // Each start is awaited even if another one throws: nobody else knows of the process it is about to make.
-        return await Task.WhenAll(config.Nodes.Select(node => StartAsync(node, cancellationToken))).ConfigureAwait(false);
+        return await Task.WhenAll(local.Select(node => StartAsync(node, cancellationToken))).ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Gets the status after starting only some nodes. It waits for a leader only if all nodes respond, because the other hosts may
+    /// start much later. A host usually has no token; the status then lists only the local processes.
+    /// </summary>
+    public async Task<ClusterStatus> WaitOnHostAsync(WiberClient client, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(client);
+        try
+        {
+            ClusterStatus status = await client.GetClusterStatusAsync(cancellationToken).ConfigureAwait(false);
+            return status.Nodes.All(node => node.Role is not null)
+                ? await WaitForLeaderAsync(client, timeout, cancellationToken).ConfigureAwait(false)
+                : status;
+        }
+        catch (WiberApiException error) when (error.Code == WiberErrorCodes.Unauthorized)
+        {
+            IEnumerable<ClusterNodeStatus> local =
+                from node in config.Nodes.Where(LocalCluster.IsLocal)
+                let process = new NodeProcess(config, node, options).GetState()
+                select new ClusterNodeStatus
+                {
+                    Id = node.Id,
+                    Url = node.ClientUri.GetLeftPart(UriPartial.Authority),
+                    Pid = process.Pid,
+                    State = process.State.ToString().ToLowerInvariant(),
+                };
+            return new ClusterStatus { Cluster = config.Name, Nodes = [.. local] };
+        }
     }
 
     /// <summary>Rechecks started nodes, and sets the error of any that has since exited.</summary>

@@ -53,7 +53,7 @@ internal static class NextPorts
         NodeConfig[] neighbours = config.Nodes.Where(other => other.Host == node.Host).ToArray();
         int[] used = neighbours.Append(node).SelectMany(PortsOf).ToArray();
         int first = neighbours.Select(other => other.KafkaPort + 1).Max() ?? others[^1].KafkaPort!.Value;
-        int port = Enumerable.Range(first, TriesMax).FirstOrDefault(candidate => IsFree(node.Host, candidate, used));
+        int port = node.KafkaPort ?? Enumerable.Range(first, TriesMax).FirstOrDefault(candidate => IsFree(node.Host, candidate, used));
         if (port == 0)
         {
             throw new MemberChangeException(

@@ -2,12 +2,15 @@ using System.Diagnostics;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
+using Wiber.Client.Security;
+using Wiber.Client.Setup;
 
 namespace Wiber.Client.Members;
 
 /// <summary>
-/// Adds a node: writes it to cluster.toml, starts it, asks the leader to add it, and waits until it has caught up. The changes
-/// are rolled back if the cluster rejects the node.
+/// Adds a node: writes it to cluster.toml, starts it, asks the leader to add it, and waits until it has caught up. For a node
+/// on another host, it writes a bundle and waits for its installation instead. The changes are rolled back if the cluster rejects
+/// the node.
 /// </summary>
 /// <param name="config">The cluster configuration.</param>
 /// <param name="options">The client options.</param>
@@ -21,8 +24,14 @@ public sealed class NodeAddition(ClusterConfig config, WiberClientOptions option
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(2);
 
+    private static readonly TimeSpan InstallTimeout = TimeSpan.FromHours(1);
+    private static readonly TimeSpan InstallPollInterval = TimeSpan.FromMilliseconds(250);
+
     private ClusterConfigEdit? _edit;
     private NodeProcess? _started;
+
+    /// <summary>Gets a callback for what the user must do on another host, or null to report it as progress.</summary>
+    public Action<string>? Instruct { get; init; }
 
     /// <summary>Adds the node, and completes when it has caught up and, unless it is a learner, become a voter.</summary>
     /// <exception cref="MemberChangeException">The request conflicts with cluster.toml.</exception>
@@ -38,7 +47,7 @@ public sealed class NodeAddition(ClusterConfig config, WiberClientOptions option
         int? pid;
         try
         {
-            pid = await StartAsync(withNode, node, cancellationToken).ConfigureAwait(false);
+            pid = await StartAsync(client, withNode, node, cancellationToken).ConfigureAwait(false);
             isAsked = true;
             await AskAsync(client, node, cancellationToken).ConfigureAwait(false);
         }
@@ -66,16 +75,29 @@ public sealed class NodeAddition(ClusterConfig config, WiberClientOptions option
         if (config.FindNode(request.Id) is { } known)
         {
             bool fits = (request.Host ?? known.Host) == known.Host && (request.Port ?? known.Port) == known.Port
-                && (request.PeerPort ?? known.PeerPort) == known.PeerPort;
+                && (request.PeerPort ?? known.PeerPort) == known.PeerPort
+                && (request.KafkaPort ?? known.KafkaPort) == known.KafkaPort;
             return fits ? known : throw new MemberChangeException(
                 $"{known.Id} is already in {config.FilePath} with a different address: host {known.Host}, port {known.Port}, "
-                    + $"peer port {known.PeerPort}; use that address, or choose another node id");
+                    + $"peer port {known.PeerPort}{(known.KafkaPort is { } kafkaPort ? $", Kafka port {kafkaPort}" : "")}; "
+                    + "use that address, or choose another node id");
         }
 
         string host = request.Host ?? config.Nodes[^1].Host;
         (int port, int peerPort) = NextPorts.Choose(config, host, request.Port, request.PeerPort);
-        NodeConfig node = NextPorts.AddKafka(
-            config, new NodeConfig { Id = request.Id, Host = host, Port = port, PeerPort = peerPort });
+        var node = new NodeConfig { Id = request.Id, Host = host, Port = port, PeerPort = peerPort, KafkaPort = request.KafkaPort };
+
+        // A node that is started from another file listens where that file specifies, so a port chosen here would be a guess.
+        bool readsThisFile = !request.IsStartedElsewhere && (LocalCluster.IsLocal(node) || CertificateIssuer.HasAuthorityKey(config));
+        if (readsThisFile || node.KafkaPort is not null)
+        {
+            node = NextPorts.AddKafka(config, node);
+        }
+        else if (config.Nodes.Any(other => other.KafkaPort is not null))
+        {
+            tell($"{node.Id} gets no kafka_port in {config.FilePath}; if it has one, add it to the file, or specify --kafka-port");
+        }
+
         if (node.FindProblem() is { } problem)
         {
             throw new MemberChangeException(problem);
@@ -88,7 +110,7 @@ public sealed class NodeAddition(ClusterConfig config, WiberClientOptions option
     }
 
     private async Task<int?> StartAsync(
-        ClusterConfig withNode, NodeConfig node, CancellationToken cancellationToken)
+        WiberClient client, ClusterConfig withNode, NodeConfig node, CancellationToken cancellationToken)
     {
         var process = new NodeProcess(withNode, node);
         if (request.IsStartedElsewhere)
@@ -96,11 +118,51 @@ public sealed class NodeAddition(ClusterConfig config, WiberClientOptions option
             return process.GetState().Pid;
         }
 
+        // No node runs from an admin directory, even if that is on the node's host.
+        bool isLocal = LocalCluster.IsLocal(node);
+        if (CertificateIssuer.HasAuthorityKey(config) && (!isLocal || Directory.Exists(HostBundle.FolderOf(config))))
+        {
+            await WaitForInstallationAsync(client, withNode, node, cancellationToken).ConfigureAwait(false);
+            return null;
+        }
+
+        if (!isLocal)
+        {
+            tell($"{node.Id} is on another host, so it must already be running");
+            return null;
+        }
+
         bool wasDown = process.GetState().State == NodeRunState.Down;
         int pid = await process.StartAsync(cancellationToken).ConfigureAwait(false);
         _started = wasDown ? process : null;
         tell(wasDown ? $"{node.Id} started (pid {pid})" : $"{node.Id} is already running (pid {pid})");
         return pid;
+    }
+
+    private async Task WaitForInstallationAsync(
+        WiberClient client, ClusterConfig withNode, NodeConfig node, CancellationToken cancellationToken)
+    {
+        // A wrong token or a cluster that is down must fail before anyone copies a bundle.
+        await client.GetMembersAsync(cancellationToken).ConfigureAwait(false);
+        WrittenBundle? bundle = null;
+        long began = Stopwatch.GetTimestamp();
+        while (!await ClusterSetup.RespondsAsync(client, withNode, node, cancellationToken).ConfigureAwait(false))
+        {
+            if (bundle is null)
+            {
+                bundle = HostBundle.Write(withNode, node, CertificateMaker.DaysDefault);
+                (Instruct ?? tell)($"copy {bundle.Path} to {node.Host} and install it there; waiting for {node.Id} to start");
+            }
+
+            if (Stopwatch.GetElapsedTime(began) > InstallTimeout)
+            {
+                throw new TimeoutException(
+                    $"{node.Id} did not respond at {node.ClientUri.Authority} within {InstallTimeout.TotalMinutes:0} minutes; "
+                    + "install its bundle, then add it again");
+            }
+
+            await Task.Delay(InstallPollInterval, cancellationToken).ConfigureAwait(false);
+        }
     }
 
     /// <summary>Asks the leader to take the node in. A node that has only just started may be too slow for its question.</summary>
@@ -137,7 +199,7 @@ public sealed class NodeAddition(ClusterConfig config, WiberClientOptions option
     private async Task TellOthersAsync(
         WiberClient client, ClusterConfig withNode, NodeConfig node, CancellationToken cancellationToken)
     {
-        foreach (NodeConfig other in withNode.Nodes.Where(each => node.KafkaPort is not null && each.Id != node.Id))
+        foreach (NodeConfig other in withNode.Nodes.Where(each => node.KafkaPort is not null && each.Id != node.Id && LocalCluster.IsLocal(each)))
         {
             try
             {
@@ -244,7 +306,13 @@ internal readonly record struct CatchUpPosition(string? Role, long LastIndex, lo
 /// <param name="IsLearner">True to add a learner, which never votes.</param>
 /// <param name="IsStartedElsewhere">True to skip starting the node on this machine.</param>
 public sealed record NewNodeRequest(
-    string Id, string? Host, int? Port, int? PeerPort, bool IsLearner, bool IsStartedElsewhere);
+    string Id, string? Host, int? Port, int? PeerPort, bool IsLearner, bool IsStartedElsewhere)
+{
+    /// <summary>
+    /// Gets the Kafka port. If null, a port is chosen if other nodes have one and the new node starts from this configuration.
+    /// </summary>
+    public int? KafkaPort { get; init; }
+}
 
 /// <summary>
 /// The exception that is thrown when a request to add or remove a node conflicts with the cluster configuration.

@@ -27,13 +27,17 @@ public static class LocalCluster
     }
 
     /// <summary>
-    /// Determines whether a node belongs to this machine: its data directory exists, or its host resolves to an address of this
-    /// machine. The name lookup blocks.
+    /// Determines whether a node belongs to this machine: its data directory exists, or its host or listen address is an address
+    /// of this machine. The name lookup blocks.
     /// </summary>
     public static bool IsLocal(NodeConfig node)
     {
         ArgumentNullException.ThrowIfNull(node);
-        return IsLocalWithoutLookup(node) || FindOwnAddresses(node.Host).Length > 0;
+
+        // A wildcard or loopback address exists on every machine.
+        bool hasOwnListenAddress = IPAddress.TryParse(node.Listen, out IPAddress? listen) && !IPAddress.IsLoopback(listen)
+            && !listen.Equals(IPAddress.Any) && !listen.Equals(IPAddress.IPv6Any) && FindOwnAddresses(node.Listen).Length > 0;
+        return IsLocalWithoutLookup(node) || hasOwnListenAddress || FindOwnAddresses(node.Host).Length > 0;
     }
 
     /// <summary>Returns the addresses of a host name that belong to this machine; none if the name does not resolve.</summary>
@@ -47,13 +51,17 @@ public static class LocalCluster
                     .SelectMany(each => each.GetIPProperties().UnicastAddresses)
                     .Select(each => each.Address),
             ];
-            return [.. Dns.GetHostAddresses(host).Where(address => IPAddress.IsLoopback(address) || own.Contains(address))];
+            return [.. Dns.GetHostAddresses(host).Where(address => own.Contains(address) || IsIPv4Loopback(address))];
         }
         catch (Exception error) when (error is SocketException or NetworkInformationException)
         {
             return [];
         }
     }
+
+    /// <summary>An interface lists only 127.0.0.1, but all of 127.0.0.0/8 is local. ::1 is listed if it exists.</summary>
+    private static bool IsIPv4Loopback(IPAddress address) =>
+        address.AddressFamily == AddressFamily.InterNetwork && IPAddress.IsLoopback(address);
 
     private static bool IsLocalWithoutLookup(NodeConfig node) =>
         node.Host.Equals("localhost", StringComparison.OrdinalIgnoreCase)

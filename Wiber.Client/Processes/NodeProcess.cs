@@ -148,14 +148,17 @@ public enum NodeRunState
 public static class PortState
 {
     /// <summary>Determines whether a port is in use, or cannot be bound for another reason.</summary>
-    /// <param name="host">The IP address. A host name is treated as the loopback address.</param>
+    /// <param name="host">The IP address, or a host name, which stands for its addresses on this machine.</param>
     /// <param name="port">The port.</param>
-    public static bool IsTaken(string host, int port)
+    public static bool IsTaken(string host, int port) => IPAddress.TryParse(host, out IPAddress? address)
+        ? IsTaken(address, port)
+        : LocalCluster.FindOwnAddresses(host).DefaultIfEmpty(IPAddress.Loopback).Any(each => IsTaken(each, port));
+
+    private static bool IsTaken(IPAddress address, int port)
     {
         try
         {
-            using var listener = new TcpListener(
-                IPAddress.TryParse(host, out IPAddress? address) ? address : IPAddress.Loopback, port);
+            using var listener = new TcpListener(address, port);
             listener.Start();
             return false;
         }

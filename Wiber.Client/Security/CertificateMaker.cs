@@ -16,7 +16,9 @@ public sealed class CertificateMaker : IDisposable
     /// <summary>The default validity period of a certificate, in days.</summary>
     public const int DaysDefault = 825;
 
-    private const int AuthorityDays = 3650;
+    /// <summary>The validity period of the CA in days, which no certificate can exceed.</summary>
+    public const int DaysMax = 3650;
+
     private const int SerialBytes = 16;
     private const string ServerPurpose = "1.3.6.1.5.5.7.3.1";
     private const string ClientPurpose = "1.3.6.1.5.5.7.3.2";
@@ -93,7 +95,18 @@ public sealed class CertificateMaker : IDisposable
     /// <inheritdoc/>
     public void Dispose() => _authority.Dispose();
 
-    private static (string Certificate, string Key) AuthorityFiles(string folder) => FilesOf(folder, "ca");
+    internal static (string Certificate, string Key) AuthorityFiles(string folder) => FilesOf(folder, "ca");
+
+    /// <summary>Returns a new node certificate and its key in PEM format, without writing them.</summary>
+    internal (string Certificate, string Key) IssueNode(string cluster, string node, IEnumerable<string> hosts, int days) =>
+        Issue(node, hosts, NodeName.Of(cluster, node), days);
+
+    /// <summary>Returns a node certificate in PEM format with the same key and names, and a new validity period.</summary>
+    internal string Renew(X509Certificate2 current, int days) => Sign(
+        new CertificateRequest(current.SubjectName, current.PublicKey, HashAlgorithmName.SHA256),
+        current.Extensions.First(extension => extension.Oid?.Value == NodeName.AlternativeNames),
+        isNode: true,
+        days);
 
     private static (string Certificate, string Key) FilesOf(string folder, string name) =>
         (Path.Combine(folder, $"{name}.pem"), Path.Combine(folder, $"{name}.key"));
@@ -107,8 +120,8 @@ public sealed class CertificateMaker : IDisposable
             new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, true));
         request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, false));
         DateTimeOffset begin = DateTimeOffset.UtcNow - Earlier;
-        X509Certificate2 authority = request.CreateSelfSigned(begin, begin.AddDays(AuthorityDays));
-        Write(certificatePath, authority, keyPath, key);
+        X509Certificate2 authority = request.CreateSelfSigned(begin, begin.AddDays(DaysMax));
+        Write(certificatePath, keyPath, (authority.ExportCertificatePem() + "\n", key.ExportPkcs8PrivateKeyPem() + "\n"));
         return authority;
     }
 
@@ -128,21 +141,12 @@ public sealed class CertificateMaker : IDisposable
             return null;
         }
 
-        using ECDsa key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        CertificateRequest request = CreateRequest(name, hosts, node, key);
-        DateTimeOffset begin = DateTimeOffset.UtcNow - Earlier;
-        DateTimeOffset end = begin.AddDays(days);
-
-        // Nothing that it signs may outlive the authority.
-        DateTimeOffset last = new(_authority.NotAfter.ToUniversalTime());
-        using X509Certificate2 certificate = request.Create(_authority, begin, end < last ? end : last, NewSerial());
-        Write(certificatePath, certificate, keyPath, key);
+        Write(certificatePath, keyPath, Issue(name, hosts, node, days));
         return (certificatePath, keyPath);
     }
 
-    private CertificateRequest CreateRequest(string name, IEnumerable<string> hosts, Uri? node, ECDsa key)
+    private (string Certificate, string Key) Issue(string name, IEnumerable<string> hosts, Uri? node, int days)
     {
-        var request = new CertificateRequest(NameOf(name, null), key, HashAlgorithmName.SHA256);
         var names = new SubjectAlternativeNameBuilder();
         foreach (string host in hosts.Distinct(StringComparer.OrdinalIgnoreCase))
         {
@@ -156,21 +160,41 @@ public sealed class CertificateMaker : IDisposable
             }
         }
 
-        OidCollection purposes = [new Oid(ServerPurpose)];
         if (node is not null)
         {
             names.AddUri(node);
-            purposes.Add(new Oid(ClientPurpose));
         }
 
-        request.CertificateExtensions.Add(names.Build());
+        using ECDsa key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        var request = new CertificateRequest(NameOf(name, null), key, HashAlgorithmName.SHA256);
+        return (Sign(request, names.Build(), node is not null, days), key.ExportPkcs8PrivateKeyPem() + "\n");
+    }
+
+    private string Sign(CertificateRequest request, X509Extension names, bool isNode, int days)
+    {
+        DateTimeOffset last = new(_authority.NotAfter.ToUniversalTime());
+        if (last <= DateTimeOffset.UtcNow)
+        {
+            throw new SecurityFileException(AuthorityPath, "the CA has expired; to replace it, see docs/guides/security.md");
+        }
+
+        OidCollection purposes = isNode ? [new Oid(ServerPurpose), new Oid(ClientPurpose)] : [new Oid(ServerPurpose)];
+        request.CertificateExtensions.Add(names);
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(false, false, 0, true));
         request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.DigitalSignature, true));
         request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension(purposes, false));
         request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, false));
         request.CertificateExtensions.Add(X509AuthorityKeyIdentifierExtension.CreateFromCertificate(
             _authority, includeKeyIdentifier: true, includeIssuerAndSerial: false));
-        return request;
+
+        // A certificate must not outlive its CA.
+        DateTimeOffset begin = DateTimeOffset.UtcNow - Earlier;
+        DateTimeOffset end = begin.AddDays(days);
+        using ECDsa key = _authority.GetECDsaPrivateKey() ?? throw new SecurityFileException(
+            AuthorityKeyPath, "the CA key is not an ECDSA key; sign certificates with that CA's own tools");
+        using X509Certificate2 certificate = request.Create(
+            _authority.SubjectName, X509SignatureGenerator.CreateForECDsa(key), begin, end < last ? end : last, NewSerial());
+        return certificate.ExportCertificatePem() + "\n";
     }
 
     private static X500DistinguishedName NameOf(string commonName, string? cluster)
@@ -193,10 +217,10 @@ public sealed class CertificateMaker : IDisposable
         return serial;
     }
 
-    private static void Write(string certificatePath, X509Certificate2 certificate, string keyPath, ECDsa key)
+    private static void Write(string certificatePath, string keyPath, (string Certificate, string Key) pem)
     {
-        DurableFile.Create(keyPath, Encoding.ASCII.GetBytes(key.ExportPkcs8PrivateKeyPem() + "\n"), isSecret: true);
-        DurableFile.Create(certificatePath, Encoding.ASCII.GetBytes(certificate.ExportCertificatePem() + "\n"));
+        DurableFile.Create(keyPath, Encoding.ASCII.GetBytes(pem.Key), isSecret: true);
+        DurableFile.Create(certificatePath, Encoding.ASCII.GetBytes(pem.Certificate));
     }
 }
 
@@ -206,8 +230,9 @@ public sealed class CertificateMaker : IDisposable
 /// </summary>
 public static class NodeName
 {
+    internal const string AlternativeNames = "2.5.29.17";
+
     private const string Prefix = "urn:wiber:node:";
-    private const string AlternativeNames = "2.5.29.17";
 
     // RFC 5280, section 4.2.1.6: uniformResourceIdentifier [6] IA5String.
     private static readonly Asn1Tag UriTag = new(TagClass.ContextSpecific, 6);

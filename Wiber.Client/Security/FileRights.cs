@@ -1,7 +1,7 @@
 namespace Wiber.Client.Security;
 
 /// <summary>
-/// Checks the Unix permissions of security-sensitive files. On Windows, access is controlled by the directory's ACL instead.
+/// Checks the Unix permissions of security-sensitive files. On Windows, they are created with an owner-only ACL.
 /// </summary>
 public static class FileRights
 {
@@ -18,17 +18,15 @@ public static class FileRights
     public static void RequireUnchangedByOthers(string path) =>
         Require(path, OthersWrite, "the file is writable by users other than its owner; run: chmod go-w");
 
-    /// <summary>How a file is made that only its owner may read.</summary>
-    internal static FileStreamOptions NewSecret()
-    {
-        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
-        if (!OperatingSystem.IsWindows())
+    /// <summary>Creates a file that only its owner can read.</summary>
+    internal static FileStream CreateSecret(string path) => OperatingSystem.IsWindows()
+        ? WindowsAcl.CreateOwnerOnly(path)
+        : new FileStream(path, new FileStreamOptions
         {
-            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-        }
-
-        return options;
-    }
+            Mode = FileMode.CreateNew,
+            Access = FileAccess.Write,
+            UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
+        });
 
     private static void Require(string path, UnixFileMode forbidden, string advice)
     {

@@ -144,6 +144,25 @@ public sealed class TrustedAuthority
             : string.Join("; ", chain.ChainStatus.Select(status => status.StatusInformation.Trim()).Distinct());
     }
 
+    /// <summary>Returns the certificates in PEM format.</summary>
+    internal string ExportPem() => _authorities.ExportCertificatePems() + "\n";
+
+    /// <summary>Whether one of these CAs is also in a PEM text.</summary>
+    internal bool SharesCertificateWith(string pem)
+    {
+        var others = new X509Certificate2Collection();
+        others.ImportFromPem(pem);
+        return others.Any(other => _authorities.Any(own => own.RawData.AsSpan().SequenceEqual(other.RawData)));
+    }
+
+    /// <summary>Whether one of these CAs signed a node certificate, even if it has expired.</summary>
+    internal bool HasSigned(X509Certificate2 certificate)
+    {
+        using var chain = new X509Chain { ChainPolicy = CreatePolicy(ClientPurpose) };
+        chain.ChainPolicy.VerificationFlags = X509VerificationFlags.IgnoreNotTimeValid;
+        return chain.Build(certificate);
+    }
+
     private X509ChainPolicy CreatePolicy(string purpose)
     {
         var policy = new X509ChainPolicy

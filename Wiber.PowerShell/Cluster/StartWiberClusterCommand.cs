@@ -1,9 +1,9 @@
 using System.Management.Automation;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
-using Wiber.Client.Files;
 using Wiber.Client.Lifecycle;
 using Wiber.Client.Processes;
+using Wiber.Client.Setup;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Errors;
@@ -11,11 +11,13 @@ using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell.Cluster;
 
-/// <summary>Starts the nodes of a cluster, waits for a leader, and connects the session to the cluster.</summary>
+/// <summary>Starts the local nodes of a cluster, waits for a leader, and connects the session to the cluster.</summary>
 /// <remarks>
 /// Running nodes are not affected, so the cmdlet is safe to run twice. The nodes keep running after the session ends; stop them with
 /// Stop-WiberCluster. With -Ephemeral, each call creates another cluster in a temporary directory and on free ports. Its nodes and files
 /// are removed when the session ends, even if PowerShell is killed. Subsequent cmdlets use this cluster unless you specify -Config.
+///
+/// If some nodes are on other hosts, the cmdlet succeeds when the local nodes run, even without a leader.
 ///
 /// If you specify -Nodes without -Config or -Ephemeral, the cmdlet ignores the current connection. It uses the file specified by
 /// WIBER_CONFIG, or cluster.toml in the current directory, and prints its path.
@@ -138,7 +140,8 @@ public sealed class StartWiberClusterCommand : ClusterCommand
         }
 
         Session.Current = Target;
-        Detail($"{status.Leader} is the leader in term {status.Term}; the session is connected to {Target}");
+        string leader = status.Leader is null ? "no leader is known yet" : $"{status.Leader} is the leader in term {status.Term}";
+        Detail($"{leader}; the session is connected to {Target}");
         if (PassThru)
         {
             WriteObject(WiberCluster.Of(status, connection.ConfigOrAddresses));
@@ -159,20 +162,9 @@ public sealed class StartWiberClusterCommand : ClusterCommand
     }
 
     /// <summary>Writes the file of a new cluster and tells its ports; null if there is one, or none is to be made.</summary>
-    private string? WriteIfMissing(ClusterTarget target)
-    {
-        if (Nodes is not { } count || target.ConfigPath is not { } path || File.Exists(path))
-        {
-            return null;
-        }
-
-        Directory.CreateDirectory(Path.GetDirectoryName(path)!);
-        int firstPort = FreePorts.ChooseFirst(path, count);
-        int? firstKafkaPort = Kafka ? FreePorts.ChooseFirstForKafka(path, count, firstPort) : null;
-        string toml = ClusterConfigTemplate.Write(count, firstPort, firstKafkaPort);
-        DurableFile.Create(path, System.Text.Encoding.UTF8.GetBytes(toml));
-        return ClusterConfigTemplate.DescribePorts(count, firstPort, firstKafkaPort);
-    }
+    private string? WriteIfMissing(ClusterTarget target) => Nodes is { } count && target.ConfigPath is { } path && !File.Exists(path)
+        ? ClusterSetup.CreateLocal(path, count, Kafka, overwrite: false)
+        : null;
 
     private IReadOnlyList<StartedNode> StartNodes(ClusterConfig config)
     {
@@ -201,6 +193,11 @@ public sealed class StartWiberClusterCommand : ClusterCommand
 
     private ClusterStatus WaitForLeader(ClusterConnection connection, IReadOnlyList<StartedNode> nodes)
     {
+        if (nodes.Count < connection.Config!.Nodes.Count)
+        {
+            return Await(token => new ClusterControl(connection.Config).WaitOnHostAsync(connection.Client, (TimeSpan)Timeout, token));
+        }
+
         bool hasMajority = nodes.Count(node => node.Error is null) > nodes.Count / 2;
         var wait = new ClusterWait(
             connection.Client, missing => Progress($"Starting cluster {connection.Config!.Name}", missing));

@@ -7,8 +7,8 @@ namespace Wiber.PowerShell.Diagnostics;
 
 /// <summary>Checks the health of a cluster, and suggests fixes for any problems.</summary>
 /// <remarks>
-/// Checks the leader, nodes, fault tolerance, membership, lag, clocks, versions and replica consistency. Returns one finding per check, and
-/// one for each node that has a problem. With -Quiet, returns only a Boolean value.
+/// Checks the leader, nodes, fault tolerance, membership, lag, clocks, versions, certificate expiry and replica consistency. Returns one
+/// finding per check, and one for each node that has a problem. With -Quiet, returns only a Boolean value.
 /// </remarks>
 /// <example>
 /// <code>Test-WiberCluster</code>
@@ -27,12 +27,17 @@ public sealed class TestWiberClusterCommand : ClusterCommand
     [Parameter]
     public SwitchParameter Quiet { get; set; }
 
+    /// <summary>
+    /// Checks this machine instead of the cluster: the node executable, the open file limit, and the ports, disk, certificate and log of
+    /// each local node. The cluster does not have to be running.
+    /// </summary>
+    [Parameter]
+    public SwitchParameter Machine { get; set; }
+
     internal override void ProcessInput()
     {
         ClusterConnection connection = Connect();
-        ClusterStatus status = Await(connection.Client.GetClusterStatusAsync);
-        IReadOnlyList<NodeStatus> answers = Await(token => NodeAnswers.AskAsync(connection.Client, status, token));
-        IEnumerable<WiberFinding> findings = new ClusterCheck(status, answers, new ModuleAdvice()).Run()
+        IEnumerable<WiberFinding> findings = Check(connection)
             .Select(finding => WiberFinding.Of(finding, connection.ConfigOrAddresses));
         if (Quiet)
         {
@@ -42,6 +47,18 @@ public sealed class TestWiberClusterCommand : ClusterCommand
         {
             WriteObject(findings, enumerateCollection: true);
         }
+    }
+
+    private IEnumerable<ClusterFinding> Check(ClusterConnection connection)
+    {
+        if (Machine)
+        {
+            return Await(new HostCheck(connection.RequireConfig(), connection.Client, new ModuleAdvice()).RunAsync);
+        }
+
+        ClusterStatus status = Await(connection.Client.GetClusterStatusAsync);
+        IReadOnlyList<NodeStatus> answers = Await(token => NodeAnswers.AskAsync(connection.Client, status, token));
+        return new ClusterCheck(status, answers, new ModuleAdvice()).Run();
     }
 }
 
@@ -55,6 +72,8 @@ internal sealed class ModuleAdvice : IClusterAdvice
     public string KeepEvidence => "Run Export-WiberDiagnostic to save the information needed to investigate.";
 
     public string ShowTime => "Get-WiberTime";
+
+    public string RenewCertificates => "Update-WiberCertificate";
 
     public string Start(string node) => $"Start-WiberNode {node}";
 

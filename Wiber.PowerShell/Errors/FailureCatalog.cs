@@ -1,4 +1,5 @@
 using System.Management.Automation;
+using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Backups;
 using Wiber.Client.Configuration;
@@ -177,6 +178,9 @@ internal static class FailureCatalog
             "From another machine, an admin token can stop and restart a node. Run any other command on the node's host.",
             EndsPipeline: true),
         RollingRestartException => new Failure("RollingRestartFailed", ErrorCategory.OperationStopped, Look, EndsPipeline: true),
+        SetupException { IsInvalidInput: true } => new Failure(
+            "InvalidArgument", ErrorCategory.InvalidArgument, "See the error message, and docs/guides/production.md."),
+        SetupException => new Failure("SetupFailed", ErrorCategory.InvalidOperation, "Fix the cause, and run the cmdlet again."),
         MemberChangeException => new Failure("InvalidNode", ErrorCategory.InvalidArgument, "Run Get-WiberNode to list the nodes."),
         TimeoutException => new Failure("Timeout", ErrorCategory.OperationTimeout, Look),
         FileNotFoundException { FileName: "wiber-node" or "wiber-node.exe" } => new Failure(

@@ -10,6 +10,8 @@ namespace Wiber.PowerShell.Nodes;
 /// Appends the node to the configuration file, starts it, asks the leader to add it, and waits until it has caught up and become a voter.
 /// If the file already defines the node, that definition is used. If the cluster rejects the change, the file is restored and the node is
 /// stopped. Only one node can be added or removed at a time.
+///
+/// In the directory of New-WiberCluster, the cmdlet writes the node's bundle, and waits until you install it on its host.
 /// </remarks>
 /// <example>
 /// <code>Add-WiberNode n4 -PassThru</code>
@@ -47,6 +49,11 @@ public sealed class AddWiberNodeCommand : ClusterCommand
     [ValidateRange(1, 65535)]
     public int? PeerPort { get; set; }
 
+    /// <summary>Specifies the port for Kafka clients. Default: chosen if other nodes have one, except with -NoStart.</summary>
+    [Parameter(ValueFromPipelineByPropertyName = true)]
+    [ValidateRange(1, 65535)]
+    public int? KafkaPort { get; set; }
+
     /// <summary>Adds the node as a learner, which replicates all messages and serves reads but never votes.</summary>
     [Parameter]
     public SwitchParameter Learner { get; set; }
@@ -62,8 +69,8 @@ public sealed class AddWiberNodeCommand : ClusterCommand
     internal override void ProcessInput() => Guard(Id, () =>
     {
         ClusterConnection connection = Connect();
-        var request = new NewNodeRequest(Id, HostName, Port, PeerPort, Learner, NoStart);
-        var addition = new NodeAddition(connection.RequireConfig(), connection.Options, request, Tell);
+        var request = new NewNodeRequest(Id, HostName, Port, PeerPort, Learner, NoStart) { KafkaPort = KafkaPort };
+        var addition = new NodeAddition(connection.RequireConfig(), connection.Options, request, Tell) { Instruct = Warn };
         if (!ShouldProcess($"node {Id} to {connection.ConfigOrAddresses}", "Add"))
         {
             return;

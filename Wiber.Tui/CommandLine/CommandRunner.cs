@@ -71,6 +71,7 @@ internal sealed class CommandRunner(GlobalOptions options, CommandStreams stream
         OperationCanceledException when cancellationToken.IsCancellationRequested => (ExitCode.Interrupted, null),
         CommandException known => (known.ExitCode, known.Message),
         ClusterConfigException or MemberChangeException or SecurityFileException => (ExitCode.Usage, error.Message),
+        SetupException setup => (setup.IsInvalidInput ? ExitCode.Usage : ExitCode.Failed, setup.Message),
         NodeStartException start => (start.ExitCode == ExitCode.Usage ? ExitCode.Usage : ExitCode.Failed, start.LocalMessage),
         WiberApiException api => (ExitCodeOf(api), api.LocalMessage),
         TimeoutException => (ExitCode.NoLeader, error.Message),

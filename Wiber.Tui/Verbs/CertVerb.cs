@@ -1,7 +1,8 @@
 using System.CommandLine;
-using System.Globalization;
+using Wiber.Client;
 using Wiber.Client.Configuration;
 using Wiber.Client.Security;
+using Wiber.Client.Setup;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
 
@@ -10,24 +11,19 @@ namespace Wiber.Tui.Verbs;
 /// <summary><c>wiber cert</c>: a private authority and certificates, to start with.</summary>
 internal static class CertVerb
 {
-    private const int DaysMin = 1;
-    private const int DaysMax = 3650;
-    private const string FolderDefault = "tls";
-    private const string AuthorityName = "ca.pem";
-
     public static Verb Create(CommandRunner runner)
     {
         var verb = new Verb("cert", "Create a certificate authority (CA) and TLS certificates for the nodes.", """
             Creates ca.pem and ca.key, and ID.pem and ID.key for each node, in the directory tls next to cluster.toml. Existing
-            files are never overwritten: to renew a certificate, delete its two files and run the command again. Key files are
-            readable only by their owner. Do not store ca.key on the nodes, because anyone who has it can impersonate a node. Each
-            host needs ca.pem and the two files of each of its nodes. Clients need only ca.pem.
+            files are never overwritten. Key files are readable only by their owner. Do not store ca.key on the nodes, because anyone
+            who has it can impersonate a node. Clients need only ca.pem. For a new cluster on several hosts, use `wiber setup`.
             With --json: {"authority", "made", "kept", "written"}.
 
             Examples:
               wiber cert                                  also prints the settings to add to cluster.toml
               wiber cert --write                          also adds them to cluster.toml
-              wiber cert node n4 --host 10.0.0.4          before `wiber node add n4`
+              wiber cert renew                            renews the node certificates without a restart
+              wiber cert node n4 --host 127.0.0.1         before `wiber node add n4` on this machine
               wiber cert gateway --host dash.example.org  for `wiber gateway --address 0.0.0.0`
             """);
         Option<int> days = DaysOption();
@@ -36,18 +32,21 @@ internal static class CertVerb
         verb.Options.Add(write);
         verb.Subcommands.Add(CreateNode(runner));
         verb.Subcommands.Add(CreateGateway(runner));
-        runner.Bind(verb, context =>
-        {
-            var run = new Run(context, context.Arguments.GetValue(days));
-            foreach (NodeConfig node in run.Config.Nodes)
-            {
-                run.AddNode(node.Id, HostsOf(node));
-            }
-
-            run.Finish(context.Arguments.GetValue(write));
-            return Task.FromResult(ExitCode.Done);
-        });
+        verb.Subcommands.Add(CreateRenew(runner));
+        runner.Bind(verb, context => IssueAsync(context, days, issuer => issuer.IssueForAllNodes(context.Arguments.GetValue(write))));
         return verb;
+    }
+
+    public static Option<int> DaysOption()
+    {
+        Func<System.CommandLine.Parsing.ArgumentResult, long?> parse = NumberRule.Whole("--days", 1, CertificateMaker.DaysMax);
+        return new Option<int>("--days")
+        {
+            Description = "The validity period of the certificates, in days.",
+            HelpName = "DAYS",
+            DefaultValueFactory = _ => CertificateMaker.DaysDefault,
+            CustomParser = result => (int)(parse(result) ?? CertificateMaker.DaysDefault),
+        };
     }
 
     private static Verb CreateNode(CommandRunner runner)
@@ -63,15 +62,8 @@ internal static class CertVerb
         verb.Arguments.Add(id);
         verb.Options.Add(hosts);
         verb.Options.Add(days);
-        runner.Bind(verb, context =>
-        {
-            var run = new Run(context, context.Arguments.GetValue(days));
-            string node = context.Arguments.GetRequiredValue(id);
-            string[] given = context.Arguments.GetValue(hosts) ?? [];
-            run.AddNode(node, given.Length > 0 ? given : HostsOf(run.Find(node)));
-            run.Finish(isWritten: false);
-            return Task.FromResult(ExitCode.Done);
-        });
+        runner.Bind(verb, context => IssueAsync(
+            context, days, issuer => issuer.IssueForNode(context.Arguments.GetRequiredValue(id), context.Arguments.GetValue(hosts) ?? [])));
         return verb;
     }
 
@@ -86,123 +78,70 @@ internal static class CertVerb
         Option<int> days = DaysOption();
         verb.Options.Add(hosts);
         verb.Options.Add(days);
-        runner.Bind(verb, context =>
+        runner.Bind(verb, context => IssueAsync(context, days, issuer => issuer.IssueForGateway(context.Arguments.GetRequiredValue(hosts))));
+        return verb;
+    }
+
+    private static Verb CreateRenew(CommandRunner runner)
+    {
+        var verb = new Verb("renew", "Renew the certificates of the nodes, without a restart.", """
+            Run it where ca.key is, with an admin token. The CA signs each node's existing public key again, and the node stores and
+            uses the new certificate. If a local node does not respond, its certificate file is renewed instead. The exit code is 1
+            if any certificate was not renewed.
+            With --json, prints one line per node: {"node", "expiresAt", "file"}. "file" is null if the node confirmed the change.
+
+            Examples:
+              wiber cert renew
+              wiber cert renew n2 --days 90
+            """);
+        Argument<string[]> nodes = SetupVerbs.NodesArgument();
+        Option<int> days = DaysOption();
+        verb.Arguments.Add(nodes);
+        verb.Options.Add(days);
+        runner.Bind(verb, async context =>
         {
-            var run = new Run(context, context.Arguments.GetValue(days));
-            run.AddServer("gateway", context.Arguments.GetRequiredValue(hosts));
-            run.Finish(isWritten: false);
-            return Task.FromResult(ExitCode.Done);
+            ClusterConfig config = context.LoadConfig();
+            using WiberClient client = context.Connect(config);
+            using var renewal = new CertificateRenewal(config, client);
+            int exitCode = ExitCode.Done;
+            foreach (NodeConfig node in SetupVerbs.FindNodes(config, context.Arguments.GetValue(nodes)))
+            {
+                try
+                {
+                    RenewedCertificate renewed = await renewal.RenewAsync(node, context.Arguments.GetValue(days), context.CancellationToken);
+                    context.Output.WriteLine(context.IsJson ? SetupJson.Of(renewed) : Describe(renewed));
+                }
+                catch (SetupException error)
+                {
+                    context.Error.WriteLine($"wiber: {error.Message}");
+                    exitCode = ExitCode.Failed;
+                }
+            }
+
+            return exitCode;
         });
         return verb;
     }
 
-    /// <summary>Where cluster.toml says that a node is reached; Kafka clients may be told another name.</summary>
-    private static string[] HostsOf(NodeConfig node) =>
-        node.KafkaAddress is { } kafka && kafka.Host != node.Host ? [node.Host, kafka.Host] : [node.Host];
+    private static string Describe(RenewedCertificate renewed) => renewed.File is null
+        ? $"{renewed.Node} uses a certificate that is valid until {renewed.ExpiresAt:u}"
+        : $"{renewed.Node} did not confirm, but its file {renewed.File} is now valid until {renewed.ExpiresAt:u}";
+
+    private static Task<int> IssueAsync(CommandContext context, Option<int> days, Func<CertificateIssuer, IssuedCertificates> issue)
+    {
+        IssuedCertificates issued = issue(
+            new CertificateIssuer(context.LoadConfig(), context.Arguments.GetValue(days), MemberVerbs.ProgressOf(context)));
+        if (context.IsJson)
+        {
+            context.Output.WriteLine(JsonLine.Of(new CertificatesDocument(issued.Authority, issued.Created, issued.Kept, issued.EnabledTls)));
+        }
+
+        return Task.FromResult(ExitCode.Done);
+    }
 
     private static Option<string[]> HostsOption(string description) => new("--host")
     {
         Description = $"{description} Can be repeated.",
         HelpName = "HOST",
     };
-
-    private static Option<int> DaysOption()
-    {
-        Func<System.CommandLine.Parsing.ArgumentResult, long?> parse = NumberRule.Whole("--days", DaysMin, DaysMax);
-        return new Option<int>("--days")
-        {
-            Description = "The validity period of the certificates, in days.",
-            HelpName = "DAYS",
-            DefaultValueFactory = _ => CertificateMaker.DaysDefault,
-            CustomParser = result => (int)(parse(result) ?? CertificateMaker.DaysDefault),
-        };
-    }
-
-    /// <summary>One call of the verb: what it made, kept and tells.</summary>
-    private sealed class Run
-    {
-        private readonly CommandContext _context;
-        private readonly CertificateMaker _maker;
-        private readonly int _days;
-        private readonly List<string> _made = [];
-        private readonly List<string> _kept = [];
-
-        public Run(CommandContext context, int days)
-        {
-            _context = context;
-            _days = days;
-            Config = context.LoadConfig();
-            string beside = Path.GetDirectoryName(Config.FilePath)!;
-            string folder = Config.Tls is { } tls
-                ? tls.Directory ?? Path.GetDirectoryName(tls.Authority)!
-                : Path.Combine(beside, FolderDefault);
-            _maker = CertificateMaker.Open(folder, Config.Name);
-            if (_maker.IsNew)
-            {
-                _made.AddRange([_maker.AuthorityPath, _maker.AuthorityKeyPath]);
-                Tell($"created the CA certificate {_maker.AuthorityPath}");
-                Tell($"created the CA key {_maker.AuthorityKeyPath}; do not store it on the nodes");
-            }
-        }
-
-        public ClusterConfig Config { get; }
-
-        /// <exception cref="CommandException">cluster.toml does not name the node.</exception>
-        public NodeConfig Find(string node) => Config.FindNode(node) ?? throw new CommandException(
-            ExitCode.Usage, $"node {node} is not defined in {Config.FilePath}; specify its host name or address with --host");
-
-        public void AddNode(string id, string[] hosts) => Add(id, hosts, _maker.MakeNode(Config.Name, id, hosts, _days));
-
-        public void AddServer(string name, string[] hosts) => Add(name, hosts, _maker.MakeServer(name, hosts, _days));
-
-        /// <summary>Says what is left to do, or does it.</summary>
-        public void Finish(bool isWritten)
-        {
-            bool isChanged = isWritten && Config.Tls is null;
-            if (isChanged)
-            {
-                ClusterConfigEditor.AddTls(Config.FilePath, $"{FolderDefault}/{AuthorityName}");
-                Tell($"added [tls] to {Config.FilePath}; restart all nodes together, because nodes with and without TLS cannot connect");
-            }
-            else if (Config.Tls is null)
-            {
-                Tell($"""
-
-                    add the following to {Config.FilePath} (or run `wiber cert --write`), then restart all nodes together:
-
-                    [tls]
-                    ca = "{FolderDefault}/{AuthorityName}"
-                    """);
-            }
-
-            if (_context.IsJson)
-            {
-                _context.Output.WriteLine(JsonLine.Of(
-                    new CertificatesDocument(_maker.AuthorityPath, _made, _kept, isChanged)));
-            }
-
-            _maker.Dispose();
-        }
-
-        private void Add(string name, string[] hosts, (string Certificate, string Key)? files)
-        {
-            if (files is not var (certificate, key))
-            {
-                _kept.Add(name);
-                Tell($"kept the existing certificate of {name}");
-                return;
-            }
-
-            _made.AddRange([certificate, key]);
-            Tell(string.Create(
-                CultureInfo.InvariantCulture,
-                $"created {certificate} and {key} for {name} at {string.Join(", ", hosts)}, valid for {_days} days"));
-        }
-
-        private void Tell(string line)
-        {
-            TextWriter told = _context.IsJson ? _context.Error : _context.Output;
-            told.WriteLine(line);
-        }
-    }
 }

@@ -16,8 +16,8 @@ internal static class DoctorVerb
         var verb = new Verb("doctor", "Diagnose problems with the cluster and this machine, and suggest fixes.", """
             On this machine, checks cluster.toml, the runtime, the node executable and the open file limit. For each local node,
             checks the ports, data directory, free space, fsync latency, and the log since the last start. For the cluster, checks
-            the leader, nodes, fault tolerance, membership, lag, replica consistency, clocks and versions. To measure the disks, it
-            writes small temporary files to the data directories.
+            the leader, nodes, fault tolerance, membership, lag, replica consistency, clocks, versions and certificate expiry. To
+            measure the disks, it writes small temporary files to the data directories.
 
             Prints one line per check: ok, warn (working, but with less margin than it should have) or fail, with a suggested fix.
             The exit code is 1 if a check failed, 2 if cluster.toml is missing or invalid, and 0 otherwise.
@@ -39,7 +39,7 @@ internal static class DoctorVerb
         ClusterConfig config;
         try
         {
-            config = context.LoadConfig();
+            config = isMachineOnly ? context.LoadConfig() : await context.LoadClusterAsync();
         }
         catch (ClusterConfigException error)
         {
@@ -48,11 +48,12 @@ internal static class DoctorVerb
         }
 
         using WiberClient client = context.Connect(config);
-        var run = new DoctorRun(config, client);
-        List<ClusterFinding> findings = [.. run.CheckMachine()];
+        List<ClusterFinding> findings = config.Addresses is null
+            ? [.. await new HostCheck(config, client, new ConsoleAdvice()).RunAsync(context.CancellationToken)]
+            : [];
         if (!isMachineOnly)
         {
-            findings.AddRange(await run.CheckClusterAsync(context.CancellationToken));
+            findings.AddRange(await new DoctorRun(config, client).CheckClusterAsync(context.CancellationToken));
         }
 
         Print(context, findings);

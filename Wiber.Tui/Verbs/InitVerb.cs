@@ -1,8 +1,6 @@
 using System.CommandLine;
-using System.Text;
 using Wiber.Client.Configuration;
-using Wiber.Client.Files;
-using Wiber.Client.Processes;
+using Wiber.Client.Setup;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
 
@@ -30,46 +28,33 @@ internal static class InitVerb
         var kafka = new Option<bool>("--kafka") { Description = "Enable a port for Kafka clients on each node." };
         verb.Options.Add(force);
         verb.Options.Add(kafka);
-        runner.Bind(
-            verb, context => RunAsync(context, context.Arguments.GetValue(force), context.Arguments.GetValue(kafka)));
+        runner.Bind(verb, context =>
+        {
+            Run(context, context.Arguments.GetValue(force), context.Arguments.GetValue(kafka));
+            return Task.FromResult(ExitCode.Done);
+        });
         return verb;
     }
 
-    private static async Task<int> RunAsync(CommandContext context, bool isForced, bool isForKafka)
+    /// <summary>The value of --config for a command that writes the file.</summary>
+    public static string? NewConfigPathOf(CommandContext context) => ClusterAddresses.TryParse(context.ConfigPath, out _)
+        ? throw new CommandException(ExitCode.Usage, "this command creates a file, so --config must be a path, not node addresses")
+        : context.ConfigPath;
+
+    private static void Run(CommandContext context, bool isForced, bool isForKafka)
     {
-        if (ClusterAddresses.TryParse(context.ConfigPath, out _))
-        {
-            throw new CommandException(ExitCode.Usage, "this command creates a file, so --config must be a path, not node addresses");
-        }
-
-        string path = Path.GetFullPath(context.ConfigPath ?? ClusterConfig.DefaultFileName);
+        string path = Path.GetFullPath(NewConfigPathOf(context) ?? ClusterConfig.DefaultFileName);
         bool exists = File.Exists(path);
-        if (exists && !isForced)
+        string ports = ClusterSetup.CreateLocal(path, NodeCount, isForKafka, isForced);
+        if (!context.IsJson)
         {
-            throw new CommandException(ExitCode.Usage, $"{path} already exists; add --force to overwrite it");
+            context.Output.WriteLine($"wrote {path}: three nodes on the {ports}. Next: wiber up");
+            return;
         }
 
-        Directory.CreateDirectory(Path.GetDirectoryName(path)!);
-        int firstPort = FreePorts.ChooseFirst(path, NodeCount);
-        int? firstKafkaPort = isForKafka ? FreePorts.ChooseFirstForKafka(path, NodeCount, firstPort) : null;
-        byte[] content = Encoding.UTF8.GetBytes(ClusterConfigTemplate.Write(NodeCount, firstPort, firstKafkaPort));
-        if (isForced)
-        {
-            DurableFile.Replace(path, content);
-        }
-        else
-        {
-            // Between the look above and here someone else may have made the file.
-            DurableFile.Create(path, content);
-        }
-
-        string ports = ClusterConfigTemplate.DescribePorts(NodeCount, firstPort, firstKafkaPort);
-        int[]? kafkaPorts = firstKafkaPort is { } first ? Row(first) : null;
-        context.Output.WriteLine(context.IsJson
-            ? JsonLine.Of(new InitDocument(path, exists, Row(firstPort)) { KafkaPorts = kafkaPorts })
-            : $"wrote {path}: three nodes on the {ports}. Next: wiber up");
-        return ExitCode.Done;
+        IReadOnlyList<NodeConfig> nodes = ClusterConfig.Load(path).Nodes;
+        int[]? kafkaPorts = isForKafka ? [.. nodes.Select(node => node.KafkaPort!.Value)] : null;
+        context.Output.WriteLine(
+            JsonLine.Of(new InitDocument(path, exists, [.. nodes.Select(node => node.Port)]) { KafkaPorts = kafkaPorts }));
     }
-
-    private static int[] Row(int first) => [.. Enumerable.Range(first, NodeCount)];
 }

@@ -30,16 +30,32 @@ internal static class MemberVerbs
         return verb;
     }
 
+    public static Option<int?> PortOption(string name, string description)
+    {
+        Func<System.CommandLine.Parsing.ArgumentResult, int?> parse = NumberRule.Port(name);
+        return new Option<int?>(name) { Description = description, HelpName = "PORT", CustomParser = result => parse(result) };
+    }
+
+    /// <summary>Prints each line at once: to standard output, or to standard error if the result is JSON.</summary>
+    public static Action<string> ProgressOf(CommandContext context) => line =>
+    {
+        TextWriter writer = context.IsJson ? context.Error : context.Output;
+        writer.WriteLine(line);
+        writer.Flush();
+    };
+
     private static Verb CreateAdd(CommandRunner runner)
     {
         var verb = new Verb("add", "Add a node to the running cluster.", $"""
             Appends the node to cluster.toml, starts it, asks the leader to add it, and waits until it has caught up and become a
             voter. If cluster.toml already defines the node, that definition is used. If the cluster rejects the change,
             cluster.toml is restored and the node is stopped. Only one node can be added or removed at a time.
+            In the directory of `wiber setup`, the command writes the node's bundle, and waits until you install it on its host.
             {ResultNote}
 
             Examples:
               wiber node add n4
+              wiber node add n4 --host d.example.org
               wiber node add n4 --learner
               wiber node add n4 --host 10.0.0.4 --port 9101 --no-start      already running on another machine
             """);
@@ -51,10 +67,12 @@ internal static class MemberVerbs
         };
         Option<int?> port = PortOption("--port", "The client port. Default: the next free port after those of the other nodes.");
         Option<int?> peerPort = PortOption("--peer-port", "The port for traffic between nodes. Default: the client port plus 1000.");
+        Option<int?> kafkaPort = PortOption(
+            "--kafka-port", "The port for Kafka clients. Default: chosen if other nodes have one, except with --no-start.");
         var learner = new Option<bool>("--learner") { Description = "Add a learner, which replicates and serves reads but never votes." };
         var noStart = new Option<bool>("--no-start") { Description = "Do not start the node, because it is already running." };
         verb.Arguments.Add(id);
-        foreach (Option option in (Option[])[host, port, peerPort, learner, noStart])
+        foreach (Option option in (Option[])[host, port, peerPort, kafkaPort, learner, noStart])
         {
             verb.Options.Add(option);
         }
@@ -67,7 +85,10 @@ internal static class MemberVerbs
                 context.Arguments.GetValue(port),
                 context.Arguments.GetValue(peerPort),
                 context.Arguments.GetValue(learner),
-                context.Arguments.GetValue(noStart));
+                context.Arguments.GetValue(noStart))
+            {
+                KafkaPort = context.Arguments.GetValue(kafkaPort),
+            };
             return ReportAsync(context, tell => new NodeAddition(
                 context.LoadConfig(), context.ClientOptions, request, tell).RunAsync(context.CancellationToken));
         });
@@ -127,20 +148,9 @@ internal static class MemberVerbs
         return verb;
     }
 
-    private static Option<int?> PortOption(string name, string description)
-    {
-        Func<System.CommandLine.Parsing.ArgumentResult, int?> parse = NumberRule.Port(name);
-        return new Option<int?>(name) { Description = description, HelpName = "PORT", CustomParser = result => parse(result) };
-    }
-
     private static async Task<int> ReportAsync(CommandContext context, Func<Action<string>, Task<MemberChangeResult>> run)
     {
-        TextWriter told = context.IsJson ? context.Error : context.Output;
-        MemberChangeResult result = await run(line =>
-        {
-            told.WriteLine(line);
-            told.Flush();
-        });
+        MemberChangeResult result = await run(ProgressOf(context));
         if (context.IsJson)
         {
             context.Output.WriteLine(JsonLine.Of(result));

@@ -1,9 +1,8 @@
 using System.CommandLine;
 using Wiber.Client.Configuration;
+using Wiber.Client.Services;
 using Wiber.Tui.CommandLine;
-using Wiber.Tui.Doctor;
 using Wiber.Tui.Formatting;
-using Wiber.Tui.Services;
 
 namespace Wiber.Tui.Verbs;
 
@@ -15,9 +14,9 @@ internal static class ServiceVerb
     public static Verb Create(CommandRunner runner)
     {
         var verb = new Verb("service", "Run nodes as system services that restart after a failure.", """
-            Each node becomes a systemd unit or a Windows service, such as wiber@n1. Do not combine services with `wiber up`, `wiber
-            start` or `wiber restart NODE`, which start their own processes. A service runs its own copy of the executable, which is
-            updated only when you install the service again.
+            Each node becomes a systemd unit or a Windows service, such as wiber@n1. If another cluster has that name, a suffix is
+            added. Do not combine services with `wiber up` or `wiber start`, which start their own processes. A service runs its own
+            copy of the executable, which is updated only when you install the service again.
 
             Examples:
               sudo wiber service install        all local nodes; on Windows, use an elevated terminal
@@ -100,7 +99,7 @@ internal static class ServiceVerb
     }
 
     private static void Bind(
-        CommandRunner runner, Verb verb, Func<CommandContext, NodeServices, IReadOnlyList<NodeConfig>, Task> run)
+        CommandRunner runner, Verb verb, Func<CommandContext, ServiceManager, IReadOnlyList<NodeConfig>, Task> run)
     {
         var chosen = new Argument<string[]>("NODE")
         {
@@ -114,22 +113,13 @@ internal static class ServiceVerb
         {
             ClusterConfig config = context.LoadConfig();
             string[] ids = context.Arguments.GetValue(chosen) ?? [];
-            NodeConfig[] nodes = ids.Length > 0
-                ? [.. ids.Select(id => CommandContext.FindNode(config, id))]
-                : [.. config.Nodes.Where(MachineCheck.IsLocal)];
-            if (nodes.Length == 0)
-            {
-                throw new CommandException(
-                    ExitCode.Usage,
-                    $"no node in {config.FilePath} has an address of this machine; specify the IDs of the nodes as arguments");
-            }
-
-            await run(context, NodeServices.Of(config, context.Arguments.GetValue(user)), nodes);
+            ServiceManager services = ServiceManager.Of(config, context.Arguments.GetValue(user));
+            await run(context, services, ids.Length > 0 ? SetupVerbs.FindNodes(config, ids) : services.FindLocalNodes());
             return ExitCode.Done;
         });
     }
 
-    private static async Task TellAsync(CommandContext context, NodeServices services, NodeConfig node)
+    private static async Task TellAsync(CommandContext context, ServiceManager services, NodeConfig node)
     {
         string state = await services.FindStateAsync(node, context.CancellationToken) ?? "none";
         context.Output.WriteLine(context.IsJson

@@ -16,10 +16,11 @@ internal static class UpVerb
 
     public static Verb Create(CommandRunner runner)
     {
-        var verb = new Verb("up", "Start all nodes that are not running, and wait until a leader is ready.", """
+        var verb = new Verb("up", "Start the nodes of this machine, and wait until a leader is ready.", """
             Running nodes are not affected, so the command is safe to run twice. The nodes keep running after the command exits;
             stop them with `wiber down`. --monitor then runs `wiber monitor`, and --web runs `wiber gateway`. With --json, prints
-            the cluster status, like `wiber status --json`.
+            the cluster status, like `wiber status --json`. If some nodes are on other hosts, the command succeeds when the local
+            nodes run, even without a leader.
 
             Examples:
               wiber up
@@ -75,6 +76,14 @@ internal static class UpVerb
         ClusterControl.ThrowIfOtherCluster(nodes);
         ReportBefore(context, nodes);
         using WiberClient client = context.Connect(config);
+        if (nodes.Count < config.Nodes.Count)
+        {
+            context.Error.WriteLine($"on other hosts: {string.Join(", ", config.Nodes.Except(nodes.Select(node => node.Node)).Select(node => node.Id))}");
+            Print(context, await control.WaitOnHostAsync(client, LeaderTimeout, context.CancellationToken));
+            ThrowFailure(context, control.LookAgain(nodes));
+            return ExitCode.Done;
+        }
+
         bool hasMajority = nodes.Count(node => node.Error is null) > config.Nodes.Count / 2;
         ClusterStatus status = await ClusterControl.WaitForLeaderAsync(
             client, hasMajority ? LeaderTimeout : TimeSpan.Zero, context.CancellationToken);

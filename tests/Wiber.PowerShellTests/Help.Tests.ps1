@@ -56,6 +56,15 @@ BeforeAll {
         @{ Total = 1 } | Send-WiberMessage orders -Headers @{ source = 'web' } -Sender ana
         'scratch', 'log-a', 'test-a' | New-WiberTopic -ErrorAction Ignore | Out-Null
         Send-WiberMessage chat 'a lie' -Sender mallory
+        if ($Code -match '(shop|local)/') {
+            Remove-Item shop, local -Recurse -Force -ErrorAction Ignore
+            if ($Name -ne 'New-WiberCluster') {
+                New-WiberCluster 127.0.0.1, 127.0.0.2 -Config shop/cluster.toml -Port 19301 | Out-Null
+                New-WiberCluster -Config local/cluster.toml
+                New-WiberCertificate -EnableTls -Config local/cluster.toml | Out-Null
+            }
+        }
+
         switch ($Name) {
             'New-WiberConfiguration' { Remove-Item new -Recurse -ErrorAction Ignore }
             { $_ -in 'Restore-WiberCluster', 'Test-WiberBackup' } {
@@ -165,6 +174,11 @@ Describe 'An example' {
         }
         finally {
             $env:WIBER_CONFIG = $null
+            if (Test-Path node/cluster.toml) {
+                Stop-WiberNode n1 -Force -Config node/cluster.toml
+                Remove-Item node -Recurse -Force
+            }
+
             $current = Get-WiberCluster -ErrorAction Ignore
             if ($current.IsEphemeral -and $current.Config -ne $cluster.Config) {
                 Stop-WiberCluster -Force

@@ -1,3 +1,4 @@
+using Wiber.Client;
 using Wiber.Client.Configuration;
 using Wiber.Client.Members;
 using Wiber.Client.Processes;
@@ -52,6 +53,32 @@ public sealed class NextPortsTests
             Cluster(_nodes[0] with { KafkaPort = _port }), New("n4") with { Host = "n4.example.org" });
 
         Assert.Equal(new KafkaAddress(4, "n4.example.org", _port), node.KafkaAddress);
+    }
+
+    [Theory]
+    [InlineData(null, "kafka_port in")]
+    [InlineData(19092, "Kafka clients on 127.0.0.1:19092")]
+    public async Task A_node_that_is_started_elsewhere_gets_only_the_Kafka_port_that_is_specified(int? port, string expected)
+    {
+        DirectoryInfo folder = Directory.CreateTempSubdirectory("wiber-ports-");
+        try
+        {
+            var config = new ClusterConfig(
+                "c", Path.Combine(folder.FullName, "cluster.toml"), "data", new RaftOptions(), [_nodes[0] with { KafkaPort = _port }]);
+            config.Save();
+            var request = new NewNodeRequest("n4", null, null, null, IsLearner: false, IsStartedElsewhere: true) { KafkaPort = port };
+            var progress = new List<string>();
+
+            await Assert.ThrowsAnyAsync<OperationCanceledException>(
+                () => new NodeAddition(config, new WiberClientOptions(), request, progress.Add).RunAsync(new CancellationToken(true)));
+
+            Assert.Contains(expected, progress[0], StringComparison.Ordinal);
+            Assert.Equal(port, ClusterConfig.Load(config.FilePath).FindNode("n4")!.KafkaPort);
+        }
+        finally
+        {
+            folder.Delete(recursive: true);
+        }
     }
 
     private static NodeConfig New(string id) => FreePorts.PickNodes(1)[0] with { Id = id };

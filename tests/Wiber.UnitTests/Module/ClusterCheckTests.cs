@@ -41,6 +41,32 @@ public sealed class ClusterCheckTests
         Assert.Contains(bad, finding => finding.RecommendedAction == "Resume-WiberNode n2");
     }
 
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(2, true)]
+    public void Only_the_loss_of_a_majority_of_disks_points_to_a_restore(int lost, bool needsRestore)
+    {
+        NodeAnswer[] nodes = [.. Three().Select((node, i) => node with { Role = i < lost ? "waiting" : "candidate" })];
+
+        string? action = Assert.Single(Bad(nodes), finding => finding.Check == "Margin").RecommendedAction;
+
+        Assert.Equal(needsRestore, action!.Contains("back up n3 offline and restore", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData(31, FindingSeverity.Ok)]
+    [InlineData(29, FindingSeverity.Warning)]
+    [InlineData(-1, FindingSeverity.Error)]
+    public void A_certificate_is_rated_by_its_expiry(int days, FindingSeverity severity)
+    {
+        NodeAnswer[] nodes = Three();
+        nodes[1] = nodes[1] with { CertificateExpiresAt = DateTimeOffset.UtcNow.AddDays(days) };
+
+        WiberFinding finding = Assert.Single(Check(nodes), finding => finding.Check == "Certificate");
+
+        Assert.Equal(("n2", severity), (finding.Target, finding.Severity));
+    }
+
     [Fact]
     public void A_node_that_answers_clients_and_not_its_peers_is_named_with_the_reason_and_counts_as_down()
     {
@@ -293,6 +319,7 @@ public sealed class ClusterCheckTests
         LogHash = new LogHash { Index = node.Applied, Hash = node.Hash },
         Version = node.Version,
         Disk = node.Disk,
+        CertificateExpiresAt = node.CertificateExpiresAt,
         Storage = node.Storage,
         IsolatedFrom = node.IsolatedFrom,
         Peers = JsonSerializer.SerializeToElement(all.Where(peer => peer != node).Select(peer =>
@@ -334,6 +361,8 @@ public sealed class ClusterCheckTests
         public long AheadUs { get; init; }
 
         public DiskStatus? Disk { get; init; }
+
+        public DateTimeOffset? CertificateExpiresAt { get; init; }
 
         public StorageStatus? Storage { get; init; }
 

@@ -138,7 +138,7 @@ public sealed class DoctorTests : IDisposable
         Assert.Equal(FindingSeverity.Ok, Assert.Single(Judge([Damage, Recovered])).Severity);
     }
 
-    private IEnumerable<ClusterFinding> Judge(IEnumerable<string> lines) => new LogCheck(_nodes[0]).Judge([.. lines]);
+    private IEnumerable<ClusterFinding> Judge(IEnumerable<string> lines) => new LogCheck(_nodes[0], new ConsoleAdvice()).Judge([.. lines]);
 
     private static string MessageOf(JsonElement report, string result, string check, string target) => Assert.Single(
         report.GetProperty("findings").EnumerateArray(),

@@ -1,12 +1,11 @@
 using Wiber.Client.Configuration;
-using Wiber.Client.Diagnostics;
 using Wiber.Client.Files;
 using Wiber.Client.Processes;
 
-namespace Wiber.Tui.Doctor;
+namespace Wiber.Client.Diagnostics;
 
 /// <summary>Judges the place of a node on this machine: its ports, its folder, the disk below it.</summary>
-internal sealed class PlaceCheck(ClusterConfig config, NodeConfig node)
+internal sealed class PlaceCheck(ClusterConfig config, NodeConfig node, IClusterAdvice advice)
 {
     public const string MakeRoom = "Free up disk space, or set [log] retention_bytes.";
 
@@ -27,11 +26,11 @@ internal sealed class PlaceCheck(ClusterConfig config, NodeConfig node)
         var wrong = new List<ClusterFinding>();
         foreach ((string name, int? port) in ports)
         {
-            if (port is { } known && PortState.IsTaken(node.Host, known) != isUp)
+            if (port is { } known && PortState.IsTaken(node.Listen ?? node.Host, known) != isUp)
             {
                 wrong.Add(isUp
                     ? ClusterFinding.Warning(
-                        "Ports", node.Id, $"the node is running but not listening on {name} {known}", $"wiber restart {node.Id}")
+                        "Ports", node.Id, $"the node is running but not listening on {name} {known}", advice.Restart(node.Id))
                     : ClusterFinding.Error(
                         "Ports",
                         node.Id,

@@ -1,17 +1,13 @@
 using System.Diagnostics;
-using System.Net;
-using System.Net.NetworkInformation;
-using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using Wiber.Client.Configuration;
-using Wiber.Client.Diagnostics;
 using Wiber.Client.Files;
 using Wiber.Client.Processes;
 
-namespace Wiber.Tui.Doctor;
+namespace Wiber.Client.Diagnostics;
 
 /// <summary>Judges what nodes find on this machine: runtime, program, limits of the system.</summary>
-internal sealed class MachineCheck(ClusterConfig config)
+internal sealed class MachineCheck(ClusterConfig config, IReadOnlyList<NodeConfig> localNodes, IClusterAdvice advice)
 {
     /// <summary>Files of a node that are no connections: segments, lookups, libraries.</summary>
     private const int OtherFiles = 1_024;
@@ -22,8 +18,9 @@ internal sealed class MachineCheck(ClusterConfig config)
     {
         yield return ClusterFinding.Ok(
             "Runtime", Machine, $"{RuntimeInformation.FrameworkDescription}, {Environment.ProcessorCount} processors");
-        yield return CheckProgram();
-        foreach (ClusterFinding finding in CheckOpenFiles())
+
+        // A client host needs neither the node executable nor many files.
+        foreach (ClusterFinding finding in localNodes.Count == 0 ? [] : CheckOpenFiles().Prepend(CheckProgram()))
         {
             yield return finding;
         }
@@ -31,31 +28,6 @@ internal sealed class MachineCheck(ClusterConfig config)
         if (KafkaAddress.BootstrapOf(config.Nodes) is { } addresses)
         {
             yield return CheckKafka(addresses);
-        }
-    }
-
-    /// <summary>Whether a node's address is one of this machine.</summary>
-    public static bool IsLocal(NodeConfig node)
-    {
-        if (string.Equals(node.Host, "localhost", StringComparison.OrdinalIgnoreCase))
-        {
-            return true;
-        }
-
-        try
-        {
-            IPAddress[] own =
-            [
-                .. NetworkInterface.GetAllNetworkInterfaces()
-                    .SelectMany(each => each.GetIPProperties().UnicastAddresses)
-                    .Select(each => each.Address),
-            ];
-            return Dns.GetHostAddresses(node.Host).Any(address => IPAddress.IsLoopback(address) || own.Contains(address));
-        }
-        catch (Exception error) when (error is SocketException or NetworkInformationException)
-        {
-            // A name that nobody knows is no address of this machine; that its node cannot be reached is found elsewhere.
-            return false;
         }
     }
 
@@ -101,7 +73,7 @@ internal sealed class MachineCheck(ClusterConfig config)
                         $"the limit is {own} per process, but a node needs {needed} at its maximum number of connections", remedy);
         }
 
-        foreach (NodeConfig node in config.Nodes.Where(IsLocal))
+        foreach (NodeConfig node in localNodes)
         {
             if (new NodeProcess(config, node).GetState().Pid is { } pid && OpenFileLimit.Of(pid) is { } max && max < needed)
             {
@@ -110,7 +82,7 @@ internal sealed class MachineCheck(ClusterConfig config)
                     node.Id,
                     $"the node's limit is {max}, but it needs {needed} at its maximum number of connections; it rejects connections early "
                     + "to keep file handles for its log",
-                    $"{remedy}; then run wiber restart {node.Id}");
+                    $"{remedy}; then run {advice.Restart(node.Id)}");
             }
         }
     }

@@ -1,0 +1,75 @@
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using Wiber.Client.Configuration;
+using Wiber.Client.Processes;
+using Wiber.Client.Setup;
+
+namespace Wiber.Client.Diagnostics;
+
+/// <summary>Runs health checks on this machine, and on the ports, directories, certificates and logs of its nodes.</summary>
+/// <param name="config">The cluster configuration.</param>
+/// <param name="client">A client of the cluster, to recognize nodes that run from another directory.</param>
+/// <param name="advice">The commands to suggest as remedies.</param>
+public sealed class HostCheck(ClusterConfig config, WiberClient client, IClusterAdvice advice)
+{
+    /// <summary>Runs all checks. To measure the disks, it writes small temporary files to the data directories.</summary>
+    public async Task<IReadOnlyList<ClusterFinding>> RunAsync(CancellationToken cancellationToken = default)
+    {
+        List<ClusterFinding> findings = [ClusterFinding.Ok("Config", config.Name, $"{config.FilePath} defines {config.Nodes.Count} nodes")];
+        var own = new List<NodeConfig>();
+        foreach (NodeConfig node in config.Nodes.Where(LocalCluster.IsLocal))
+        {
+            if (await RunsFromAnotherFolderAsync(node, cancellationToken).ConfigureAwait(false))
+            {
+                findings.Add(ClusterFinding.Ok("Ports", node.Id, "in use by the node, which runs from another directory"));
+            }
+            else
+            {
+                own.Add(node);
+            }
+        }
+
+        findings.AddRange(new MachineCheck(config, own, advice).Run());
+        if (config.Tls is { } tls)
+        {
+            findings.AddRange(CheckCertificateFile(
+                tls.Authority, config.Name, "the CA certificate", "Replace the CA; see docs/guides/security.md."));
+        }
+
+        foreach (NodeConfig node in own)
+        {
+            findings.AddRange(new PlaceCheck(config, node, advice).Run().Concat(new LogCheck(node, advice).Run()));
+
+            // A running node reports the certificate that it uses.
+            if (config.Tls is not null && new NodeProcess(config, node).GetState().State == NodeRunState.Down)
+            {
+                findings.AddRange(CheckCertificateFile(
+                    config.CertificateFilesOf(node).Certificate, node.Id, "the certificate", advice.RenewCertificates));
+            }
+        }
+
+        return findings;
+    }
+
+    private static ClusterFinding[] CheckCertificateFile(string path, string target, string name, string action)
+    {
+        try
+        {
+            var certificates = new X509Certificate2Collection();
+            certificates.ImportFromPemFile(path);
+            return certificates.Count == 0
+                ? [ClusterFinding.Error("Certificate", target, $"{path} contains no certificate", null)]
+                : [CertificateExpiry.Check(target, name, certificates[0].NotAfter.ToUniversalTime(), action)];
+        }
+        catch (Exception error) when (error is IOException or UnauthorizedAccessException or CryptographicException)
+        {
+            return [ClusterFinding.Warning("Certificate", target, $"cannot read {name}: {error.Message}", null)];
+        }
+    }
+
+    /// <summary>A client directory on a node's machine has the same addresses, but none of the node's files.</summary>
+    private async Task<bool> RunsFromAnotherFolderAsync(NodeConfig node, CancellationToken cancellationToken) =>
+        !File.Exists(NodeFiles.Identity(node.DataDirectory))
+        && PortState.IsTaken(node.Listen ?? node.Host, node.Port)
+        && await ClusterSetup.RespondsAsync(client, config, node, cancellationToken).ConfigureAwait(false);
+}

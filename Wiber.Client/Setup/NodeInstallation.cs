@@ -1,0 +1,214 @@
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
+using Wiber.Client.Backups;
+using Wiber.Client.Configuration;
+using Wiber.Client.Files;
+using Wiber.Client.Processes;
+using Wiber.Client.Security;
+using Wiber.Client.Services;
+
+namespace Wiber.Client.Setup;
+
+/// <summary>
+/// Installs a bundle on this host and starts its node. Installing again replaces the configuration and the certificate, keeps the
+/// data, and restarts the node.
+/// </summary>
+/// <param name="request">The bundle, and how to install it.</param>
+/// <param name="tell">A callback that receives progress messages. It can run on any thread.</param>
+public sealed class NodeInstallation(InstallRequest request, Action<string> tell)
+{
+    private const UnixFileMode FolderMode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute
+        | UnixFileMode.GroupRead | UnixFileMode.GroupExecute | UnixFileMode.OtherRead | UnixFileMode.OtherExecute;
+
+    internal Func<ClusterConfig, bool, ServiceManager> OpenServices { get; init; } = ServiceManager.Of;
+
+    /// <summary>Gets the path of the cluster.toml that is written.</summary>
+    public string ConfigPath => Path.GetFullPath(
+        request.ConfigPath
+            ?? (Environment.GetEnvironmentVariable(ClusterConfig.PathVariable) is { Length: > 0 } named ? named
+                : request is { AsService: true, ForUser: false } ? ServiceManager.SystemConfigPath
+                : ClusterConfig.DefaultFileName),
+        request.WorkingDirectory ?? Environment.CurrentDirectory);
+
+    /// <summary>Installs the bundle, and completes when the node listens. The cluster might not have a leader yet.</summary>
+    /// <exception cref="SetupException">The bundle does not fit this host or directory, or the service failed.</exception>
+    /// <exception cref="BackupException">The backup was not restored, so the node was not started.</exception>
+    /// <exception cref="NodeStartException">The node failed to start.</exception>
+    public async Task<InstalledNode> RunAsync(CancellationToken cancellationToken = default)
+    {
+        HostBundle bundle = HostBundle.Read(request.BundlePath);
+        ClusterConfig? existing = File.Exists(ConfigPath) ? ClusterConfig.Load(ConfigPath) : null;
+        bundle = WithLocalData(bundle, existing);
+        ClusterConfig config = bundle.ParseConfig(ConfigPath);
+        NodeConfig node = config.FindNode(bundle.Node)!;
+        RequireFit(bundle, config, node, existing);
+        _ = NodeExecutable.Locate();
+        ServiceManager? services = await FindServicesAsync(config, node, cancellationToken).ConfigureAwait(false);
+        services?.RequireInstallable(node);
+
+        WriteFiles(bundle, config);
+        tell($"installed {node.Id} of cluster {config.Name} in {Path.GetDirectoryName(config.FilePath)}");
+        if (request.BackupPath is { } backup)
+        {
+            await new OfflineBackups(config).RestoreAsync(new BackupFile(backup), cancellationToken).ConfigureAwait(false);
+            tell($"restored {backup} into {node.DataDirectory}");
+        }
+
+        var process = new NodeProcess(config, node);
+        if (services is null)
+        {
+            int pid = await process.RestartAsync(cancellationToken).ConfigureAwait(false);
+            tell($"{node.Id} started (pid {pid}), with its data in {node.DataDirectory}");
+            return new InstalledNode(node.Id, config.FilePath, node.DataDirectory, null, pid);
+        }
+
+        if (await services.FindStateAsync(node, cancellationToken).ConfigureAwait(false) is null)
+        {
+            // A process from an earlier installation would keep the data directory locked.
+            await process.StopAsync(cancellationToken).ConfigureAwait(false);
+        }
+
+        await services.AssignBundleFilesAsync(node, cancellationToken).ConfigureAwait(false);
+        await services.InstallAsync(node, cancellationToken).ConfigureAwait(false);
+        tell($"{node.Id} started as the service {services.NameOf(node)}, with its data in {node.DataDirectory}");
+        return new InstalledNode(node.Id, config.FilePath, node.DataDirectory, services.NameOf(node), process.GetState().Pid);
+    }
+
+    private static void WriteFiles(HostBundle bundle, ClusterConfig config)
+    {
+        // cluster.toml goes last, so an interrupted first installation leaves no configuration without its files.
+        foreach ((string path, string content, bool isSecret) in bundle.ListFiles(config).Append((config.FilePath, bundle.Config, false)))
+        {
+            CreateFolder(Path.GetDirectoryName(path)!);
+            DurableFile.Overwrite(path, Encoding.UTF8.GetBytes(content), isSecret);
+        }
+    }
+
+    /// <summary>Ignores the umask, which could lock out the service account. The secret files have their own modes.</summary>
+    private static void CreateFolder(string folder)
+    {
+        if (Directory.Exists(folder))
+        {
+            return;
+        }
+
+        CreateFolder(Path.GetDirectoryName(folder)!);
+        Directory.CreateDirectory(folder);
+        if (!OperatingSystem.IsWindows())
+        {
+            File.SetUnixFileMode(folder, FolderMode);
+        }
+    }
+
+    /// <summary>A cluster that is changing its CA lists the old and the new one, so one common CA is enough.</summary>
+    private static bool SharesAuthority(HostBundle bundle, ClusterConfig existing) =>
+        existing.Tls is { } tls && (!File.Exists(tls.Authority) || TrustedAuthority.Load(tls.Authority).SharesCertificateWith(bundle.Authority));
+
+    /// <summary>The data directory belongs to the host: an earlier installation keeps its own, and a system service has a fixed one.</summary>
+    private HostBundle WithLocalData(HostBundle bundle, ClusterConfig? existing)
+    {
+        ClusterConfig config = bundle.ParseConfig(ConfigPath);
+        string data = existing?.DataDirectory
+            ?? (request.AsService ? OpenServices(config, request.ForUser).DataDirectory : config.DataDirectory);
+        return data == config.DataDirectory
+            ? bundle
+            : bundle with { Config = ClusterConfigEditor.WithDataDirectory(bundle.Config, ConfigPath, data) };
+    }
+
+    private void RequireFit(HostBundle bundle, ClusterConfig config, NodeConfig node, ClusterConfig? existing)
+    {
+        _ = bundle.ListFiles(config);
+        try
+        {
+            using X509Certificate2 certificate = X509Certificate2.CreateFromPem(bundle.Certificate, bundle.Key);
+            if (certificate.NotAfter < DateTime.Now)
+            {
+                throw SetupException.InvalidInput(
+                    $"the certificate in {request.BundlePath} has expired; write a new bundle with `wiber bundle {node.Id}`");
+            }
+
+            if (existing is not null && (existing.Name != config.Name || !SharesAuthority(bundle, existing)))
+            {
+                throw SetupException.InvalidInput(
+                    $"{ConfigPath} belongs to another cluster, with another name or CA; specify another file with --config");
+            }
+        }
+        catch (Exception error) when (error is CryptographicException or ArgumentException)
+        {
+            throw SetupException.InvalidInput($"{request.BundlePath} is corrupt: {error.Message}", error);
+        }
+
+        if (CertificateIssuer.HasAuthorityKey(config))
+        {
+            throw SetupException.InvalidInput(
+                $"{Path.GetDirectoryName(ConfigPath)} contains the CA key, which a node must not have; install in another directory");
+        }
+
+        // Behind NAT, only the listen address is local.
+        if (node.Listen is null && !LocalCluster.IsLocal(node))
+        {
+            throw SetupException.InvalidInput(
+                $"{request.BundlePath} is for {node.Host}, which does not resolve to an address of this machine; install it on that "
+                + "host, or, behind NAT, set the node's listen address in cluster.toml and write a new bundle");
+        }
+
+        if (request.BackupPath is not null && node.Id != config.Nodes[0].Id)
+        {
+            throw SetupException.InvalidInput(
+                $"only the first node, {config.Nodes[0].Id}, restores a backup; {node.Id} copies the data from it");
+        }
+    }
+
+    /// <summary>A node that is a service remains one, even if the request does not ask for it.</summary>
+    private async Task<ServiceManager?> FindServicesAsync(ClusterConfig config, NodeConfig node, CancellationToken cancellationToken)
+    {
+        if (request.AsService)
+        {
+            return OpenServices(config, request.ForUser);
+        }
+
+        bool[] scopes = !File.Exists(ConfigPath) ? [] : OperatingSystem.IsLinux() ? [false, true] : OperatingSystem.IsWindows() ? [false] : [];
+        foreach (bool isForUser in scopes)
+        {
+            ServiceManager services = OpenServices(config, isForUser);
+            if (await services.FindStateAsync(node, cancellationToken).ConfigureAwait(false) is not null)
+            {
+                return services;
+            }
+        }
+
+        return null;
+    }
+}
+
+/// <summary>Specifies a bundle for <see cref="NodeInstallation"/> to install.</summary>
+/// <param name="BundlePath">The path of the bundle.</param>
+public sealed record InstallRequest(string BundlePath)
+{
+    /// <summary>
+    /// Gets the path of the cluster.toml to write. If null, WIBER_CONFIG is used; otherwise a system directory for a system service,
+    /// and the working directory for any other node.
+    /// </summary>
+    public string? ConfigPath { get; init; }
+
+    /// <summary>Gets the base directory of a relative <see cref="ConfigPath"/>, or null for that of the process.</summary>
+    public string? WorkingDirectory { get; init; }
+
+    /// <summary>Gets a value indicating whether the node runs as a service.</summary>
+    public bool AsService { get; init; }
+
+    /// <summary>Gets a value indicating whether that service is a per-user systemd unit.</summary>
+    public bool ForUser { get; init; }
+
+    /// <summary>Gets the path of a backup to restore before the node starts, or null. Only the first node can restore one.</summary>
+    public string? BackupPath { get; init; }
+}
+
+/// <summary>Represents a node that was installed and started.</summary>
+/// <param name="Id">The node ID.</param>
+/// <param name="Config">The path of its cluster.toml.</param>
+/// <param name="DataDirectory">Its data directory.</param>
+/// <param name="Service">The name of its service, or null.</param>
+/// <param name="Pid">Its process ID, or null if that is unknown.</param>
+public sealed record InstalledNode(string Id, string Config, string DataDirectory, string? Service, int? Pid);

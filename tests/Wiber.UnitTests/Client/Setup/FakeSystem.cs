@@ -1,0 +1,49 @@
+using System.Runtime.Versioning;
+using Wiber.Client.Services;
+
+namespace Wiber.UnitTests.Client.Setup;
+
+/// <summary>
+/// A root directory for system services. Scripts that log their arguments replace systemctl, useradd, id and chown, so no test
+/// changes this machine.
+/// </summary>
+[UnsupportedOSPlatform("windows")]
+internal sealed class FakeSystem : IDisposable
+{
+    /// <param name="prefix">The beginning of the directory's name.</param>
+    public FakeSystem(string prefix = "wiber-root-")
+    {
+        Root = Directory.CreateTempSubdirectory(prefix).FullName;
+        Directory.CreateDirectory(Tools);
+        WriteTool("systemctl", "case \"$*\" in *is-active*) echo active;; esac");
+        WriteTool("useradd", "touch \"$0.done\"");
+        WriteTool("id", "[ -e \"${0%id}useradd.done\" ] || exit 1; [ \"$1\" = -u ] && echo 991 || echo 992");
+        WriteTool("chown", "");
+    }
+
+    public string Root { get; }
+
+    public SystemdPlace SystemPlace => SystemdPlace.OfSystem(Root) with { Tools = Tools };
+
+    public SystemdPlace UserPlace => new(Path.Combine(Root, "units"), Path.Combine(Root, "programs"), IsForUser: true) { Tools = Tools };
+
+    private string Tools => Path.Combine(Root, "tools");
+
+    /// <summary>The arguments of each call of a tool.</summary>
+    public string[] CallsOf(string tool) => File.ReadAllLines(Path.Combine(Tools, $"{tool}.log"));
+
+    public void Dispose() => Directory.Delete(Root, recursive: true);
+
+    private void WriteTool(string name, string body)
+    {
+        string path = Path.Combine(Tools, name);
+        File.WriteAllText(path, $"#!/bin/sh\necho \"$@\" >> \"$0.log\"\n{body}\n");
+        File.SetUnixFileMode(path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+    }
+}
+
+/// <summary>A test that needs root on Linux.</summary>
+internal sealed class RootFactAttribute : FactAttribute
+{
+    public RootFactAttribute() => Skip = OperatingSystem.IsLinux() && Environment.IsPrivilegedProcess ? null : "needs root on Linux";
+}
