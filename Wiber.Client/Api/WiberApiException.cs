@@ -198,6 +198,18 @@ public static class WiberErrorCodes
     /// <summary>The token's role does not permit the request.</summary>
     public const string Forbidden = "forbidden";
 
+    /// <summary>A token of this name already exists.</summary>
+    public const string TokenExists = "token_exists";
+
+    /// <summary>No token has this name.</summary>
+    public const string UnknownToken = "unknown_token";
+
+    /// <summary>The node does not require tokens, so it cannot manage them.</summary>
+    public const string TokensDisabled = "tokens_disabled";
+
+    /// <summary>Tokens cannot be stored in the cluster until all nodes are upgraded.</summary>
+    public const string NotUpgraded = "not_upgraded";
+
     /// <summary>The leader cannot reach the node that is being added.</summary>
     public const string NodeUnreachable = "node_unreachable";
 

@@ -24,6 +24,7 @@ public static class ApiToken
 
     private const string Prefix = "wiber_";
     private const int RandomBytes = 32;
+    private const int RandomChars = 43;
     private const int FileBytesMax = 16 * 1024;
 
     /// <summary>Creates a random token.</summary>
@@ -32,6 +33,11 @@ public static class ApiToken
         string random = Convert.ToBase64String(RandomNumberGenerator.GetBytes(RandomBytes));
         return Prefix + random.TrimEnd('=').Replace('+', '-').Replace('/', '_');
     }
+
+    /// <summary>Determines whether a text has the form of a token from <see cref="Create"/>.</summary>
+    public static bool IsWellFormed(string? text) =>
+        text?.Length == Prefix.Length + RandomChars && text.StartsWith(Prefix, StringComparison.Ordinal)
+        && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_');
 
     /// <summary>Computes the stored hash of a token.</summary>
     public static byte[] Hash(string token) => SHA256.HashData(Encoding.UTF8.GetBytes(token));
@@ -100,19 +106,20 @@ public sealed class Grant
     /// <summary>Gets the rights of the token.</summary>
     public TokenRights Rights { get; }
 
-    /// <summary>Gets a cancellation token that is canceled when the API token is revoked or its rights change.</summary>
+    /// <summary>Gets a cancellation token that is canceled when the API token is revoked, expires or changes its rights.</summary>
     public CancellationToken Revoked => _revoked.Token;
 
-    internal TokenEntry Entry { get; }
+    /// <summary>Gets the stored form of the token when it was first accepted.</summary>
+    public TokenEntry Entry { get; }
 
     internal bool IsFor(TokenEntry other) =>
-        other.Name == Name && other.Role == Role && other.Rights.Equals(Rights)
+        other.Name == Name && other.Role == Role && other.Rights.Equals(Rights) && other.ExpiresAt == Entry.ExpiresAt
         && other.Hash.Span.SequenceEqual(Entry.Hash.Span);
 
     internal void Revoke() => _revoked.Cancel();
 }
 
-/// <summary>Represents an entry in the token file.</summary>
+/// <summary>Represents a token as the cluster or a token file stores it.</summary>
 /// <param name="Name">The name of the token, for display and logs.</param>
 /// <param name="Role">The role.</param>
 /// <param name="Hash">The SHA-256 hash of the token.</param>
@@ -132,4 +139,16 @@ public sealed record TokenEntry(string Name, ApiRole Role, ReadOnlyMemory<byte> 
 
     /// <summary>Gets a value indicating whether the token's rights differ from those of its role on all resources.</summary>
     public bool IsScoped => !Rights.Equals(RoleRights[Role]);
+
+    /// <summary>Gets the time at which the token expires, or null if it does not.</summary>
+    public DateTimeOffset? ExpiresAt { get; init; }
+
+    /// <summary>Gets the keys for SCRAM logins, at most one for each mechanism.</summary>
+    public IReadOnlyList<ScramCredential> Scram { get; init; } = [];
+
+    /// <summary>Derives the hash and the SCRAM keys of a token.</summary>
+    internal static TokenEntry Of(string name, ApiRole role, string token) => new(name, role, ApiToken.Hash(token))
+    {
+        Scram = [.. Enum.GetValues<ScramMechanism>().Select(mechanism => ScramCredential.FromPassword(mechanism, token))],
+    };
 }

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
+using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Files;
 using Wiber.Client.Text;
@@ -9,8 +10,9 @@ namespace Wiber.Client.Security;
 
 /// <summary>
 /// Reads and edits the token file. Each line is <c>name role sha256</c>, with the hash as 64 hexadecimal digits; blank lines
-/// and lines that start with # are ignored. The tokens themselves are not stored. A scoped token has its rules
-/// (<see cref="AccessRule"/>) after the hash, so a version without rules rejects the file and never grants the whole role.
+/// and lines that start with # are ignored. The tokens themselves are not stored. The hash can be followed by
+/// <c>expires=TIME</c> and by rules (<see cref="AccessRule"/>), so a version without them rejects the file and never grants
+/// too much. SCRAM keys are in lines of <c>#scram sha256 KEYS...</c>, which such a version ignores.
 /// </summary>
 public static class TokenFile
 {
@@ -18,6 +20,8 @@ public static class TokenFile
     public const int TokensMax = 1_000;
 
     private const int BytesMax = 1 << 20;
+    private const string ExpiryPrefix = "expires=";
+    private const string ScramMark = "#scram";
     private const string Heading = "# Tokens of the Wiber API: name, role, SHA-256, optional rules. See docs/guides/security.md.";
 
     /// <summary>Reads the token file.</summary>
@@ -46,51 +50,59 @@ public static class TokenFile
     public static string Add(string path, string name, ApiRole role, TokenRights rights)
     {
         ArgumentNullException.ThrowIfNull(rights);
-        if (rights.Rules.Count == 0)
-        {
-            // A line without rules has the whole role.
-            throw new SecurityFileException(path, $"token \"{name}\" needs at least one rule");
-        }
-
-        if (IdentityRule.FindProblem(name) is { } problem)
-        {
-            throw new SecurityFileException(path, $"\"{name}\" is not a valid token name: it {problem}");
-        }
-
-        bool isNew = !File.Exists(path);
-        IReadOnlyList<TokenEntry> tokens = isNew ? [] : Read(path);
-        if (tokens.Any(token => IsNamed(token, name)))
-        {
-            throw new SecurityFileException(path,
-                $"a token named \"{name}\" already exists; revoke it first, or choose another name");
-        }
-
-        if (tokens.Count >= TokensMax)
-        {
-            throw new SecurityFileException(path, $"the file already has the maximum of {TokensMax} tokens; revoke one first");
-        }
-
-        string text = ApiToken.Create();
-        string line = $"{name} {NameOf(role)} {Convert.ToHexString(ApiToken.Hash(text)).ToLowerInvariant()}";
-        string[] before = isNew ? [Heading] : Lines(path);
-        Write(path, [.. before, rights.Equals(TokenRights.Of(role)) ? line : $"{line} {rights}"]);
-        return text;
+        string token = ApiToken.Create();
+        Add(path, TokenEntry.Of(name, role, token) with { Rights = rights });
+        return token;
     }
 
     /// <summary>Removes a token from the file.</summary>
     /// <exception cref="SecurityFileException">No token has this name, or the file is unusable.</exception>
-    public static void Remove(string path, string name)
+    public static void Remove(string path, string name) => Edit(path, () =>
     {
-        if (!Read(path).Any(token => IsNamed(token, name)))
-        {
-            throw new SecurityFileException(path, $"there is no token named \"{name}\"; run `wiber token list` to see the names");
-        }
-
-        Write(path, [.. Lines(path).Where(line => Words(line) is not [var known, ..] || known != name)]);
-    }
+        TokenEntry removed = Read(path).FirstOrDefault(token => IsNamed(token, name)) ?? throw new SecurityFileException(
+            path, $"there is no token named \"{name}\"; run `wiber token list` to see the names");
+        return Lines(path).Where(line => (Words(line) is not [var known, ..] || known != name)
+            && !line.StartsWith($"{ScramMark} {HexOf(removed)} ", StringComparison.Ordinal));
+    });
 
     /// <summary>Returns the name of a role as used in the token file and the CLI.</summary>
     public static string NameOf(ApiRole role) => role.ToString().ToLowerInvariant();
+
+    /// <inheritdoc cref="Add(string, string, ApiRole)"/>
+    internal static void Add(string path, TokenEntry entry)
+    {
+        if (entry.Rights.Rules.Count == 0)
+        {
+            // A line without rules has the whole role.
+            throw new SecurityFileException(path, $"token \"{entry.Name}\" needs at least one rule");
+        }
+
+        if (IdentityRule.FindProblem(entry.Name) is { } problem)
+        {
+            throw new SecurityFileException(path, $"\"{entry.Name}\" is not a valid token name: it {problem}");
+        }
+
+        Edit(path, () =>
+        {
+            bool isNew = !File.Exists(path);
+            IReadOnlyList<TokenEntry> tokens = isNew ? [] : Read(path);
+            string? conflict = tokens.Any(token => IsNamed(token, entry.Name))
+                ? $"a token named \"{entry.Name}\" already exists; revoke it first, or choose another name"
+                : tokens.Count >= TokensMax ? $"the file already has the maximum of {TokensMax} tokens; revoke one first" : null;
+            string[] before = isNew ? [Heading] : Lines(path);
+            return conflict is null ? [.. before, .. LinesOf(entry)] : throw new SecurityFileException(path, conflict);
+        });
+    }
+
+    private static string[] LinesOf(TokenEntry entry) =>
+    [
+        $"{entry.Name} {NameOf(entry.Role)} {HexOf(entry)}"
+            + (entry.ExpiresAt is { } time ? $" {ExpiryPrefix}{TimestampConverter.ToText(time)}" : "")
+            + (entry.IsScoped ? $" {entry.Rights}" : ""),
+        $"{ScramMark} {HexOf(entry)} {string.Join(' ', entry.Scram.Select(credential => credential.Format()))}",
+    ];
+
+    private static string HexOf(TokenEntry entry) => Convert.ToHexString(entry.Hash.Span).ToLowerInvariant();
 
     private static bool IsNamed(TokenEntry token, string name) => token.Name.Equals(name, StringComparison.Ordinal);
 
@@ -100,6 +112,10 @@ public static class TokenFile
     private static List<TokenEntry> Parse(string path, string[] lines)
     {
         var tokens = new List<TokenEntry>();
+        ILookup<string, string> scram = lines.Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries))
+            .Where(words => words is [ScramMark, _, ..])
+            .SelectMany(words => words[2..], (words, keys) => (Hash: words[1], Keys: keys))
+            .ToLookup(each => each.Hash, each => each.Keys, StringComparer.OrdinalIgnoreCase);
         for (int i = 0; i < lines.Length; i++)
         {
             switch (Words(lines[i]))
@@ -109,8 +125,7 @@ public static class TokenFile
                 case [var name, var role, var hash, .. var rules]
                     when TryParseRole(role, out ApiRole known) && TryParseHash(hash, out byte[] bytes)
                         && IdentityRule.FindProblem(name) is null && !tokens.Any(token => IsNamed(token, name)):
-                    var entry = new TokenEntry(name, known, bytes);
-                    tokens.Add(rules.Length == 0 ? entry : entry with { Rights = ParseRules(path, i + 1, rules) });
+                    tokens.Add(Complete(path, i + 1, new TokenEntry(name, known, bytes), rules, scram[hash]));
                     break;
                 default:
                     // The line is not shown: somebody may have put a token there.
@@ -127,17 +142,26 @@ public static class TokenFile
                 + "remove some of its lines");
     }
 
-    private static TokenRights ParseRules(string path, int line, string[] rules)
+    private static TokenEntry Complete(string path, int line, TokenEntry entry, string[] rules, IEnumerable<string> scram)
     {
         try
         {
-            return new TokenRights(rules.Select(AccessRule.Parse));
+            if (rules is [var first, .. var rest] && first.StartsWith(ExpiryPrefix, StringComparison.Ordinal))
+            {
+                rules = rest;
+                entry = Instant.TryParse(first[ExpiryPrefix.Length..], out DateTimeOffset time)
+                    ? entry with { ExpiresAt = time }
+                    : throw new FormatException("the expiry must be a time such as 2026-01-31T12:00:00Z");
+            }
+
+            entry = entry with { Scram = [.. scram.Select(ScramCredential.Parse).DistinctBy(credential => credential.Mechanism)] };
+            return rules.Length == 0 ? entry : entry with { Rights = new TokenRights(rules.Select(AccessRule.Parse)) };
         }
         catch (FormatException error)
         {
             throw new SecurityFileException(path, string.Create(
                 CultureInfo.InvariantCulture,
-                $"line {line} must contain a unique name, a role, a hash and then only rules: {error.Message}"), error);
+                $"line {line} must contain a unique name, a role, a hash and then only an expiry and rules: {error.Message}"), error);
         }
     }
 
@@ -175,16 +199,18 @@ public static class TokenFile
         return [.. lines];
     }
 
-    private static void Write(string path, IEnumerable<string> lines)
+    /// <summary>Replaces the file by lines that are computed while no other process edits it.</summary>
+    private static void Edit(string path, Func<IEnumerable<string>> edit)
     {
-        byte[] content = Encoding.UTF8.GetBytes(string.Concat(lines.Select(line => line + "\n")));
-        if (content.Length > BytesMax)
-        {
-            throw new SecurityFileException(path, $"the file would exceed the limit of {BytesMax} bytes; revoke a token first");
-        }
-
         try
         {
+            using IDisposable locked = FileLock.Acquire(path);
+            byte[] content = Encoding.UTF8.GetBytes(string.Concat(edit().Select(line => line + "\n")));
+            if (content.Length > BytesMax)
+            {
+                throw new SecurityFileException(path, $"the file would exceed its limit of {BytesMax} bytes; revoke a token first");
+            }
+
             DurableFile.Replace(path, content, isSecret: true);
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)

@@ -4,8 +4,8 @@ using Wiber.Client.Files;
 namespace Wiber.Client.Security;
 
 /// <summary>
-/// Provides the API tokens from a token file, which is checked for changes every second. Clients whose token is removed are
-/// disconnected. An unusable file is reported and leaves the tokens unchanged.
+/// Provides the API tokens from a token file, which is checked for changes every second. Clients whose token is removed or
+/// expires are disconnected. An unusable file is reported and leaves the tokens unchanged.
 /// </summary>
 public sealed class TokenStore : IAsyncDisposable
 {
@@ -16,7 +16,9 @@ public sealed class TokenStore : IAsyncDisposable
     private readonly Action<string> _tell;
     private readonly WatchedFile _file;
     private readonly Task _watching;
+    private readonly object _gate = new();
     private volatile Snapshot _current;
+    private Func<IReadOnlyList<TokenEntry>, IReadOnlyList<TokenEntry>> _combine = file => file;
     private string? _lastProblem;
 
     private TokenStore(string path, Action<string> tell)
@@ -24,9 +26,16 @@ public sealed class TokenStore : IAsyncDisposable
         _path = path;
         _tell = tell;
         _file = new WatchedFile(path);
-        _current = Snapshot.Of(TokenFile.Read(path), []);
+        IReadOnlyList<TokenEntry> entries = TokenFile.Read(path);
+        _current = new Snapshot(entries, entries, null);
         _watching = WatchAsync();
     }
+
+    /// <summary>Gets the entries of the token file.</summary>
+    public IReadOnlyList<TokenEntry> FileEntries => _current.File;
+
+    /// <summary>Gets all tokens, including expired ones; see <see cref="Combine"/>.</summary>
+    public IReadOnlyList<TokenEntry> Entries => _current.Table.Tokens;
 
     /// <summary>Reads the token file and starts watching it.</summary>
     /// <param name="path">The path of the file.</param>
@@ -34,12 +43,23 @@ public sealed class TokenStore : IAsyncDisposable
     /// <exception cref="SecurityFileException">The file is unusable.</exception>
     public static TokenStore Open(string path, Action<string> tell) => new(path, tell);
 
-    /// <summary>Returns the grant for a presented token, or null if the token is unknown.</summary>
+    /// <summary>Returns the grant for a presented token, or null if the token is unknown or has expired.</summary>
     public Grant? Find(string? token)
     {
         Snapshot current = _current;
-        return current.Table.Find(token) is { } entry ? current.Grants.First(grant => ReferenceEquals(grant.Entry, entry)) : null;
+        return current.Table.Find(token) is { } entry ? current.FindGrant(entry) : null;
     }
+
+    /// <summary>Returns the grant for one of the <see cref="Entries"/>, or null if it has been removed or has expired.</summary>
+    public Grant? FindGrant(TokenEntry entry)
+    {
+        ArgumentNullException.ThrowIfNull(entry);
+        return _current.FindGrant(entry);
+    }
+
+    /// <summary>Sets how the accepted tokens are derived from the entries of the file, and applies that immediately.</summary>
+    /// <param name="combine">Adds and removes tokens. It is called again whenever the file changes.</param>
+    public void Combine(Func<IReadOnlyList<TokenEntry>, IReadOnlyList<TokenEntry>> combine) => Update(null, combine);
 
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
@@ -59,6 +79,11 @@ public sealed class TokenStore : IAsyncDisposable
             {
                 Reload();
             }
+
+            if (_current.NextExpiry <= DateTimeOffset.UtcNow)
+            {
+                Update(null, null);
+            }
         }
     }
 
@@ -66,18 +91,9 @@ public sealed class TokenStore : IAsyncDisposable
     {
         try
         {
-            Snapshot before = _current;
-            Snapshot next = Snapshot.Of(TokenFile.Read(_path), before.Grants);
-            _current = next;
+            int revoked = Update(TokenFile.Read(_path), null);
             _lastProblem = null;
-            Grant[] revoked = [.. before.Grants.Except(next.Grants)];
-            _tell(string.Create(
-                CultureInfo.InvariantCulture,
-                $"API tokens: {next.Grants.Count} now, {revoked.Length} revoked or changed"));
-            foreach (Grant grant in revoked)
-            {
-                Revoke(grant);
-            }
+            _tell(string.Create(CultureInfo.InvariantCulture, $"API tokens: {Entries.Count} now, {revoked} revoked or changed"));
         }
         catch (SecurityFileException exception)
         {
@@ -87,6 +103,23 @@ public sealed class TokenStore : IAsyncDisposable
                 _tell($"API tokens were not reloaded: {exception.Message}");
             }
         }
+    }
+
+    /// <summary>Replaces the snapshot, and returns the number of grants that this ends.</summary>
+    private int Update(IReadOnlyList<TokenEntry>? file, Func<IReadOnlyList<TokenEntry>, IReadOnlyList<TokenEntry>>? combine)
+    {
+        Grant[] revoked;
+        lock (_gate)
+        {
+            Snapshot before = _current;
+            _combine = combine ?? _combine;
+            file ??= before.File;
+            _current = new Snapshot(file, _combine(file), before);
+            revoked = [.. before.Grants.Except(_current.Grants)];
+        }
+
+        Array.ForEach(revoked, Revoke);
+        return revoked.Length;
     }
 
     /// <summary>A callback that throws must not end the watch, or no later revocation would take effect.</summary>
@@ -102,14 +135,43 @@ public sealed class TokenStore : IAsyncDisposable
         }
     }
 
-    /// <summary>The tokens of one version of the file.</summary>
-    private sealed record Snapshot(TokenTable Table, IReadOnlyList<Grant> Grants)
+    /// <summary>The tokens at one moment. A token keeps its grant until its rights change or it loses a SCRAM mechanism.</summary>
+    private sealed class Snapshot
     {
-        /// <summary>A token that was there before stays the same one.</summary>
-        public static Snapshot Of(IReadOnlyList<TokenEntry> entries, IReadOnlyList<Grant> before)
+        private readonly ILookup<string, (TokenEntry Entry, Grant Grant)> _byName;
+
+        public Snapshot(IReadOnlyList<TokenEntry> file, IReadOnlyList<TokenEntry> entries, Snapshot? before)
         {
-            Grant[] grants = [.. entries.Select(entry => before.FirstOrDefault(grant => grant.IsFor(entry)) ?? new Grant(entry))];
-            return new Snapshot(new TokenTable([.. grants.Select(grant => grant.Entry)]), grants);
+            DateTimeOffset now = DateTimeOffset.UtcNow;
+            TokenEntry[] valid = [.. entries.Where(entry => !(entry.ExpiresAt <= now))];
+            File = file;
+            Table = new TokenTable(entries);
+            NextExpiry = valid.Min(entry => entry.ExpiresAt);
+            _byName = valid.ToLookup(entry => entry.Name, entry => (entry, before?.Keep(entry) ?? new Grant(entry)));
         }
+
+        public IReadOnlyList<TokenEntry> File { get; }
+
+        public TokenTable Table { get; }
+
+        public DateTimeOffset? NextExpiry { get; }
+
+        public IEnumerable<Grant> Grants => _byName.SelectMany(same => same).Select(each => each.Grant);
+
+        public Grant? FindGrant(TokenEntry entry)
+        {
+            foreach ((TokenEntry known, Grant grant) in _byName[entry.Name])
+            {
+                if (known.Hash.Span.SequenceEqual(entry.Hash.Span))
+                {
+                    return known.ExpiresAt is { } end && end <= DateTimeOffset.UtcNow ? null : grant;
+                }
+            }
+
+            return null;
+        }
+
+        private Grant? Keep(TokenEntry next) => _byName[next.Name].FirstOrDefault(each => each.Grant.IsFor(next)
+            && each.Entry.Scram.All(old => next.Scram.Any(credential => credential.Mechanism == old.Mechanism))).Grant;
     }
 }

@@ -97,6 +97,9 @@ internal sealed class NodeExchange : IDisposable
         }
     }
 
+    /// <summary>Whether requests carry a token.</summary>
+    public bool HasToken => _authorization is not null;
+
     /// <summary>The connection to a node on which single messages are published; nothing if there is none yet.</summary>
     public PublishConnection? FindPublishConnection(Uri node)
     {

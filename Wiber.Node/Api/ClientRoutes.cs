@@ -7,6 +7,7 @@ using Wiber.Node.Api.Groups.Queues;
 using Wiber.Node.Api.Ordering;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Reading;
+using Wiber.Node.Api.Tokens;
 using Wiber.Node.Api.Topics;
 using Wiber.Node.Api.Watching;
 
@@ -92,12 +93,17 @@ internal sealed class ClientRoutes(
         var isolation = new IsolationEndpoint(node, logger);
         var reload = new ReloadEndpoint(node.Self, node.Settings, logger);
         var backup = new BackupEndpoint(node, gate, logger);
+        var tokens = new TokensEndpoint(node);
         routes.MapGet("/v1/nodes", WithoutQuery(nodes.HandleListAsync));
         routes.MapPost("/v1/nodes", ToLeader(WithoutQuery(nodes.HandleAddAsync)));
         routes.MapDelete("/v1/nodes/{id}", ToLeader(WithoutQuery(nodes.HandleRemoveAsync)));
         routes.MapPost("/v1/leader", ToLeader(WithoutQuery(leader.HandleMoveAsync)));
         routes.MapPost("/v1/reclaim", ToLeader(WithoutQuery(new ReclaimEndpoint(node).HandleAsync)));
         routes.MapGet("/v1/clients", WithoutQuery(new ClientsEndpoint(node).HandleAsync));
+        routes.MapGet("/v1/token", WithoutQuery(tokens.HandleOwnAsync));
+        routes.MapGet("/v1/tokens", WithoutQuery(tokens.HandleListAsync));
+        routes.MapPost("/v1/tokens", WithoutQuery(tokens.HandleCreateAsync));
+        routes.MapDelete("/v1/tokens/{name}", tokens.HandleRevokeAsync);
         routes.MapGet("/v1/status", WithoutQuery(status.HandleAsync));
         routes.MapGet("/v1/time", WithoutQuery(time.HandleAsync));
         routes.MapPost("/v1/time/sync", WithoutQuery(time.HandleSyncAsync));

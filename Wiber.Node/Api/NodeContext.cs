@@ -3,6 +3,7 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Kafka;
 using Wiber.Node.Api.Limits;
+using Wiber.Node.Api.Tokens;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Lookups;
@@ -64,6 +65,15 @@ internal sealed record NodeContext(
 
     /// <summary>Authorizes and validates the operations of every protocol.</summary>
     public required AdmissionControl Admission { get; init; }
+
+    /// <summary>Authenticates the clients of every protocol; null if tokens are off.</summary>
+    public required Authenticator? Tokens { get; init; }
+
+    /// <summary>Asks the other nodes about their tokens.</summary>
+    public required TokenPeers TokenPeers { get; init; }
+
+    /// <summary>Lists and changes tokens.</summary>
+    public TokenChanges TokenChanges => field ??= new TokenChanges(this);
 
     /// <summary>Proposes admitted entries to the log.</summary>
     public required LogProposer Proposer { get; init; }

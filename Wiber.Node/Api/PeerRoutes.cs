@@ -2,6 +2,7 @@ using Wiber.Node.Api.Cluster;
 using Wiber.Node.Api.Kafka;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Security;
+using Wiber.Node.Api.Tokens;
 using Wiber.Node.Jobs;
 using Wiber.Node.Peers;
 
@@ -26,6 +27,7 @@ internal static class PeerRoutes
         var time = new PeerTimeEndpoint(node.Self, node.Clocks);
         var producerIds = new ProducerIdsEndpoint(node.ProducerIds);
         var archive = new PeerArchiveEndpoint(node);
+        var tokens = new PeerTokensEndpoint(node);
         branch.UseMiddleware<ProblemMiddleware>(node);
         branch.Use(RejectWebPages);
 
@@ -62,6 +64,8 @@ internal static class PeerRoutes
             ("POST", PeerProtocol.ProducerIdsPath) => producerIds.HandleAsync(context),
             ("POST", PeerProtocol.ArchivePath) => archive.HandleAsync(context),
             ("POST", PeerProtocol.KafkaPath) when kafka is not null => kafka.Forwarded.HandleAsync(context),
+            ("POST", PeerClient.TokensPath) => tokens.HandleReportAsync(context),
+            ("POST", PeerClient.TokenChangePath) => tokens.HandleChangeAsync(context),
             _ => RefuseClientAsync(context),
         });
     }

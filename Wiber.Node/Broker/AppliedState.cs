@@ -5,6 +5,7 @@ using Wiber.Node.Broker.Filters;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Retention;
+using Wiber.Node.Broker.Tokens;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Raft;
@@ -23,6 +24,8 @@ internal sealed class AppliedState
     private LogTrim _trim;
     private BrokerChanges? _writing;
     private volatile int _clusterVersion;
+    private volatile TokenState _tokens;
+    private TokenState _frozenTokens;
     private ulong _reclaimRequestedAt;
     private ProducerHorizon _horizon;
 
@@ -35,6 +38,7 @@ internal sealed class AppliedState
         _applied = stored.Applied;
         _frozen = stored.Applied;
         _trim = stored.Trim;
+        _tokens = _frozenTokens = stored.Tokens;
         _clusterVersion = stored.ClusterVersion;
         _horizon = stored.Horizon;
         ReclaimRequestedAt = stored.ReclaimRequestedAt;
@@ -114,6 +118,13 @@ internal sealed class AppliedState
     /// <summary>Whether the cluster has at least <see cref="Broker.ClusterVersion.Archive"/>. For any thread.</summary>
     public bool HasArchive => _clusterVersion >= Broker.ClusterVersion.Archive;
 
+    /// <summary>The API tokens. For any thread.</summary>
+    public TokenState Tokens
+    {
+        get => _tokens;
+        set => _tokens = value;
+    }
+
     /// <summary>The last <see cref="Archiving.Reclaim"/>. For any thread.</summary>
     public LogIndex ReclaimRequestedAt
     {
@@ -178,6 +189,8 @@ internal sealed class AppliedState
         }
 
         BrokerDelta delta = Changes.Freeze(_applied, _clusterVersion, LogBytes, _trim, Topics.NextNumber, _horizon, Groups);
+        delta = delta with { Tokens = _tokens == _frozenTokens ? null : _tokens };
+        _frozenTokens = _tokens;
         _writing = Changes;
         Changes = new BrokerChanges();
         Ids.Freeze(Changes.MessageIds);

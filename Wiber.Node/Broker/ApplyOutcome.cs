@@ -262,6 +262,15 @@ internal enum ApplyStatus
     /// <summary>Compaction cannot be disabled, or enabled for a topic with messages. Nothing is changed.</summary>
     CompactionFixed = 28,
 
+    /// <summary>The token is stored or revoked.</summary>
+    TokenChanged = 60,
+
+    /// <summary>The token was changed or revoked after the proposer read it. Nothing is changed.</summary>
+    TokenConflict = 61,
+
+    /// <summary>The tokens or revocations would exceed their limit. Nothing is changed.</summary>
+    TooManyTokens = 62,
+
     /// <summary>A <see cref="TransactionCommand"/>; its result is in <see cref="ApplyOutcome.Transaction"/>.</summary>
     OfTransaction = 85,
 

@@ -7,6 +7,7 @@ using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.Classic;
 using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Broker.Retention;
+using Wiber.Node.Broker.Tokens;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Raft;
@@ -60,6 +61,8 @@ internal abstract record BrokerCommand
                 BrokerCommandType.RaiseVersion => RaiseVersion.Read(body[PrefixBytes..]),
                 BrokerCommandType.ReserveProducerIds => ReserveProducerIds.Read(body[PrefixBytes..]),
                 BrokerCommandType.Reclaim => Reclaim.Read(body[PrefixBytes..]),
+                BrokerCommandType.PutToken => PutToken.Read(body[PrefixBytes..]),
+                BrokerCommandType.RevokeToken => RevokeToken.Read(body[PrefixBytes..]),
                 BrokerCommandType.CompactPartitions => CompactPartitions.Read(body[PrefixBytes..]),
                 BrokerCommandType.CompleteRebalance => CompleteRebalance.Read(body[PrefixBytes..]),
                 BrokerCommandType.RemoveClassicMembers => RemoveClassicMembers.Read(body[PrefixBytes..]),
@@ -109,6 +112,8 @@ internal enum BrokerCommandType : byte
     JoinQueue = 30,
     ExchangeJobs = 31,
     PauseGroup = 32,
+    PutToken = 60,
+    RevokeToken = 61,
     InitTransactions = 85,
     AddToTransaction = 86,
     StageOffsets = 87,
@@ -136,6 +141,7 @@ internal sealed class CommandApplier(AppliedState state)
             TrimLog trim => _trims.Apply(entry, trim),
             TrimPartitions trim => _trims.Apply(entry, trim),
             CompactPartitions compact => compact.Apply(entry, state),
+            TokenCommand token => token.Apply(entry, state),
             CreateTopic create => _topics.Apply(entry, create),
             AlterTopic alter => _topics.Apply(entry, alter),
             DeleteTopic delete => _topics.Apply(entry, delete),

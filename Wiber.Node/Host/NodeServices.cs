@@ -3,6 +3,8 @@ using Wiber.Node.Api;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka;
 using Wiber.Node.Api.Limits;
+using Wiber.Node.Api.Reading;
+using Wiber.Node.Api.Tokens;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Broker.Groups;
@@ -140,6 +142,9 @@ internal sealed class NodeServices : IAsyncDisposable
         var admission = new AdmissionControl(
             security.Tokens is not null, settings, broker, new ClusterLimits(cluster.Limits, broker), budget, _logger);
         var proposer = new LogProposer(Loop, leadership, admission);
+        var stall = new StallWatch(() => Loop.Status, () => Applier.AppliedIndex, cluster.Raft.ElectionTimeoutMsMax);
+        var tokenPeers = new TokenPeers(self, Loop, addresses, PeerClient);
+        var tokenLoader = new TokenLoader(broker, Loop, new ReadGate(Loop, leadership, Applier, stopping), tokenPeers, settings);
         Context = new NodeContext(
             cluster,
             node,
@@ -165,7 +170,11 @@ internal sealed class NodeServices : IAsyncDisposable
             Disk = diskWatch,
             Archiver = _archiving.Archiver,
             Usage = new UsageMeter(broker, log, _archiving.Archiver),
-            Stall = new StallWatch(() => Loop.Status, () => Applier.AppliedIndex, cluster.Raft.ElectionTimeoutMsMax),
+            Stall = stall,
+            Tokens = security.Tokens is { } tokenStore
+                ? new Authenticator(tokenStore, tokenLoader, stall, admission.Audit, cluster.Raft.ElectionTimeoutMsMax)
+                : null,
+            TokenPeers = tokenPeers,
             Delays = _delays,
             Admission = admission,
             Proposer = proposer,
@@ -254,6 +263,7 @@ internal sealed class NodeServices : IAsyncDisposable
         _versionRaiser.Start();
         _delays.Start();
         Context.Stall.Start();
+        Context.Tokens?.Start(Context.OnFatal);
     }
 
     /// <summary>
@@ -261,6 +271,7 @@ internal sealed class NodeServices : IAsyncDisposable
     /// </summary>
     public async ValueTask DisposeAsync()
     {
+        await (Context.Tokens?.DisposeAsync() ?? ValueTask.CompletedTask);
         await Context.Stall.DisposeAsync();
         await Context.Usage.DisposeAsync();
         await _delays.DisposeAsync();

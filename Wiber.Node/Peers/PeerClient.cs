@@ -10,7 +10,7 @@ using Wiber.Node.Raft;
 namespace Wiber.Node.Peers;
 
 /// <summary>Asks other nodes the plain questions of the peer RPC.</summary>
-internal sealed class PeerClient : IDisposable
+internal sealed partial class PeerClient : IDisposable
 {
     private const int AnswerBytesMax = 256 * 1024;
 

@@ -78,7 +78,9 @@ internal static class PeerRequest
         long bytes = long.TryParse(length ?? "0", NumberStyles.None, CultureInfo.InvariantCulture, out long declared)
             ? declared
             : throw Broken();
-        int bytesMax = request.Path == PeerProtocol.KafkaPath ? KafkaBodyBytesMax : BodyBytesMax;
+        int bytesMax = request.Path == PeerProtocol.KafkaPath ? KafkaBodyBytesMax
+            : request.Path == PeerClient.TokenChangePath ? PeerTokenChange.BytesMax
+            : BodyBytesMax;
         byte[] body = new byte[bytes <= bytesMax ? bytes : throw TooLarge()];
         request.Body = input.TryRead(body) ? new MemoryStream(body) : throw Broken();
     }

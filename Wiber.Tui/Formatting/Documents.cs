@@ -160,7 +160,8 @@ internal sealed record MirrorDocument
 }
 
 /// <summary>What <c>wiber token create --json</c> prints.</summary>
-internal sealed record NewTokenDocument(string Name, string Role, string Token)
+internal sealed record NewTokenDocument(
+    string Name, string Role, string Token, DateTimeOffset? ExpiresAt, string Source, IReadOnlyList<UnconfirmedNode> Unconfirmed)
 {
     /// <summary>Without the token.</summary>
     public override string ToString() => $"{Name} {Role}";
@@ -194,15 +195,6 @@ internal sealed record RestartDocument(string Id, bool WasLeader, long DurationM
 /// <param name="Manifest">What the backup is of.</param>
 internal sealed record RestoreDocument(string Node, string DataDirectory, BackupManifest Manifest);
 
-/// <summary>What <c>wiber token revoke --json</c> prints.</summary>
-internal sealed record RevokedTokenDocument(string Name);
-
-/// <summary>A token in a list: whose it is and what they may do; the token itself is nowhere.</summary>
-internal sealed record TokenDocument(string Name, string Role);
-
-/// <summary>What <c>wiber token list --json</c> prints.</summary>
-internal sealed record TokensDocument(IReadOnlyList<TokenDocument> Tokens);
-
 /// <summary>Writes the console's own documents without reflection.</summary>
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, Converters = [typeof(TimestampConverter)])]
 [JsonSerializable(typeof(NodeActionResult))]
@@ -216,8 +208,8 @@ internal sealed record TokensDocument(IReadOnlyList<TokenDocument> Tokens);
 [JsonSerializable(typeof(MirrorDocument))]
 [JsonSerializable(typeof(CutoverReport))]
 [JsonSerializable(typeof(NewTokenDocument))]
-[JsonSerializable(typeof(TokensDocument))]
-[JsonSerializable(typeof(RevokedTokenDocument))]
+[JsonSerializable(typeof(TokenList))]
+[JsonSerializable(typeof(TokenChange))]
 [JsonSerializable(typeof(DemoDocument))]
 [JsonSerializable(typeof(BenchDocument))]
 [JsonSerializable(typeof(DoctorDocument))]

@@ -107,9 +107,9 @@ internal static class JsonLine
 
     public static string Of(NewTokenDocument token) => Write(token, Tui.NewTokenDocument);
 
-    public static string Of(TokensDocument tokens) => Write(tokens, Tui.TokensDocument);
+    public static string Of(TokenList tokens) => Write(tokens, Tui.TokenList);
 
-    public static string Of(RevokedTokenDocument token) => Write(token, Tui.RevokedTokenDocument);
+    public static string Of(TokenChange change) => Write(change, Tui.TokenChange);
 
     public static string Of(DemoDocument demo) => Write(demo, Tui.DemoDocument);
 

@@ -1,4 +1,6 @@
 using System.CommandLine;
+using Wiber.Client;
+using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Security;
 using Wiber.Tui.CommandLine;
@@ -6,14 +8,17 @@ using Wiber.Tui.Formatting;
 
 namespace Wiber.Tui.Verbs;
 
-/// <summary><c>wiber token</c>: makes, lists and revokes tokens of the API.</summary>
+/// <summary><c>wiber token</c>: creates, lists and revokes API tokens.</summary>
 internal static class TokenVerb
 {
+    private const long LifetimeMsMax = 36_500 * 86_400_000L;
+
     public static Verb Create(CommandRunner runner)
     {
         var verb = new Verb("token", "Create, list and revoke API tokens.", """
-            Edits the token file specified by [security] tokens in cluster.toml. Nodes pick up changes within a second or two. Nodes
-            on other machines need a copy of the file. Roles: read, write (publish, and consume in groups), admin (everything).
+            With an admin token, the commands work from any machine and take effect on every node. Without one, or without a
+            majority, they use the token file of [security] tokens in cluster.toml. The exit code is 3 if a node has not confirmed
+            a change.
 
             Examples:
               export WIBER_TOKEN=$(wiber token create me --role admin)
@@ -30,56 +35,86 @@ internal static class TokenVerb
     private static Verb CreateCreate(CommandRunner runner)
     {
         var verb = new Verb("create", "Create a token and print it.", """
-            The token is printed once and cannot be recovered, because the token file stores only its SHA-256 hash.
-            With --json: {"name", "role", "token"}.
+            The token is printed once and cannot be recovered. A pattern is a name, or a prefix followed by *. With any pattern,
+            the token has rights only on what its patterns match.
+            With --json: {"name", "role", "token", "expiresAt", "source": "cluster|file", "unconfirmed": [{"node", "problem"}]}.
 
             Examples:
               export WIBER_TOKEN=$(wiber token create me --role admin)
+              wiber token create shop --role write --topic 'shop.*' --group 'shop-*' --expires-in 90d
             """);
         Argument<string> name = NameArgument("The token name, which identifies it in the token list and in logs.");
         var role = new Option<ApiRole>("--role")
         {
-            Description = "The role: read, write (publish, and consume in groups) or admin (everything).",
-            HelpName = "read|write|admin",
+            Description = "The role: monitor (no messages), read, write (publish, and consume in groups) or admin (everything).",
+            HelpName = "monitor|read|write|admin",
             Required = true,
         };
-        verb.Arguments.Add(name);
-        verb.Options.Add(role);
-        runner.Bind(verb, context =>
+        Option<string[]> topics = PatternOption("--topic", "Limit the token to matching topics. Repeatable.");
+        Option<string[]> groups = PatternOption("--group", "Limit the token to matching groups. Repeatable.");
+        Option<string[]> transactions = PatternOption(
+            "--transactional-id", "Limit the token to matching transactional ids. Repeatable. Default: the group patterns.");
+        var lifetime = new Option<long?>("--expires-in")
         {
-            string who = context.Arguments.GetRequiredValue(name);
-            ApiRole what = context.Arguments.GetRequiredValue(role);
-            string token = TokenFile.Add(PathOf(context), who, what);
-            context.Output.WriteLine(
-                context.IsJson ? JsonLine.Of(new NewTokenDocument(who, TokenFile.NameOf(what), token)) : token);
+            Description = "Let the token expire after this time, such as 12h or 90d. Default: never.",
+            HelpName = "TIME",
+            CustomParser = QuantityRule.Time("--expires-in", LifetimeMsMax),
+        };
+        var inFile = new Option<bool>("--in-file") { Description = "Store the token in the token file, for use without a majority." };
+        verb.Arguments.Add(name);
+        Array.ForEach<Option>([role, topics, groups, transactions, lifetime, inFile], verb.Options.Add);
+        Bind(runner, verb, async (context, tokens) =>
+        {
+            ParseResult arguments = context.Arguments;
+            if (!Enum.IsDefined(arguments.GetRequiredValue(role)))
+            {
+                throw new CommandException(ExitCode.Usage, "--role must be monitor, read, write or admin");
+            }
+
+            var wanted = new NewToken
+            {
+                Name = arguments.GetRequiredValue(name),
+                Role = TokenFile.NameOf(arguments.GetRequiredValue(role)),
+                Topics = arguments.GetValue(topics) is [_, ..] topicPatterns ? topicPatterns : null,
+                Groups = arguments.GetValue(groups) is [_, ..] groupPatterns ? groupPatterns : null,
+                TransactionalIds = arguments.GetValue(transactions) is [_, ..] idPatterns ? idPatterns : null,
+                ExpiresAt = arguments.GetValue(lifetime) is { } ms ? DateTimeOffset.UtcNow.AddMilliseconds(ms) : null,
+            };
+            TokenChange change = await tokens.CreateAsync(wanted, arguments.GetValue(inFile), context.CancellationToken);
+            var document = new NewTokenDocument(
+                change.Name, wanted.Role, change.Token!, wanted.ExpiresAt, change.Source, change.Unconfirmed);
+            context.Output.WriteLine(context.IsJson ? JsonLine.Of(document) : change.Token);
             context.Error.WriteLine(
-                $"created token {who} with role {TokenFile.NameOf(what)}; save it now, because it cannot be shown again");
-            return Task.FromResult(ExitCode.Done);
+                $"created token {change.Name} with role {wanted.Role} in {PlaceOf(context, change)}; "
+                + "save it now, because it cannot be shown again");
+            return Confirm(context, change, "does not accept the token yet");
         });
         return verb;
     }
 
     private static Verb CreateList(CommandRunner runner)
     {
-        var verb = new Verb("list", "List the names and roles of all tokens.", """
-            With --json: {"tokens": [{"name", "role"}]}.
+        var verb = new Verb("list", "List the names, roles and limits of all tokens.", """
+            With --json: {"tokens": [{"name", "role", "rules", "expiresAt", "source", "nodes"}], "unconfirmed": [{"node", "problem"}]}.
 
             Examples:
               wiber token list
             """);
-        runner.Bind(verb, context =>
+        Bind(runner, verb, async (context, tokens) =>
         {
-            IReadOnlyList<TokenEntry> tokens = TokenFile.Read(PathOf(context));
-            IEnumerable<string> lines = context.IsJson
-                ? [JsonLine.Of(new TokensDocument(
-                    [.. tokens.Select(token => new TokenDocument(token.Name, TokenFile.NameOf(token.Role)))]))]
-                : tokens.Select(token => $"{TokenFile.NameOf(token.Role),-5}  {token.Name}");
-            foreach (string line in lines)
+            TokenList list = await tokens.ListAsync(context.CancellationToken);
+            foreach (string line in context.IsJson ? [JsonLine.Of(list)] : list.Tokens.Select(Describe))
             {
                 context.Output.WriteLine(line);
             }
 
-            return Task.FromResult(ExitCode.Done);
+            context.Output.Flush();
+            foreach (UnconfirmedNode node in list.Unconfirmed)
+            {
+                context.Error.WriteLine($"wiber: the list may lack tokens of {node.Node}: {node.Problem}");
+            }
+
+            return ExitCode.Done;
         });
         return verb;
     }
@@ -87,34 +122,65 @@ internal static class TokenVerb
     private static Verb CreateRevoke(CommandRunner runner)
     {
         var verb = new Verb("revoke", "Revoke a token.", """
-            Within a second or two, nodes reject the token and close the streams that use it. With --json: {"name"}.
+            Nodes reject the token and close its connections, even if it is in their token files. Run the command again to check
+            on a node that has not confirmed. With --json: {"name", "source", "unconfirmed": [{"node", "problem"}]}.
 
             Examples:
               wiber token revoke sensors
             """);
         Argument<string> name = NameArgument("The token name.");
         verb.Arguments.Add(name);
-        runner.Bind(verb, context =>
+        Bind(runner, verb, async (context, tokens) =>
         {
-            string who = context.Arguments.GetRequiredValue(name);
-            TokenFile.Remove(PathOf(context), who);
-            context.Output.WriteLine(
-                context.IsJson ? JsonLine.Of(new RevokedTokenDocument(who)) : $"revoked token {who}");
-            return Task.FromResult(ExitCode.Done);
+            TokenChange change = await tokens.RevokeAsync(context.Arguments.GetRequiredValue(name), context.CancellationToken);
+            context.Output.WriteLine(context.IsJson ? JsonLine.Of(change) : $"revoked token {change.Name}");
+            if (change.Source == TokenDescription.InFile)
+            {
+                context.Error.WriteLine($"removed token {change.Name} from {PlaceOf(context, change)}");
+            }
+
+            return Confirm(context, change, "may still accept the token");
         });
         return verb;
     }
 
+    private static void Bind(CommandRunner runner, Verb verb, Func<CommandContext, TokenManager, Task<int>> run) =>
+        runner.Bind(verb, async context =>
+        {
+            using WiberClient client = await context.ConnectAsync();
+            ClusterConfig? config = context.LoadedConfig;
+            try
+            {
+                return await run(context, new TokenManager(client, config));
+            }
+            catch (WiberApiException error)
+                when (error.Code is WiberErrorCodes.TokenExists or WiberErrorCodes.UnknownToken or WiberErrorCodes.TokensDisabled)
+            {
+                throw new CommandException(ExitCode.Usage, error.Message, error);
+            }
+        });
+
+    private static int Confirm(CommandContext context, TokenChange change, string consequence)
+    {
+        context.Output.Flush();
+        foreach (UnconfirmedNode node in change.Unconfirmed)
+        {
+            context.Error.WriteLine($"wiber: {node.Node} has not confirmed and {consequence}: {node.Problem}");
+        }
+
+        return change.Unconfirmed.Count == 0 ? ExitCode.Done : ExitCode.NoLeader;
+    }
+
+    private static string PlaceOf(CommandContext context, TokenChange change) =>
+        change.Source == TokenDescription.InFile ? context.LoadedConfig!.Security.Tokens! : "the cluster";
+
+    private static string Describe(TokenDescription token) => $"{token.Role,-5}  {token.Name}"
+        + (token.Nodes is { } nodes ? $"  in the file of {string.Join(", ", nodes)}" : "")
+        + (token.ExpiresAt is { } time ? $"  {(time <= DateTimeOffset.UtcNow ? "expired" : "expires")} {time:u}" : "")
+        + (token.Rules is { } rules ? $"  {(rules.Count == 0 ? "no rights" : string.Join(' ', rules))}" : "");
+
     private static Argument<string> NameArgument(string description) => new("NAME") { Description = description };
 
-    /// <summary>The file that cluster.toml names.</summary>
-    /// <exception cref="CommandException">It names none.</exception>
-    private static string PathOf(CommandContext context)
-    {
-        ClusterConfig config = context.LoadConfig();
-        return config.Security.Tokens ?? throw new CommandException(
-            ExitCode.Usage,
-            $"{config.FilePath} does not specify a token file, so the API does not require authentication; to enable tokens, add:\n\n"
-            + "[security]\ntokens = \"api-tokens\"");
-    }
+    private static Option<string[]> PatternOption(string name, string description) =>
+        new(name) { Description = description, HelpName = "PATTERN", Arity = ArgumentArity.OneOrMore };
 }

@@ -37,12 +37,19 @@ public sealed class LoginTests
             new ConsumerConfig(With(security.Tokens[ApiRole.Read])) { GroupId = "none" }).Build();
         reader.Assign(new TopicPartitionOffset("t", 0, 0));
         Assert.Equal("x", reader.Consume(Patience)?.Message.Value);
+
+        // A follower forwards the creation of the topic with the credentials of the SCRAM login.
+        string leader = await cluster.WaitForLeaderAsync();
+        ClientConfig scram = With((await cluster.Client.CreateTokenAsync(new() { Name = "app", Role = "write" })).Token);
+        scram.BootstrapServers = $"{cluster.Config.Nodes.First(node => node.Id != leader).KafkaAddress}";
+        (scram.SaslMechanism, scram.SaslUsername) = (SaslMechanism.ScramSha512, "app");
+        Assert.Equal(0, (await SendAsync(scram, "new")).Offset.Value);
     }
 
-    private static async Task<DeliveryResult<Null, string>> SendAsync(ClientConfig config)
+    private static async Task<DeliveryResult<Null, string>> SendAsync(ClientConfig config, string topic = "t")
     {
         using IProducer<Null, string> producer = new ProducerBuilder<Null, string>(new ProducerConfig(config)).Build();
-        return await producer.ProduceAsync("t", new Message<Null, string> { Value = "x" }).WaitAsync(Patience);
+        return await producer.ProduceAsync(topic, new Message<Null, string> { Value = "x" }).WaitAsync(Patience);
     }
 
     /// <summary>What a client says that cannot connect.</summary>

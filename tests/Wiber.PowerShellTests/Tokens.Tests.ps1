@@ -61,6 +61,17 @@ Describe 'A token from a vault' {
         Invoke-Expression "$_ -ErrorAction Stop" | Should -Not -BeNullOrEmpty
     }
 
+    It 'creates, lists and revokes other tokens' {
+        $global:PSDefaultParameterValues['*-Wiber*:Token'] = Get-Secret wiber
+        $shop = New-WiberToken shop -Role Write -Topic 'shop.*' -ExpiresIn 1h
+        $shop.Source | Should -Be cluster
+        Send-WiberMessage shop.orders tea -Token $shop.Token
+        (Get-WiberToken 'sh*').Rules | Should -Contain 'allow:write:topic:shop.*'
+        Get-WiberToken shop | Revoke-WiberToken
+        (Get-WiberToken).Name | Should -Be me
+        { Send-WiberMessage shop.orders tea -Token $shop.Token } | Should -Throw -ErrorId 'Unauthorized,*'
+    }
+
     It 'completes names too' {
         $global:PSDefaultParameterValues['*-Wiber*:Token'] = Get-Secret wiber
         Wait-Until { (TabExpansion2 'Get-WiberTopic or' 17).CompletionMatches.CompletionText -eq 'orders' } 'the completion'

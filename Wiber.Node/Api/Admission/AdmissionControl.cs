@@ -7,9 +7,11 @@ using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Security;
+using Wiber.Node.Api.Tokens;
 using Wiber.Node.Api.Topics;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Archiving;
+using Wiber.Node.Broker.Tokens;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Jobs;
 using Wiber.Node.Jobs.Delays;
@@ -28,7 +30,7 @@ namespace Wiber.Node.Api.Admission;
 /// <param name="broker">The state that the limits apply to.</param>
 /// <param name="limits">The configured numbers of topics, partitions and groups.</param>
 /// <param name="disk">The space that is left on the voters' disks.</param>
-/// <param name="logger">Records who performs an operation that needs the admin role.</param>
+/// <param name="logger">Receives the audit log.</param>
 internal sealed class AdmissionControl(
     bool needsTokens, LiveSettings settings, MessageBroker broker, ClusterLimits limits, DiskBudget disk, ILogger logger)
 {
@@ -36,20 +38,22 @@ internal sealed class AdmissionControl(
 
     public ClusterLimits Limits => limits;
 
+    public AuditLog Audit { get; } = new(logger);
+
     /// <summary>Authorizes an operation and validates the name of its topic or group.</summary>
     /// <returns>The reason to reject it, or null if it is admitted.</returns>
     public Problem? Admit(in Operation operation)
     {
         Problem? problem = Authorize(operation) ?? ValidateName(operation);
-        if (problem is null && operation.Caller.Grant is { } grant && RoleOf(operation.Action) == ApiRole.Admin)
+        if (operation.Caller.Grant is { } grant)
         {
-            if (operation.Caller.Request is { } request)
+            if (problem?.Code == ProblemCode.Forbidden)
             {
-                logger.LogInformation("{Method} {Path} by {Name}", request.Method, request.Path, grant.Name);
+                Audit.Denied(Describe(operation), grant.Name);
             }
-            else
+            else if (problem is null && RoleOf(operation.Action) == ApiRole.Admin)
             {
-                logger.LogInformation("{Action} {Resource} by {Name}", operation.Action, operation.Resource, grant.Name);
+                Audit.Action(Describe(operation), grant.Name, isRead: operation.Caller.Request?.Method is "GET" or "HEAD");
             }
         }
 
@@ -69,6 +73,11 @@ internal sealed class AdmissionControl(
         ThrowIfRejected(caller.Grant is { } grant ? _commands.AuthorizeTopics(grant, command) : null);
         ThrowIfRejected(_commands.ValidateCompaction(command) ?? _commands.ValidateSession(command));
         ThrowIfRejected(_commands.ValidateGroupVersion(command) ?? _commands.ValidateTopicOptions(command));
+        if (command is TokenCommand && broker.ClusterVersion < ClusterVersion.Archive)
+        {
+            throw new ProblemException(TokenProblems.NotUpgraded());
+        }
+
         limits.Require(command);
         if (command is Reclaim && broker.ClusterVersion < ClusterVersion.Archive)
         {
@@ -78,7 +87,8 @@ internal sealed class AdmissionControl(
                 + "upgrade and start all nodes, then retry"));
         }
 
-        bool freesSpace = command is Reclaim or AlterTopic
+        // A revocation must not depend on free space either.
+        bool freesSpace = command is RevokeToken or Reclaim or AlterTopic
             || operation.Action is ClientAction.ManageTopic or ClientAction.DeleteMessage or ClientAction.ManageGroup;
         if (disk.IsDepleted && !freesSpace && disk.FullDisk is { } full)
         {
@@ -120,6 +130,10 @@ internal sealed class AdmissionControl(
     /// <returns>The reason to reject it, or null.</returns>
     public Problem? TakeDiskSpace(in Caller caller, in EncodedBatch batch) =>
         disk.Take(batch.Proposal.Record.Length, caller.MayUseReserve) is { } full ? DiskFull(full) : null;
+
+    private static string Describe(in Operation operation) => operation.Caller.Request is { } request
+        ? $"{request.Method} {request.Path}"
+        : $"{operation.Action} {operation.Resource}".TrimEnd();
 
     private static Problem DiskFull(VoterDisk voter) => new(
         StatusCodes.Status507InsufficientStorage,

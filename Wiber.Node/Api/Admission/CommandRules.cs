@@ -11,6 +11,7 @@ using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.Classic;
 using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Broker.Retention;
+using Wiber.Node.Broker.Tokens;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Jobs;
 using Wiber.Node.Raft;
@@ -40,7 +41,7 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
         JoinGroup or LeaveGroup or ReleasePartitions or CommitOffsets or ExchangeJobs
             or CompleteRebalance or RemoveClassicMembers or ReplaceClassicMember or CommitClassicOffsets =>
             new(caller, ClientAction.Consume, ((GroupCommand)command).Group),
-        Reclaim => new(caller, ClientAction.ManageCluster),
+        Reclaim or TokenCommand => new(caller, ClientAction.ManageCluster),
         ReserveProducerIds => new(caller, ClientAction.Publish),
         _ => new(caller, ClientAction.None),
     };

@@ -105,7 +105,7 @@ internal sealed class ChatSession : ClientSession
     private async Task LogInAsync(ChatRequest.Login login)
     {
         string name = login.Name;
-        Access.Show(login.Token);
+        await Access.LogInAsync(login.Token, Ended);
         Node.Admission.Require(new Operation(Access.Caller, ClientAction.Publish, Topic));
         Node.Admission.Require(new Operation(Access.Caller, ClientAction.ReadTopic, Topic));
         MessageSource source = OpenEnd(Topic);

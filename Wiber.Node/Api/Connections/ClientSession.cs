@@ -25,7 +25,7 @@ internal abstract class ClientSession : IDisposable
         Node = node;
         Gate = gate;
         _ended = CancellationTokenSource.CreateLinkedTokenSource(node.Stopping);
-        Access = new SessionAccess(node.Security.Tokens, howToShowToken, _ended.Cancel, connection.Client);
+        Access = new SessionAccess(node.Tokens, howToShowToken, _ended.Cancel, connection.Client);
     }
 
     protected ClientConnection Connection { get; }

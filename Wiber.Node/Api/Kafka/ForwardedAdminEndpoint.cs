@@ -14,8 +14,8 @@ internal sealed class ForwardedAdminEndpoint(NodeContext node, KafkaRouter route
     {
         using var request = new MemoryStream();
         await context.Request.Body.CopyToAsync(request, context.RequestAborted);
-        using var access = new SessionAccess(node.Security.Tokens, KafkaSession.HowToLogIn, static () => { });
-        access.Show(context.Request.Headers[PeerProtocol.ClientTokenHeader]);
+        using var access = new SessionAccess(node.Tokens, KafkaSession.HowToLogIn, static () => { });
+        await access.LogInAsync(context.Request.Headers[PeerProtocol.ClientTokenHeader], context.RequestAborted);
         node.Admission.Require(new Operation(access.Caller, ClientAction.DescribeCluster));
         try
         {

@@ -1,6 +1,7 @@
 using Wiber.Client.Security;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
+using Wiber.Node.Api.Kafka.Sasl;
 using Wiber.Node.Api.Security;
 
 namespace Wiber.Node.Api.Kafka;
@@ -28,6 +29,9 @@ internal sealed record KafkaCall(
 
     /// <summary>Whether a follower has forwarded the request. It is not forwarded again.</summary>
     public bool IsForwarded { get; init; }
+
+    /// <summary>The SASL state of the connection.</summary>
+    public SaslLogin? Login { get; init; }
 
     /// <summary>The request's buffer, which decoded records refer to.</summary>
     public KafkaRequest? Request { get; set; }

@@ -2,6 +2,7 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Kafka.Groups;
 using Wiber.Node.Api.Kafka.Protocol;
+using Wiber.Node.Api.Kafka.Sasl;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Api.Topics;
@@ -28,7 +29,8 @@ internal sealed class KafkaPort : IAsyncDisposable
         var cluster = new KafkaCluster(node, gate, eviction);
         _metadata = new MetadataAnswer(node, cluster, publisher);
         router.Add(VersionsAnswer.Of(router));
-        LoginAnswer.AddTo(router);
+        SaslLogin.AddTo(router);
+        new ScramCredentialsHandler(node.TokenChanges).AddTo(router);
 
         // Version 12 and below have topics by their names. Where ids would only add work, the versions end there.
         router.Add<MetadataRequest, MetadataResponse>(

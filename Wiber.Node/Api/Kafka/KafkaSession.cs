@@ -1,9 +1,11 @@
+using System.Buffers.Binary;
 using System.Diagnostics;
 using System.IO.Pipelines;
 using System.Net;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Kafka.Protocol;
+using Wiber.Node.Api.Kafka.Sasl;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
 
@@ -40,6 +42,7 @@ internal sealed class KafkaSession : ClientSession
     private readonly KafkaEviction _eviction;
     private readonly KafkaRequestReader _input;
     private readonly ProducerRuns _runs = new();
+    private readonly SaslLogin _login;
     private readonly string _host;
     private readonly ConnectedClient? _client;
     private readonly ILogger _logger;
@@ -56,6 +59,7 @@ internal sealed class KafkaSession : ClientSession
         _eviction = eviction;
         _logger = logger;
         _client = connection.Client;
+        _login = new SaslLogin(node.Tokens, Access, node.Admission.Audit);
         _host = (connection.RemoteEndPoint as IPEndPoint)?.Address.ToString() ?? "";
         _input = new KafkaRequestReader(connection.Input, RequestTimeout, node.Limits.RequestBytes, Access);
     }
@@ -74,7 +78,7 @@ internal sealed class KafkaSession : ClientSession
                 break;
             }
 
-            if (!await TryTakeAsync(request))
+            if (!await (_login.ExpectsBareMessage ? TryLogInAsync(request) : TryTakeAsync(request)))
             {
                 break;
             }
@@ -86,6 +90,34 @@ internal sealed class KafkaSession : ClientSession
     }
 
     protected override Task LeaveAsync() => _evictionWatch ?? Task.CompletedTask;
+
+    /// <summary>Handles a SASL message after SaslHandshake v0, which can report a failure only by closing the connection.</summary>
+    private async Task<bool> TryLogInAsync(KafkaRequest message)
+    {
+        try
+        {
+            await _answered;
+            SaslAuthenticateResponse response = await _login.AuthenticateAsync(message.Bytes, Ended);
+            if (response.ErrorCode != (short)KafkaError.None)
+            {
+                return false;
+            }
+
+            byte[] frame = [.. new byte[sizeof(int)], .. response.AuthBytes.Span];
+            BinaryPrimitives.WriteInt32BigEndian(frame, response.AuthBytes.Length);
+            await Connection.WriteAsync<ReadOnlyMemory<byte>>([frame], WritePiece, Ended);
+            return true;
+        }
+        catch (ProblemException)
+        {
+            // The audit log has the cause.
+            return false;
+        }
+        finally
+        {
+            message.Dispose();
+        }
+    }
 
     /// <summary>Takes a request; false if the connection cannot go on behind it.</summary>
     private async Task<bool> TryTakeAsync(KafkaRequest request)
@@ -115,6 +147,7 @@ internal sealed class KafkaSession : ClientSession
             call = new KafkaCall(new KafkaClient(header.ClientId ?? "", _host), header.ApiVersion, Access, _runs, Ended)
             {
                 Admission = Node.Admission,
+                Login = _login,
                 Action = api.Action,
                 Memory = new KafkaMemory(Node.Limits),
             };
@@ -130,6 +163,11 @@ internal sealed class KafkaSession : ClientSession
             _answered = AnswerBehindAsync(_answered, answer, header, call, new Metered(api.Meter, started));
             (call, request) = (null, KafkaRequest.None);
             return true;
+        }
+        catch (ProblemException exception) when (!Access.IsOpen)
+        {
+            Node.Admission.Audit.RejectedLogin(Access.Origin, exception.Message);
+            return false;
         }
         catch (Exception exception) when (exception is KafkaFormatException or KafkaException or ProblemException)
         {

@@ -77,7 +77,7 @@ internal sealed class LineSession : ClientSession
         switch (command)
         {
             case LineCommand.Auth auth:
-                Access.Show(auth.Token);
+                await Access.LogInAsync(auth.Token, Ended);
                 await AnswerAsync("OK auth");
                 break;
             case LineCommand.Ping:

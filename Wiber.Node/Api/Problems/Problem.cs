@@ -202,6 +202,21 @@ internal static class ProblemCode
     /// <summary>409: the cluster has as many members as it may have.</summary>
     public const string TooManyNodes = "too_many_nodes";
 
+    /// <summary>409: a token of this name exists.</summary>
+    public const string TokenExists = "token_exists";
+
+    /// <summary>404: no token has this name.</summary>
+    public const string UnknownToken = "unknown_token";
+
+    /// <summary>409: the tokens have reached their limit.</summary>
+    public const string TooManyTokens = "too_many_tokens";
+
+    /// <summary>409: the node does not require tokens.</summary>
+    public const string TokensDisabled = "tokens_disabled";
+
+    /// <summary>409: the cluster version does not allow tokens in the log.</summary>
+    public const string NotUpgraded = "not_upgraded";
+
     /// <summary>409: no node answers at the address that was given.</summary>
     public const string NodeUnreachable = "node_unreachable";
 

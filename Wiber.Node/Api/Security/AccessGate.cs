@@ -5,6 +5,7 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Seeds;
+using Wiber.Node.Api.Tokens;
 
 namespace Wiber.Node.Api.Security;
 
@@ -24,10 +25,35 @@ internal sealed class AccessGate(RequestDelegate next, NodeContext node)
         ClientAction action = context.GetEndpoint() is { } endpoint
             ? _actions.GetOrAdd(endpoint, AccessRules.ActionOf)
             : AccessRules.ActionOf(null);
-        Grant? grant = null;
-        if (action != ClientAction.Handshake && node.Security.Tokens is { } tokens)
+        if (action == ClientAction.Handshake || node.Tokens is not { } tokens)
         {
-            grant = Authenticate(tokens, ReadToken(request), howTo: null);
+            return Run(context, action, null);
+        }
+
+        string? token = ReadToken(request);
+        return tokens.TryAuthenticate(token) is { } grant ? Run(context, action, grant) : AuthenticateAsync(context, action, token);
+    }
+
+    /// <summary>The token that a request shows; null if it shows none.</summary>
+    public static string? ReadToken(HttpRequest request)
+    {
+        string? header = request.Headers.Authorization;
+        return header is not null && header.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase)
+            ? header[Scheme.Length..].Trim()
+            : null;
+    }
+
+    private async Task AuthenticateAsync(HttpContext context, ClientAction action, string? token)
+    {
+        var origin = new ClientOrigin("http", context.Connection.RemoteIpAddress);
+        await Run(context, action, await node.Tokens!.AuthenticateAsync(token, origin, howTo: null, context.RequestAborted));
+    }
+
+    private Task Run(HttpContext context, ClientAction action, Grant? grant)
+    {
+        HttpRequest request = context.Request;
+        if (grant is not null)
+        {
             context.Features.Set(grant);
         }
 
@@ -38,24 +64,7 @@ internal sealed class AccessGate(RequestDelegate next, NodeContext node)
             _ => null,
         };
         node.Admission.Require(new Operation(new Caller { Grant = grant, Request = request }, action, resource));
-        return grant is null ? next(context) : RunUntilRevokedAsync(context, grant);
-    }
-
-    /// <summary>Returns what a token allows.</summary>
-    /// <param name="tokens">The known tokens.</param>
-    /// <param name="token">The client's token, or null if it sent none.</param>
-    /// <param name="howTo">See <see cref="Caller.HowToAuthenticate"/>.</param>
-    /// <exception cref="ProblemException">The token is missing or unknown.</exception>
-    public static Grant Authenticate(TokenStore tokens, string? token, string? howTo) =>
-        tokens.Find(token) ?? throw new ProblemException(token is null ? AccessProblems.NoToken(howTo) : AccessProblems.UnknownToken());
-
-    /// <summary>The token that a request shows; null if it shows none.</summary>
-    public static string? ReadToken(HttpRequest request)
-    {
-        string? header = request.Headers.Authorization;
-        return header is not null && header.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase)
-            ? header[Scheme.Length..].Trim()
-            : null;
+        return grant is null || TokensEndpoint.IsRevocation(request) ? next(context) : RunUntilRevokedAsync(context, grant);
     }
 
     /// <summary>The one topic of the ds_messaging API, whose paths have no version; null for other endpoints.</summary>
@@ -122,7 +131,7 @@ internal static class AccessProblems
 /// <param name="onRevoked">Called when the token that was shown is revoked.</param>
 /// <param name="client">Who shows it; null where nobody watches.</param>
 internal sealed class SessionAccess(
-    TokenStore? tokens, string howTo, Action onRevoked, ConnectedClient? client = null) : IDisposable
+    Authenticator? tokens, string howTo, Action onRevoked, ConnectedClient? client = null) : IDisposable
 {
     private Grant? _grant;
     private CancellationTokenRegistration _revoked;
@@ -130,16 +139,18 @@ internal sealed class SessionAccess(
     /// <summary>The token that was shown, to go on with it to another node; null while there is none.</summary>
     public string? Token { get; private set; }
 
-    /// <summary>Takes the client's token, in the place of one that it showed before.</summary>
-    /// <exception cref="ProblemException">It is not known.</exception>
-    public void Show(string? token)
+    public ClientOrigin Origin => new(client?.Protocol ?? "forwarded", (client?.Address as System.Net.IPEndPoint)?.Address);
+
+    /// <summary>Authenticates the client, replacing an earlier login.</summary>
+    /// <exception cref="ProblemException">The token is not valid, or the node cannot verify it now.</exception>
+    public async ValueTask LogInAsync(string? token, CancellationToken ended)
     {
         if (tokens is null)
         {
             return;
         }
 
-        Grant grant = AccessGate.Authenticate(tokens, token, howTo);
+        Grant grant = await tokens.AuthenticateAsync(token, Origin, howTo, ended);
         _revoked.Dispose();
         _grant = grant;
         Token = token;

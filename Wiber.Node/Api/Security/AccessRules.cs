@@ -22,6 +22,7 @@ internal static class AccessRules
             "GET /v1/ordering",
             "GET /v1/nodes",
             "GET /v1/status",
+            "GET /v1/token",
             "GET /v1/time",
             "GET /v1/time/stats",
             "GET /v1/peer-messages",
@@ -113,6 +114,9 @@ internal static class AccessRules
             "GET /v1/backup",
             // It names who has tokens, and where they are.
             "GET /v1/clients",
+            "GET /v1/tokens",
+            "POST /v1/tokens",
+            "DELETE /v1/tokens/{name}",
             "PUT /v1/certificate",
             "PUT /v1/isolation",
             "DELETE /v1/isolation",

@@ -3,6 +3,7 @@ using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Filters;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Snapshots;
+using Wiber.Node.Broker.Tokens;
 using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Raft;
 
@@ -119,6 +120,9 @@ internal sealed record BrokerState(
 
     public IReadOnlyList<TransactionRow> Transactions { get; init; } = [];
 
+    /// <summary>The API tokens.</summary>
+    public TokenState Tokens { get; init; } = TokenState.Empty;
+
     /// <summary>The last <see cref="Archiving.Reclaim"/>; 0 if there was none.</summary>
     public LogIndex ReclaimRequestedAt { get; init; }
 }
@@ -178,6 +182,9 @@ internal sealed record BrokerDelta(
 {
     /// <summary>The rows of transactions to write or delete.</summary>
     public IReadOnlyList<TransactionRow> Transactions { get; init; } = [];
+
+    /// <summary>All API tokens; null if they have not changed.</summary>
+    public TokenState? Tokens { get; init; }
 
     /// <inheritdoc cref="BrokerState.ReclaimRequestedAt"/>
     public LogIndex ReclaimRequestedAt { get; init; }

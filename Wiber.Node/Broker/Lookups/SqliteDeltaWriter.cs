@@ -163,6 +163,7 @@ internal sealed class SqliteDeltaWriter : IDisposable
             _trimHoles.Bind(trim.Topic).Bind(trim.Partition).Bind(trim.FirstOffset).Run();
         }
 
+        SqliteTokens.Write(_connection, delta.Tokens);
         WriteMessageIds(delta);
         WriteProducers(delta);
         _recordProducers.Write(delta);

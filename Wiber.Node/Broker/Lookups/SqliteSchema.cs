@@ -96,6 +96,7 @@ internal static class SqliteSchema
         connection.Execute(SqliteRecordProducerTables.Tables);
         connection.Execute(SqliteTransactions.Tables);
         connection.Execute(SqliteClassicGroups.Tables);
+        connection.Execute(SqliteTokens.Tables);
         connection.Execute(SqliteCompactionTables.Tables);
         connection.Execute(SqliteTopicOptions.Tables);
         connection.Execute(SqliteQueues.Tables);

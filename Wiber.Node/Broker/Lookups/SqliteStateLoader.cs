@@ -60,6 +60,7 @@ internal static class SqliteStateLoader
             SqliteCompactionTables.LoadBlocks(connection, OfTopics))
         {
             Transactions = SqliteTransactions.Load(connection),
+            Tokens = SqliteTokens.Load(connection),
             ReclaimRequestedAt =
                 connection.ReadAll("SELECT requested_at FROM reclaim", row => ReadIndex(row, 0)).SingleOrDefault(),
         };

@@ -6,6 +6,7 @@ using Wiber.Client.Measuring;
 using Wiber.Client.Processes;
 using Wiber.Client.Security;
 using Wiber.Gateway.Problems;
+using Wiber.Gateway.Security;
 
 namespace Wiber.Gateway.Hosting;
 
@@ -122,7 +123,7 @@ internal sealed class GatewaySecurity : IAsyncDisposable
     public ServerCertificate? Certificate { get; private init; }
 
     /// <summary>The tokens of the cluster, one of which whoever uses the gateway must show.</summary>
-    public TokenStore? Tokens { get; private init; }
+    public GatewayLogins? Tokens { get; private init; }
 
     /// <summary>Reads what a gateway at this address needs.</summary>
     /// <exception cref="GatewayStartException">Other machines would reach it in the clear.</exception>
@@ -141,9 +142,7 @@ internal sealed class GatewaySecurity : IAsyncDisposable
         return new GatewaySecurity
         {
             Certificate = isForOthers && cluster.Tls is { } tls ? LoadCertificate(tls) : null,
-            Tokens = cluster.Security.Tokens is { } tokens
-                ? TokenStore.Open(tokens, line => Console.Error.WriteLine($"gateway: {line}"))
-                : null,
+            Tokens = cluster.Security.Tokens is { } tokens ? OpenLogins(options, tokens) : null,
         };
     }
 
@@ -155,6 +154,10 @@ internal sealed class GatewaySecurity : IAsyncDisposable
             await Tokens.DisposeAsync();
         }
     }
+
+    private static GatewayLogins OpenLogins(GatewayOptions options, string path) => new(
+        new WiberClient(options.Cluster, options.Client with { CallTimeout = TimeSpan.FromSeconds(2), Report = null }),
+        File.Exists(path) ? TokenStore.Open(path, line => Console.Error.WriteLine($"gateway: {line}")) : null);
 
     private static ServerCertificate LoadCertificate(TlsOptions tls)
     {

@@ -11,7 +11,7 @@ namespace Wiber.Gateway.Security;
 /// with its own token, and with the rights of whoever runs it. Programs send it as Bearer; browsers ask the user and send it as the
 /// password, whatever the name.
 /// </summary>
-internal sealed class TokenGate(RequestDelegate next, TokenStore tokens)
+internal sealed class TokenGate(RequestDelegate next, GatewayLogins logins)
 {
     private const string HealthPath = "/healthz";
     private const string Challenge = "Basic realm=\"Wiber: an admin's API token as password\", charset=\"UTF-8\"";
@@ -24,8 +24,7 @@ internal sealed class TokenGate(RequestDelegate next, TokenStore tokens)
             return;
         }
 
-        Grant? grant = tokens.Find(ReadToken(context.Request.Headers.Authorization));
-        if (grant is null)
+        if (await logins.FindAsync(ReadToken(context.Request.Headers.Authorization), context.RequestAborted) is not { } login)
         {
             context.Response.Headers.WWWAuthenticate = Challenge;
             await new GatewayProblem(
@@ -36,20 +35,18 @@ internal sealed class TokenGate(RequestDelegate next, TokenStore tokens)
             return;
         }
 
-        if (!grant.Rights.IsUnrestricted)
+        if (!login.IsAdmin)
         {
             throw new ProblemException(new GatewayProblem(
                 StatusCodes.Status403Forbidden,
                 "forbidden",
                 "the gateway requires a token with the role admin, "
-                + (grant.Role == ApiRole.Admin
-                    ? $"but token \"{grant.Name}\" is limited to some topics, groups or operations"
-                    : $"but token \"{grant.Name}\" has the role {TokenFile.NameOf(grant.Role)}")));
+                + (login.Token.Role == TokenFile.NameOf(ApiRole.Admin)
+                    ? $"but token \"{login.Token.Name}\" is limited to some topics, groups or operations"
+                    : $"but token \"{login.Token.Name}\" has the role {login.Token.Role}")));
         }
 
-        await using CancellationTokenRegistration revoked = grant.Revoked.UnsafeRegister(
-            static request => ((HttpContext)request!).Abort(), context);
-        await next(context);
+        await login.RunAsync(context, next);
     }
 
     /// <summary>The token in a header; null if there is none.</summary>

@@ -67,7 +67,7 @@ public sealed class RevocationTests : IDisposable
         using TcpClient keptAlive = new("127.0.0.1", node.Port);
         await ExchangeAsync(keptAlive, Get("/v1/topics"), "HTTP/1.1 200");
 
-        TokenFile.Remove(cluster.Config.Security.Tokens!, "temporary");
+        await cluster.Client.RevokeTokenAsync("temporary");
 
         bool[] closed = await Task.WhenAll(_connections.Values.Select(IsClosedAsync));
         Assert.Equal([], _connections.Keys.Where((_, i) => !closed[i]));

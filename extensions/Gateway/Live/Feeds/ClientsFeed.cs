@@ -20,8 +20,8 @@ internal sealed class ClientsFeed(GatewayContext gateway) : ILiveFeed
     public async Task<byte[]?> LookAsync(CancellationToken cancellationToken)
     {
         NodeClients[] nodes = await Task.WhenAll(gateway.Cluster.Nodes.Select(node => AskAsync(node, cancellationToken)));
-        return JsonSerializer.SerializeToUtf8Bytes(
-            new ClientsFrame(nodes, ReadTokens(out string? problem), problem), GatewayJsonContext.Default.ClientsFrame);
+        (TokenHolder[]? tokens, string? problem) = await ListTokensAsync(cancellationToken);
+        return JsonSerializer.SerializeToUtf8Bytes(new ClientsFrame(nodes, tokens, problem), GatewayJsonContext.Default.ClientsFrame);
     }
 
     private async Task<NodeClients> AskAsync(NodeConfig node, CancellationToken cancellationToken)
@@ -40,21 +40,23 @@ internal sealed class ClientsFeed(GatewayContext gateway) : ILiveFeed
         }
     }
 
-    /// <summary>The tokens by name; null if the cluster has none, or the file cannot be read now.</summary>
-    private TokenHolder[]? ReadTokens(out string? problem)
+    /// <summary>The tokens by name; null if the cluster has none, or they cannot be listed now.</summary>
+    private async Task<(TokenHolder[]? Tokens, string? Problem)> ListTokensAsync(CancellationToken cancellationToken)
     {
-        problem = null;
+        if (gateway.Cluster.Security.Tokens is null)
+        {
+            return default;
+        }
+
         try
         {
-            return gateway.Cluster.Security.Tokens is { } path
-                ? [.. TokenFile.Read(path).Select(token => new TokenHolder(token.Name, TokenFile.NameOf(token.Role)))]
-                : null;
+            TokenList list = await new TokenManager(gateway.Poller, gateway.Cluster).ListAsync(cancellationToken);
+            return ([.. list.Tokens.Select(token => new TokenHolder(token.Name, token.Role))], null);
         }
-        catch (SecurityFileException)
+        catch (Exception error) when (error is SecurityFileException or WiberApiException)
         {
-            // The reason names folders of this machine.
-            problem = "cannot read the token file; `wiber token list` shows the cause";
-            return null;
+            // The reason may name folders of this machine.
+            return (null, "cannot list the tokens; `wiber token list` shows the cause");
         }
     }
 }

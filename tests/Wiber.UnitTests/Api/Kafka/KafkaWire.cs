@@ -54,6 +54,14 @@ internal sealed class KafkaWire : IDisposable
         await Stream.WriteAsync(frame);
     }
 
+    /// <summary>Sends a frame without a request header.</summary>
+    public async Task SendBareAsync(byte[] message)
+    {
+        byte[] frame = [0, 0, 0, 0, .. message];
+        BinaryPrimitives.WriteInt32BigEndian(frame, message.Length);
+        await Stream.WriteAsync(frame);
+    }
+
     /// <summary>Returns the next response without its size, or null if the node closed the connection.</summary>
     public async Task<byte[]?> ReceiveAsync()
     {

@@ -120,7 +120,7 @@ public sealed partial class AccessRulesTests(GuardedNode node) : IClassFixture<G
         "POST /send" or "POST /replicate" or "POST /v1/batches" or "GET /v1/publish" => ApiRole.Write,
         "POST /v1/topics/{topic}/messages" or "POST /v1/topics" => ApiRole.Write,
         "POST /v1/groups/{group}/commits" or "POST /v1/groups/{group}/attempts" => ApiRole.Write,
-        "GET /v1/backup" or "GET /v1/clients" or "GET /v1/nodes/{id}/log" => ApiRole.Admin,
+        "GET /v1/backup" or "GET /v1/tokens" or "GET /v1/clients" or "GET /v1/nodes/{id}/log" => ApiRole.Admin,
         _ when route.StartsWith("GET ", StringComparison.Ordinal) => ApiRole.Monitor,
         _ when route.Contains("/members/", StringComparison.Ordinal) => ApiRole.Write,
         _ => ApiRole.Admin,

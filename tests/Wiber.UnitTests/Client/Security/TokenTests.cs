@@ -95,6 +95,43 @@ public sealed class TokenTests : IDisposable
     }
 
     [Fact]
+    public async Task Concurrent_edits_of_the_file_lose_no_token()
+    {
+        TokenFile.Add(FilePath, "removed", ApiRole.Read);
+        string[] names = [.. Enumerable.Range(10, 12).Select(i => $"t{i}")];
+        using var start = new Barrier(names.Length + 1);
+        Task RunAsync(Action edit) => Task.Factory.StartNew(
+            () =>
+            {
+                start.SignalAndWait();
+                edit();
+            },
+            CancellationToken.None,
+            TaskCreationOptions.LongRunning,
+            TaskScheduler.Default);
+
+        await Task.WhenAll(names.Select(name => RunAsync(() => TokenFile.Add(FilePath, name, ApiRole.Read)))
+            .Append(RunAsync(() => TokenFile.Remove(FilePath, "removed"))));
+
+        Assert.Equal(names, TokenFile.Read(FilePath).Select(token => token.Name).Order());
+        Assert.Equal([FilePath], Directory.GetFiles(_folder));
+    }
+
+    [Fact]
+    public void A_file_keeps_the_expiry_and_the_SCRAM_keys_of_a_token()
+    {
+        var end = new DateTimeOffset(2999, 1, 2, 3, 4, 5, TimeSpan.Zero);
+        TokenEntry entry = TokenEntry.Of("ana", ApiRole.Write, "x") with { ExpiresAt = end, Rights = TokenRights.Of(ApiRole.Write, ["t"]) };
+        TokenFile.Add(FilePath, entry);
+
+        TokenEntry read = Assert.Single(TokenFile.Read(FilePath));
+        Assert.Equal((end, entry.Rights), (read.ExpiresAt, read.Rights));
+        Assert.Equal(entry.Scram.Select(keys => keys.Format()), read.Scram.Select(keys => keys.Format()));
+        TokenFile.Remove(FilePath, "ana");
+        Assert.DoesNotContain("SCRAM", File.ReadAllText(FilePath), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_change_of_the_file_holds_without_a_restart_and_what_is_gone_is_cut_off()
     {
         string first = TokenFile.Add(FilePath, "first", ApiRole.Read);

@@ -1,0 +1,146 @@
+using System.Text.Json.Serialization;
+using Wiber.Client.Configuration;
+using Wiber.Client.Security;
+
+namespace Wiber.Client.Api;
+
+/// <summary>Specifies a token to create: the body of <c>POST /v1/tokens</c>.</summary>
+public sealed record NewToken
+{
+    /// <summary>Gets the name, which identifies the token in lists and logs and is its SCRAM user name.</summary>
+    public required string Name { get; init; }
+
+    /// <summary>Gets the role: <c>monitor</c>, <c>read</c>, <c>write</c> or <c>admin</c>.</summary>
+    public required string Role { get; init; }
+
+    /// <summary>Gets the patterns of the topics that the token is limited to; see <see cref="TokenRights.Of"/>.</summary>
+    public IReadOnlyList<string>? Topics { get; init; }
+
+    /// <summary>Gets the patterns of the groups that the token is limited to.</summary>
+    public IReadOnlyList<string>? Groups { get; init; }
+
+    /// <summary>Gets the patterns of the transactional ids that the token is limited to.</summary>
+    public IReadOnlyList<string>? TransactionalIds { get; init; }
+
+    /// <summary>Gets the time at which the token expires, or null if it does not.</summary>
+    public DateTimeOffset? ExpiresAt { get; init; }
+
+    /// <summary>
+    /// Gets the token itself, from <see cref="ApiToken.Create"/>, or null to have one generated. A request that has it can be
+    /// retried safely.
+    /// </summary>
+    public string? Token { get; init; }
+
+    /// <summary>Validates the request and derives what is stored of <see cref="Token"/>.</summary>
+    /// <exception cref="FormatException">A value is invalid.</exception>
+    public TokenEntry ToEntry()
+    {
+        IReadOnlyList<string>?[] lists = [Topics, Groups, TransactionalIds];
+        ApiRole[] roles = Array.FindAll(Enum.GetValues<ApiRole>(), each => TokenFile.NameOf(each) == Role);
+        string? problem = FindNameProblem(Name)
+            ?? (roles.Length == 0 ? "the role must be monitor, read, write or admin"
+            : !ApiToken.IsWellFormed(Token) ? "a token must be wiber_ followed by 256 random bits in base64url"
+            : ExpiresAt <= DateTimeOffset.UtcNow ? $"the expiry time {ExpiresAt:u} is in the past"
+            : lists.Any(list => list is not null && list.Any(string.IsNullOrEmpty)) ? "a pattern must not be empty"
+            : lists.Any(list => list is not null) && lists.All(list => list is null or [])
+                ? "the lists of patterns are empty; omit them to grant the role on all topics and groups"
+            : null);
+        return problem is not null ? throw new FormatException(problem) : TokenEntry.Of(Name, roles[0], Token!) with
+        {
+            Rights = TokenRights.Of(roles[0], Topics, Groups, TransactionalIds),
+            ExpiresAt = ExpiresAt is { } time ? DateTimeOffset.FromUnixTimeMilliseconds(time.ToUnixTimeMilliseconds()) : null,
+        };
+    }
+
+    /// <summary>Returns the reason why a text is not a valid name for a new token, or null.</summary>
+    public static string? FindNameProblem(string name) =>
+        ApiToken.IsWellFormed(name) ? "the token name looks like a token; specify a name, which is not secret"
+        : IdentityRule.FindProblem(name) is { } problem ? $"invalid token name: it {problem}"
+        : null;
+
+    /// <summary>Returns the name only, because the request can include a secret.</summary>
+    public override string ToString() => Name;
+}
+
+/// <summary>Describes a token, without its secret.</summary>
+public sealed record TokenDescription
+{
+    /// <summary>The <see cref="Source"/> of a token in the replicated state.</summary>
+    public const string InCluster = "cluster";
+
+    /// <summary>The <see cref="Source"/> of a token in a token file.</summary>
+    public const string InFile = "file";
+
+    /// <summary>Gets the name.</summary>
+    public required string Name { get; init; }
+
+    /// <summary>Gets the role that the token was created with.</summary>
+    public required string Role { get; init; }
+
+    /// <summary>Gets the access rules, or null if the token has its role on all resources.</summary>
+    public IReadOnlyList<string>? Rules { get; init; }
+
+    /// <summary>Gets the time at which the token expires or expired, or null if it does not.</summary>
+    public DateTimeOffset? ExpiresAt { get; init; }
+
+    /// <summary>Gets where the token is stored: <see cref="InCluster"/> or <see cref="InFile"/>.</summary>
+    public required string Source { get; init; }
+
+    /// <summary>Gets the nodes whose token file has the token, or null if it is not from a node's file.</summary>
+    public IReadOnlyList<string>? Nodes { get; init; }
+
+    /// <summary>Gets a value indicating whether the token may perform every operation.</summary>
+    [JsonIgnore]
+    public bool IsUnrestricted => Rules is null
+        ? Role == TokenFile.NameOf(ApiRole.Admin)
+        : new TokenRights(Rules.Select(AccessRule.Parse)).IsUnrestricted;
+
+    /// <summary>Describes a stored token.</summary>
+    public static TokenDescription Of(TokenEntry entry, string source)
+    {
+        ArgumentNullException.ThrowIfNull(entry);
+        return new TokenDescription
+        {
+            Name = entry.Name,
+            Role = TokenFile.NameOf(entry.Role),
+            Rules = entry.IsScoped ? [.. entry.Rights.Rules.Select(rule => rule.ToString())] : null,
+            ExpiresAt = entry.ExpiresAt,
+            Source = source,
+        };
+    }
+}
+
+/// <summary>Represents the response to <c>GET /v1/tokens</c>.</summary>
+public sealed record TokenList
+{
+    /// <summary>Gets the tokens that are not revoked, including expired ones, ordered by name.</summary>
+    public required IReadOnlyList<TokenDescription> Tokens { get; init; }
+
+    /// <summary>Gets the nodes that did not report their tokens.</summary>
+    public required IReadOnlyList<UnconfirmedNode> Unconfirmed { get; init; }
+}
+
+/// <summary>Represents the result of creating or revoking a token.</summary>
+public sealed record TokenChange
+{
+    /// <summary>Gets the name of the token.</summary>
+    public required string Name { get; init; }
+
+    /// <summary>Gets the new token, which cannot be retrieved again; null for a revocation.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Token { get; init; }
+
+    /// <summary>Gets where the change is stored; see <see cref="TokenDescription.Source"/>.</summary>
+    public required string Source { get; init; }
+
+    /// <summary>Gets the nodes that have not confirmed the change.</summary>
+    public required IReadOnlyList<UnconfirmedNode> Unconfirmed { get; init; }
+
+    /// <summary>Returns the name only, because the result can include a secret.</summary>
+    public override string ToString() => Name;
+}
+
+/// <summary>Represents a node that has not confirmed a change of the tokens.</summary>
+/// <param name="Node">The node ID.</param>
+/// <param name="Problem">The cause.</param>
+public sealed record UnconfirmedNode(string Node, string Problem);

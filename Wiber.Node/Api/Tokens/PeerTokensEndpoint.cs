@@ -1,0 +1,77 @@
+using Wiber.Node.Api.Admission;
+using Wiber.Node.Api.Json;
+using Wiber.Node.Api.Problems;
+using Wiber.Node.Api.Reading;
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.Tokens;
+using Wiber.Node.Peers;
+using Wiber.Node.Raft;
+
+namespace Wiber.Node.Api.Tokens;
+
+/// <summary>The token routes of the peer port.</summary>
+internal sealed class PeerTokensEndpoint(NodeContext node)
+{
+    public static readonly TimeSpan ApplyTimeout = TimeSpan.FromSeconds(3);
+
+    private readonly ReadGate _gate = new(node.Loop, node.Leadership, node.Applier, node.Stopping);
+
+    /// <summary>Waits until this node has applied an entry, for at most <see cref="ApplyTimeout"/>.</summary>
+    public static async Task WaitForAsync(NodeContext node, LogIndex index, CancellationToken aborted)
+    {
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(aborted, node.Stopping);
+        timeout.CancelAfter(ApplyTimeout);
+        await node.Applier.Signal.WaitAsync(index, timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    public async Task HandleReportAsync(HttpContext context)
+    {
+        if (node.Tokens is not { } tokens)
+        {
+            context.Response.StatusCode = StatusCodes.Status404NotFound;
+            return;
+        }
+
+        PeerTokensRequest request = await SmallBody.ReadAsync(
+            context.Request, PeerTokensJsonContext.Default.PeerTokensRequest, Problem.InvalidArgument);
+        await WaitForAsync(node, new LogIndex(request.AppliedIndexMin), context.RequestAborted);
+        bool isCurrent = request.WantsState && await _gate.TryConfirmAsync(context.RequestAborted);
+
+        // The index is read first, so the state and what is enforced are at least as new.
+        LogIndex applied = node.Broker.AppliedIndex;
+        tokens.Refresh();
+        var report = new PeerTokens(
+            node.Cluster.Name,
+            node.Self.Value,
+            applied.Value,
+            TokenCodec.Encode(tokens.Store.FileEntries),
+            request.WantsState ? TokenCodec.Encode(node.Broker.Tokens) : [],
+            isCurrent);
+        await context.Response.WriteAsJsonAsync(
+            report, PeerTokensJsonContext.Default.PeerTokens, cancellationToken: context.RequestAborted);
+    }
+
+    public async Task HandleChangeAsync(HttpContext context)
+    {
+        PeerTokenChange change = await SmallBody.ReadAsync(
+            context.Request, PeerTokensJsonContext.Default.PeerTokenChange, Problem.InvalidArgument, PeerTokenChange.BytesMax);
+        if (!BrokerCommand.TryDecode(change.Command, out BrokerCommand? command) || command is not TokenCommand)
+        {
+            throw new ProblemException(Problem.InvalidArgument("the request does not contain a token command"));
+        }
+
+        PeerTokenOutcome outcome;
+        try
+        {
+            ApplyOutcome applied = await node.Proposer.ProposeAsync(command, Caller.Cluster);
+            outcome = new PeerTokenOutcome(applied.Entry.Index.Value, (int)applied.Status, null, null);
+        }
+        catch (ProblemException error)
+        {
+            outcome = new PeerTokenOutcome(0, error.Problem.Status, error.Problem.Code, error.Problem.Detail);
+        }
+
+        await context.Response.WriteAsJsonAsync(
+            outcome, PeerTokensJsonContext.Default.PeerTokenOutcome, cancellationToken: context.RequestAborted);
+    }
+}

@@ -1,0 +1,260 @@
+using System.Diagnostics;
+using System.Security.Cryptography;
+using Wiber.Client.Api;
+using Wiber.Client.Security;
+using Wiber.Node.Api.Admission;
+using Wiber.Node.Api.Problems;
+using Wiber.Node.Api.Reading;
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.Tokens;
+using Wiber.Node.Peers;
+using Wiber.Node.Raft;
+using Problem = Wiber.Node.Api.Problems.Problem;
+
+namespace Wiber.Node.Api.Tokens;
+
+/// <summary>
+/// Lists and changes tokens on behalf of a client of any node. The node authorizes the client and forwards only the command to
+/// the leader, because the leader may not know a token of this node's file.
+/// </summary>
+internal sealed class TokenChanges(NodeContext node)
+{
+    private const int AttemptsMax = 16;
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
+
+    /// <summary>A new cluster raises its version just after its first election.</summary>
+    private static readonly TimeSpan VersionTimeout = TimeSpan.FromSeconds(2);
+
+    private readonly ReadGate _gate = new(node.Loop, node.Leadership, node.Applier, node.Stopping);
+
+    private Authenticator Tokens => node.Tokens ?? throw new ProblemException(TokenProblems.Disabled());
+
+    /// <summary>A user of Kafka's admin API: it has no rights, and a hash that no token matches.</summary>
+    /// <exception cref="ProblemException">The name is invalid.</exception>
+    public static TokenEntry NewUser(string name) => NewToken.FindNameProblem(name) is { } problem
+        ? throw new ProblemException(Problem.InvalidArgument(problem))
+        : new TokenEntry(name, ApiRole.Monitor, RandomNumberGenerator.GetBytes(ApiToken.HashBytes)) { Rights = new TokenRights([]) };
+
+    /// <summary>Lists the cluster's tokens and those of all token files. It works without a majority.</summary>
+    public async Task<TokenList> ListAsync(CancellationToken aborted)
+    {
+        NodeTokens[] nodes = await SurveyAsync(LogIndex.Zero, aborted);
+        if (!await _gate.TryConfirmAsync(aborted))
+        {
+            nodes[0] = nodes[0] with { Problem = "has not reached a majority, so the list may be out of date" };
+        }
+
+        TokenState state = Tokens.State;
+        IEnumerable<TokenDescription> ofFiles =
+            from each in nodes
+            from entry in state.Filter(each.File)
+            group (each.Node, Entry: entry) by (entry.Name, entry.Role, TokenState.HashOf(entry)) into same
+            select TokenDescription.Of(same.First().Entry, TokenDescription.InFile) with
+            {
+                Nodes = [.. same.Select(holder => holder.Node).Order(StringComparer.Ordinal)],
+            };
+        return new TokenList
+        {
+            Tokens =
+            [
+                .. state.Merge([]).Select(entry => TokenDescription.Of(entry, TokenDescription.InCluster))
+                    .Concat(ofFiles).OrderBy(token => token.Name, StringComparer.Ordinal),
+            ],
+            Unconfirmed = NodeTokens.Unconfirmed(nodes),
+        };
+    }
+
+    /// <summary>Returns this node's tokens, including every change that was acknowledged before, if it has a leader.</summary>
+    /// <exception cref="ProblemException">Tokens are off.</exception>
+    public async Task<IReadOnlyList<TokenEntry>> ReadAsync(CancellationToken aborted)
+    {
+        await _gate.TryConfirmAsync(aborted);
+        Tokens.Refresh();
+        return Tokens.Store.Entries;
+    }
+
+    /// <summary>Creates a token. Creating the same token again succeeds, so that a client can retry.</summary>
+    /// <returns>The nodes that have not confirmed it.</returns>
+    /// <exception cref="ProblemException">It was rejected, or the outcome is unknown.</exception>
+    public async Task<UnconfirmedNode[]> CreateAsync(Caller caller, TokenEntry entry, CancellationToken aborted)
+    {
+        LogIndex index = await PutAsync(caller, entry.Name, Decide, aborted);
+        Audit(caller, $"created token {entry.Name} with role {TokenFile.NameOf(entry.Role)}"
+            + (entry.ExpiresAt is { } time ? $" until {time:u}" : "") + (entry.IsScoped ? $" and rules {entry.Rights}" : ""));
+        return NodeTokens.Unconfirmed(await SurveyAsync(index, aborted));
+
+        TokenEntry Decide(TokenEntry? existing)
+        {
+            string hash = TokenState.HashOf(entry);
+            bool isRetry = existing is not null && TokenState.HashOf(existing) == hash && existing.Rights.Equals(entry.Rights)
+                && existing.ExpiresAt == entry.ExpiresAt;
+            return isRetry ? existing!
+                : existing is not null ? throw new ProblemException(TokenProblems.Exists(entry.Name))
+                : Tokens.State.FindRevoked(hash) is not null || Tokens.Store.Entries.Any(each => TokenState.HashOf(each) == hash)
+                    ? throw new ProblemException(Problem.InvalidArgument("this token has been used before; generate a new one"))
+                : entry;
+        }
+    }
+
+    /// <summary>Changes the rules or SCRAM keys of a token, even of a file's, and waits until this node enforces the change.</summary>
+    /// <param name="caller">The client.</param>
+    /// <param name="name">The token's name.</param>
+    /// <param name="change">
+    /// Returns the new token, given the current one or null; see <see cref="NewUser"/>. It is called again after a concurrent
+    /// change. If it returns its argument, nothing is stored.
+    /// </param>
+    /// <param name="aborted">Cancels the wait.</param>
+    /// <exception cref="ProblemException">The change was rejected, or the outcome is unknown.</exception>
+    public async Task UpdateAsync(Caller caller, string name, Func<TokenEntry?, TokenEntry> change, CancellationToken aborted)
+    {
+        LogIndex index = await PutAsync(caller, name, change, aborted);
+        Audit(caller, $"changed token {name}");
+
+        // Kafka's responses cannot name nodes, but a client that logs in next, at any node, expects the change.
+        await SurveyAsync(index, aborted, onlyConnected: true);
+    }
+
+    /// <summary>Revokes every token of a name. Revoking it again succeeds, so that a client can retry or ask for confirmation.</summary>
+    /// <param name="caller">The client.</param>
+    /// <param name="name">The token's name.</param>
+    /// <param name="fileHash">The hash that the client's own token file has for the name, or null.</param>
+    /// <param name="aborted">Cancels the wait.</param>
+    /// <returns>The nodes that have not confirmed it.</returns>
+    /// <exception cref="ProblemException">It was rejected, or the outcome is unknown.</exception>
+    public async Task<UnconfirmedNode[]> RevokeAsync(Caller caller, string name, string? fileHash, CancellationToken aborted)
+    {
+        NodeTokens[] nodes = await PrepareAsync(aborted);
+        TokenState state = node.Broker.Tokens;
+        string[] hashes =
+        [
+            .. nodes.SelectMany(each => each.File).Where(entry => entry.Name == name).Select(TokenState.HashOf)
+                .Append(fileHash).OfType<string>().Distinct(),
+        ];
+        LogIndex index = node.Broker.AppliedIndex;
+        if (state.Find(name) is not null || hashes.Any(hash => state.FindRevoked(hash) is not { IsOfFile: true }))
+        {
+            index = await ProposeAsync(new RevokeToken(name, hashes), caller, aborted) ?? throw new UnreachableException();
+            Audit(caller, $"revoked token {name}");
+        }
+        else if (hashes.Length == 0 && !state.Revoked.Any(token => token.Name == name))
+        {
+            throw new ProblemException(TokenProblems.Unknown(name));
+        }
+
+        nodes = await SurveyAsync(index, aborted);
+        return NodeTokens.Unconfirmed(nodes.Select(
+            each => each.Problem is null && node.Broker.Tokens.Filter(each.File).Any(entry => entry.Name == name)
+                ? each with { Problem = "has another token of this name in its token file" }
+                : each));
+    }
+
+    private void Audit(Caller caller, string change) => node.Admission.Audit.Action(change, caller.Grant?.Name ?? "the cluster");
+
+    private async Task<LogIndex> PutAsync(Caller caller, string name, Func<TokenEntry?, TokenEntry> change, CancellationToken aborted)
+    {
+        for (int attempt = 0; attempt < AttemptsMax; attempt++)
+        {
+            NodeTokens[] nodes = await PrepareAsync(aborted);
+            TokenState state = node.Broker.Tokens;
+            StoredToken? stored = state.Find(name);
+            TokenEntry? ofFile = stored is { IsOverlay: false }
+                ? null
+                : state.Filter(nodes.SelectMany(each => each.File)).FirstOrDefault(entry => entry.Name == name);
+            TokenEntry? existing = stored is { IsOverlay: false } ? stored.Entry : ofFile;
+            TokenEntry next = change(existing);
+            if (ReferenceEquals(next, existing))
+            {
+                return node.Broker.AppliedIndex;
+            }
+
+            var command = new PutToken(next, IsOverlay: ofFile is not null, stored?.Version ?? LogIndex.Zero);
+            if (await ProposeAsync(command, caller, aborted) is { } index)
+            {
+                return index;
+            }
+        }
+
+        throw new ProblemException(Problem.Overloaded() with { Detail = $"token \"{name}\" is being changed by others; retry" });
+    }
+
+    /// <summary>Brings this node up to date, and returns the token files of the nodes that it is connected to.</summary>
+    private async Task<NodeTokens[]> PrepareAsync(CancellationToken aborted)
+    {
+        NodeTokens[] nodes = await SurveyAsync(LogIndex.Zero, aborted, onlyConnected: true);
+        try
+        {
+            await _gate.ConfirmAsync(aborted);
+        }
+        catch (ProblemException error) when (error.Problem.Code == ProblemCode.NoLeader)
+        {
+            throw new ProblemException(Problem.NoLeader());
+        }
+
+        long start = Stopwatch.GetTimestamp();
+        while (node.Broker.ClusterVersion < ClusterVersion.Archive && Stopwatch.GetElapsedTime(start) < VersionTimeout)
+        {
+            await Task.Delay(PollInterval, aborted);
+        }
+
+        return node.Broker.ClusterVersion < ClusterVersion.Archive ? throw new ProblemException(TokenProblems.NotUpgraded()) : nodes;
+    }
+
+    /// <summary>Returns the tokens of all members once they enforce an entry, this node's first.</summary>
+    private async Task<NodeTokens[]> SurveyAsync(LogIndex index, CancellationToken aborted, bool onlyConnected = false)
+    {
+        Authenticator tokens = Tokens;
+        IEnumerable<string> names = onlyConnected
+            ? node.Loop.Status.Membership.Members.Where(member => node.Peers.IsConnected(member.Id)).Select(member => member.Id.Value)
+            : node.TokenPeers.Members;
+        Task<NodeTokens[]> others = node.TokenPeers.AskAsync(names, new PeerTokensRequest(index.Value, WantsState: false), aborted);
+        await PeerTokensEndpoint.WaitForAsync(node, index, aborted);
+        string? problem = node.Broker.AppliedIndex < index ? "has not applied the change yet" : null;
+        tokens.Refresh();
+        return [new NodeTokens(node.Self.Value, problem) { File = tokens.Store.FileEntries }, .. await others];
+    }
+
+    /// <summary>Returns the index of the applied command, or null if the token has changed in the meantime.</summary>
+    private async Task<LogIndex?> ProposeAsync(TokenCommand command, Caller caller, CancellationToken aborted)
+    {
+        try
+        {
+            (ApplyStatus status, LogIndex index) = await ApplyAsync(command, caller, aborted);
+            return status switch
+            {
+                ApplyStatus.TokenChanged => index,
+                ApplyStatus.TokenConflict => null,
+                _ => throw new ProblemException(TokenProblems.TooMany()),
+            };
+        }
+        catch (ProblemException error) when (error.Problem.Code == ProblemCode.NotLeader)
+        {
+            // The client can retry at this node; a redirect would lose its token.
+            throw new ProblemException(Problem.NoLeader());
+        }
+    }
+
+    private async Task<(ApplyStatus Status, LogIndex Index)> ApplyAsync(TokenCommand command, Caller caller, CancellationToken aborted)
+    {
+        if (node.Loop.Status is not { Role: not Role.Leader, Leader: { } id } status || status.Membership.Find(id) is not { } leader)
+        {
+            ApplyOutcome applied = await node.Proposer.ProposeAsync(command, caller);
+            return (applied.Status, applied.Entry.Index);
+        }
+
+        node.Admission.RequireCommand(caller, command);
+        try
+        {
+            return await node.TokenPeers.ForwardAsync(leader, command, aborted) switch
+            {
+                null => throw new ProblemException(TokenProblems.NotUpgraded()),
+                { Code: { } code } failed => throw new ProblemException(new Problem(failed.Status, code, failed.Detail ?? code)),
+                var outcome => ((ApplyStatus)outcome.Status, new LogIndex(outcome.Index)),
+            };
+        }
+        catch (PeerAnswerException)
+        {
+            throw new ProblemException(TokenProblems.LeaderSilent());
+        }
+    }
+}

@@ -1,0 +1,46 @@
+using Wiber.Node.Api.Problems;
+using Wiber.Node.Broker.Tokens;
+
+namespace Wiber.Node.Api.Tokens;
+
+/// <summary>The errors of logins and of token management.</summary>
+internal static class TokenProblems
+{
+    public static Problem Ended(string reason) => new(
+        StatusCodes.Status401Unauthorized, ProblemCode.Unauthorized, $"API {reason}; create a new one with `wiber token create`");
+
+    public static Problem NotLoaded() => Problem.NotReady(
+        "this node cannot verify the API token until it reaches a majority of the nodes; retry, "
+        + "or use an admin token from the node's token file (`wiber token create NAME --role admin --in-file`)");
+
+    public static Problem Disabled() => new(
+        StatusCodes.Status409Conflict,
+        ProblemCode.TokensDisabled,
+        "this node does not require tokens; to enable them, set [security] tokens = \"api-tokens\" in cluster.toml and restart it");
+
+    public static Problem NotUpgraded() => new(
+        StatusCodes.Status409Conflict,
+        ProblemCode.NotUpgraded,
+        "tokens cannot be stored in the cluster until all nodes are upgraded; upgrade and start all nodes, or use the token file");
+
+    public static Problem Exists(string name) => new(
+        StatusCodes.Status409Conflict,
+        ProblemCode.TokenExists,
+        $"a token named \"{name}\" already exists; revoke it first, or choose another name");
+
+    public static Problem Unknown(string name) => new(
+        StatusCodes.Status404NotFound,
+        ProblemCode.UnknownToken,
+        $"there is no token named \"{name}\"; run `wiber token list` to see the names");
+
+    public static Problem TooMany() => new(
+        StatusCodes.Status409Conflict,
+        ProblemCode.TooManyTokens,
+        $"the cluster has reached its limit of {TokenState.TokensMax} tokens, {TokenState.TokenBytesMax >> 20} MiB of rules or "
+        + $"{TokenState.RevokedOfFilesMax} revoked tokens of files; revoke unused and expired tokens");
+
+    public static Problem LeaderSilent() => new(
+        StatusCodes.Status504GatewayTimeout,
+        ProblemCode.OutcomeUnknown,
+        "the leader did not respond, so the change may or may not be stored; repeat the request");
+}

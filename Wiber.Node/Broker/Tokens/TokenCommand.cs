@@ -1,0 +1,125 @@
+using Wiber.Client.Security;
+using Wiber.Node.Raft;
+
+namespace Wiber.Node.Broker.Tokens;
+
+/// <summary>Changes the <see cref="TokenState"/>. Requires <see cref="ClusterVersion.Archive"/>.</summary>
+internal abstract record TokenCommand : BrokerCommand
+{
+    private const int NameBytesMax = 64;
+
+    private protected sealed override int FieldBytes
+    {
+        get
+        {
+            var counter = FieldWriter.Counting();
+            Write(ref counter);
+            return counter.Bytes;
+        }
+    }
+
+    public ApplyOutcome Apply(LogEntry entry, AppliedState state)
+    {
+        (ApplyStatus status, state.Tokens) = state.Tokens.Apply(this, entry.Index);
+        return ApplyOutcome.OfCommand(entry, status, "");
+    }
+
+    private protected static bool IsName(string name) => FieldWriter.TextBytes(name) is > 0 and <= NameBytesMax;
+
+    private protected abstract void Write(ref FieldWriter writer);
+
+    private protected sealed override void WriteFields(Span<byte> target)
+    {
+        Invariant.Require(IsValid);
+        var writer = new FieldWriter(target);
+        Write(ref writer);
+    }
+}
+
+/// <summary>
+/// Creates or replaces a token, unless it has changed since the proposer read it.
+/// <code>
+/// entry (see TokenCodec), u8 is overlay, u64 expected version
+/// </code>
+/// </summary>
+/// <param name="Entry">The token.</param>
+/// <param name="IsOverlay">See <see cref="StoredToken"/>.</param>
+/// <param name="ExpectedVersion">The version of the stored token of this name; 0 if there is none.</param>
+internal sealed record PutToken(TokenEntry Entry, bool IsOverlay, LogIndex ExpectedVersion) : TokenCommand
+{
+    /// <summary>The limit for one token, which only rules can reach.</summary>
+    public const int BytesMax = 256 * 1024;
+
+    public override bool IsValid =>
+        IsName(Entry.Name) && Enum.IsDefined(Entry.Role) && Entry.Hash.Length == ApiToken.HashBytes && FieldBytes <= BytesMax
+        && Entry.Scram.DistinctBy(credential => credential.Mechanism).Count() == Entry.Scram.Count;
+
+    private protected override BrokerCommandType Type => BrokerCommandType.PutToken;
+
+    /// <summary>Reads the fields; null if they are invalid.</summary>
+    public static PutToken? Read(ReadOnlySpan<byte> fields)
+    {
+        try
+        {
+            var reader = new FieldReader(fields);
+            var command = new PutToken(TokenCodec.Read(ref reader), reader.ReadFlag(), reader.ReadIndex());
+            return reader.IsWhole && command.IsValid ? command : null;
+        }
+        catch (FormatException)
+        {
+            return null;
+        }
+    }
+
+    private protected override void Write(ref FieldWriter writer)
+    {
+        TokenCodec.Write(ref writer, Entry);
+        writer.Write(IsOverlay ? (byte)1 : (byte)0);
+        writer.Write(ExpectedVersion);
+    }
+}
+
+/// <summary>
+/// Revokes the stored token of a name, and those of token files. They are identified by hash, so that the name can be used again.
+/// <code>
+/// text name, i32 count, bytes hash ...
+/// </code>
+/// </summary>
+/// <param name="Name">The name.</param>
+/// <param name="FileHashes">The hashes that token files have for the name; see <see cref="TokenState.HashOf"/>.</param>
+internal sealed record RevokeToken(string Name, IReadOnlyList<string> FileHashes) : TokenCommand
+{
+    /// <summary>More than one for each member and for the client.</summary>
+    private const int HashesMax = 64;
+
+    public override bool IsValid => IsName(Name) && FileHashes.Count <= HashesMax && FileHashes.All(IsHash);
+
+    private protected override BrokerCommandType Type => BrokerCommandType.RevokeToken;
+
+    public static bool IsHash(string text) => text.Length == ApiToken.HashBytes * 2 && text.All(char.IsAsciiHexDigitUpper);
+
+    /// <summary>Reads the fields; null if they are invalid.</summary>
+    public static RevokeToken? Read(ReadOnlySpan<byte> fields)
+    {
+        var reader = new FieldReader(fields);
+        string name = reader.ReadText();
+        var hashes = new string[reader.ReadCount(HashesMax, ApiToken.HashBytes)];
+        for (int i = 0; i < hashes.Length; i++)
+        {
+            hashes[i] = Convert.ToHexString(reader.ReadBytes());
+        }
+
+        var command = new RevokeToken(name, hashes);
+        return reader.IsWhole && command.IsValid ? command : null;
+    }
+
+    private protected override void Write(ref FieldWriter writer)
+    {
+        writer.Write(Name);
+        writer.Write(FileHashes.Count);
+        foreach (string hash in FileHashes)
+        {
+            writer.Write(Convert.FromHexString(hash));
+        }
+    }
+}

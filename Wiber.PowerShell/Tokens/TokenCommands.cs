@@ -1,0 +1,189 @@
+using System.Management.Automation;
+using System.Net;
+using Wiber.Client.Api;
+using Wiber.Client.Security;
+using Wiber.PowerShell.Completion;
+using Wiber.PowerShell.Connection;
+using Wiber.PowerShell.Errors;
+using Wiber.PowerShell.Parameters;
+
+namespace Wiber.PowerShell.Tokens;
+
+/// <summary>A cmdlet that manages API tokens.</summary>
+public abstract class TokenCommand : ClusterCommand
+{
+    internal static TokenManager ManagerOf(ClusterConnection connection) => new(connection.Client, connection.Config);
+
+    /// <summary>Writes an error for each node that has not confirmed a change.</summary>
+    internal void RequireConfirmed(TokenChange change, string consequence)
+    {
+        var failure = new Failure(
+            "Unconfirmed", ErrorCategory.OperationTimeout, "Start or reconnect the node. Run Test-WiberCluster to diagnose it.");
+        foreach (UnconfirmedNode node in change.Unconfirmed)
+        {
+            Guard(node.Node, () => throw new CommandException(
+                failure, $"node {node.Node} has not confirmed and {consequence} \"{change.Name}\": {node.Problem}", node.Node));
+        }
+    }
+}
+
+/// <summary>Creates an API token.</summary>
+/// <remarks>
+/// The token is returned once and cannot be recovered. With an admin token, it is stored in the cluster, and a node that does not
+/// confirm it causes an error. Without one, or without a majority, it is stored in the token file.
+/// </remarks>
+/// <example>
+/// <code>$env:WIBER_TOKEN = (New-WiberToken me -Role Admin -AsPlainText).Token</code>
+/// Creates an admin token and uses it in this session.
+/// </example>
+/// <example>
+/// <code>$shop = New-WiberToken shop -Role Write -Topic 'shop.*' -Group 'shop-*' -ExpiresIn 90d</code>
+/// Creates a token for one team. Pass $shop.Token to the -Token parameter of other cmdlets.
+/// </example>
+[Cmdlet(VerbsCommon.New, "WiberToken", SupportsShouldProcess = true, ConfirmImpact = ConfirmImpact.Low)]
+[OutputType(typeof(WiberNewToken))]
+public sealed class NewWiberTokenCommand : TokenCommand
+{
+    /// <summary>Specifies the name, which identifies the token in lists and logs.</summary>
+    [Parameter(Mandatory = true, Position = 0)]
+    [ArgumentCompleter(typeof(NoCompleter))]
+    public string Name { get; set; } = "";
+
+    /// <summary>Specifies the role: Monitor (no messages), Read, Write (publish, and consume in groups) or Admin.</summary>
+    [Parameter(Mandatory = true, Position = 1)]
+    public ApiRole Role { get; set; }
+
+    /// <summary>Limits the token to topics: names, or prefixes followed by *.</summary>
+    [Parameter]
+    [ValidateNotNullOrEmpty]
+    [ArgumentCompleter(typeof(TopicCompleter))]
+    public string[]? Topic { get; set; }
+
+    /// <summary>Limits the token to groups: names, or prefixes followed by *.</summary>
+    [Parameter]
+    [ValidateNotNullOrEmpty]
+    [ArgumentCompleter(typeof(GroupCompleter))]
+    public string[]? Group { get; set; }
+
+    /// <summary>Limits the token to transactional ids. Default: the patterns of -Group.</summary>
+    [Parameter]
+    [ValidateNotNullOrEmpty]
+    [ArgumentCompleter(typeof(NoCompleter))]
+    public string[]? TransactionalId { get; set; }
+
+    /// <summary>Specifies when the token expires, in seconds or as a duration such as 90d. Default: never.</summary>
+    [Parameter]
+    [DurationTransformation]
+    [ValidateDuration(1_000, 36_500 * 86_400_000L)]
+    [ArgumentCompleter(typeof(AgeCompleter))]
+    public object? ExpiresIn { get; set; }
+
+    /// <summary>Stores the token in the token file, for use without a majority.</summary>
+    [Parameter]
+    public SwitchParameter InFile { get; set; }
+
+    /// <summary>Returns the token as a string instead of a SecureString.</summary>
+    [Parameter]
+    public SwitchParameter AsPlainText { get; set; }
+
+    internal override void ProcessInput()
+    {
+        ClusterConnection connection = Connect();
+        if (!ShouldProcess($"token {Name}", "Create"))
+        {
+            return;
+        }
+
+        var wanted = new NewToken
+        {
+            Name = Name,
+            Role = TokenFile.NameOf(Role),
+            Topics = Topic,
+            Groups = Group,
+            TransactionalIds = TransactionalId,
+            ExpiresAt = DateTimeOffset.UtcNow + (TimeSpan?)ExpiresIn,
+        };
+        TokenChange change = Await(token => ManagerOf(connection).CreateAsync(wanted, InFile, token));
+        WriteObject(new WiberNewToken
+        {
+            Name = Name,
+            Role = wanted.Role,
+            Token = AsPlainText ? change.Token! : new NetworkCredential("", change.Token).SecurePassword,
+            ExpiresAt = wanted.ExpiresAt,
+            Source = change.Source,
+            Unconfirmed = [.. change.Unconfirmed.Select(node => node.Node)],
+            Config = connection.ConfigOrAddresses,
+        });
+        RequireConfirmed(change, "does not yet accept token");
+    }
+}
+
+/// <summary>Gets the API tokens, without their secrets.</summary>
+/// <remarks>Lists the tokens of the cluster and of the nodes' token files. A node that does not respond causes a warning.</remarks>
+/// <example>
+/// <code>Get-WiberToken | Where-Object IsExpired | Revoke-WiberToken</code>
+/// Removes the expired tokens.
+/// </example>
+[Cmdlet(VerbsCommon.Get, "WiberToken")]
+[OutputType(typeof(WiberToken))]
+public sealed class GetWiberTokenCommand : TokenCommand
+{
+    /// <summary>Specifies the names of the tokens. Wildcards are permitted.</summary>
+    [Parameter(Position = 0)]
+    [SupportsWildcards]
+    [ArgumentCompleter(typeof(NoCompleter))]
+    public string[] Name { get; set; } = ["*"];
+
+    internal override void ProcessInput()
+    {
+        ClusterConnection connection = Connect();
+        TokenList list = Await(ManagerOf(connection).ListAsync);
+        WildcardPattern[] patterns = [.. Name.Select(name => new WildcardPattern(name, WildcardOptions.IgnoreCase))];
+        foreach (UnconfirmedNode node in list.Unconfirmed)
+        {
+            WriteWarning($"The list may lack tokens of {node.Node}: {node.Problem}");
+        }
+
+        foreach (TokenDescription token in list.Tokens.Where(token => patterns.Any(pattern => pattern.IsMatch(token.Name))))
+        {
+            WriteObject(new WiberToken
+            {
+                Name = token.Name,
+                Role = token.Role,
+                Rules = token.Rules?.ToArray(),
+                ExpiresAt = token.ExpiresAt,
+                Source = token.Source,
+                Nodes = token.Nodes?.ToArray(),
+                Config = connection.ConfigOrAddresses,
+            });
+        }
+    }
+}
+
+/// <summary>Revokes an API token.</summary>
+/// <remarks>
+/// Nodes reject the token and close its connections, even if it is in their token files. A node that does not confirm the
+/// revocation causes an error. Run the cmdlet again to check on that node.
+/// </remarks>
+/// <example>
+/// <code>Revoke-WiberToken shop</code>
+/// Revokes the token on all nodes.
+/// </example>
+[Cmdlet(VerbsSecurity.Revoke, "WiberToken", SupportsShouldProcess = true, ConfirmImpact = ConfirmImpact.Medium)]
+public sealed class RevokeWiberTokenCommand : TokenCommand
+{
+    /// <summary>Specifies the names of the tokens.</summary>
+    [Parameter(Mandatory = true, Position = 0, ValueFromPipeline = true, ValueFromPipelineByPropertyName = true)]
+    [ArgumentCompleter(typeof(NoCompleter))]
+    public string[] Name { get; set; } = [];
+
+    internal override void ProcessInput()
+    {
+        ClusterConnection connection = Connect();
+        foreach (string name in Name.Where(name => ShouldProcess($"token {name}", "Revoke")))
+        {
+            Guard(name, () => RequireConfirmed(
+                Await(token => ManagerOf(connection).RevokeAsync(name, token)), "may still accept token"));
+        }
+    }
+}

@@ -1,0 +1,158 @@
+using System.Collections.Concurrent;
+using Microsoft.AspNetCore.Http;
+using Wiber.Client;
+using Wiber.Client.Api;
+using Wiber.Client.Security;
+
+namespace Wiber.Gateway.Security;
+
+/// <summary>
+/// Verifies tokens by asking the cluster, at the first use and then every second. While no node can decide, a token stays as it
+/// was, and new ones are looked up in the token file: the dashboard is used to start the nodes.
+/// </summary>
+internal sealed class GatewayLogins : IAsyncDisposable
+{
+    private const int RejectedMax = 10_000;
+
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(10);
+
+    private readonly ConcurrentDictionary<string, GatewayLogin> _logins = new(StringComparer.Ordinal);
+
+    /// <summary>The hashes of tokens that the file has and the cluster has rejected.</summary>
+    private readonly ConcurrentDictionary<string, byte> _rejected = new(StringComparer.Ordinal);
+
+    private readonly CancellationTokenSource _stop = new();
+    private readonly WiberClient _client;
+    private readonly TokenStore? _file;
+    private readonly Task _checking;
+
+    /// <param name="client">A client with short timeouts, which this instance disposes.</param>
+    /// <param name="file">The token file, which this instance disposes; null if this machine has none.</param>
+    public GatewayLogins(WiberClient client, TokenStore? file)
+    {
+        (_client, _file) = (client, file);
+        _checking = CheckAllAsync();
+    }
+
+    /// <summary>Returns the login of a token, or null if it is not valid.</summary>
+    /// <exception cref="WiberApiException">The token cannot be verified now.</exception>
+    public async ValueTask<GatewayLogin?> FindAsync(string? token, CancellationToken aborted)
+    {
+        if (token is not { Length: > 0 and <= ApiToken.CharsMax } || token.Any(c => c is <= ' ' or > '~'))
+        {
+            return null;
+        }
+
+        if (_logins.TryGetValue(token, out GatewayLogin? known))
+        {
+            return known;
+        }
+
+        return await CheckAsync(token, null, aborted) is { } description ? _logins.GetOrAdd(token, new GatewayLogin(description)) : null;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _stop.CancelAsync();
+        await _checking.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _stop.Dispose();
+        _client.Dispose();
+        if (_file is not null)
+        {
+            await _file.DisposeAsync();
+        }
+    }
+
+    private async Task<TokenDescription?> CheckAsync(string token, TokenDescription? known, CancellationToken cancellationToken)
+    {
+        string hash = Convert.ToHexString(ApiToken.Hash(token));
+        TokenDescription? ofFile = _file?.Find(token) is { } grant ? TokenDescription.Of(grant.Entry, TokenDescription.InFile) : null;
+        try
+        {
+            using WiberClient holder = _client.WithToken(token);
+            TokenDescription description = await holder.GetOwnTokenAsync(cancellationToken);
+            _rejected.TryRemove(hash, out _);
+            return description;
+        }
+        catch (WiberApiException error) when (error.Code == WiberErrorCodes.Unauthorized)
+        {
+            if (ofFile is not null && _rejected.Count < RejectedMax)
+            {
+                _rejected.TryAdd(hash, 0);
+            }
+
+            return null;
+        }
+        catch (WiberApiException error)
+        {
+            // The nodes are down, do not require tokens, or run a release in which the file alone decides.
+            if (known is not null && (known.Source == TokenDescription.InCluster || _file is null))
+            {
+                return known.ExpiresAt <= DateTimeOffset.UtcNow ? null : known;
+            }
+
+            if (_file is null && error.Status != StatusCodes.Status409Conflict)
+            {
+                throw;
+            }
+
+            // The cluster may have narrowed the rights that the file grants.
+            return ofFile is null || _rejected.ContainsKey(hash) ? null : known is { IsUnrestricted: false } ? known : ofFile;
+        }
+    }
+
+    private async Task CheckAllAsync()
+    {
+        using var timer = new PeriodicTimer(CheckInterval);
+        while (await timer.WaitForNextTickAsync(_stop.Token))
+        {
+            await Task.WhenAll(_logins.Select(each => CheckAgainAsync(each.Key, each.Value)));
+        }
+    }
+
+    private async Task CheckAgainAsync(string token, GatewayLogin login)
+    {
+        TokenDescription? now = login.IsIdleFor(IdleTimeout) ? null : await CheckAsync(token, login.Token, _stop.Token);
+        if (now is null || now.IsUnrestricted != login.IsAdmin)
+        {
+            _logins.TryRemove(token, out _);
+            await login.EndAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+}
+
+/// <summary>A valid token that is in use at the gateway.</summary>
+internal sealed class GatewayLogin(TokenDescription token)
+{
+    // Never disposed: it has no timer, and requests may still hold its token.
+    private readonly CancellationTokenSource _ended = new();
+    private long _usedAt = Environment.TickCount64;
+    private int _requests;
+
+    public TokenDescription Token => token;
+
+    public bool IsAdmin { get; } = token.IsUnrestricted;
+
+    public bool IsIdleFor(TimeSpan time) =>
+        Volatile.Read(ref _requests) == 0 && Environment.TickCount64 - Volatile.Read(ref _usedAt) > time.TotalMilliseconds;
+
+    public Task EndAsync() => _ended.CancelAsync();
+
+    /// <summary>Runs a request, and aborts it if the token ends.</summary>
+    public async Task RunAsync(HttpContext context, RequestDelegate next)
+    {
+        Interlocked.Increment(ref _requests);
+        try
+        {
+            await using CancellationTokenRegistration ended = _ended.Token.UnsafeRegister(
+                static request => ((HttpContext)request!).Abort(), context);
+            await next(context);
+        }
+        finally
+        {
+            Volatile.Write(ref _usedAt, Environment.TickCount64);
+            Interlocked.Decrement(ref _requests);
+        }
+    }
+}

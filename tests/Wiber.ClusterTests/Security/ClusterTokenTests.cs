@@ -1,0 +1,81 @@
+using System.Net;
+using System.Net.Http.Headers;
+using Wiber.Client;
+using Wiber.Client.Api;
+using Wiber.Client.Security;
+using Wiber.Gateway.Hosting;
+using Wiber.Testing;
+
+namespace Wiber.ClusterTests.Security;
+
+/// <summary>
+/// Goal: a change of the tokens reaches every node, or names the nodes that it has not reached. Method: three nodes with their own
+/// token files, managed from a folder without one; one node misses a revocation and then starts without a majority.
+/// </summary>
+public sealed class ClusterTokenTests
+{
+    [Fact]
+    public async Task A_revoked_token_works_on_no_node_even_if_the_node_missed_the_revocation()
+    {
+        var security = TestSecurity.OfNetwork();
+        await using TestCluster cluster = await TestCluster.StartAsync(security: security);
+        using HttpClient http = cluster.CreateHttpClient();
+        async Task<HttpStatusCode> AskAsync(Uri server, string token)
+        {
+            using var request = new HttpRequestMessage(HttpMethod.Get, new Uri(server, "/v1/topics"));
+            request.Headers.Authorization = new AuthenticationHeaderValue("Bearer", token);
+            using HttpResponseMessage response = await http.SendAsync(request);
+            return response.StatusCode;
+        }
+
+        await cluster.WaitForAllToFollowAsync();
+        string leader = await cluster.WaitForLeaderAsync();
+        string[] followers = [.. cluster.NodeIds.Where(id => id != leader)];
+        (string absent, Uri absentUri) = (followers[0], cluster.Address(followers[0]).ClientUri);
+        string writer = security.Tokens[ApiRole.Write];
+        using WiberClient follower = cluster.ClientOf(followers[1]);
+        await using GatewayHost gateway = await GatewayHost.StartAsync(new GatewayOptions
+        {
+            Cluster = cluster.Config,
+            Port = FreePorts.Pick(1)[0],
+            Client = new WiberClientOptions { Token = security.AdminToken },
+        });
+
+        TokenChange created = await follower.CreateTokenAsync(new NewToken { Name = "ops", Role = "admin" });
+        Assert.Empty(created.Unconfirmed);
+        foreach (Uri server in cluster.Config.Nodes.Select(node => node.ClientUri).Append(gateway.Address))
+        {
+            Assert.Equal(HttpStatusCode.OK, await AskAsync(server, created.Token!));
+        }
+
+        await cluster.Node(absent).KillAsync();
+        ProgramRun revoke = await ProgramRun.OfAsync(
+            ProgramRun.Locate("Wiber.Tui", "wiber"), ["token", "revoke", "write", .. cluster.CliOptions], null, TimeSpan.FromMinutes(1));
+        Assert.Equal((3, true), (revoke.ExitCode, revoke.Errors.Contains($"{absent} has not confirmed", StringComparison.Ordinal)));
+        Assert.Equal([absent], (await follower.RevokeTokenAsync("ops")).Unconfirmed.Select(node => node.Node));
+        Assert.Equal(HttpStatusCode.Unauthorized, await AskAsync(cluster.Address(leader).ClientUri, writer));
+        await TestCluster.WaitUntilAsync(
+            async () => await AskAsync(gateway.Address, created.Token!) == HttpStatusCode.Unauthorized, "the gateway to agree");
+
+        // Alone, the node cannot know. Only the admin token of its file works, for recovery.
+        await cluster.KillAllAsync();
+        await cluster.Node(absent).StartAsync();
+        Assert.Equal(HttpStatusCode.ServiceUnavailable, await AskAsync(absentUri, writer));
+        Assert.Equal(HttpStatusCode.ServiceUnavailable, await AskAsync(absentUri, created.Token!));
+        Assert.Equal(HttpStatusCode.OK, await AskAsync(absentUri, security.AdminToken!));
+
+        await cluster.Node(leader).StartAsync();
+        await TestCluster.WaitUntilAsync(
+            async () =>
+            {
+                HttpStatusCode status = await AskAsync(absentUri, writer);
+                Assert.NotEqual(HttpStatusCode.OK, status);
+                return status == HttpStatusCode.Unauthorized;
+            },
+            "the node to learn of the revocation");
+        Assert.Equal(HttpStatusCode.OK, await AskAsync(absentUri, security.Tokens[ApiRole.Read]));
+        Assert.NotEmpty(cluster.LogLines(absent, "(http): token \"write\" was revoked"));
+        Assert.NotEmpty(cluster.LogLines(followers[1], "revoked token ops by admin"));
+        Assert.All(cluster.NodeIds, id => Assert.Empty(cluster.LogLines(id, created.Token!)));
+    }
+}

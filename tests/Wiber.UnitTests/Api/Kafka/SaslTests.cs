@@ -1,0 +1,126 @@
+using System.Security.Cryptography;
+using System.Text;
+using Wiber.Client.Security;
+using Wiber.Node.Api.Kafka.Protocol;
+using Wiber.UnitTests.Api.Security;
+
+namespace Wiber.UnitTests.Api.Kafka;
+
+/// <summary>
+/// Goal: Kafka clients log in with SCRAM and with SaslHandshake v0. Method: a client that follows RFC 5802 and shares no code with
+/// the node.
+/// </summary>
+public sealed class SaslTests(GuardedNode node) : IClassFixture<GuardedNode>
+{
+    private const string Sha256 = "SCRAM-SHA-256";
+    private const string Sha512 = "SCRAM-SHA-512";
+
+    [Theory]
+    [InlineData(Sha256, 0, "")]
+    [InlineData(Sha512, 1, "")]
+    [InlineData(Sha256, 1, "abc")]
+    public async Task A_token_is_the_SCRAM_password_of_its_name(string mechanism, short version, string noncePrefix) =>
+        Assert.True(await LogInAsync(mechanism, "write", node.TokenOf(ApiRole.Write), version, noncePrefix));
+
+    [Theory]
+    [InlineData("admin", 0, "")]
+    [InlineData("admin", 1, "")]
+    [InlineData("nobody", 1, "")]
+    [InlineData("write", 1, "x")]
+    public async Task Another_name_or_nonce_fails_in_the_second_round(string user, short version, string noncePrefix) =>
+        Assert.False(await LogInAsync(Sha256, user, node.TokenOf(ApiRole.Write), version, noncePrefix));
+
+    [Fact]
+    public async Task PLAIN_works_after_handshake_version_0()
+    {
+        using KafkaWire wire = await ShakeHandsAsync("PLAIN", 0);
+
+        Assert.Equal("", await ExchangeAsync(wire, 0, $"\0any\0{node.TokenOf(ApiRole.Read)}"));
+        Assert.NotEmpty((await wire.CallAsync<MetadataResponse>(MetadataRequest.ApiKey, 1, new MetadataRequest().Write)).Brokers);
+    }
+
+    [Fact]
+    public async Task An_admin_creates_describes_and_deletes_a_user()
+    {
+        using KafkaWire admin = await KafkaWire.ConnectAsync(node, node.TokenOf(ApiRole.Admin));
+        byte[] salt = [1, 2, 3];
+        AlterUserScramCredentialsRequest.ScramCredentialUpsertion Upsert(string name, sbyte mechanism = 2, int iterations = 8192) => new()
+        {
+            Name = name, Mechanism = mechanism, Iterations = iterations, Salt = salt,
+            SaltedPassword = Rfc2898DeriveBytes.Pbkdf2("pässword", salt, iterations, HashAlgorithmName.SHA512, 64),
+        };
+        async Task<int[]> AlterAsync(AlterUserScramCredentialsRequest request) =>
+        [
+            .. (await admin.CallAsync<AlterUserScramCredentialsResponse>(AlterUserScramCredentialsRequest.ApiKey, 0, request.Write))
+                .Results.Select(result => (int)result.ErrorCode),
+        ];
+
+        int[] errors = await AlterAsync(new()
+        {
+            Upsertions = [Upsert("ana"), Upsert("twice"), Upsert("twice"), Upsert("weak", iterations: 1), Upsert(""), Upsert("m", 9)],
+        });
+        var describe = new DescribeUserScramCredentialsRequest { Users = [new() { Name = "ana" }, new() { Name = "weak" }] };
+        DescribeUserScramCredentialsResponse users =
+            await admin.CallAsync<DescribeUserScramCredentialsResponse>(DescribeUserScramCredentialsRequest.ApiKey, 0, describe.Write);
+
+        Assert.Equal([0, 92, 93, 93, 33], errors);
+        Assert.Equal([(2, 8192)], users.Results[0].CredentialInfos.Select(info => ((int)info.Mechanism, info.Iterations)));
+        Assert.Equal(91, users.Results[1].ErrorCode);
+        Assert.True(await LogInAsync(Sha512, "ana", "pässword"));
+        Assert.False(await LogInAsync(Sha256, "ana", "pässword"));
+        Assert.Empty(node.Context.Broker.Tokens.Find("ana")!.Entry.Rights.Rules);
+
+        var delete = new AlterUserScramCredentialsRequest { Deletions = [new() { Name = "ana", Mechanism = 2 }] };
+        Assert.Equal((0, 91), ((await AlterAsync(delete))[0], (await AlterAsync(delete))[0]));
+        Assert.False(await LogInAsync(Sha512, "ana", "pässword"));
+    }
+
+    /// <summary>Returns the server's message, or null if the login failed.</summary>
+    private static async Task<string?> ExchangeAsync(KafkaWire wire, short handshakeVersion, string message)
+    {
+        if (handshakeVersion == 0)
+        {
+            await wire.SendBareAsync(Encoding.UTF8.GetBytes(message));
+            return await wire.ReceiveAsync() is { } frame ? Encoding.UTF8.GetString(frame) : null;
+        }
+
+        SaslAuthenticateResponse response = await wire.CallAsync<SaslAuthenticateResponse>(
+            SaslAuthenticateRequest.ApiKey, 2, new SaslAuthenticateRequest { AuthBytes = Encoding.UTF8.GetBytes(message) }.Write);
+        Assert.Contains((KafkaError)response.ErrorCode, (KafkaError[])[KafkaError.None, KafkaError.SaslAuthenticationFailed]);
+        return response.ErrorCode == 0 ? Encoding.UTF8.GetString(response.AuthBytes.Span) : null;
+    }
+
+    private async Task<KafkaWire> ShakeHandsAsync(string mechanism, short version)
+    {
+        KafkaWire wire = await KafkaWire.ConnectAsync(node);
+        var request = new SaslHandshakeRequest { Mechanism = mechanism };
+        Assert.Equal(0, (await wire.CallAsync<SaslHandshakeResponse>(SaslHandshakeRequest.ApiKey, version, request.Write)).ErrorCode);
+        return wire;
+    }
+
+    private async Task<bool> LogInAsync(string mechanism, string user, string password, short version = 1, string noncePrefix = "")
+    {
+        (HashAlgorithmName hash, int size) = mechanism == Sha256 ? (HashAlgorithmName.SHA256, 32) : (HashAlgorithmName.SHA512, 64);
+        byte[] Hmac(byte[] key, string text) => CryptographicOperations.HmacData(hash, key, Encoding.UTF8.GetBytes(text));
+        using KafkaWire wire = await ShakeHandsAsync(mechanism, version);
+        string first = $"n={user},r=abc";
+        string? challenge = await ExchangeAsync(wire, version, $"n,,{first}");
+        Assert.NotNull(challenge);
+        string[] values = [.. challenge.Split(',').Select(attribute => attribute[2..])];
+        byte[] salted = Rfc2898DeriveBytes.Pbkdf2(
+            password, Convert.FromBase64String(values[1]), int.Parse(values[2], provider: null), hash, size);
+        string final = $"c=biws,r={noncePrefix}{values[0]}";
+        string signed = $"{first},{challenge},{final}";
+        byte[] key = Hmac(salted, "Client Key");
+        byte[] proof = [.. key.Zip(Hmac(CryptographicOperations.HashData(hash, key), signed), (a, b) => (byte)(a ^ b))];
+
+        string? outcome = await ExchangeAsync(wire, version, $"{final},p={Convert.ToBase64String(proof)}");
+        if (outcome is not null)
+        {
+            Assert.Equal($"v={Convert.ToBase64String(Hmac(Hmac(salted, "Server Key"), signed))}", outcome);
+            await wire.CallAsync<MetadataResponse>(MetadataRequest.ApiKey, 1, new MetadataRequest().Write);
+        }
+
+        return outcome is not null;
+    }
+}
