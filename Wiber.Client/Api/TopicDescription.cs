@@ -158,8 +158,12 @@ public sealed record PartitionDescription
     /// <summary>Gets the first readable offset.</summary>
     public long FirstOffset { get; init; }
 
-    /// <summary>Gets the offset that the next message will have.</summary>
+    /// <summary>Gets the offset that the next message will have, or the first offset of the oldest open transaction.</summary>
     public long EndOffset { get; init; }
+
+    /// <summary>Gets the offset that the next message will have while a transaction is open; otherwise, null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public long? HighWatermark { get; init; }
 
     /// <summary>Gets the number of readable messages.</summary>
     public long MessageCount { get; init; }

@@ -180,6 +180,9 @@ public static class WiberErrorCodes
     /// <summary>The consumer group does not exist.</summary>
     public const string UnknownGroup = "unknown_group";
 
+    /// <summary>The transaction is not open.</summary>
+    public const string UnknownTransaction = "unknown_transaction";
+
     /// <summary>The member is not in the group, because it left or its session expired. It can rejoin.</summary>
     public const string UnknownMember = "unknown_member";
 

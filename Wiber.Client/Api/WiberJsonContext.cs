@@ -49,6 +49,7 @@ namespace Wiber.Client.Api;
 [JsonSerializable(typeof(GroupReset))]
 [JsonSerializable(typeof(GroupDescription))]
 [JsonSerializable(typeof(GroupList))]
+[JsonSerializable(typeof(OpenTransactionList))]
 [JsonSerializable(typeof(OrderingStatus))]
 [JsonSerializable(typeof(ForcedMessages))]
 [JsonSerializable(typeof(ReloadAnswer))]

@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using System.Text.Unicode;
 
 namespace Wiber.Client.Messages;
@@ -99,6 +100,23 @@ public readonly record struct RecordNumbers(long ProducerId, short Epoch, int Fi
     /// <summary>Returns a value that distinguishes successive topics with the same name.</summary>
     /// <param name="topicNumber">The number that the cluster assigned to the topic.</param>
     public static ushort MarkOf(int topicNumber) => (ushort)((topicNumber % ushort.MaxValue) + 1);
+
+    /// <summary>Replaces the producer ID and sequence number of an encoded batch with these numbers, in place.</summary>
+    /// <param name="batch">A valid batch.</param>
+    /// <returns>False if the batch has flags or <see cref="SettledFrom"/> is set, because the header would change size.</returns>
+    public bool TryWriteTo(Span<byte> batch)
+    {
+        if (batch[MessageBatchFormat.FlagsOffset] != 0 || SettledFrom is not null)
+        {
+            return false;
+        }
+
+        batch[0] = MessageBatchFormat.SecondVersion;
+        batch[MessageBatchFormat.FlagsOffset] = MessageBatchFormat.NumberedByRecord;
+        BinaryPrimitives.WriteInt64LittleEndian(batch[MessageBatchFormat.ProducerIdOffset..], ProducerId);
+        BinaryPrimitives.WriteUInt64LittleEndian(batch[MessageBatchFormat.SequenceOffset..], Sequence);
+        return true;
+    }
 
     internal static RecordNumbers Of(ulong producerId, ulong sequence, int? settledFrom) =>
         new(unchecked((long)producerId), unchecked((short)(sequence >> EpochShift)), unchecked((int)sequence))

@@ -9,6 +9,7 @@ using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Api.Tokens;
 using Wiber.Node.Api.Topics;
+using Wiber.Node.Api.Transactions;
 using Wiber.Node.Api.Watching;
 
 namespace Wiber.Node.Api;
@@ -35,6 +36,7 @@ internal sealed class ClientRoutes(
         routes.MapGet("/v1/topics/{topic}/stream", stream.HandleAsync).WithMetadata(kinds.Stream);
         routes.MapGet("/v1/ordering", ordering.HandleStatusAsync);
         routes.MapPost("/v1/ordering/force", ordering.HandleForceAsync);
+        MapTransactions(routes, publisher);
     }
 
     public void MapTopics(IEndpointRouteBuilder routes, TopicChanges changes)
@@ -120,6 +122,16 @@ internal sealed class ClientRoutes(
         routes.MapGet("/readyz", health.HandleReadyAsync);
         routes.MapGet("/metrics", new MetricsEndpoint(node.Metrics).HandleAsync);
         routes.MapGet("/openapi.json", OpenApiEndpoint.HandleAsync);
+    }
+
+    private void MapTransactions(IEndpointRouteBuilder routes, Publisher publisher)
+    {
+        var transactions = new TransactionsEndpoint(node, gate);
+        var publish = new TransactionalPublishEndpoint(node, publisher, gate);
+        routes.MapGet("/v1/transactions", ToLeader(WithoutQuery(transactions.HandleListAsync)));
+        routes.MapDelete("/v1/transactions/{number}", ToLeader(WithoutQuery(transactions.HandleAbortAsync)));
+        routes.MapPost("/v1/transactions/{id}/init", ToLeader(publish.HandleInitAsync));
+        routes.MapPost("/v1/transactions/{id}/commit", ToLeader(publish.HandleCommitAsync)).WithMetadata(kinds.PublishBatches);
     }
 
     /// <summary>What only the leader can answer, always or where it is asked for; a test holds it against the API's description.</summary>

@@ -143,6 +143,15 @@ internal sealed partial class MessageBroker
     /// <summary>Bytes that the messages of a topic take in the log; 0 if there is none of that number any more.</summary>
     public long CountBytes(int number) => _state.Topics.Find(number)?.Partitions.Sum(partition => partition.KeptBytes) ?? 0;
 
+    /// <summary>The Kafka producers that a partition remembers; null if there is no such partition.</summary>
+    public RecordProducerRow[]? ListProducers(string topic, int partition)
+    {
+        lock (_applyGate)
+        {
+            return _state.Topics.Find(topic)?.FindPartition(partition)?.RecordProducers.All.Select(each => each.ToRow()).ToArray();
+        }
+    }
+
     /// <summary>A topic, or nothing if there is none of that name.</summary>
     public TopicDescription? FindTopic(string topic) => _state.Topics.Find(topic)?.Describe();
 

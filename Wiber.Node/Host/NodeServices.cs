@@ -52,6 +52,7 @@ internal sealed class NodeServices : IAsyncDisposable
     private readonly SnapshotSource _snapshots;
     private readonly RetentionJob _retention;
     private readonly GroupSessionWatch _groupSessionWatch;
+    private readonly TransactionWatch _transactionWatch;
     private readonly VersionRaiser _versionRaiser;
     private readonly DelayedDelivery _delays;
     private readonly ILogger _logger;
@@ -180,6 +181,7 @@ internal sealed class NodeServices : IAsyncDisposable
             Proposer = proposer,
             ProducerIds = new ProducerIds(broker, Loop, proposer, addresses, PeerClient),
         };
+        _transactionWatch = new TransactionWatch(broker, Loop, _logger, onFatal);
         Context.Metrics.Add(
         [
             .. ProcessMetrics.Of(node.Id, cluster.Name),
@@ -188,6 +190,7 @@ internal sealed class NodeServices : IAsyncDisposable
             .. DiskMetrics.Of(space, budget, node.DataDirectory),
             .. UsageMetrics.Of(Context.Usage, Context.Archiver, broker),
             .. BrokerMetrics.Of(broker, Applier, () => Clocks.Clock.Read().TimeUs),
+            .. TransactionMetrics.Of(broker, _transactionWatch),
             .. ClockMetrics.Of(Clocks),
             .. TlsMetrics.Of(security.Tls),
         ]);
@@ -260,6 +263,7 @@ internal sealed class NodeServices : IAsyncDisposable
         _archiving.Start();
         Context.Usage.Start();
         _groupSessionWatch.Start();
+        _transactionWatch.Start();
         _versionRaiser.Start();
         _delays.Start();
         Context.Stall.Start();
@@ -277,6 +281,7 @@ internal sealed class NodeServices : IAsyncDisposable
         await _delays.DisposeAsync();
         await _versionRaiser.DisposeAsync();
         await _groupSessionWatch.DisposeAsync();
+        await _transactionWatch.DisposeAsync();
         await _retention.DisposeAsync();
         await _founder.DisposeAsync();
         await Context.Disk.DisposeAsync();

@@ -15,6 +15,10 @@ internal sealed class TransactionWatch(MessageBroker broker, ReplicaLoop loop, I
     private readonly TransactionTimeouts _timeouts = new();
     private readonly CancellationTokenSource _stop = new();
     private Task _run = Task.CompletedTask;
+    private long _oldestSeenMs = long.MaxValue;
+
+    /// <summary>How long this node has seen the oldest open transaction; zero if there is none.</summary>
+    public TimeSpan OldestAge => TimeSpan.FromMilliseconds(Math.Max(0, Environment.TickCount64 - Volatile.Read(ref _oldestSeenMs)));
 
     public void Start() => _run = Task.Run(RunAsync);
 
@@ -33,7 +37,8 @@ internal sealed class TransactionWatch(MessageBroker broker, ReplicaLoop loop, I
             while (await timer.WaitForNextTickAsync(_stop.Token))
             {
                 List<AbortTransaction> due = _timeouts.FindDue(broker.Transactions, Environment.TickCount64);
-                timer.Period = _timeouts.IsIdle ? IdleInterval : Interval;
+                Volatile.Write(ref _oldestSeenMs, _timeouts.OldestSeenMs ?? long.MaxValue);
+                timer.Period = _timeouts.OldestSeenMs is null ? IdleInterval : Interval;
                 if (due.Count > 0 && loop.Status.Role == Role.Leader)
                 {
                     await Task.WhenAll(due.Select(AbortAsync));

@@ -73,6 +73,8 @@ internal static class JsonLine
 
     public static string Of(TopicDescription topic) => Write(topic, Api.TopicDescription);
 
+    public static string Of(OpenTransactionList transactions) => Write(transactions, Api.OpenTransactionList);
+
     public static string Of(GroupList groups) => Write(groups, Api.GroupList);
 
     public static string Of(GroupDescription group) => Write(group, Api.GroupDescription);

@@ -14,6 +14,13 @@ internal sealed class MessageSchema
         Versions = VersionRange.Parse(root.GetProperty("validVersions").GetString()!);
         FlexibleVersions = VersionRange.Parse(root.GetProperty("flexibleVersions").GetString()!);
         Fields = ReadFields(root);
+        if (root.TryGetProperty("commonStructs", out JsonElement common))
+        {
+            foreach (JsonElement element in common.EnumerateArray())
+            {
+                Structs.Add(element.GetProperty("name").GetString()!, ReadFields(element));
+            }
+        }
     }
 
     public string Name { get; }
@@ -98,7 +105,9 @@ internal sealed class SchemaField
     /// <summary>The number of a field that is only sent if it has another value than the default; null for all others.</summary>
     public int? Tag { get; }
 
-    /// <summary>The schemas write numbers with and without quotes.</summary>
+    /// <summary>The schemas write numbers and Booleans with and without quotes.</summary>
     private static string? Text(JsonElement element, string name) =>
-        element.TryGetProperty(name, out JsonElement value) ? value.ToString() : null;
+        !element.TryGetProperty(name, out JsonElement value) ? null
+        : value.ValueKind == JsonValueKind.String ? value.GetString()
+        : value.GetRawText();
 }

@@ -208,8 +208,11 @@ internal sealed class MessageSource
 
     private string ItemType(SchemaField field) => IsSimple(field) ? Types[field.ItemType].CSharp : ClassName(field.ItemType);
 
-    /// <summary>A class cannot have the name of a property beside it.</summary>
-    private string ClassName(string name) => _schema.Fields.Exists(field => field.Name == name) ? name + "Struct" : name;
+    /// <summary>A class cannot have the name of a property beside it or in it.</summary>
+    private string ClassName(string name) =>
+        _schema.Fields.Concat(_schema.Structs.TryGetValue(name, out List<SchemaField>? own) ? own : []).Any(field => field.Name == name)
+            ? name + "Struct"
+            : name;
 
     private bool IsNullable(SchemaField field) =>
         field.NullableVersions.Within(_schema.Versions).Max >= 0 || (!field.IsArray && !IsSimple(field));

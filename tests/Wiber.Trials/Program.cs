@@ -1,5 +1,6 @@
 using Wiber.Trials;
 using Wiber.Trials.Soak;
+using Wiber.Trials.Transactions;
 using Wiber.Trials.Workers;
 
 return args switch
@@ -35,6 +36,9 @@ return args switch
     ["archive-restart", .. var rest] => await ArchiveRestartTrial.RunAsync(megabytes: Number(rest, 10_000)),
     ["partition-reads", .. var rest] => await PartitionReadsTrial.RunAsync(batchMessages: Math.Min(Number(rest, 10), 1_000)),
     ["compaction", .. var rest] => await CompactionTrial.RunAsync(keys: Number(rest, 10_000_000)),
+    ["transfers", .. var rest] =>
+        await TransfersTrial.RunAsync(seconds: Number([.. rest.Take(1)], 120), commitsHalfway: rest is [_, "--tear"]),
+    ["transaction-cost", var before, var after, .. var rest] => await TransactionCostTrial.RunAsync(before, after, Number(rest, 5)),
     ["full-disk"] => await FullDiskTrial.RunAsync(),
     _ => Usage(),
 };
@@ -96,6 +100,12 @@ static int Usage()
                                  of one, and 4 bytes read per byte delivered (Linux)
           compaction [KEYS]      KEYS (10,000,000) written twice to a compacted topic: memory and CPU time per message are
                                  within 1.5 times those of a tenth of the keys
+          transfers [SECONDS] [--tear]
+                                 Kafka transactions under kills, pauses and partitions for SECONDS (120): no aborted read, no lost
+                                 commit, no torn transaction. With --tear the client has a bug, which the checker must find
+          transaction-cost OLD NEW [ROUNDS]
+                                 node programs OLD and NEW in turns, ROUNDS (5) times: a transaction of one message costs at most
+                                 four plain publishes, and plain producing and fetching are as fast as with OLD
           full-disk              a node whose disk is full: it says so, the others go on, and it comes back (root)
         """);
     return 2;

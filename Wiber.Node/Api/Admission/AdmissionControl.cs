@@ -13,6 +13,7 @@ using Wiber.Node.Broker;
 using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Broker.Tokens;
 using Wiber.Node.Broker.Topics;
+using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Jobs;
 using Wiber.Node.Jobs.Delays;
 using Wiber.Node.Raft;
@@ -79,6 +80,17 @@ internal sealed class AdmissionControl(
         }
 
         limits.Require(command);
+        if (command is StageOffsets stage)
+        {
+            RequireCommand(caller, stage.Commit);
+        }
+
+        if (command is TransactionCommand && broker.ClusterVersion < ClusterVersion.Archive)
+        {
+            throw new ProblemException(Problem.NotReady(
+                "transactions are not available because not all nodes are upgraded yet; upgrade and start all nodes, then retry"));
+        }
+
         if (command is Reclaim && broker.ClusterVersion < ClusterVersion.Archive)
         {
             throw new ProblemException(Problem.NotReady(
@@ -87,8 +99,8 @@ internal sealed class AdmissionControl(
                 + "upgrade and start all nodes, then retry"));
         }
 
-        // A revocation must not depend on free space either.
-        bool freesSpace = command is RevokeToken or Reclaim or AlterTopic
+        // A revocation or the end of a transaction must not depend on free space either.
+        bool freesSpace = command is RevokeToken or EndTransaction or AbortTransaction or Reclaim or AlterTopic
             || operation.Action is ClientAction.ManageTopic or ClientAction.DeleteMessage or ClientAction.ManageGroup;
         if (disk.IsDepleted && !freesSpace && disk.FullDisk is { } full)
         {

@@ -13,6 +13,7 @@ using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Tokens;
 using Wiber.Node.Broker.Topics;
+using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Jobs;
 using Wiber.Node.Raft;
 using Problem = Wiber.Node.Api.Problems.Problem;
@@ -41,6 +42,7 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
         JoinGroup or LeaveGroup or ReleasePartitions or CommitOffsets or ExchangeJobs
             or CompleteRebalance or RemoveClassicMembers or ReplaceClassicMember or CommitClassicOffsets =>
             new(caller, ClientAction.Consume, ((GroupCommand)command).Group),
+        TransactionCommand transaction => new(caller, ClientAction.Transact, transaction.Id),
         Reclaim or TokenCommand => new(caller, ClientAction.ManageCluster),
         ReserveProducerIds => new(caller, ClientAction.Publish),
         _ => new(caller, ClientAction.None),

@@ -117,7 +117,7 @@ internal sealed class FetchAnswer(NodeContext node, KafkaCluster cluster)
         return new()
         {
             PartitionIndex = asked.Partition,
-            HighWatermark = bounds.EndOffset,
+            HighWatermark = bounds.HighWatermark,
             LastStableOffset = bounds.EndOffset,
             LogStartOffset = bounds.FirstOffset,
             Records = records,
@@ -194,7 +194,7 @@ internal sealed class FetchAnswer(NodeContext node, KafkaCluster cluster)
         }
 
         PartitionBounds? bounds = node.Broker.FindBounds(topic, partition);
-        if ((bounds is null || offset > bounds.Value.EndOffset) && !pass.IsConfirmed)
+        if ((bounds is null || offset > bounds.Value.HighWatermark) && !pass.IsConfirmed)
         {
             error = await cluster.ConfirmAsync(pass.Call.Ended);
             if (error != KafkaError.None)
@@ -207,7 +207,7 @@ internal sealed class FetchAnswer(NodeContext node, KafkaCluster cluster)
         }
 
         return bounds is not { } found ? (KafkaError.UnknownTopicOrPartition, default)
-            : offset < found.FirstOffset || offset > found.EndOffset ? (KafkaError.OffsetOutOfRange, found)
+            : offset < found.FirstOffset || offset > found.HighWatermark ? (KafkaError.OffsetOutOfRange, found)
             : (KafkaError.None, found);
     }
 

@@ -3,6 +3,7 @@ using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Kafka.Groups;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Kafka.Sasl;
+using Wiber.Node.Api.Kafka.Transactions;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Api.Topics;
@@ -28,7 +29,7 @@ internal sealed class KafkaPort : IAsyncDisposable
         var eviction = new KafkaEviction(node);
         var cluster = new KafkaCluster(node, gate, eviction);
         _metadata = new MetadataAnswer(node, cluster, publisher);
-        router.Add(VersionsAnswer.Of(router));
+        router.Add(VersionsAnswer.Of(router, node.Broker));
         SaslLogin.AddTo(router);
         new ScramCredentialsHandler(node.TokenChanges).AddTo(router);
 
@@ -38,8 +39,6 @@ internal sealed class KafkaPort : IAsyncDisposable
         router.Add(new ProduceAnswer(node, cluster).Api);
         router.Add<FetchRequest, FetchResponse>(
             FetchRequest.ApiKey, (4, 16), ClientAction.ReadTopic, new FetchAnswer(node, cluster).AnswerAsync);
-        router.Add<InitProducerIdRequest, InitProducerIdResponse>(
-            InitProducerIdRequest.ApiKey, (0, 5), ClientAction.Publish, new ProducerAnswer(node.ProducerIds).AnswerAsync);
         var offsets = new OffsetsAnswer(node, cluster);
         router.Add<ListOffsetsRequest, ListOffsetsResponse>(
             ListOffsetsRequest.ApiKey, (1, 7), ClientAction.DescribeTopic, offsets.AnswerAsync);
@@ -53,6 +52,7 @@ internal sealed class KafkaPort : IAsyncDisposable
             router,
             new GroupOffsetsAnswer(node.Broker, _coordinator, proposer),
             new GroupsAnswer(node.Broker.Groups, _coordinator, proposer, cluster.FindCoordinatorAsync));
+        AddTransactions(router, node, new GroupOffsetsAnswer(node.Broker, _coordinator, proposer));
         Meters = [.. router.Apis.Select(api => api.Meter)];
         Connections = new ConnectionServer(node, client => new KafkaSession(client, node, gate, router, eviction, logger));
     }
@@ -100,6 +100,27 @@ internal sealed class KafkaPort : IAsyncDisposable
             CreatePartitionsRequest.ApiKey, (0, 3), ClientAction.GrowTopic, topics.GrowAsync);
         router.Add<DeleteRecordsRequest, DeleteRecordsResponse>(
             DeleteRecordsRequest.ApiKey, (0, 2), ClientAction.ManageTopic, topics.DeleteRecordsAsync);
+    }
+
+    private void AddTransactions(KafkaRouter router, NodeContext node, GroupOffsetsAnswer offsets)
+    {
+        var handler = new TransactionHandler(node, _coordinator, offsets);
+        var tools = new TransactionTools(node, _coordinator);
+        router.Add<InitProducerIdRequest, InitProducerIdResponse>(
+            InitProducerIdRequest.ApiKey, (0, 5), ClientAction.Publish, new ProducerAnswer(node.ProducerIds, handler).AnswerAsync);
+        router.Add<AddPartitionsToTxnRequest, AddPartitionsToTxnResponse>(
+            AddPartitionsToTxnRequest.ApiKey, (0, 3), ClientAction.Transact, handler.AddPartitionsAsync);
+        router.Add<AddOffsetsToTxnRequest, AddOffsetsToTxnResponse>(
+            AddOffsetsToTxnRequest.ApiKey, (0, 4), ClientAction.Transact, handler.AddOffsetsAsync);
+        router.Add<EndTxnRequest, EndTxnResponse>(EndTxnRequest.ApiKey, (0, 5), ClientAction.Transact, handler.EndAsync);
+        router.Add<TxnOffsetCommitRequest, TxnOffsetCommitResponse>(
+            TxnOffsetCommitRequest.ApiKey, (0, 5), ClientAction.Consume, handler.CommitOffsetsAsync);
+        router.Add<DescribeProducersRequest, DescribeProducersResponse>(
+            DescribeProducersRequest.ApiKey, (0, 0), ClientAction.ReadTopic, tools.DescribeProducersAsync);
+        router.Add<DescribeTransactionsRequest, DescribeTransactionsResponse>(
+            DescribeTransactionsRequest.ApiKey, (0, 0), ClientAction.DescribeTransaction, tools.DescribeAsync);
+        router.Add<ListTransactionsRequest, ListTransactionsResponse>(
+            ListTransactionsRequest.ApiKey, (0, 1), ClientAction.DescribeCluster, tools.ListAsync);
     }
 
     private static void AddMembership(KafkaRouter router, MembershipAnswer members)

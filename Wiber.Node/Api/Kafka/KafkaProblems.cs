@@ -62,6 +62,9 @@ internal static class KafkaProblems
         ApplyStatus.MissingKey => KafkaError.InvalidRecord,
         ApplyStatus.OutOfOrder => KafkaError.OutOfOrderSequenceNumber,
         ApplyStatus.FencedProducer => KafkaError.InvalidProducerEpoch,
+        ApplyStatus.UnknownProducer => KafkaError.InvalidProducerIdMapping,
+        ApplyStatus.NotInTransaction => KafkaError.InvalidTxnState,
+        ApplyStatus.TransactionTooLarge => KafkaError.PolicyViolation,
 
         // Clients take it as a success whose offset nobody knows.
         ApplyStatus.ForgottenDuplicate => KafkaError.DuplicateSequenceNumber,

@@ -17,6 +17,8 @@ internal sealed class OffsetsAnswer(NodeContext node, KafkaCluster cluster)
     private const long Earliest = -2;
     private const long HighestTimestamp = -3;
 
+    private const sbyte ReadCommitted = 1;
+
     private const long UsPerMs = 1_000;
     private const int ScanBytes = 1024 * 1024;
 
@@ -39,6 +41,7 @@ internal sealed class OffsetsAnswer(NodeContext node, KafkaCluster cluster)
                         .. topic.Partitions.Select(each => Find(
                             topic.Name,
                             each,
+                            request.IsolationLevel == ReadCommitted,
                             leader,
                             seen.Add((topic.Name, each.PartitionIndex)) ? Admit(call, topic.Name, refusal) : KafkaError.InvalidRequest,
                             call.Ended)),
@@ -89,7 +92,7 @@ internal sealed class OffsetsAnswer(NodeContext node, KafkaCluster cluster)
             {
                 answer.EndOffset = history.IsParentEpoch(asked.LeaderEpoch) ? node.Broker.FindRestoredEnd(topic, asked.Partition)
                     : history.IsLostEpoch(asked.LeaderEpoch) ? bounds.Value.FirstOffset
-                    : bounds.Value.EndOffset;
+                    : bounds.Value.HighWatermark;
                 answer.LeaderEpoch = asked.LeaderEpoch;
             }
             catch (ArchiveCorruptException)
@@ -102,7 +105,12 @@ internal sealed class OffsetsAnswer(NodeContext node, KafkaCluster cluster)
     }
 
     private PartitionAnswer Find(
-        string topic, ListOffsetsRequest.ListOffsetsPartition asked, KafkaLeader leader, KafkaError refusal, CancellationToken ended)
+        string topic,
+        ListOffsetsRequest.ListOffsetsPartition asked,
+        bool isStableEnd,
+        KafkaLeader leader,
+        KafkaError refusal,
+        CancellationToken ended)
     {
         var answer = new PartitionAnswer { PartitionIndex = asked.PartitionIndex, LeaderEpoch = leader.Epoch };
         refusal = refusal == KafkaError.None ? KafkaCluster.CheckLeader(leader, asked.CurrentLeaderEpoch) : refusal;
@@ -112,7 +120,7 @@ internal sealed class OffsetsAnswer(NodeContext node, KafkaCluster cluster)
             {
                 (answer.Offset, answer.Timestamp) = asked.Timestamp switch
                 {
-                    Latest => (bounds.EndOffset, -1),
+                    Latest => (isStableEnd ? bounds.EndOffset : bounds.HighWatermark, -1),
                     Earliest => (bounds.FirstOffset, -1),
                     HighestTimestamp => FindHighest(topic, asked.PartitionIndex, bounds.EndOffset, ended),
                     _ => FindTime(topic, asked.PartitionIndex, asked.Timestamp, bounds.EndOffset, ended),

@@ -2,6 +2,7 @@ using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Kafka.Records;
+using Wiber.Node.Api.Kafka.Transactions;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Broker;
 using Wiber.Node.Replica;
@@ -22,7 +23,7 @@ internal sealed class ProduceAnswer(NodeContext node, KafkaCluster cluster)
     /// <summary>An estimate for the proposal and the result of a batch, beyond its records.</summary>
     private const int BatchOverheadBytes = 1_024;
 
-    public KafkaApi Api => new(ProduceRequest.ApiKey, 0, 11, ClientAction.Publish, Handle) { IsPipelined = true };
+    public KafkaApi Api => new(ProduceRequest.ApiKey, 0, 12, ClientAction.Publish, Handle) { IsPipelined = true };
 
     private ValueTask<Task<KafkaAnswer?>> Handle(ref KafkaReader body, KafkaCall call) =>
         BeginAsync(ProduceRequest.Read(ref body, call.Version), call);
@@ -31,6 +32,7 @@ internal sealed class ProduceAnswer(NodeContext node, KafkaCluster cluster)
     private async ValueTask<Task<KafkaAnswer?>> BeginAsync(ProduceRequest request, KafkaCall call)
     {
         KafkaError requestError = await FindRefusalAsync(request, call);
+        TransactionalProduce transaction = await TransactionalProduce.FindAsync(request, call, node.Broker, cluster);
         var parts = new List<ProducedPart>();
         var proposals = new List<PendingBatch>();
         int bytesLeft = KafkaRequestReader.BytesMax;
@@ -50,7 +52,7 @@ internal sealed class ProduceAnswer(NodeContext node, KafkaCluster cluster)
                     : KafkaError.NotLeaderOrFollower;
                 long reserved = call.Memory.Reserved;
                 ProducedPart part = error == KafkaError.None
-                    ? Place(call, known!, data, numbers, bytesLeft)
+                    ? Place(call, known!, data, numbers, transaction, bytesLeft)
                     : new ProducedPart(data.Index, [], error, null);
                 parts.Add(part);
                 if (part.Batches is [var only])
@@ -104,11 +106,6 @@ internal sealed class ProduceAnswer(NodeContext node, KafkaCluster cluster)
             return KafkaError.InvalidRequiredAcks;
         }
 
-        if (request.TransactionalId is not null)
-        {
-            return KafkaError.TransactionalIdAuthorizationFailed;
-        }
-
         // A request that comes during an election is held, and not sent away to look for a leader that there is not.
         await node.Leadership.WaitAsync((ulong)Math.Max(request.TimeoutMs, 0), call.Ended);
         return !cluster.Leader.IsHere || node.Broker.ClusterVersion < ClusterVersion.Kafka
@@ -159,9 +156,15 @@ internal sealed class ProduceAnswer(NodeContext node, KafkaCluster cluster)
     /// <param name="topic">Its topic, which has the partition.</param>
     /// <param name="data">What came.</param>
     /// <param name="numbers">How its producer numbers the messages; nothing if it does not.</param>
+    /// <param name="transaction">The request's transactional id.</param>
     /// <param name="bytesLeft">What a request unpacks to is bounded, however many partitions it is for.</param>
     private ProducedPart Place(
-        KafkaCall call, TopicDescription topic, ProduceRequest.PartitionProduceData data, RecordNumbers? numbers, int bytesLeft)
+        KafkaCall call,
+        TopicDescription topic,
+        ProduceRequest.PartitionProduceData data,
+        RecordNumbers? numbers,
+        TransactionalProduce transaction,
+        int bytesLeft)
     {
         try
         {
@@ -169,7 +172,7 @@ internal sealed class ProduceAnswer(NodeContext node, KafkaCluster cluster)
             using RecordBatch batch = RecordBatch.Open(
                 data.Records ?? default, Math.Clamp(bytesLeft, 0, MessageBatchLimits.BatchBytesMax), call.Memory);
             List<PendingBatch> batches = BatchEncoder
-                .Encode(topic, data.Index, numbers, batch, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds())
+                .Encode(topic, data.Index, transaction.Mark(batch, numbers), batch, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds())
                 .ConvertAll(encoded =>
                     new PendingBatch(AdmittedBatch.Admit(node.Admission, call.Access.Caller, topic, encoded))
                     {

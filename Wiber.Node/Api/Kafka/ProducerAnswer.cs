@@ -1,16 +1,16 @@
 using Wiber.Node.Api.Kafka.Protocol;
+using Wiber.Node.Api.Kafka.Transactions;
 
 namespace Wiber.Node.Api.Kafka;
 
 /// <summary>Gives producers the ids under which they number what they send, so that a batch sent twice is stored once.</summary>
-internal sealed class ProducerAnswer(ProducerIds ids)
+internal sealed class ProducerAnswer(ProducerIds ids, TransactionHandler transactions)
 {
     public async ValueTask<InitProducerIdResponse> AnswerAsync(InitProducerIdRequest request, KafkaCall call)
     {
         if (request.TransactionalId is not null)
         {
-            // A code that clients do not try again for; they have no text with it.
-            return Refuse(KafkaError.TransactionalIdAuthorizationFailed);
+            return await transactions.InitAsync(request, call);
         }
 
         if (call.Admit(resource: null) != KafkaError.None)

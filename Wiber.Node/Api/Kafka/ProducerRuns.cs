@@ -25,6 +25,11 @@ internal sealed class ProducerRuns
 
     private readonly Dictionary<(string Topic, int Partition), Run> _runs = [];
 
+    private static long s_connections;
+
+    /// <summary>Numbers the connections in the order in which they were opened.</summary>
+    public long Connection { get; } = Interlocked.Increment(ref s_connections);
+
     /// <summary>Takes note of a batch.</summary>
     /// <param name="topic">The name of the topic.</param>
     /// <param name="partition">The partition.</param>

@@ -1,5 +1,6 @@
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
+using Wiber.Node.Broker;
 
 namespace Wiber.Node.Api.Kafka;
 
@@ -11,7 +12,10 @@ internal static class VersionsAnswer
 {
     private const short VersionMax = 4;
 
-    public static KafkaApi Of(KafkaRouter router)
+    /// <summary>Clients that know the second transaction protocol (KIP-890) use it if this feature has level 2.</summary>
+    private const string TransactionFeature = "transaction.version";
+
+    public static KafkaApi Of(KafkaRouter router, MessageBroker broker)
     {
         return new KafkaApi(ApiVersionsRequest.ApiKey, 0, VersionMax, ClientAction.Handshake, Handle);
 
@@ -29,6 +33,13 @@ internal static class VersionsAnswer
                     }),
                 ],
             };
+            if (broker.ClusterVersion >= ClusterVersion.Archive)
+            {
+                response.SupportedFeatures = [new() { Name = TransactionFeature, MinVersion = 1, MaxVersion = 2 }];
+                response.FinalizedFeatures = [new() { Name = TransactionFeature, MinVersionLevel = 2, MaxVersionLevel = 2 }];
+                response.FinalizedFeaturesEpoch = ClusterVersion.Archive;
+            }
+
             return new(Task.FromResult<KafkaAnswer?>(writer => response.Write(writer, isKnown ? call.Version : (short)0)));
         }
     }

@@ -137,6 +137,15 @@ internal static class ProblemCode
     /// <summary>404: there is no consumer group of this name.</summary>
     public const string UnknownGroup = "unknown_group";
 
+    /// <summary>404: the transaction is not open.</summary>
+    public const string UnknownTransaction = "unknown_transaction";
+
+    /// <summary>409: another producer has taken over the transactional id.</summary>
+    public const string ProducerFenced = "producer_fenced";
+
+    /// <summary>409: the transaction was aborted, by its timeout or by an operator.</summary>
+    public const string TransactionAborted = "transaction_aborted";
+
     /// <summary>404: the consumer group has no such member; it may join again.</summary>
     public const string UnknownMember = "unknown_member";
 

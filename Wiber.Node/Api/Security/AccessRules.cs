@@ -19,6 +19,7 @@ internal static class AccessRules
             "GET /openapi.json",
             "GET /v1/topics",
             "GET /v1/groups",
+            "GET /v1/transactions",
             "GET /v1/ordering",
             "GET /v1/nodes",
             "GET /v1/status",
@@ -69,6 +70,12 @@ internal static class AccessRules
         [
             // With settings in the body, the endpoint submits CreateTopic as well.
             "POST /v1/topics",
+        ],
+        [ClientAction.Transact] =
+        [
+            "POST /v1/transactions/{id}/init",
+            "POST /v1/transactions/{id}/commit",
+            "DELETE /v1/transactions/{number}",
         ],
         [ClientAction.Consume] =
         [

@@ -125,6 +125,11 @@ internal sealed class TopicsEndpoint(
             json.WriteNumber("partition"u8, partition.Partition);
             json.WriteNumber("firstOffset"u8, partition.FirstOffset);
             json.WriteNumber("endOffset"u8, partition.EndOffset);
+            if (partition.UnstableCount > 0)
+            {
+                json.WriteNumber("highWatermark"u8, partition.EndOffset + partition.UnstableCount);
+            }
+
             json.WriteNumber("messageCount"u8, partition.MessageCount);
             json.WriteEndObject();
         }

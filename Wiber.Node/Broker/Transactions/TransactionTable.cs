@@ -112,10 +112,9 @@ internal sealed class TransactionTable
     }
 
     /// <summary>
-    /// The partitions for which an open transaction has an offset of a group. Call it before reading the group's offsets, so
-    /// that a commit in between is not missed.
+    /// The partitions for which an open transaction has an offset of one of these groups.
     /// </summary>
-    public HashSet<TopicPartition> FindStaged(string groupName)
+    public List<(string Group, TopicPartition Partition)> FindStaged(HashSet<string> groups)
     {
         lock (Gate)
         {
@@ -123,9 +122,9 @@ internal sealed class TransactionTable
             [
                 .. from producer in _open
                    from commit in producer.Staged
-                   where commit.Group == groupName
+                   where groups.Contains(commit.Group)
                    from offset in commit.Offsets
-                   select offset.Partition,
+                   select (commit.Group, offset.Partition),
             ];
         }
     }

@@ -10,8 +10,8 @@ internal sealed class TransactionTimeouts
 {
     private Dictionary<LogIndex, long> _firstSeenMs = [];
 
-    /// <summary>Whether no transaction was open at the last call of <see cref="FindDue"/>.</summary>
-    public bool IsIdle => _firstSeenMs.Count == 0;
+    /// <summary>When the oldest transaction of the last <see cref="FindDue"/> was first seen; null if none was open.</summary>
+    public long? OldestSeenMs => _firstSeenMs.Values.Min(seenMs => (long?)seenMs);
 
     /// <summary>The commands that abort the transactions that have timed out, or that hold back too many keys.</summary>
     public List<AbortTransaction> FindDue(TransactionTable table, long nowMs, long heldKeysMax = TransactionLimits.HeldKeysMax)

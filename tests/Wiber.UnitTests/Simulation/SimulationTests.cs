@@ -68,6 +68,17 @@ public sealed class SimulationTests
         Enumerable.Range(firstSeed, 100),
         seed => SimulationRun.Run(new SimulationOptions(seed, Ticks, Nodes: 3, mutant)).Failure is not null);
 
+    /// <summary>Every third seed has transactions.</summary>
+    [Theory]
+    [InlineData(Mutant.AbortsNotStored, 1)]
+    [InlineData(Mutant.HeldKeysNotStored, 1)]
+    [InlineData(Mutant.TransactionsNotStored, 1)]
+    [InlineData(Mutant.BatchNotMarked, 1)]
+    [InlineData(Mutant.TransactionTimeoutIgnored, 1)]
+    public void A_bug_in_transactions_is_found(Mutant mutant, int firstSeed) => Assert.Contains(
+        Enumerable.Range(0, 100),
+        i => SimulationRun.Run(new SimulationOptions(firstSeed + (3 * i), Ticks, Nodes: 3, mutant)).Failure is not null);
+
     /// <summary>Every third seed has a queue.</summary>
     [Theory]
     [InlineData(Mutant.ScanSkipsJob, 3, "is lost")]

@@ -54,6 +54,9 @@ internal sealed class GroupCoordinator(
         _stop.Dispose();
     }
 
+    /// <summary>Whether the cluster has nodes that serve Kafka clients but do not know transactions.</summary>
+    public bool LacksTransactions => broker.ClusterVersion == ClusterVersion.Kafka;
+
     /// <summary>
     /// Whether this node answers for groups now. One that began to lead a moment ago first applies what was committed before.
     /// </summary>

@@ -1,5 +1,6 @@
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
+using Wiber.Node.Api.Kafka.Transactions;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
@@ -25,9 +26,14 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
     /// <summary>An offset in the copy that the broker returns of a group's offsets.</summary>
     private const int CopiedOffsetBytes = 32;
 
-    public async ValueTask<OffsetCommitResponse> CommitAsync(OffsetCommitRequest request, KafkaCall call)
+    public ValueTask<OffsetCommitResponse> CommitAsync(OffsetCommitRequest request, KafkaCall call) =>
+        CommitAsync(request, call, stage: null);
+
+    /// <summary>Validates offsets and commits them, or passes them to <paramref name="stage"/> if a transaction carries them.</summary>
+    public async ValueTask<OffsetCommitResponse> CommitAsync(
+        OffsetCommitRequest request, KafkaCall call, Func<CommitClassicOffsets, Task<KafkaError>>? stage)
     {
-        KafkaError error = await FindProblemAsync(request, call);
+        KafkaError error = await FindProblemAsync(request, call, isTransactional: stage is not null);
         var errors = new Dictionary<TopicPartition, KafkaError>();
         if (error == KafkaError.None)
         {
@@ -37,7 +43,7 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
             {
                 string? member = request.MemberId.Length == 0 ? null : request.MemberId;
                 var commit = new CommitClassicOffsets(request.GroupId, member, request.GenerationIdOrMemberEpoch, part);
-                error = error == KafkaError.None ? await ProposeAsync(commit, call, errors) : error;
+                error = error == KafkaError.None ? await (stage?.Invoke(commit) ?? ProposeAsync(commit, call, errors)) : error;
             }
         }
 
@@ -49,6 +55,14 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
     public async ValueTask<OffsetFetchResponse> FetchAsync(OffsetFetchRequest request, KafkaCall call)
     {
         KafkaError error = await coordinator.EnterAsync(call.Ended);
+        UnstableOffsets? unstable = request.RequireStable ? new UnstableOffsets(broker, request) : null;
+        OffsetFetchResponse response = Fetch(request, call, error);
+        unstable?.Mark(response);
+        return response;
+    }
+
+    private OffsetFetchResponse Fetch(OffsetFetchRequest request, KafkaCall call, KafkaError error)
+    {
         if (call.Version >= ManyGroupsVersion)
         {
             return new OffsetFetchResponse
@@ -183,7 +197,7 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
         ],
     };
 
-    private async ValueTask<KafkaError> FindProblemAsync(OffsetCommitRequest request, KafkaCall call)
+    private async ValueTask<KafkaError> FindProblemAsync(OffsetCommitRequest request, KafkaCall call, bool isTransactional)
     {
         if (call.Admit(request.GroupId) is not KafkaError.None and var denied)
         {
@@ -192,7 +206,9 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
 
         KafkaError error = await coordinator.EnterAsync(call.Ended);
         bool isMember = request.MemberId.Length > 0 || request.GenerationIdOrMemberEpoch >= 0;
-        return error != KafkaError.None ? error
+
+        // Before version 3, TxnOffsetCommit cannot name the member.
+        return error != KafkaError.None || (isTransactional && !isMember) ? error
             : coordinator.TryAsk(request.GroupId, (group, nowMs) => group.CheckCommit(request, nowMs), out KafkaError refusal) ? refusal
             : isMember ? KafkaError.UnknownMemberId
             : KafkaError.None;

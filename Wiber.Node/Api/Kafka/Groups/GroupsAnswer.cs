@@ -30,6 +30,7 @@ internal sealed class GroupsAnswer(
     private const int AllOperations = (1 << 3) | (1 << 6) | (1 << 8);
 
     private const sbyte GroupKey = 0;
+    private const sbyte TransactionKey = 1;
 
     /// <summary>From this version on FindCoordinator asks for several keys.</summary>
     private const short ManyKeysVersion = 4;
@@ -37,8 +38,10 @@ internal sealed class GroupsAnswer(
     public async ValueTask<FindCoordinatorResponse> FindCoordinatorAsync(FindCoordinatorRequest request, KafkaCall call)
     {
         KafkaAddress? leader = await findCoordinator(call.Ended);
-        (KafkaError error, string? text) = request.KeyType != GroupKey
-                ? (KafkaError.TransactionalIdAuthorizationFailed, "Wiber does not support transactions; do not set transactional.id")
+        (KafkaError error, string? text) = request.KeyType is not (GroupKey or TransactionKey)
+                ? (KafkaError.InvalidRequest, "Wiber does not support share groups; use a consumer group")
+            : request.KeyType == TransactionKey && coordinator.LacksTransactions
+                ? (KafkaError.TransactionalIdAuthorizationFailed, "transactions are not available until all nodes are upgraded")
             : leader is null ? (KafkaError.CoordinatorNotAvailable, "the cluster has no leader; retry shortly")
             : (KafkaError.None, (string?)null);
         (int id, string host, int port) = error == KafkaError.None ? leader! : new KafkaAddress(-1, "", -1);

@@ -25,12 +25,16 @@ internal sealed class RecordBatch : IDisposable
         _records = records;
         _unpacked = unpacked;
         Count = BinaryPrimitives.ReadInt32BigEndian(header[RecordBatchFormat.Count..]);
+        IsTransactional =
+            (BinaryPrimitives.ReadInt16BigEndian(header[RecordBatchFormat.Attributes..]) & RecordBatchFormat.IsTransactional) != 0;
         BaseTimestamp = BinaryPrimitives.ReadInt64BigEndian(header[RecordBatchFormat.BaseTimestamp..]);
         MaxTimestamp = BinaryPrimitives.ReadInt64BigEndian(header[RecordBatchFormat.MaxTimestamp..]);
     }
 
     /// <summary>Records in the batch, at least one.</summary>
     public int Count { get; }
+
+    public bool IsTransactional { get; }
 
     /// <summary>Bytes of the records, unpacked.</summary>
     public int Bytes => _records.Length;
@@ -146,8 +150,6 @@ internal sealed class RecordBatch : IDisposable
     {
         string? refusal =
             (attributes & RecordBatchFormat.IsControl) != 0 ? "clients cannot produce control batches"
-            : (attributes & RecordBatchFormat.IsTransactional) != 0 ? "Wiber does not support transactions; "
-                + "remove transactional.id from the producer's configuration"
             : (attributes & RecordBatchFormat.HasLogTimestamps) != 0 ? "producers cannot set the timestamp type to LogAppendTime"
             : null;
         if (refusal is not null)

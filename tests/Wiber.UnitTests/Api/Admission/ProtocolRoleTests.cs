@@ -54,6 +54,24 @@ public sealed class ProtocolRoleTests(GuardedNode node) : IClassFixture<GuardedN
             ApiRole.Write, ProduceRequest.ApiKey, new ProduceRequest { Acks = 1, TopicData = [new() { Name = "t", PartitionData = [new()] }] }.Write),
         Sample<InitProducerIdResponse>(
             ApiRole.Write, InitProducerIdRequest.ApiKey, new InitProducerIdRequest { TransactionalId = null }.Write),
+        Sample<AddPartitionsToTxnResponse>(
+            ApiRole.Write,
+            AddPartitionsToTxnRequest.ApiKey,
+            new AddPartitionsToTxnRequest { V3AndBelowTransactionalId = "x", V3AndBelowTopics = [new() { Name = "t", Partitions = [0] }] }.Write),
+        Sample<AddOffsetsToTxnResponse>(
+            ApiRole.Write, AddOffsetsToTxnRequest.ApiKey, new AddOffsetsToTxnRequest { TransactionalId = "x", GroupId = "g" }.Write),
+        Sample<EndTxnResponse>(ApiRole.Write, EndTxnRequest.ApiKey, new EndTxnRequest { TransactionalId = "x" }.Write),
+        Sample<TxnOffsetCommitResponse>(
+            ApiRole.Write,
+            TxnOffsetCommitRequest.ApiKey,
+            new TxnOffsetCommitRequest { TransactionalId = "x", GroupId = "g", Topics = [new() { Name = "t", Partitions = [new()] }] }.Write),
+        Sample<DescribeProducersResponse>(
+            ApiRole.Read,
+            DescribeProducersRequest.ApiKey,
+            new DescribeProducersRequest { Topics = [new() { Name = "t", PartitionIndexes = [0] }] }.Write),
+        Sample<DescribeTransactionsResponse>(
+            ApiRole.Read, DescribeTransactionsRequest.ApiKey, new DescribeTransactionsRequest { TransactionalIds = ["x"] }.Write),
+        Sample<ListTransactionsResponse>(ApiRole.Read, ListTransactionsRequest.ApiKey, new ListTransactionsRequest().Write),
         Sample<JoinGroupResponse>(ApiRole.Write, JoinGroupRequest.ApiKey, new JoinGroupRequest { GroupId = "g" }.Write),
         Sample<SyncGroupResponse>(ApiRole.Write, SyncGroupRequest.ApiKey, new SyncGroupRequest { GroupId = "g" }.Write),
         Sample<HeartbeatResponse>(ApiRole.Write, HeartbeatRequest.ApiKey, new HeartbeatRequest { GroupId = "g" }.Write),
@@ -231,6 +249,7 @@ public sealed class ProtocolRoleTests(GuardedNode node) : IClassFixture<GuardedN
 
     private static bool IsDenial(KafkaError error) =>
         error is KafkaError.TopicAuthorizationFailed or KafkaError.GroupAuthorizationFailed or KafkaError.ClusterAuthorizationFailed
+            or KafkaError.TransactionalIdAuthorizationFailed
             or KafkaError.TransactionalIdAuthorizationFailed;
 
     private static KafkaSample Sample<TResponse>(ApiRole? role, short key, Action<KafkaWriter, short> write)

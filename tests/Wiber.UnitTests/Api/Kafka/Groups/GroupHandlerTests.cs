@@ -165,7 +165,7 @@ public sealed class GroupHandlerTests : IClassFixture<SingleNode>, IAsyncLifetim
     }
 
     [Fact]
-    public async Task The_leader_is_the_coordinator_and_there_are_no_transactions()
+    public async Task The_leader_is_the_coordinator_of_groups_but_not_of_share_groups()
     {
         for (short version = 0; version <= 4; version++)
         {
@@ -177,9 +177,9 @@ public sealed class GroupHandlerTests : IClassFixture<SingleNode>, IAsyncLifetim
         }
 
         FindCoordinatorResponse refused = await _groups.FindCoordinatorAsync(
-            new FindCoordinatorRequest { Key = "x", KeyType = 1 }, Call(2));
-        Assert.Equal(KafkaError.TransactionalIdAuthorizationFailed, (KafkaError)refused.ErrorCode);
-        Assert.Contains("does not support transactions", refused.ErrorMessage, StringComparison.Ordinal);
+            new FindCoordinatorRequest { Key = "x", KeyType = 2 }, Call(2));
+        Assert.Equal(KafkaError.InvalidRequest, (KafkaError)refused.ErrorCode);
+        Assert.Contains("does not support share groups", refused.ErrorMessage, StringComparison.Ordinal);
     }
 
     private KafkaCall Call(short version, CancellationToken ended = default) =>

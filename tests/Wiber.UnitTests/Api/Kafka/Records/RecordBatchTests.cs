@@ -116,12 +116,11 @@ public sealed class RecordBatchTests
 
     [Theory]
     [InlineData(1 << 3, KafkaError.InvalidRecord)]
-    [InlineData(1 << 4, KafkaError.InvalidRecord)]
     [InlineData(1 << 5, KafkaError.InvalidRecord)]
     [InlineData(1 << 4 | 1 << 5, KafkaError.InvalidRecord)]
     [InlineData(5, KafkaError.UnsupportedCompressionType)]
     [InlineData(7, KafkaError.UnsupportedCompressionType)]
-    internal void Transactions_control_marks_and_unknown_codecs_are_refused(short attributes, KafkaError error) => AssertRefused(
+    internal void Control_batches_and_unknown_codecs_are_refused(short attributes, KafkaError error) => AssertRefused(
         error, With(batch => BinaryPrimitives.WriteInt16BigEndian(batch[RecordBatchFormat.Attributes..], attributes)));
 
     [Theory]

@@ -1,0 +1,102 @@
+using System.Collections.Concurrent;
+using System.Globalization;
+using Confluent.Kafka;
+using Wiber.Testing.Transfers;
+
+namespace Wiber.Trials.Transactions;
+
+/// <summary>
+/// Executes transfers with librdkafka. Each transaction writes a debit and a credit and advances the worker's offset. The worker
+/// aborts some, and abandons some as if it had crashed. After any error it starts as a new instance, from its committed offset.
+/// </summary>
+/// <param name="bootstrap">The brokers.</param>
+/// <param name="worker">Its number, and its partition of the orders.</param>
+/// <param name="attempts">Receives the outcome of each attempt.</param>
+/// <param name="commitsHalfway">A deliberate bug: it sometimes commits after the debit.</param>
+internal sealed class TransferWorker(
+    string bootstrap, int worker, ConcurrentDictionary<long, TransferOutcome> attempts, bool commitsHalfway)
+{
+    public const string Orders = "orders";
+    public const string Ledger = "ledger";
+    public const int LedgerPartitions = 3;
+
+    private const int Accounts = 10;
+
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(8);
+
+    private static long s_attempts;
+
+    /// <summary>Runs until it is stopped, and returns its committed offset once no transaction of it is open.</summary>
+    public long Run(int seed, CancellationToken stop)
+    {
+        var random = new Random(seed + worker);
+        var input = new TopicPartition(Orders, worker);
+        using IConsumer<Ignore, Ignore> consumer =
+            new ConsumerBuilder<Ignore, Ignore>(new ConsumerConfig(Configure(bootstrap)) { GroupId = "bank", EnableAutoCommit = false })
+                .SetLogHandler((_, _) => { }).Build();
+        while (true)
+        {
+            var config = new ProducerConfig(Configure(bootstrap))
+            {
+                TransactionalId = $"teller-{worker}", TransactionTimeoutMs = 5_000, LingerMs = 0,
+            };
+            using IProducer<string, string> producer = new ProducerBuilder<string, string>(config).SetLogHandler((_, _) => { }).Build();
+            try
+            {
+                producer.InitTransactions(Timeout);
+                long order = Math.Max(0, consumer.Committed([input], Timeout)[0].Offset.Value);
+                if (stop.IsCancellationRequested)
+                {
+                    return order;
+                }
+
+                while (!stop.IsCancellationRequested && Attempt(producer, consumer, order, random) is { } next)
+                {
+                    order = next;
+                }
+            }
+            catch (KafkaException)
+            {
+                // The next instance decides the transaction, if it is still open.
+            }
+        }
+    }
+
+    public static ClientConfig Configure(string bootstrap) => new() { BootstrapServers = bootstrap, ReconnectBackoffMaxMs = 300 };
+
+    /// <summary>Returns the next order, or null if the worker abandons the transaction.</summary>
+    private long? Attempt(IProducer<string, string> producer, IConsumer<Ignore, Ignore> consumer, long order, Random random)
+    {
+        long attempt = Interlocked.Increment(ref s_attempts);
+        attempts[attempt] = TransferOutcome.Aborted;
+        int amount = random.Next(1, 100);
+        int fate = random.Next(100);
+        producer.BeginTransaction();
+        foreach (int change in commitsHalfway && fate == 99 ? [-amount] : (int[])[-amount, amount])
+        {
+            int account = random.Next(Accounts);
+            var message = new Message<string, string>
+            {
+                Key = account.ToString(CultureInfo.InvariantCulture), Value = new LedgerEntry(attempt, worker, order, change).ToString(),
+            };
+            producer.ProduceAsync(new TopicPartition(Ledger, account % LedgerPartitions), message).GetAwaiter().GetResult();
+        }
+
+        producer.SendOffsetsToTransaction([new TopicPartitionOffset(Orders, worker, order + 1)], consumer.ConsumerGroupMetadata, Timeout);
+        if (fate == 0)
+        {
+            return null;
+        }
+
+        if (fate < 20)
+        {
+            producer.AbortTransaction(Timeout);
+            return order;
+        }
+
+        attempts[attempt] = TransferOutcome.Unknown;
+        producer.CommitTransaction(Timeout);
+        attempts[attempt] = TransferOutcome.Committed;
+        return order + 1;
+    }
+}
