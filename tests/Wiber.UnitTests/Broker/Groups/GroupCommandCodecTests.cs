@@ -50,9 +50,9 @@ public sealed class GroupCommandCodecTests
 
     private static Dictionary<string, BrokerCommand> Wrong => new()
     {
-        ["group name"] = new DeleteGroup("a group"),
+        ["group name"] = new DeleteGroup("a\0group"),
         ["group name empty"] = new DeleteGroup(""),
-        ["group name long"] = new DeleteGroup(new string('g', 250)),
+        ["group name long"] = new DeleteGroup(new string('g', GroupName.BytesMax + 1)),
         ["member name"] = new JoinGroup("g", "m/1", "", 10_000, ["t"]),
         ["client long"] = new JoinGroup("g", "m", new string('ö', 129), 10_000, ["t"]),
         ["client with a zero"] = new JoinGroup("g", "m", "a\0b", 10_000, ["t"]),

@@ -153,7 +153,7 @@ public sealed class GroupHandlerTests : IClassFixture<SingleNode>, IAsyncLifetim
     }
 
     [Theory]
-    [InlineData("a group", 10_000, 24)]
+    [InlineData("", 10_000, 24)]
     [InlineData("g", 999, 26)]
     [InlineData("g", 1_800_001, 26)]
     public async Task A_join_that_cannot_be_is_refused(string group, int sessionTimeoutMs, int expected)
