@@ -23,10 +23,14 @@ public sealed partial class WiberClient
         return batch.Frame();
     }
 
-    /// <summary>Takes over a transactional id and fences its earlier holders, or continues as its holder after an abort.</summary>
+    /// <summary>
+    /// Takes over a transactional id and fences its earlier holders, or continues as its holder after an abort.
+    /// </summary>
     internal Task<TransactionEpoch> InitTransactionsAsync(
         string id, TransactionEpoch? holder, CancellationToken cancellationToken) => SendTransactionAsync(
-            Change(HttpMethod.Post, $"/v1/transactions/{id}/init{holder?.ToQuery()}", default), KafkaInitTimeout, cancellationToken);
+            Change(HttpMethod.Post, $"/v1/transactions/{id}/init{holder?.ToQuery()}", default),
+            KafkaInitTimeout,
+            cancellationToken);
 
     /// <summary>Stores framed batches atomically, and returns the epoch of the next commit. A resend stores nothing.</summary>
     internal Task<TransactionEpoch> CommitTransactionAsync(

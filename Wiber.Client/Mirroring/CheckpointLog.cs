@@ -98,7 +98,9 @@ internal sealed class CheckpointLog(MirrorContext context)
         while (!rivals.IsSubsetOf(fenced));
     }
 
-    /// <summary>Determines whether the source is the target, by looking on the source for a record written to the target.</summary>
+    /// <summary>
+    /// Determines whether the source is the target, by looking on the source for a record written to the target.
+    /// </summary>
     public async Task<bool> IsVisibleOnSourceAsync(CancellationToken cancellationToken)
     {
         await CreateAsync(cancellationToken).ConfigureAwait(false);
@@ -121,7 +123,8 @@ internal sealed class CheckpointLog(MirrorContext context)
         context.Calls.RunAsync(
             () => Target.Client.PublishBatchAsync(Topic, 0, records, Acks.Quorum, cancellationToken), cancellationToken);
 
-    private static string KeyOf(string topic, int partition) => string.Create(CultureInfo.InvariantCulture, $"{topic}/{partition}");
+    private static string KeyOf(string topic, int partition) =>
+        string.Create(CultureInfo.InvariantCulture, $"{topic}/{partition}");
 
     private static OutgoingMessage ToMessage<T>(string key, T value, JsonTypeInfo<T> type) =>
         OutgoingMessage.Json(JsonSerializer.SerializeToUtf8Bytes(value, type)) with { Key = key };

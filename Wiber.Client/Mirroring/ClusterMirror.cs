@@ -35,7 +35,9 @@ public sealed class ClusterMirror
         (_log, _topics, _groups) = (new CheckpointLog(context), new MirroredTopics(context), new GroupMirror(context));
     }
 
-    /// <summary>Gets the mirrored partitions and their progress. The list is replaced when topics or partitions are added.</summary>
+    /// <summary>
+    /// Gets the mirrored partitions and their progress. The list is replaced when topics or partitions are added.
+    /// </summary>
     public IReadOnlyList<MirroredPartition> Partitions { get; private set; } = [];
 
     /// <summary>Gets the warnings so far. They name what is not copied, and what will behave differently on the target.</summary>
@@ -218,9 +220,11 @@ public sealed class ClusterMirror
             && await _context.Source.IdentifyAsync(topic, cancellationToken).ConfigureAwait(false) is { } source
             && await _context.Target.IdentifyAsync(topic, cancellationToken).ConfigureAwait(false) is { } target
             && source.MayEqual(target)
-            && ((source.IsUnique && target.IsUnique) || await _log.IsVisibleOnSourceAsync(cancellationToken).ConfigureAwait(false)))
+            && ((source.IsUnique && target.IsUnique)
+                || await _log.IsVisibleOnSourceAsync(cancellationToken).ConfigureAwait(false)))
         {
-            throw new WiberApiException("invalid_argument", null, "cannot mirror: the source and the target are the same cluster");
+            throw new WiberApiException(
+                "invalid_argument", null, "cannot mirror: the source and the target are the same cluster");
         }
     }
 

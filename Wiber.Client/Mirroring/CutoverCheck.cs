@@ -63,11 +63,13 @@ public sealed class CutoverCheck
             .ConfigureAwait(false);
         await CheckGroupsAsync(before.Select(each => each.Topic).ToHashSet(), cancellationToken).ConfigureAwait(false);
         IReadOnlyList<MirrorCheck> checks = await PartitionComparison.RunAsync(
-            _partitions.Where(_ => compare).OrderBy(each => each.Pair.Topic, StringComparer.Ordinal).ThenBy(each => each.Pair.Partition),
+            _partitions.Where(_ => compare).OrderBy(each => each.Pair.Topic, StringComparer.Ordinal)
+                .ThenBy(each => each.Pair.Partition),
             cancellationToken).ConfigureAwait(false);
         foreach (MirrorCheck check in checks.Where(each => !each.IsRight || each.DeletedCount + each.TrimmedCount > 0))
         {
-            (check.IsRight ? _context.Warn : (Action<string>)_reasons.Add)($"{check.Topic}[{check.Partition}]: {check.Describe()}");
+            Action<string> add = check.IsRight ? _context.Warn : _reasons.Add;
+            add($"{check.Topic}[{check.Partition}]: {check.Describe()}");
         }
 
         // In this order, a delayed message is found either while it waits or as a new message of its topic.
@@ -78,7 +80,8 @@ public sealed class CutoverCheck
         }
 
         await _context.Source.Client.PreferLeaderAsync(cancellationToken).ConfigureAwait(false);
-        Dictionary<string, long> ends = before.ToDictionary(each => each.Topic, each => each.Partitions.Sum(one => one.EndOffset));
+        Dictionary<string, long> ends =
+            before.ToDictionary(each => each.Topic, each => each.Partitions.Sum(one => one.EndOffset));
         foreach (TopicDescription topic in await _context.ListTopicsAsync(cancellationToken).ConfigureAwait(false))
         {
             if (topic.Partitions.Sum(each => each.EndOffset) != ends.GetValueOrDefault(topic.Topic, -1))
@@ -146,7 +149,8 @@ public sealed class CutoverCheck
 
         _partitions.Add((pair, checkpoint));
         var returned = new ReturnedCopies(pair, checkpoint.Returned);
-        await foreach (Message message in pair.ReadSourceAsync(checkpoint.Next, long.MaxValue, cancellationToken).ConfigureAwait(false))
+        await foreach (Message message in pair.ReadSourceAsync(checkpoint.Next, long.MaxValue, cancellationToken)
+            .ConfigureAwait(false))
         {
             if (MirrorCopy.FindMark(message) is not { } mark
                 || !await returned.SkipAsync(message, mark, cancellationToken).ConfigureAwait(false))
@@ -164,16 +168,18 @@ public sealed class CutoverCheck
         var groups = new GroupMirror(_context);
         foreach (GroupDescription group in await groups.ListAsync(topics, cancellationToken).ConfigureAwait(false))
         {
-            GroupDescription? onTarget = await groups.FindAsync(_context.Target, group.Group, cancellationToken).ConfigureAwait(false);
+            GroupDescription? onTarget = await groups.FindAsync(_context.Target, group.Group, cancellationToken)
+                .ConfigureAwait(false);
             groups.WarnOfState(group, onTarget);
             HashSet<(string, int)> known =
-                [.. onTarget?.Partitions.Where(each => each.Offset is not null).Select(each => (each.Topic, each.Partition)) ?? []];
+                [.. (onTarget?.Partitions ?? []).Where(each => each.Offset >= 0).Select(each => (each.Topic, each.Partition))];
             if (group.Members.Count > 0)
             {
                 _reasons.Add($"group {group.Group} still has consumers on the source; move them");
             }
             else if (group.Partitions.FirstOrDefault(
-                each => topics.Contains(each.Topic) && each.Offset is not null && !known.Contains((each.Topic, each.Partition))) is { } lacking)
+                each => topics.Contains(each.Topic) && each.Offset is not null
+                    && !known.Contains((each.Topic, each.Partition))) is { } lacking)
             {
                 _reasons.Add(
                     $"group {group.Group} has no offset in {lacking.Topic}[{lacking.Partition}] on the target; "

@@ -48,7 +48,9 @@ internal sealed class GroupMirror(MirrorContext context)
         }
     }
 
-    /// <summary>Translates and commits the offsets of all groups without consumers on the target, and returns those groups.</summary>
+    /// <summary>
+    /// Translates and commits the offsets of all groups without consumers on the target, and returns those groups.
+    /// </summary>
     public async Task<IReadOnlyList<string>> CopyAsync(
         IReadOnlyList<MirroredPartition> partitions, CancellationToken cancellationToken)
     {
@@ -69,7 +71,8 @@ internal sealed class GroupMirror(MirrorContext context)
         }
 
         var offsets = new ConcurrentBag<(string Group, CommitOffset Offset)>();
-        await MirrorContext.ForEachAsync(partitions, (each, token) => TranslateAsync(each, idle, offsets, token), cancellationToken)
+        await MirrorContext.ForEachAsync(
+            partitions, (each, token) => TranslateAsync(each, idle, offsets, token), cancellationToken)
             .ConfigureAwait(false);
         var moved = new List<string>();
         foreach (IGrouping<string, CommitOffset> group in offsets.GroupBy(each => each.Group, each => each.Offset)
@@ -98,7 +101,8 @@ internal sealed class GroupMirror(MirrorContext context)
         (string Group, long From, long Source)[] readers =
         [
             .. groups.Where(each => each.Source.Partitions.Any(one => one.Topic == pair.Topic))
-                .Select(each => (each.Source.Group, From: OffsetOf(each.Target, pair) ?? 0, Source: OffsetOf(each.Source, pair) ?? 0))
+                .Select(
+                    each => (each.Source.Group, From: OffsetOf(each.Target, pair) ?? 0, Source: OffsetOf(each.Source, pair) ?? 0))
                 .OrderBy(each => each.From).ThenBy(each => each.Source),
         ];
         if (readers.Length == 0)
@@ -138,7 +142,8 @@ internal sealed class GroupMirror(MirrorContext context)
                 if (result.Refused is [var refused, ..])
                 {
                     context.Warn(
-                        $"the target rejected the offset of group {group} in {refused.Topic}[{refused.Partition}] ({refused.Code})");
+                        $"the target rejected the offset of group {group} in {refused.Topic}[{refused.Partition}]: "
+                        + refused.Code);
                     return false;
                 }
             }

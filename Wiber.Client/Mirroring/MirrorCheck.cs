@@ -72,6 +72,8 @@ public sealed record MirrorCheck
             ", ",
             findings.Where(each => each.Count > 0)
                 .Select(each => string.Create(CultureInfo.InvariantCulture, $"{each.Count} {each.Text}")));
-        return IsIdentical ? "identical" : IsRight ? text : string.Create(CultureInfo.InvariantCulture, $"{text}, first at {FirstFault}");
+        return IsIdentical ? "identical"
+            : IsRight ? text
+            : string.Create(CultureInfo.InvariantCulture, $"{text}, first at {FirstFault}");
     }
 }

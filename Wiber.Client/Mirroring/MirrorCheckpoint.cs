@@ -2,7 +2,9 @@ using Wiber.Client.Api;
 
 namespace Wiber.Client.Mirroring;
 
-/// <summary>The progress of one partition, and the topics that its offsets belong to. It is stored as JSON on the target.</summary>
+/// <summary>
+/// The progress of one partition, and the topics that its offsets belong to. It is stored as JSON on the target.
+/// </summary>
 internal sealed record MirrorCheckpoint
 {
     /// <summary>The incarnation of the source topic.</summary>

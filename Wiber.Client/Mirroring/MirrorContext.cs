@@ -78,7 +78,10 @@ internal sealed class MirrorContext
 
     /// <summary>Runs an action for each item, eight at a time. The first failure cancels the others.</summary>
     public static Task ForEachAsync<T>(
-        IEnumerable<T> items, Func<T, CancellationToken, Task> action, CancellationToken cancellationToken, int parallelism = 8) =>
+        IEnumerable<T> items,
+        Func<T, CancellationToken, Task> action,
+        CancellationToken cancellationToken,
+        int parallelism = 8) =>
         Parallel.ForEachAsync(
             items,
             new ParallelOptions { MaxDegreeOfParallelism = Math.Max(1, parallelism), CancellationToken = cancellationToken },

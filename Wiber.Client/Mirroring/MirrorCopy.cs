@@ -15,7 +15,9 @@ internal static class MirrorCopy
     /// <summary>The header with the offset of a copy's original.</summary>
     public const string OffsetHeader = "wiber-mirror-offset";
 
-    /// <summary>The header with the comma-separated tags of the partitions that a copy came through, the original's first.</summary>
+    /// <summary>
+    /// The header with the comma-separated tags of the partitions that a copy came through, the original's first.
+    /// </summary>
     public const string PathHeader = "wiber-mirror-path";
 
     private const int TagBytes = 6;
@@ -93,7 +95,8 @@ internal static class MirrorCopy
         return Convert.ToHexString(SHA256.HashData(content.WrittenSpan), 0, sizeof(long));
     }
 
-    public static string ShortHash(string text) => Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(text)), 0, TagBytes);
+    public static string ShortHash(string text) =>
+        Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(text)), 0, TagBytes);
 
     /// <summary>Returns a hash of a message's key, whether it is text or binary.</summary>
     public static Guid KeyOf(Message message) =>

@@ -17,7 +17,8 @@ public sealed class MirrorProgress(ClusterMirror mirror)
         double perSecond = copied * 1_000.0 / Math.Max(1, Environment.TickCount64 - _start);
         string time = left == 0 ? "nothing left"
             : perSecond < 1 ? string.Create(CultureInfo.InvariantCulture, $"{left:N0} left")
-            : string.Create(CultureInfo.InvariantCulture, $"{left:N0} left, {Quantity.RoughTime((long)(left / perSecond * 1_000))}");
+            : string.Create(
+                CultureInfo.InvariantCulture, $"{left:N0} left, {Quantity.RoughTime((long)(left / perSecond * 1_000))}");
         return string.Create(CultureInfo.InvariantCulture, $"{copied:N0} messages copied, {perSecond:N0}/s, {time}");
     }
 }

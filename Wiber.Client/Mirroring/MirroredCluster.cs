@@ -78,7 +78,8 @@ internal sealed class MirroredCluster(MirrorSide side, string name)
     /// <summary>Fetches a page that includes all acknowledged messages.</summary>
     public Task<FetchAnswer> FetchAsync(
         string topic, int partition, FetchStart start, int limit, CancellationToken cancellationToken) => Client.FetchAsync(
-            topic, start, limit, partition: partition, consistency: ReadConsistency.Linearizable, cancellationToken: cancellationToken);
+            topic, start, limit, partition: partition, consistency: ReadConsistency.Linearizable,
+            cancellationToken: cancellationToken);
 
     /// <summary>Returns the message at an offset, or null if there is none.</summary>
     public async Task<Message?> FindMessageAsync(

@@ -45,7 +45,9 @@ public sealed class MirroredPartition
     /// </summary>
     public long KnownCount { get; private set; }
 
-    /// <summary>Gets the number of offsets that this run found to have been removed from the source before they were copied.</summary>
+    /// <summary>
+    /// Gets the number of offsets that this run found to have been removed from the source before they were copied.
+    /// </summary>
     public long ExpiredCount { get; private set; }
 
     internal PartitionPair Pair { get; private set; }
@@ -178,9 +180,11 @@ public sealed class MirroredPartition
             KnownCount += copies.Count - result.StoredCount ?? 0;
             _checkpoint = result.Checkpoint;
         }
-        catch (Exception error) when (error is ArgumentException || (error is WiberApiException api && !MirrorErrors.IsOfState(api)))
+        catch (Exception error)
+            when (error is ArgumentException || (error is WiberApiException api && !MirrorErrors.IsOfState(api)))
         {
-            if (end - first == 1 || error is WiberApiException { Code: WiberErrorCodes.Forbidden or WiberErrorCodes.Unauthorized })
+            if (end - first == 1
+                || error is WiberApiException { Code: WiberErrorCodes.Forbidden or WiberErrorCodes.Unauthorized })
             {
                 var rejection = error as WiberApiException;
                 throw new WiberApiException(

@@ -53,11 +53,14 @@ internal sealed class MirroredTopics(MirrorContext context)
         {
             context.Warn(
                 $"topic \"{source.Topic}\": producers on the target map keys to other partitions ({targetHash} modulo "
-                + $"{partitions}, not {sourceHash} modulo {source.Partitions.Count}), so a key's new messages can overtake its copies");
+                + $"{partitions}, not {sourceHash} modulo {source.Partitions.Count}), "
+                + "so a key's new messages can overtake its copies");
         }
     }
 
-    /// <summary>Warns about the configs of a Kafka topic that Wiber has no setting for, and returns the topic's details.</summary>
+    /// <summary>
+    /// Warns about the configs of a Kafka topic that Wiber has no setting for, and returns the topic's details.
+    /// </summary>
     public async Task<KafkaTopicDetails?> WarnOfConfigsAsync(string topic, CancellationToken cancellationToken)
     {
         KafkaTopicDetails? details = context.Source.IsKafka

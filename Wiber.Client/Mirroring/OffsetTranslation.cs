@@ -2,7 +2,9 @@ using Wiber.Client.Api;
 
 namespace Wiber.Client.Mirroring;
 
-/// <summary>Translates a group's source offset into a target offset that skips only copies of messages that it has read.</summary>
+/// <summary>
+/// Translates a group's source offset into a target offset that skips only copies of messages that it has read.
+/// </summary>
 internal static class OffsetTranslation
 {
     private const int LookBack = 1_000;

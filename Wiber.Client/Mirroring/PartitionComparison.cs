@@ -14,7 +14,9 @@ internal sealed class PartitionComparison
     private readonly ArrayBufferWriter<byte> _original = new();
     private readonly ArrayBufferWriter<byte> _copy = new();
 
-    /// <summary>With compaction: the source offsets of the values that only one side has, by key, until a later message replaces them.</summary>
+    /// <summary>
+    /// With compaction: the source offsets of the values that only one side has, by key, until a later message replaces them.
+    /// </summary>
     private readonly Dictionary<Guid, long> _sourceOnly = [];
     private readonly Dictionary<Guid, long> _targetOnly = [];
 
@@ -42,7 +44,8 @@ internal sealed class PartitionComparison
             .. partitions.Where(each => each.Pair.Topic != PlannedDelivery.WaitingTopic)
                 .Select(each => new PartitionComparison(each.Pair, each.Checkpoint)),
         ];
-        await MirrorContext.ForEachAsync(comparisons, (each, token) => each.RunAsync(token), cancellationToken).ConfigureAwait(false);
+        await MirrorContext.ForEachAsync(comparisons, (each, token) => each.RunAsync(token), cancellationToken)
+            .ConfigureAwait(false);
         return [.. comparisons.Select(each => each._result)];
     }
 
@@ -87,9 +90,10 @@ internal sealed class PartitionComparison
                     continue;
                 }
 
-                for (; hasOriginal && originals.Current.Offset < offset; hasOriginal = await originals.MoveNextAsync().ConfigureAwait(false))
+                while (hasOriginal && originals.Current.Offset < offset)
                 {
                     await NoteUncopiedAsync(originals.Current, mayBeTrimmed, cancellationToken).ConfigureAwait(false);
+                    hasOriginal = await originals.MoveNextAsync().ConfigureAwait(false);
                 }
 
                 (previous, mayBeTrimmed) = (offset, false);
@@ -197,11 +201,13 @@ internal sealed class PartitionComparison
         for (FetchStart start = FetchStart.Earliest; ;)
         {
             FetchAnswer page = await _pair.Calls.RunAsync(
-                () => _pair.Context.Target.Client.FetchAsync(_pair.Topic, start, 1, filter: filter, cancellationToken: cancellationToken),
+                () => _pair.Context.Target.Client.FetchAsync(
+                    _pair.Topic, start, 1, filter: filter, cancellationToken: cancellationToken),
                 cancellationToken).ConfigureAwait(false);
             if (page.Messages.Count > 0 || page.Complete is not false)
             {
-                return page.Messages is [var found] && found.GetStoredPayload().Span.SequenceEqual(original.GetStoredPayload().Span);
+                return page.Messages is [var found]
+                    && found.GetStoredPayload().Span.SequenceEqual(original.GetStoredPayload().Span);
             }
 
             start = FetchStart.At(page.GetPosition());

@@ -37,8 +37,8 @@ internal sealed class PartitionPair(MirrorContext context, TopicState source, To
     /// <summary>Returns the current offsets of one side.</summary>
     public async Task<PartitionDescription> DescribeAsync(MirroredCluster side, CancellationToken cancellationToken)
     {
-        TopicDescription topic = await Calls.RunAsync(() => side.Client.GetTopicAsync(Topic, cancellationToken), cancellationToken)
-            .ConfigureAwait(false);
+        TopicDescription topic = await Calls
+            .RunAsync(() => side.Client.GetTopicAsync(Topic, cancellationToken), cancellationToken).ConfigureAwait(false);
         return topic.Partitions.ElementAtOrDefault(partition) ?? throw MirrorErrors.Changed(Topic);
     }
 
@@ -54,5 +54,6 @@ internal sealed class PartitionPair(MirrorContext context, TopicState source, To
         }
     }
 
-    private static string NameOf(string topic, int partition) => string.Create(CultureInfo.InvariantCulture, $"{topic}[{partition}]");
+    private static string NameOf(string topic, int partition) =>
+        string.Create(CultureInfo.InvariantCulture, $"{topic}[{partition}]");
 }

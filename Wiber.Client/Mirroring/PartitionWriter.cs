@@ -44,7 +44,11 @@ internal sealed class PartitionWriter(PartitionPair pair, CheckpointLog log, Mir
     /// <exception cref="WiberApiException">The target rejected the copies.</exception>
     /// <exception cref="ArgumentException">A copy exceeds a limit.</exception>
     public async Task<WriteResult> WriteAsync(
-        List<OutgoingMessage> copies, int bytes, MirrorCheckpoint before, MirrorCheckpoint after, CancellationToken cancellationToken)
+        List<OutgoingMessage> copies,
+        int bytes,
+        MirrorCheckpoint before,
+        MirrorCheckpoint after,
+        CancellationToken cancellationToken)
     {
         if (_transactions is not null)
         {

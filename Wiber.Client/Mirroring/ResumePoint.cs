@@ -122,11 +122,13 @@ internal static class ResumePoint
                 () => pair.Context.Target.FetchAsync(pair.Topic, pair.Partition, start, 1, cancellationToken), cancellationToken)
                 .ConfigureAwait(false);
             foreach ((Message copy, CopyMark? mark) in page.Messages.Select(each => (Copy: each, Mark: MirrorCopy.FindMark(each)))
-                .Where(each => each.Mark is { } mark && (mark.Path.Length == 0 || mark.Path.EndsWith(fresh.Tag, StringComparison.Ordinal)))
+                .Where(each => each.Mark is { } mark
+                    && (mark.Path.Length == 0 || mark.Path.EndsWith(fresh.Tag, StringComparison.Ordinal)))
                 .OrderByDescending(each => each.Mark!.Offset).Take(CandidatesMax - tried))
             {
                 tried++;
-                MirrorCheckpoint adopted = fresh.After(mark!.Offset, copy) with { TargetStart = 0, UntaggedEnd = copy.Offset + 1 };
+                MirrorCheckpoint adopted =
+                    fresh.After(mark!.Offset, copy) with { TargetStart = 0, UntaggedEnd = copy.Offset + 1 };
                 bool? isSame = await CompareAsync(pair, mark.Offset, adopted.LastHash, cancellationToken).ConfigureAwait(false);
                 if (isSame == true)
                 {
@@ -143,7 +145,8 @@ internal static class ResumePoint
 
         if (tried > 0 && unverified is null)
         {
-            pair.Context.Warn($"the copies in {pair.Name} on the target do not match the source, so its copy starts from the beginning");
+            pair.Context.Warn(
+                $"the copies in {pair.Name} on the target do not match the source, so its copy starts from the beginning");
         }
 
         return unverified ?? fresh;

@@ -2,7 +2,9 @@ using Wiber.Client.Api;
 
 namespace Wiber.Client.Mirroring;
 
-/// <summary>Recognizes the source messages that an opposite mirror copied from the target, so that they are not copied back.</summary>
+/// <summary>
+/// Recognizes the source messages that an opposite mirror copied from the target, so that they are not copied back.
+/// </summary>
 internal sealed class ReturnedCopies(PartitionPair pair, CopyMark? last)
 {
     private const int ProbesMax = 3;

@@ -32,7 +32,7 @@ internal sealed class TransactionWriter
     /// <summary>Takes over a transactional id. Returns null if the target has no transactions, or does not permit them.</summary>
     /// <param name="context">The mirror.</param>
     /// <param name="id">The transactional id.</param>
-    /// <param name="isExpected">Whether an earlier mirror used transactions, so that they can be unavailable only for now.</param>
+    /// <param name="isExpected">Whether an earlier mirror used transactions, so that they are worth waiting for.</param>
     /// <param name="cancellationToken">The token to cancel the operation.</param>
     public static async Task<TransactionWriter?> TryOpenAsync(
         MirrorContext context, string id, bool isExpected, CancellationToken cancellationToken)
@@ -49,7 +49,8 @@ internal sealed class TransactionWriter
             {
                 context.Report($"the mirror is waiting to retry: {error.Detail}");
             }
-            catch (WiberApiException error) when (error.Code is "not_ready" or WiberErrorCodes.Forbidden or WiberErrorCodes.NeedsWiber
+            catch (WiberApiException error)
+                when (error.Code is "not_ready" or WiberErrorCodes.Forbidden or WiberErrorCodes.NeedsWiber
                 || (HttpStatusCode?)error.Status is HttpStatusCode.NotFound or HttpStatusCode.MethodNotAllowed)
             {
                 // Wiber deduplicates the batches of a mirror by their sequence numbers.
@@ -136,7 +137,8 @@ internal sealed class TransactionWriter
             try
             {
                 _epoch = await _context.Calls.RunAsync(
-                    () => client.CommitTransactionAsync(Id, _epoch, body, cancellationToken), cancellationToken).ConfigureAwait(false);
+                    () => client.CommitTransactionAsync(Id, _epoch, body, cancellationToken),
+                    cancellationToken).ConfigureAwait(false);
                 return null;
             }
             catch (WiberApiException error) when (error.Code != MirrorErrors.Fenced)

@@ -67,7 +67,9 @@ public sealed class SyncWiberMirrorCommand : MirrorCommand
     [Parameter]
     public SwitchParameter Follow { get; set; }
 
-    /// <summary>Copies a topic from its beginning if its earlier copies came from another cluster, or from before a restore.</summary>
+    /// <summary>
+    /// Copies a topic from its beginning if its earlier copies came from another cluster, or from before a restore.
+    /// </summary>
     [Parameter]
     public SwitchParameter AcceptNewSource { get; set; }
 
@@ -80,7 +82,8 @@ public sealed class SyncWiberMirrorCommand : MirrorCommand
             return;
         }
 
-        var options = new MirrorOptions { Topics = Topic, FollowGroups = Groups, AcceptNewSource = AcceptNewSource, Report = Warn };
+        var options =
+            new MirrorOptions { Topics = Topic, FollowGroups = Groups, AcceptNewSource = AcceptNewSource, Report = Warn };
         ClusterMirror mirror = Await(token => ClusterMirror.OpenAsync(SideOf(source), SideOf(target), options, token));
         Await(token => CopyAsync(mirror, token));
         if (Groups)
@@ -101,7 +104,8 @@ public sealed class SyncWiberMirrorCommand : MirrorCommand
         }
     }
 
-    private void Fail(string topic, string detail) => Guard(topic, () => throw new WiberApiException("mirror_differs", null, detail));
+    private void Fail(string topic, string detail) =>
+        Guard(topic, () => throw new WiberApiException("mirror_differs", null, detail));
 
     private async Task CopyAsync(ClusterMirror mirror, CancellationToken cancellationToken)
     {

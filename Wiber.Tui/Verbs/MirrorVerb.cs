@@ -21,17 +21,18 @@ internal static class MirrorVerb
             CLUSTER is a cluster.toml file, kafka://BROKER:PORT,BROKER:PORT, or a librdkafka properties file NAME.properties. Kafka
             clusters require the Wiber.Kafka tool.
 
-            Topics that are missing on the target are created. Partitions, settings, keys, headers and timestamps are preserved, and
-            a warning names whatever is not. The checkpoint is stored in the target's topic wiber.mirror, so after any interruption
-            you can run the command again to resume. When everything is copied, the command reads both clusters and compares them.
-            With --follow, it keeps copying new messages, topics and partitions until you press Ctrl+C.
+            Topics that are missing on the target are created. Partitions, settings, keys, headers and timestamps are preserved,
+            and a warning names whatever is not. The checkpoint is stored in the target's topic wiber.mirror, so after any
+            interruption you can run the command again to resume. When everything is copied, the command reads both clusters and
+            compares them. With --follow, it keeps copying new messages, topics and partitions until you press Ctrl+C.
 
             The exit code is 1 if the comparison finds differences, or if messages expired before this run could copy them.
-            With --json: {"topics": [{"topic", "partition", "count", "missingCount", "repeatedCount", "differentCount", "staleCount",
-            "expiredCount", "deletedCount", "trimmedCount", "hash", "firstFault"}], "copiedCount", "groups", "warnings"}.
+            With --json: {"topics": [{"topic", "partition", "count", "missingCount", "repeatedCount", "differentCount",
+            "staleCount", "expiredCount", "deletedCount", "trimmedCount", "hash", "firstFault"}], "copiedCount", "groups",
+            "warnings"}.
 
-            With --check-cutover, the command copies nothing, and reports whether the source can be switched off. The exit code is 0
-            only if it can. With --json: {"ready", "reasons", "warnings", "topics"}.
+            With --check-cutover, the command copies nothing, and reports whether the source can be switched off. The exit code
+            is 0 only if it can. With --json: {"ready", "reasons", "warnings", "topics"}.
 
             Examples:
               wiber mirror --from cluster.toml --to kafka://broker1:9092
@@ -59,7 +60,8 @@ internal static class MirrorVerb
         };
         var newSource = new Option<bool>("--accept-new-source")
         {
-            Description = "Copy a topic from its beginning if its earlier copies came from another cluster, or from before a restore.",
+            Description =
+                "Copy a topic from its beginning if its earlier copies came from another cluster, or from before a restore.",
         };
         foreach (Option option in (Option[])[from, to, topics, groups, follow, noCheck, cutover, newSource])
         {
@@ -72,7 +74,8 @@ internal static class MirrorVerb
             if (context.Arguments.GetValue(cutover) && (isFollowing || context.Arguments.GetValue(newSource)))
             {
                 throw new CommandException(
-                    ExitCode.Usage, "--check-cutover copies nothing, so it cannot be combined with --follow or --accept-new-source");
+                    ExitCode.Usage,
+                    "--check-cutover copies nothing, so it cannot be combined with --follow or --accept-new-source");
             }
 
             MirrorSide source = await OpenAsync(context, context.Arguments.GetRequiredValue(from));
@@ -84,7 +87,8 @@ internal static class MirrorVerb
                 if (context.Arguments.GetValue(cutover))
                 {
                     bool compare = !context.Arguments.GetValue(noCheck);
-                    return Print(context, await CutoverCheck.RunAsync(source, target, wanted, compare, context.CancellationToken));
+                    return Print(
+                        context, await CutoverCheck.RunAsync(source, target, wanted, compare, context.CancellationToken));
                 }
 
                 bool hasGroups = context.Arguments.GetValue(groups);
@@ -194,6 +198,7 @@ internal static class MirrorVerb
         };
         long left = mirror.Partitions.Sum(each => Math.Max(0, each.End - each.Next));
         string leftPart = left == 0 ? "" : string.Create(CultureInfo.InvariantCulture, $", {left:N0} left");
-        context.Output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{copied:N0} messages copied{leftPart}{groupsPart}"));
+        context.Output.WriteLine(
+            string.Create(CultureInfo.InvariantCulture, $"{copied:N0} messages copied{leftPart}{groupsPart}"));
     }
 }

@@ -1,7 +1,9 @@
 using Wiber.Client;
 using Wiber.Client.Api;
+using Wiber.Client.Configuration;
 using Wiber.Client.Messages;
 using Wiber.Client.Mirroring;
+using Wiber.Client.Security;
 using Wiber.Testing;
 using static Wiber.KafkaTests.MirrorClusters;
 
@@ -60,7 +62,8 @@ public sealed class MirrorCheckpointTests(MirrorClusters clusters)
         WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(() => CopyAsync(source, clusters.SideB(), topic));
         Assert.Equal((WiberErrorCodes.UnknownPosition, "a1 a2"), (error.Code, await TextsAsync(B, topic)));
 
-        ClusterMirror mirror = await ClusterMirror.OpenAsync(source, clusters.SideB(), new() { Topics = [topic], AcceptNewSource = true });
+        ClusterMirror mirror =
+            await ClusterMirror.OpenAsync(source, clusters.SideB(), new() { Topics = [topic], AcceptNewSource = true });
         await mirror.CopyAsync();
         Assert.Equal("a1 a2 c1 c2 c3", await TextsAsync(B, topic));
     }
@@ -85,6 +88,40 @@ public sealed class MirrorCheckpointTests(MirrorClusters clusters)
         await CopyAsync(clusters.SideA(), clusters.SideB(isKafka), topic);
 
         Assert.Equal("retried forwarded 4", await TextsAsync(B, topic));
+    }
+
+    [Fact]
+    public async Task The_documented_rights_suffice_and_without_transactions_a_lost_checkpoint_repeats_nothing()
+    {
+        string topic = await clusters.CreateTopicAsync("1", "2");
+        string[] tokens = [];
+        await using TestCluster target = await TestCluster.StartAsync(
+            nodes: 1,
+            prepare: config =>
+            {
+                tokens = [AddToken(config, "plain", "none"), AddToken(config, "atomic", "wiber-mirror-*")];
+                return Task.CompletedTask;
+            });
+        using WiberClient plain = target.Client.WithToken(tokens[0]);
+        using WiberClient atomic = target.Client.WithToken(tokens[1]);
+        await CopyAsync(clusters.SideA(), new MirrorSide(plain, false), topic);
+        Message early = (await ReadAsync(target.Client, ClusterMirror.CheckpointTopic))[^1];
+        await SendAsync(A, topic, "3", "4");
+        await CopyAsync(clusters.SideA(), new MirrorSide(plain, false), topic);
+
+        // As if the mirror had been killed between its copies and its checkpoint.
+        await target.Client.PublishAsync(early.Topic, OutgoingMessage.Copy(early) with { Id = null });
+        await SendAsync(A, topic, "5");
+        await CopyAsync(clusters.SideA(), new MirrorSide(atomic, false), topic);
+
+        Assert.Equal("1 2 3 4 5", await TextsAsync(target.Client, topic));
+        Assert.Contains("wiber-mirror-", await TextsAsync(target.Client, early.Topic), StringComparison.Ordinal);
+
+        string AddToken(ClusterConfig config, string name, string transactionalId) => TokenFile.Add(
+            config.Security.Tokens!,
+            name,
+            ApiRole.Admin,
+            TokenRights.Of(ApiRole.Admin, [topic, ClusterMirror.CheckpointTopic], [topic], [transactionalId]));
     }
 
     [Fact]
@@ -142,13 +179,15 @@ public sealed class MirrorCheckpointTests(MirrorClusters clusters)
         string topic = await clusters.CreateTopicAsync("a1", "a2");
         await CopyAsync(clusters.SideA(), clusters.SideB(), topic);
         await SendAsync(B, topic, "b1");
-        await B.PublishAsync(topic, OutgoingMessage.Text("retried") with { HeaderList = (await ReadAsync(B, topic))[0].GetHeaders() });
+        await B.PublishAsync(
+            topic, OutgoingMessage.Text("retried") with { HeaderList = (await ReadAsync(B, topic))[0].GetHeaders() });
 
         ClusterMirror back = await CopyAsync(clusters.SideB(), clusters.SideA(isKafka), topic);
         ClusterMirror forth = await CopyAsync(clusters.SideA(), clusters.SideB(), topic);
 
         Assert.Equal(("a1 a2 b1 retried", "a1 a2 b1 retried"), (await TextsAsync(A, topic), await TextsAsync(B, topic)));
-        Assert.All([.. await back.CheckAsync(), .. await forth.CheckAsync()], check => Assert.Equal("identical", check.Describe()));
+        Assert.All(
+            [.. await back.CheckAsync(), .. await forth.CheckAsync()], check => Assert.Equal("identical", check.Describe()));
     }
 
     [Fact]

@@ -21,7 +21,8 @@ public sealed class MirrorClusters : IAsyncLifetime
     public static Task SendAsync(WiberClient client, string topic, params string[] texts) =>
         client.PublishAsync(topic, [.. texts.Select(OutgoingMessage.Text)], partition: 0);
 
-    public static async Task<IReadOnlyList<Message>> ReadAsync(WiberClient client, string topic, long from = 0, int partition = 0) =>
+    public static async Task<IReadOnlyList<Message>> ReadAsync(
+        WiberClient client, string topic, long from = 0, int partition = 0) =>
         (await client.FetchAsync(topic, FetchStart.At(from), 10_000, partition: partition)).Messages;
 
     /// <summary>Returns the payloads of a partition, separated by spaces.</summary>

@@ -47,7 +47,8 @@ public sealed class MirrorCompletenessTests(MirrorClusters clusters)
     {
         // New clusters, so that both logs and topics are numbered alike.
         TestCluster[] both = await Task.WhenAll(
-            TestCluster.StartAsync(nodes: 1, profile: TestProfile.Local), TestCluster.StartAsync(nodes: 1, profile: TestProfile.Local));
+            TestCluster.StartAsync(nodes: 1, profile: TestProfile.Local),
+            TestCluster.StartAsync(nodes: 1, profile: TestProfile.Local));
         await using TestCluster source = both[0];
         await using TestCluster target = both[1];
         foreach (WiberClient client in both.Select(each => each.Client))
@@ -69,7 +70,8 @@ public sealed class MirrorCompletenessTests(MirrorClusters clusters)
 
         await CopyAsync(new MirrorSide(source.Client, false), new MirrorSide(target.Client, false), "later", "jobs.dead");
 
-        Assert.Equal((20, 2), ((await ReadAsync(target.Client, "later")).Count, (await ReadAsync(target.Client, "jobs.dead")).Count));
+        Assert.Equal(
+            (20, 2), ((await ReadAsync(target.Client, "later")).Count, (await ReadAsync(target.Client, "jobs.dead")).Count));
     }
 
     [Fact]
@@ -77,7 +79,8 @@ public sealed class MirrorCompletenessTests(MirrorClusters clusters)
     {
         var settings = new NewTopic
         {
-            Topic = "settings", Partitions = 2, RetentionMs = 3_600_000, RetentionMessages = 9, MessageBytesMax = 500, Acks = "leader",
+            Topic = "settings", Partitions = 2, RetentionMs = 3_600_000, RetentionMessages = 9, MessageBytesMax = 500,
+            Acks = "leader",
         };
         await A.CreateTopicAsync(settings);
         await A.CreateTopicAsync(settings with { Topic = "settings-kafka" });
@@ -167,5 +170,6 @@ public sealed class MirrorCompletenessTests(MirrorClusters clusters)
 
     /// <summary>Commits for a group that has the name of its topic.</summary>
     private static Task<CommitAnswer> CommitAsync(WiberClient client, string topic, long offset) =>
-        client.CommitAsync(topic, new GroupCommit { Offsets = [new CommitOffset { Topic = topic, Partition = 0, Offset = offset }] });
+        client.CommitAsync(
+            topic, new GroupCommit { Offsets = [new CommitOffset { Topic = topic, Partition = 0, Offset = offset }] });
 }

@@ -39,7 +39,8 @@ public sealed class MoveTests(ITestOutputHelper output)
         using var producersEnd = CancellationTokenSource.CreateLinkedTokenSource(end.Token);
         TaskCompletionSource[] switches = [.. Enumerable.Range(0, Producers + 1).Select(_ => new TaskCompletionSource())];
         Task[] producers =
-            [.. Enumerable.Range(0, Producers).Select(i => ProduceAsync(i, source.Client, brokers, switches[i].Task, producersEnd.Token))];
+            [.. Enumerable.Range(0, Producers)
+                .Select(i => ProduceAsync(i, source.Client, brokers, switches[i].Task, producersEnd.Token))];
         Task consumer = ConsumeAsync(source.Client, brokers, switches[^1].Task, end.Token);
         MirrorRun? mirror = null;
         try
@@ -177,7 +178,8 @@ public sealed class MoveTests(ITestOutputHelper output)
             Task handling = wiber.HandleAsync((message, _) => Task.FromResult(Handle(message.GetText())), stop.Token);
             await Task.WhenAny(moved, handling);
             await stop.CancelAsync();
-            await handling.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            await handling.ConfigureAwait(
+                ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         }
 
         await Task.Factory.StartNew(

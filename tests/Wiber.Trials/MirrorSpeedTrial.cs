@@ -17,7 +17,8 @@ internal static class MirrorSpeedTrial
     public static async Task<int> RunAsync(string before, string after, int messages)
     {
         await using TestCluster source = await TestCluster.StartAsync(profile: TestProfile.Local);
-        await using TestCluster target = await TestCluster.StartAsync(name: "target", hasKafkaPorts: true, profile: TestProfile.Local);
+        await using TestCluster target =
+            await TestCluster.StartAsync(name: "target", hasKafkaPorts: true, profile: TestProfile.Local);
         await MirrorTrial.FillAsync(source, messages);
         bool isSlower = false;
         foreach ((string name, string to) in
@@ -43,7 +44,8 @@ internal static class MirrorSpeedTrial
             Console.WriteLine($"{messages:N0} messages to {name}: old {Describe(0)}, new {Describe(1)}");
             isSlower |= medians[1] > medians[0];
 
-            string Describe(int build) => $"{medians[build]:F1} s ({string.Join(", ", seconds[build].Select(each => $"{each:F1}"))})";
+            string Describe(int build) =>
+                $"{medians[build]:F1} s ({string.Join(", ", seconds[build].Select(each => $"{each:F1}"))})";
         }
 
         return isSlower ? 1 : 0;

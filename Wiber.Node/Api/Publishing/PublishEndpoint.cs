@@ -252,7 +252,8 @@ internal static class PublishAnswer
     private static string? FindPlannedId(MessageBroker? broker, ApplyOutcome outcome, in MessageView message, int position) =>
         outcome.Topic == PlannedDelivery.WaitingTopic
             ? PlannedDelivery.Find(message.Headers.ToArray(), out _)?.Id
-                ?? broker?.GenerateDelayedId(message, outcome.IdIndex, position, FindTimestamp(broker, outcome, outcome[position]))
+                ?? broker?.GenerateDelayedId(
+                    message, outcome.IdIndex, position, FindTimestamp(broker, outcome, outcome[position]))
             : null;
 
     private static void WriteFields(

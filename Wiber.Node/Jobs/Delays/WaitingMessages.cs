@@ -129,7 +129,8 @@ internal sealed class WaitingMessages(MessageBroker broker, ReplicaLoop loop, Ca
         if (PlannedDelivery.Find(headers, out _) is { Id: null })
         {
             var id = new MessageHeader(
-                PlannedDeliveryHeaders.Id, broker.GenerateDelayedId(message, stored.Entry.Index, stored.Position, stored.TimestampUs));
+                PlannedDeliveryHeaders.Id,
+                broker.GenerateDelayedId(message, stored.Entry.Index, stored.Position, stored.TimestampUs));
             MessageHeader[] withId = [.. headers, id];
             if (copies.TryAdd(StoredContent.With(message, null, withId), out _))
             {

@@ -56,7 +56,8 @@ internal sealed class TransactionsEndpoint(KafkaConnection kafka) : IDisposable
     {
         lock (_gate)
         {
-            TransactionSession? old = _sessions.Find(each => each.Id == id) ?? (_sessions.Count == SessionsMax ? _sessions[0] : null);
+            TransactionSession? old =
+                _sessions.Find(each => each.Id == id) ?? (_sessions.Count == SessionsMax ? _sessions[0] : null);
             if (old is not null)
             {
                 _sessions.Remove(old);
@@ -73,7 +74,8 @@ internal sealed class TransactionsEndpoint(KafkaConnection kafka) : IDisposable
     {
         lock (_gate)
         {
-            TransactionSession session = _sessions.Find(each => each.Id == id && each.ProducerId == context.Request.Query["producerId"])
+            TransactionSession session =
+                _sessions.Find(each => each.Id == id && each.ProducerId == context.Request.Query["producerId"])
                 ?? throw TransactionSession.Fenced("a newer producer has replaced this one");
             _sessions.Remove(session);
             _sessions.Add(session);
@@ -178,7 +180,9 @@ internal sealed class TransactionSession
         catch (KafkaRetriableException error)
         {
             throw new BridgeProblem(
-                StatusCodes.Status409Conflict, "not_ready", $"the Kafka cluster's transaction coordinator is unavailable: {error.Message}");
+                StatusCodes.Status409Conflict,
+                "not_ready",
+                $"the Kafka cluster's transaction coordinator is unavailable: {error.Message}");
         }
         catch (KafkaException error)
         {

@@ -27,7 +27,8 @@ internal sealed class TopicDetailsEndpoint(KafkaConnection kafka, TopicOffsets o
         {
             ["topicId"] = id,
             ["isUnique"] = isUnique,
-            ["configs"] = new JsonArray([.. (withConfigs ? await FindOtherConfigsAsync(topic) : []).Select(each => (JsonNode)each)]),
+            ["configs"] =
+                new JsonArray([.. (withConfigs ? await FindOtherConfigsAsync(topic) : []).Select(each => (JsonNode)each)]),
             ["hasOpenTransactions"] = withConfigs && await HasOpenTransactionsAsync(topic, partitions),
         };
         context.Response.ContentType = "application/json";
