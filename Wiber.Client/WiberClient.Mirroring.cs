@@ -41,9 +41,9 @@ public sealed partial class WiberClient
     }
 
     /// <summary>Returns what the Kafka bridge knows about a topic beyond its description.</summary>
-    internal async Task<KafkaTopicDetails> GetKafkaTopicAsync(string topic, bool withConfigs, CancellationToken cancellationToken)
+    internal async Task<KafkaTopicDetails> GetKafkaTopicAsync(string topic, string query, CancellationToken cancellationToken)
     {
-        string path = $"{TopicPath(topic)}/details{(withConfigs ? "?configs" : "")}";
+        string path = $"{TopicPath(topic)}/details{query}";
         byte[] body = await _sender.SendAsync(Get(path, TimeSpan.Zero), cancellationToken).ConfigureAwait(false);
         return Read(body, MirrorJsonContext.Default.KafkaTopicDetails);
     }
@@ -67,10 +67,10 @@ internal sealed record TransactionEpoch(string ProducerId, int Epoch)
 /// <summary>Describes a topic of a Kafka cluster.</summary>
 /// <param name="TopicId">The topic id, or null if the brokers are too old to have one.</param>
 /// <param name="IsUnique">Whether no topic of another cluster has the same id.</param>
-/// <param name="Configs">The names of the configs that are set on the topic and that a topic description lacks.</param>
-/// <param name="HasOpenTransactions">Whether some messages are not readable yet. Set together with the configs.</param>
+/// <param name="Configs">With <c>?configs</c>: those that are set and that a topic description lacks; null if hidden.</param>
+/// <param name="HighWatermarks">With <c>?offsets</c>: the end offset of each partition, including open transactions.</param>
 internal sealed record KafkaTopicDetails(
-    string? TopicId, bool IsUnique, IReadOnlyList<string> Configs, bool HasOpenTransactions);
+    string? TopicId, bool IsUnique, IReadOnlyDictionary<string, string>? Configs, IReadOnlyList<long>? HighWatermarks);
 
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]

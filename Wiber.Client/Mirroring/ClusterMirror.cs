@@ -207,7 +207,7 @@ public sealed class ClusterMirror
         }
 
         _topics.Compare(source.Description, target.Description);
-        await _topics.WarnOfConfigsAsync(topic, cancellationToken).ConfigureAwait(false);
+        await _topics.CompareConfigsAsync(source.Description, target.Description, cancellationToken).ConfigureAwait(false);
         foreach (PartitionDescription partition in source.Description.Partitions)
         {
             pairs.Add(new PartitionPair(_context, source, target, partition.Partition));

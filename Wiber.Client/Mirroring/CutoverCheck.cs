@@ -111,7 +111,8 @@ public sealed class CutoverCheck
 
         var settings = new MirroredTopics(_context);
         settings.Compare(source.Description, target.Description);
-        if (await settings.WarnOfConfigsAsync(topic, cancellationToken).ConfigureAwait(false) is { HasOpenTransactions: true })
+        await settings.CompareConfigsAsync(source.Description, target.Description, cancellationToken).ConfigureAwait(false);
+        if (!await _context.Source.WaitUntilStableAsync(topic, QuietTime, cancellationToken).ConfigureAwait(false))
         {
             _reasons.Add($"topic \"{topic}\" has open transactions on the source, which hide the messages after them");
         }

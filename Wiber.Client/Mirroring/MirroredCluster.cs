@@ -9,6 +9,8 @@ internal sealed class MirroredCluster(MirrorSide side, string name)
 {
     public const int PageMessages = 5_000;
 
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
+
     public WiberClient Client => side.Client;
 
     public bool IsKafka => side.IsKafka;
@@ -42,8 +44,7 @@ internal sealed class MirroredCluster(MirrorSide side, string name)
         {
             if (IsKafka)
             {
-                KafkaTopicDetails details =
-                    await Client.GetKafkaTopicAsync(topic, withConfigs: false, cancellationToken).ConfigureAwait(false);
+                KafkaTopicDetails details = await Client.GetKafkaTopicAsync(topic, "", cancellationToken).ConfigureAwait(false);
                 return new TopicIdentity(name, null, details.TopicId, details.IsUnique);
             }
 
@@ -61,6 +62,33 @@ internal sealed class MirroredCluster(MirrorSide side, string name)
         await IdentifyAsync(topic, cancellationToken).ConfigureAwait(false) is { } identity
             ? new TopicState(await Client.GetTopicAsync(topic, cancellationToken).ConfigureAwait(false), identity)
             : null;
+
+    /// <summary>Returns the Kafka configs of a topic that have no Wiber setting, or null if the cluster hides them.</summary>
+    public async Task<IReadOnlyDictionary<string, string>?> GetConfigsAsync(
+        TopicDescription topic, CancellationToken cancellationToken) => IsKafka
+            ? (await Client.GetKafkaTopicAsync(topic.Topic, "?configs", cancellationToken).ConfigureAwait(false)).Configs
+            : topic.KafkaConfigs ?? new Dictionary<string, string>();
+
+    /// <summary>Waits until the transactions that are open now have ended, and returns false if the time runs out.</summary>
+    public async Task<bool> WaitUntilStableAsync(string topic, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        long deadline = Environment.TickCount64 + (long)timeout.TotalMilliseconds;
+        IReadOnlyList<long>? written = IsKafka
+            ? (await Client.GetKafkaTopicAsync(topic, "?offsets", cancellationToken).ConfigureAwait(false)).HighWatermarks
+            : null;
+        while (true)
+        {
+            TopicDescription now = await Client.GetTopicAsync(topic, cancellationToken).ConfigureAwait(false);
+            written ??= [.. now.Partitions.Select(each => each.HighWatermark ?? each.EndOffset)];
+            bool isStable = now.Partitions.Zip(written).All(each => each.First.EndOffset >= each.Second);
+            if (isStable || Environment.TickCount64 > deadline)
+            {
+                return isStable;
+            }
+
+            await Task.Delay(PollInterval, cancellationToken).ConfigureAwait(false);
+        }
+    }
 
     /// <summary>Returns a group, or null if it does not exist.</summary>
     public async Task<GroupDescription?> FindGroupAsync(string group, CancellationToken cancellationToken)

@@ -21,7 +21,17 @@ internal sealed class MirroredTopics(MirrorContext context)
         int partitions = source.Partitions.Count;
         if (await context.Target.FindTopicAsync(source.Topic, cancellationToken).ConfigureAwait(false) is not { } target)
         {
-            await client.CreateTopicAsync(ToNewTopic(source), cancellationToken).ConfigureAwait(false);
+            NewTopic topic = ToNewTopic(source);
+            try
+            {
+                await client.CreateTopicAsync(topic, cancellationToken).ConfigureAwait(false);
+            }
+            catch (WiberApiException error)
+                when (topic.KeyHash is not null && (error.IsOfRequestItself || error.Code == "not_ready"))
+            {
+                // Release 0.2.0 has only one key hash. The comparison warns of that.
+                await client.CreateTopicAsync(topic with { KeyHash = null }, cancellationToken).ConfigureAwait(false);
+            }
         }
         else if (target.Description.Partitions.Count < partitions)
         {
@@ -47,7 +57,7 @@ internal sealed class MirroredTopics(MirrorContext context)
             }
         }
 
-        (string sourceHash, string targetHash) = (KeyHashOf(context.Source), KeyHashOf(context.Target));
+        (string sourceHash, string targetHash) = (KeyHashOf(context.Source, source), KeyHashOf(context.Target, target));
         int partitions = target.Partitions.Count;
         if (partitions > source.Partitions.Count || (partitions > 1 && sourceHash != targetHash))
         {
@@ -58,23 +68,28 @@ internal sealed class MirroredTopics(MirrorContext context)
         }
     }
 
-    /// <summary>
-    /// Warns about the configs of a Kafka topic that Wiber has no setting for, and returns the topic's details.
-    /// </summary>
-    public async Task<KafkaTopicDetails?> WarnOfConfigsAsync(string topic, CancellationToken cancellationToken)
+    /// <summary>Warns about the Kafka configs that the target lacks. They depend on the cluster, so none is copied.</summary>
+    public async Task CompareConfigsAsync(TopicDescription source, TopicDescription target, CancellationToken cancellationToken)
     {
-        KafkaTopicDetails? details = context.Source.IsKafka
-            ? await context.Source.Client.GetKafkaTopicAsync(topic, withConfigs: true, cancellationToken).ConfigureAwait(false)
-            : null;
-        if (details is { Configs.Count: > 0 })
+        IReadOnlyDictionary<string, string>? ours =
+            await context.Source.GetConfigsAsync(source, cancellationToken).ConfigureAwait(false);
+        IReadOnlyDictionary<string, string>? theirs =
+            ours?.Count > 0 ? await context.Target.GetConfigsAsync(target, cancellationToken).ConfigureAwait(false) : null;
+        if (ours is null)
         {
-            context.Warn($"topic \"{topic}\": these configs are not copied: {string.Join(", ", details.Configs)}");
+            context.Warn($"topic \"{source.Topic}\": the source does not reveal its settings, so they are not copied");
+            return;
         }
 
-        return details;
+        foreach ((string name, string value) in ours.Where(each => theirs?.GetValueOrDefault(each.Key) != each.Value))
+        {
+            context.Warn($"topic \"{source.Topic}\": the config {name}={value} is not copied");
+        }
     }
 
-    private static string KeyHashOf(MirroredCluster side) => side.IsKafka ? "murmur2" : "crc32c";
+    /// <summary>On Kafka, each producer chooses its hash. This is the default of Java producers and of the bridge.</summary>
+    private static string KeyHashOf(MirroredCluster side, TopicDescription topic) =>
+        side.IsKafka ? "murmur2" : topic.KeyHash ?? "crc32c";
 
     /// <summary>Kafka reports retention limits for a compacted topic, but does not apply them.</summary>
     private static bool HasRetention(TopicDescription topic) => topic.CleanupPolicy != CleanupPolicies.Compact;
@@ -117,6 +132,7 @@ internal sealed class MirroredTopics(MirrorContext context)
             MessageBytesMax = isWiber ? Math.Min(topic.MessageBytesMax, MessageBatchLimits.PayloadBytesMax)
                 : isLarger ? topic.MessageBytesMax : null,
             Acks = isWiber ? topic.Acks : null,
+            KeyHash = !isWiber ? null : context.Source.IsKafka ? KeyHashOf(context.Source, topic) : topic.KeyHash,
 
             // Older nodes reject the field.
             CleanupPolicy = topic.CleanupPolicy == CleanupPolicies.Delete ? null : topic.CleanupPolicy,

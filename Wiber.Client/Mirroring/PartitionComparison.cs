@@ -7,6 +7,9 @@ namespace Wiber.Client.Mirroring;
 /// <summary>Reads a partition from both clusters, and matches each copy with its original.</summary>
 internal sealed class PartitionComparison
 {
+    /// <summary>Kafka confirms a commit before its messages are readable, and any open transaction hides later copies.</summary>
+    private static readonly TimeSpan StableTimeout = TimeSpan.FromMinutes(1);
+
     private readonly PartitionPair _pair;
     private readonly MirrorCheckpoint _checkpoint;
     private readonly ReturnedCopies _returned;
@@ -44,6 +47,11 @@ internal sealed class PartitionComparison
             .. partitions.Where(each => each.Pair.Topic != PlannedDelivery.WaitingTopic)
                 .Select(each => new PartitionComparison(each.Pair, each.Checkpoint)),
         ];
+        await MirrorContext.ForEachAsync(
+            comparisons.Select(each => each._pair).DistinctBy(each => each.Topic),
+            (pair, token) => pair.Calls.RunAsync(
+                () => pair.Context.Target.WaitUntilStableAsync(pair.Topic, StableTimeout, token), token),
+            cancellationToken).ConfigureAwait(false);
         await MirrorContext.ForEachAsync(comparisons, (each, token) => each.RunAsync(token), cancellationToken)
             .ConfigureAwait(false);
         return [.. comparisons.Select(each => each._result)];

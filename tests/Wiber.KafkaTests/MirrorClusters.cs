@@ -18,6 +18,8 @@ public sealed class MirrorClusters : IAsyncLifetime
 
     public WiberClient B => _clusters[1].Client;
 
+    public string BrokerA => _clusters[0].Config.Nodes[0].KafkaAddress!.ToString();
+
     public static Task SendAsync(WiberClient client, string topic, params string[] texts) =>
         client.PublishAsync(topic, [.. texts.Select(OutgoingMessage.Text)], partition: 0);
 
@@ -48,6 +50,13 @@ public sealed class MirrorClusters : IAsyncLifetime
         await A.CreateTopicAsync(new NewTopic { Topic = topic, Partitions = 1 });
         await SendAsync(A, topic, texts);
         return topic;
+    }
+
+    /// <summary>Creates a topic in A through its Kafka port.</summary>
+    public async Task CreateKafkaTopicAsync(string topic, Dictionary<string, string> configs)
+    {
+        using var admin = new Confluent.Kafka.AdminClientBuilder([new("bootstrap.servers", BrokerA)]).Build();
+        await admin.CreateTopicsAsync([new() { Name = topic, NumPartitions = 1, ReplicationFactor = 1, Configs = configs }]);
     }
 
     public async Task InitializeAsync()

@@ -82,7 +82,8 @@ public sealed class MirrorCompletenessTests(MirrorClusters clusters)
             Topic = "settings", Partitions = 2, RetentionMs = 3_600_000, RetentionMessages = 9, MessageBytesMax = 500,
             Acks = "leader",
         };
-        await A.CreateTopicAsync(settings);
+        await A.CreateTopicAsync(settings with { KeyHash = "crc32" });
+        await clusters.CreateKafkaTopicAsync("configs", new() { ["max.compaction.lag.ms"] = "60000" });
         await A.CreateTopicAsync(settings with { Topic = "settings-kafka" });
 
         ClusterMirror wiber = await CopyAsync(clusters.SideA(), clusters.SideB(), "settings");
@@ -90,7 +91,14 @@ public sealed class MirrorCompletenessTests(MirrorClusters clusters)
 
         TopicDescription copy = await B.GetTopicAsync("settings");
         Assert.Equal((3_600_000, 9, 500, "leader"), (copy.RetentionMs, copy.RetentionMessages, copy.MessageBytesMax, copy.Acks));
+        Assert.Equal("crc32", copy.KeyHash);
         Assert.Empty(wiber.Warnings);
+        foreach (bool isKafka in (bool[])[true, false])
+        {
+            ClusterMirror mirror = await CopyAsync(clusters.SideA(isKafka), clusters.SideB(), "configs");
+            Assert.Contains("max.compaction.lag.ms=60000", Assert.Single(mirror.Warnings), StringComparison.Ordinal);
+        }
+
         Assert.All(
             ["retentionMessages is 9", "messageBytesMax is 500", "acks is leader", "map keys to other partitions"],
             text => Assert.Contains(kafka.Warnings, each => each.Contains(text, StringComparison.Ordinal)));
@@ -166,6 +174,25 @@ public sealed class MirrorCompletenessTests(MirrorClusters clusters)
 
         Assert.Empty((await CutoverCheck.RunAsync(clusters.SideA(), clusters.SideB(), [topic])).Reasons);
         Assert.Equal("tomorrow", await TextsAsync(B, PlannedDelivery.WaitingTopic));
+    }
+
+    [Fact]
+    public async Task An_open_transaction_on_the_source_prevents_the_cutover()
+    {
+        string topic = await clusters.CreateTopicAsync("1");
+        using var producer = new Confluent.Kafka.ProducerBuilder<string, string>(
+            new Confluent.Kafka.ProducerConfig { BootstrapServers = clusters.BrokerA, TransactionalId = topic }).Build();
+        producer.InitTransactions(TimeSpan.FromMinutes(1));
+        producer.BeginTransaction();
+        await producer.ProduceAsync(topic, new() { Value = "open" });
+        await SendAsync(A, topic, "hidden");
+        await CopyAsync(clusters.SideA(), clusters.SideB(), topic);
+
+        CutoverReport[] reports = await Task.WhenAll(
+            CutoverCheck.RunAsync(clusters.SideA(), clusters.SideB(), [topic]),
+            CutoverCheck.RunAsync(clusters.SideA(isKafka: true), clusters.SideB(), [topic]));
+
+        Assert.All(reports, each => Assert.Contains("open transactions", Assert.Single(each.Reasons), StringComparison.Ordinal));
     }
 
     /// <summary>Commits for a group that has the name of its topic.</summary>

@@ -7,8 +7,8 @@ using Confluent.Kafka.Admin;
 namespace Wiber.Kafka.Topics;
 
 /// <summary>
-/// Serves <c>GET /v1/topics/{topic}/details</c>, from which a mirror learns a topic's id and, with <c>?configs</c>, what it
-/// cannot copy.
+/// Serves <c>GET /v1/topics/{topic}/details</c>, from which a mirror learns a topic's id and, with <c>?configs</c> or
+/// <c>?offsets</c>, its other configs or its high watermarks.
 /// </summary>
 internal sealed class TopicDetailsEndpoint(KafkaConnection kafka, TopicOffsets offsets)
 {
@@ -22,14 +22,13 @@ internal sealed class TopicDetailsEndpoint(KafkaConnection kafka, TopicOffsets o
         }
 
         (string? id, bool isUnique) = await FindIdAsync(topic);
-        bool withConfigs = context.Request.Query.ContainsKey("configs");
+        IQueryCollection query = context.Request.Query;
         var body = new JsonObject
         {
             ["topicId"] = id,
             ["isUnique"] = isUnique,
-            ["configs"] =
-                new JsonArray([.. (withConfigs ? await FindOtherConfigsAsync(topic) : []).Select(each => (JsonNode)each)]),
-            ["hasOpenTransactions"] = withConfigs && await HasOpenTransactionsAsync(topic, partitions),
+            ["configs"] = query.ContainsKey("configs") ? await FindOtherConfigsAsync(topic) : null,
+            ["highWatermarks"] = query.ContainsKey("offsets") ? await FindHighWatermarksAsync(topic, partitions) : null,
         };
         context.Response.ContentType = "application/json";
         await context.Response.WriteAsync(body.ToJsonString(), context.RequestAborted);
@@ -67,32 +66,35 @@ internal sealed class TopicDetailsEndpoint(KafkaConnection kafka, TopicOffsets o
         return (System.Buffers.Text.Base64Url.EncodeToString(bytes), true);
     }
 
-    private async Task<IEnumerable<string>> FindOtherConfigsAsync(string topic)
+    private async Task<JsonObject?> FindOtherConfigsAsync(string topic)
     {
         try
         {
             List<DescribeConfigsResult> results = await kafka.Admin.DescribeConfigsAsync(
                 [new ConfigResource { Type = ResourceType.Topic, Name = topic }],
                 new DescribeConfigsOptions { RequestTimeout = KafkaTimes.Answer });
-            return results[0].Entries.Values
+            return new JsonObject(results[0].Entries.Values
                 .Where(each => each.Source == ConfigSource.DynamicTopicConfig && !TopicsEndpoint.Configs.Contains(each.Name))
-                .Select(each => each.Name).Order(StringComparer.Ordinal);
+                .Select(each => KeyValuePair.Create(each.Name, (JsonNode?)each.Value)));
         }
         catch (KafkaException error)
             when (BridgeProblem.ErrorIn(error).Code is ErrorCode.Local_UnsupportedFeature or ErrorCode.TopicAuthorizationFailed)
         {
-            return ["all, because the cluster does not show them"];
+            return null;
         }
     }
 
-    private async Task<bool> HasOpenTransactionsAsync(string topic, int count)
+    private async Task<JsonArray> FindHighWatermarksAsync(string topic, int partitions)
     {
-        TopicPartition[] partitions = [.. Enumerable.Range(0, count).Select(each => new TopicPartition(topic, each))];
-        ListOffsetsResult uncommitted = await kafka.Admin.ListOffsetsAsync(
-            partitions.Select(each => new TopicPartitionOffsetSpec { TopicPartition = each, OffsetSpec = OffsetSpec.Latest() }),
+        ListOffsetsResult result = await kafka.Admin.ListOffsetsAsync(
+            Enumerable.Range(0, partitions).Select(each => new TopicPartitionOffsetSpec
+            {
+                TopicPartition = new TopicPartition(topic, each), OffsetSpec = OffsetSpec.Latest(),
+            }),
             new ListOffsetsOptions { RequestTimeout = KafkaTimes.Answer, IsolationLevel = IsolationLevel.ReadUncommitted });
-        IReadOnlyDictionary<TopicPartition, long> stable = await offsets.FindAsync(partitions, OffsetSpec.Latest());
-        return uncommitted.ResultInfos.Select(each => each.TopicPartitionOffsetError)
-            .Any(each => each.Offset.Value > stable[each.TopicPartition]);
+        TopicPartitionOffsetError[] ends = [.. result.ResultInfos.Select(each => each.TopicPartitionOffsetError)];
+        return ends.Any(each => each.Offset.Value < 0)
+            ? throw BridgeProblem.Silent(kafka)
+            : new JsonArray([.. ends.OrderBy(each => each.Partition.Value).Select(each => (JsonNode)each.Offset.Value)]);
     }
 }
