@@ -69,6 +69,10 @@ public sealed record TopicDescription
     /// <summary>Gets the key hash, <c>murmur2</c> or <c>crc32</c>, or null for the default, <c>crc32c</c>.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? KeyHash { get; init; }
+
+    /// <summary>Gets the configs that Kafka clients have set on a Wiber topic and that no other property has, or null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyDictionary<string, string>? KafkaConfigs { get; init; }
 }
 
 /// <summary>Represents the topics of a cluster.</summary>

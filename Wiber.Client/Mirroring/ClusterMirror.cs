@@ -92,6 +92,18 @@ public sealed class ClusterMirror
             },
             cancellationToken).ConfigureAwait(false);
         await WarnOfDelaysAsync(cancellationToken).ConfigureAwait(false);
+        await MirrorContext.ForEachAsync(Partitions.Select(each => each.Topic).Distinct(), WarnIfOpenAsync, cancellationToken)
+            .ConfigureAwait(false);
+
+        async Task WarnIfOpenAsync(string topic, CancellationToken token)
+        {
+            if (!await _context.Calls.RunAsync(() => _context.Source.WaitUntilStableAsync(topic, TimeSpan.Zero, token), token)
+                .ConfigureAwait(false))
+            {
+                _context.Warn(
+                    $"topic \"{topic}\" has open transactions on the source; the messages after them are not copied yet");
+            }
+        }
     }
 
     /// <summary>Copies existing and new messages, topics and partitions until canceled.</summary>

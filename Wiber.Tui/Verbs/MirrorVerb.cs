@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Runtime.InteropServices;
+using Wiber.Client;
 using Wiber.Client.Configuration;
 using Wiber.Client.Kafka;
 using Wiber.Client.Mirroring;
@@ -18,8 +19,8 @@ internal static class MirrorVerb
     public static Verb Create(CommandRunner runner)
     {
         var verb = new Verb("mirror", "Copy topics between Wiber or Apache Kafka clusters while both are in use.", """
-            CLUSTER is a cluster.toml file, kafka://BROKER:PORT,BROKER:PORT, or a librdkafka properties file NAME.properties. Kafka
-            clusters require the Wiber.Kafka tool.
+            CLUSTER is a cluster.toml file, node addresses, kafka://BROKER:PORT,BROKER:PORT, or a librdkafka properties file
+            NAME.properties. Kafka clusters require the Wiber.Kafka tool.
 
             Topics that are missing on the target are created. Partitions, settings, keys, headers and timestamps are preserved,
             and a warning names whatever is not. The checkpoint is stored in the target's topic wiber.mirror, so after any
@@ -131,6 +132,11 @@ internal static class MirrorVerb
 
     private static async Task<MirrorSide> OpenAsync(CommandContext context, string text)
     {
+        if (ClusterAddresses.TryParse(text, out IReadOnlyList<Uri>? nodes))
+        {
+            return new MirrorSide(new WiberClient(nodes, context.ClientOptions), IsKafka: false);
+        }
+
         if (!KafkaPlace.IsPlace(text))
         {
             return new MirrorSide(context.Connect(ClusterConfig.Load(ClusterConfig.Locate(text))), IsKafka: false);

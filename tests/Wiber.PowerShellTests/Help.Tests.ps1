@@ -73,6 +73,10 @@ BeforeAll {
                 $null = New-Item copy -ItemType Directory
                 Copy-Item $cluster.Config copy/cluster.toml
             }
+            { $_ -like '*-WiberMirror' -and -not (Test-Path target.toml) } {
+                Copy-Item (Start-WiberCluster -Ephemeral -Nodes 1 -Timeout 60 -PassThru).Config target.toml
+                Connect-WiberCluster -Config $cluster.Config
+            }
             'Resume-WiberNode' { Suspend-WiberNode n3 }
             'Connect-WiberNode' { Disconnect-WiberNode n1 -From n2 }
             'Start-WiberNode' { Stop-WiberNode n3 -Force }

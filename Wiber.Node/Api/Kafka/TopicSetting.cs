@@ -134,6 +134,9 @@ internal sealed record TopicSetting(string Name, SettingType Type, string Defaul
     public static TopicSetting Find(string name) =>
         All.FirstOrDefault(each => each.Name == name) ?? throw Invalid($"Unknown topic config name: {name}");
 
+    /// <summary>Whether a config corresponds to a setting of Wiber.</summary>
+    public static bool IsNative(string name) => All.Any(each => each.Name == name && each.Change is not null);
+
     public static string[] Split(string list) =>
         list.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
 

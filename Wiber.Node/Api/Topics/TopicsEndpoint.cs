@@ -158,6 +158,17 @@ internal sealed class TopicsEndpoint(
             json.WriteString("keyHash"u8, KeyHashText.Of(topic.Config.KeyHash));
         }
 
+        if (topic.Config.Kafka.All.Where(each => !Kafka.TopicSetting.IsNative(each.Name)).ToArray() is [_, ..] configs)
+        {
+            json.WriteStartObject("kafkaConfigs"u8);
+            foreach ((string name, string value) in configs)
+            {
+                json.WriteString(name, value);
+            }
+
+            json.WriteEndObject();
+        }
+
         json.WriteEndObject();
     }
 }
