@@ -91,7 +91,7 @@ internal static class GroupsText
         foreach (GroupSummary group in groups)
         {
             table.Add(
-                new Cell(group.Group),
+                new Cell(TerminalText.Escape(group.Group)),
                 State(group.Paused ? "paused" : group.State),
                 Cell.Of(group.MemberCount),
                 Cell.Of(group.OffsetCount),
@@ -107,8 +107,8 @@ internal static class GroupsText
     {
         string kind = group.Kind == "kafka" ? ", Kafka clients" : "";
         bool isQueue = group.Jobs is not null;
-        yield return $"{(isQueue ? "queue" : "group")} {group.Group}: {(group.Paused ? "paused" : group.State)}, "
-            + $"generation {group.Generation}, lag {group.Lag}{kind}";
+        yield return $"{(isQueue ? "queue" : "group")} {TerminalText.Escape(group.Group)}: "
+            + $"{(group.Paused ? "paused" : group.State)}, generation {group.Generation}, lag {group.Lag}{kind}";
         if (group.Jobs is { } jobs)
         {
             yield return $"jobs: {jobs.Waiting} waiting, {jobs.Running} running, {jobs.Retrying} retrying, {jobs.Dead} dead"
