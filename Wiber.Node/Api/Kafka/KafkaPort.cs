@@ -1,5 +1,6 @@
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Connections;
+using Wiber.Node.Api.Kafka.Acls;
 using Wiber.Node.Api.Kafka.Groups;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Kafka.Sasl;
@@ -32,6 +33,7 @@ internal sealed class KafkaPort : IAsyncDisposable
         router.Add(VersionsAnswer.Of(router, node.Broker));
         SaslLogin.AddTo(router);
         new ScramCredentialsHandler(node.TokenChanges).AddTo(router);
+        new AclHandler(node).AddTo(router);
 
         // Version 12 and below have topics by their names. Where ids would only add work, the versions end there.
         router.Add<MetadataRequest, MetadataResponse>(

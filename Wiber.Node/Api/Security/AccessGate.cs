@@ -61,6 +61,7 @@ internal sealed class AccessGate(RequestDelegate next, NodeContext node)
         {
             ResourceKind.Topic => request.RouteValues["topic"] as string ?? FixedTopicOf(context.GetEndpoint()),
             ResourceKind.Group => request.RouteValues["group"] is string group ? GroupSegment.Decode(group) : null,
+            ResourceKind.TransactionalId => request.RouteValues["id"] as string,
             _ => null,
         };
         node.Admission.Require(new Operation(new Caller { Grant = grant, Request = request }, action, resource));

@@ -70,8 +70,8 @@ public sealed class ProtocolRoleTests(GuardedNode node) : IClassFixture<GuardedN
             DescribeProducersRequest.ApiKey,
             new DescribeProducersRequest { Topics = [new() { Name = "t", PartitionIndexes = [0] }] }.Write),
         Sample<DescribeTransactionsResponse>(
-            ApiRole.Read, DescribeTransactionsRequest.ApiKey, new DescribeTransactionsRequest { TransactionalIds = ["x"] }.Write),
-        Sample<ListTransactionsResponse>(ApiRole.Read, ListTransactionsRequest.ApiKey, new ListTransactionsRequest().Write),
+            ApiRole.Monitor, DescribeTransactionsRequest.ApiKey, new DescribeTransactionsRequest { TransactionalIds = ["x"] }.Write),
+        Sample<ListTransactionsResponse>(ApiRole.Monitor, ListTransactionsRequest.ApiKey, new ListTransactionsRequest().Write),
         Sample<JoinGroupResponse>(ApiRole.Write, JoinGroupRequest.ApiKey, new JoinGroupRequest { GroupId = "g" }.Write),
         Sample<SyncGroupResponse>(ApiRole.Write, SyncGroupRequest.ApiKey, new SyncGroupRequest { GroupId = "g" }.Write),
         Sample<HeartbeatResponse>(ApiRole.Write, HeartbeatRequest.ApiKey, new HeartbeatRequest { GroupId = "g" }.Write),
@@ -100,13 +100,22 @@ public sealed class ProtocolRoleTests(GuardedNode node) : IClassFixture<GuardedN
             new IncrementalAlterConfigsRequest { Resources = [new() { ResourceType = TopicResource, ResourceName = "t" }] }.Write),
         Sample<OffsetDeleteResponse>(ApiRole.Admin, OffsetDeleteRequest.ApiKey, new OffsetDeleteRequest { GroupId = "g" }.Write),
         Sample<DeleteGroupsResponse>(ApiRole.Admin, DeleteGroupsRequest.ApiKey, new DeleteGroupsRequest { GroupsNames = ["g"] }.Write),
+        Sample<DescribeAclsResponse>(ApiRole.Admin, DescribeAclsRequest.ApiKey, new DescribeAclsRequest().Write),
+        Sample<CreateAclsResponse>(ApiRole.Admin, CreateAclsRequest.ApiKey, new CreateAclsRequest { Creations = [new()] }.Write),
+        Sample<DeleteAclsResponse>(ApiRole.Admin, DeleteAclsRequest.ApiKey, new DeleteAclsRequest { Filters = [new()] }.Write),
+        Sample<DescribeUserScramCredentialsResponse>(
+            ApiRole.Admin, DescribeUserScramCredentialsRequest.ApiKey, new DescribeUserScramCredentialsRequest().Write),
+        Sample<AlterUserScramCredentialsResponse>(
+            ApiRole.Admin,
+            AlterUserScramCredentialsRequest.ApiKey,
+            new AlterUserScramCredentialsRequest { Deletions = [new() { Name = "nobody", Mechanism = 1 }] }.Write),
     }.ToDictionary(sample => sample.Key);
 
     /// <summary>Requests whose samples name no resource; <see cref="TeamIsolationTests"/> checks what they list.</summary>
     private static readonly short[] KafkaRequestsOfAnyTeam =
     [
         MetadataRequest.ApiKey, DescribeClusterRequest.ApiKey, ListGroupsRequest.ApiKey, InitProducerIdRequest.ApiKey,
-        DescribeLogDirsRequest.ApiKey,
+        DescribeLogDirsRequest.ApiKey, ListTransactionsRequest.ApiKey,
     ];
 
     /// <summary>An empty line has no response, so another command follows it.</summary>
@@ -257,8 +266,13 @@ public sealed class ProtocolRoleTests(GuardedNode node) : IClassFixture<GuardedN
         {
             // The writer notes the first error code, however deep it is in the response.
             var writer = new KafkaWriter();
-            KafkaWire.Decode<TResponse>(key, version, frame).Write(writer, version);
-            return writer.Error;
+            TResponse response = KafkaWire.Decode<TResponse>(key, version, frame);
+            response.Write(writer, version);
+
+            // This response has another name for its error field.
+            return response is AddPartitionsToTxnResponse added
+                ? (KafkaError)added.ResultsByTopicV3AndBelow[0].ResultsByPartition[0].PartitionErrorCode
+                : writer.Error;
         });
 
     private sealed record KafkaSample(ApiRole? Role, short Key, Action<KafkaWriter, short> Write, Func<short, byte[], KafkaError> ErrorOf)

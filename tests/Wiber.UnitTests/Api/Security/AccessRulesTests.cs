@@ -119,6 +119,8 @@ public sealed partial class AccessRulesTests(GuardedNode node) : IClassFixture<G
         _ when route.StartsWith("GET /v1/topics/{topic}/", StringComparison.Ordinal) => ApiRole.Read,
         "POST /send" or "POST /replicate" or "POST /v1/batches" or "GET /v1/publish" => ApiRole.Write,
         "POST /v1/topics/{topic}/messages" or "POST /v1/topics" => ApiRole.Write,
+        "POST /v1/transactions/{id}/init" or "POST /v1/transactions/{id}/commit" or "DELETE /v1/transactions/{number}" =>
+            ApiRole.Write,
         "POST /v1/groups/{group}/commits" or "POST /v1/groups/{group}/attempts" => ApiRole.Write,
         "GET /v1/backup" or "GET /v1/tokens" or "GET /v1/clients" or "GET /v1/nodes/{id}/log" => ApiRole.Admin,
         _ when route.StartsWith("GET ", StringComparison.Ordinal) => ApiRole.Monitor,

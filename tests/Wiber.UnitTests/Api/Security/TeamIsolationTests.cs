@@ -1,14 +1,19 @@
 using System.Net;
 using System.Net.Http.Headers;
 using System.Text;
+using System.Text.Json;
 using System.Text.RegularExpressions;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
+using Wiber.Client.Hosting;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.Kafka;
+using Wiber.UnitTests.Api.Kafka.Transactions;
 using static Wiber.UnitTests.Api.Security.TwoTeamsNode;
 
 namespace Wiber.UnitTests.Api.Security;
@@ -21,7 +26,7 @@ namespace Wiber.UnitTests.Api.Security;
 public sealed partial class TeamIsolationTests(TwoTeamsNode node) : IClassFixture<TwoTeamsNode>
 {
     /// <summary>Routes that list the bank's resources to an admin.</summary>
-    private static readonly string[] Lists = ["GET /v1/topics", "GET /v1/groups", "GET /metrics", "GET /status"];
+    private static readonly string[] Lists = ["GET /v1/topics", "GET /v1/groups", "GET /v1/transactions", "GET /metrics", "GET /status"];
 
     /// <summary>Routes about the nodes, and those whose topics are in the body, which have tests of their own.</summary>
     private static readonly string[] OfAnyTeam =
@@ -30,6 +35,7 @@ public sealed partial class TeamIsolationTests(TwoTeamsNode node) : IClassFixtur
         "GET /v1/time/stats", "GET /v1/peer-messages", "GET /v1/isolation", "GET /v1/ordering", "GET /heartbeat", "GET /time",
         "GET /clock", "GET /time/stats", "GET /ordering/status", "POST /time/correct", "POST /request_vote",
         "POST /append_entries", "POST /v1/topics", "POST /v1/batches", "GET /v1/publish", "GET /v1/certificate",
+        "GET /v1/token", "DELETE /v1/transactions/{number}",
     ];
 
     private IEnumerable<string> Routes => node.AllRoutes.Where(route => !route.StartsWith("OPTIONS ", StringComparison.Ordinal));
@@ -125,6 +131,27 @@ public sealed partial class TeamIsolationTests(TwoTeamsNode node) : IClassFixtur
     }
 
     [Fact]
+    public async Task A_transaction_reaches_no_foreign_topic_group_or_transaction()
+    {
+        using KafkaWire wire = await KafkaWire.ConnectAsync(node, node.TeamToken);
+        Assert.Equal(KafkaError.TransactionalIdAuthorizationFailed, await new WireProducer(wire, Writer).InitAsync());
+        var own = new WireProducer(wire, "shop-writer");
+        Assert.Equal(KafkaError.None, await own.InitAsync());
+
+        Assert.Equal([KafkaError.TopicAuthorizationFailed], await own.AddAsync(Topic));
+        Assert.Equal(KafkaError.TopicAuthorizationFailed, await own.SendAsync(Topic, "foreign"));
+        Assert.Equal(KafkaError.TopicAuthorizationFailed, await own.StageAsync("shop-staged", Topic, 1));
+        Assert.Equal(KafkaError.GroupAuthorizationFailed, await own.StageAsync(BankGroup, "shop.orders", 1));
+
+        var open = Assert.Single(node.Context.Broker.Transactions.DescribeOpen());
+        (own.ProducerId, own.Epoch) = (open.Producer.ProducerId, open.Producer.Epoch);
+        Assert.Equal(KafkaError.InvalidProducerIdMapping, await own.SendAsync("shop.orders", "into the bank's transaction"));
+        Assert.Equal(KafkaError.InvalidProducerIdMapping, await own.EndAsync(isCommit: false));
+        Assert.Equal(HttpStatusCode.NotFound, (await SendAsync(node.TeamToken, $"DELETE /v1/transactions/{open.BeganAt.Value}")).Status);
+        Assert.Single(node.Context.Broker.Transactions.DescribeOpen());
+    }
+
+    [Fact]
     public async Task A_team_lists_and_cancels_only_its_own_delayed_messages()
     {
         const string Waiting = PlannedDelivery.WaitingTopic;
@@ -183,6 +210,25 @@ public sealed partial class TeamIsolationTests(TwoTeamsNode node) : IClassFixtur
     }
 
     [Fact]
+    public async Task A_hosted_consumer_dead_letters_with_a_teams_token()
+    {
+        var builder = new HostApplicationBuilder(new HostApplicationBuilderSettings { DisableDefaults = true });
+        builder.Configuration["ConnectionStrings:wiber"] = node.Http.BaseAddress!.ToString();
+        builder.AddWiber(configure: options => options with { Token = node.TeamToken }).UseJson(JsonSerializerOptions.Web);
+        builder.Services.AddWiberConsumer<string>(
+            "shop.jobs", "shop-hosted", (_, _, _) => throw new InvalidOperationException("no"), new() { Attempts = 1, Queue = true });
+        using IHost host = builder.Build();
+        await host.StartAsync();
+
+        await host.Services.GetRequiredService<WiberClient>()
+            .PublishAsync("shop.jobs", OutgoingMessage.Text("job") with { Delay = TimeSpan.FromMilliseconds(1) });
+
+        await TestCluster.WaitUntilAsync(
+            () => Task.FromResult(node.Context.Broker.FindBounds("shop.jobs.dead", 0)?.EndOffset == 1), "the dead letter");
+        await host.StopAsync();
+    }
+
+    [Fact]
     public async Task Messages_that_an_ordered_read_holds_are_listed_only_to_their_readers()
     {
         using WiberClient admin = node.ClientOf(node.TokenOf(ApiRole.Admin));
@@ -216,6 +262,8 @@ public sealed partial class TeamIsolationTests(TwoTeamsNode node) : IClassFixtur
                 MaxBytes = 1_000, Topics = [new() { TopicId = id, Partitions = [new() { PartitionMaxBytes = 1_000 }] }],
             }.Write),
             (ListGroupsRequest.ApiKey, 5, new ListGroupsRequest().Write),
+            (ListTransactionsRequest.ApiKey, 0, new ListTransactionsRequest().Write),
+            (DescribeLogDirsRequest.ApiKey, 4, new DescribeLogDirsRequest { Topics = null }.Write),
             (DescribeGroupsRequest.ApiKey, 5, new DescribeGroupsRequest { Groups = [SharedGroup] }.Write),
             (OffsetFetchRequest.ApiKey, 7, new OffsetFetchRequest { GroupId = SharedGroup, Topics = null }.Write),
             (OffsetFetchRequest.ApiKey, 8, new OffsetFetchRequest { Groups = [new() { GroupId = SharedGroup, Topics = null }] }.Write),
@@ -240,7 +288,11 @@ public sealed partial class TeamIsolationTests(TwoTeamsNode node) : IClassFixtur
         string[] topics = ["shop.orders", Topic, "bank.unknown"];
         KafkaError[] expected = [KafkaError.None, KafkaError.TopicAuthorizationFailed, KafkaError.TopicAuthorizationFailed];
 
-        var lookup = new MetadataRequest { Topics = [.. topics.Select(name => new MetadataRequest.MetadataRequestTopic { Name = name })] };
+        var lookup = new MetadataRequest
+        {
+            Topics = [.. topics.Select(name => new MetadataRequest.MetadataRequestTopic { Name = name })],
+            IncludeTopicAuthorizedOperations = true,
+        };
         MetadataResponse metadata = await wire.CallAsync<MetadataResponse>(MetadataRequest.ApiKey, 12, lookup.Write);
         Assert.Equal(expected, metadata.Topics.Select(topic => (KafkaError)topic.ErrorCode));
         Assert.Equal(ReadWriteDescribeAndConfigs, metadata.Topics[0].TopicAuthorizedOperations);
@@ -283,6 +335,7 @@ public sealed partial class TeamIsolationTests(TwoTeamsNode node) : IClassFixtur
         "{topic}" => topic,
         "{group}" => BankGroup,
         "{member}" => Member,
+        "{id}" => Writer,
         _ => "0",
     });
 

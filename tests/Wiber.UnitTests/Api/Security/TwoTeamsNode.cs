@@ -2,8 +2,11 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Security;
+using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Broker;
 using Wiber.Testing;
+using Wiber.UnitTests.Api.Kafka;
+using Wiber.UnitTests.Api.Kafka.Transactions;
 
 namespace Wiber.UnitTests.Api.Security;
 
@@ -25,6 +28,9 @@ public sealed class TwoTeamsNode : GuardedNode, IAsyncLifetime
     public const string SharedQueue = "shop-queue";
 
     public const string Member = "first";
+
+    /// <summary>A transactional id with an open transaction.</summary>
+    public const string Writer = "bank-writer";
 
     /// <summary>The sessions of <see cref="Member"/>, by group.</summary>
     public Dictionary<string, long> JoinedAt { get; } = [];
@@ -61,5 +67,11 @@ public sealed class TwoTeamsNode : GuardedNode, IAsyncLifetime
             JoinedAt = JoinedAt[SharedGroup],
             Offsets = [new CommitOffset { Topic = Topic, Partition = 0, Offset = 0 }],
         });
+
+        await admin.CreateTopicAsync(new NewTopic { Topic = "bank.ledger" });
+        using KafkaWire wire = await KafkaWire.ConnectAsync(this, TokenOf(ApiRole.Admin));
+        var producer = new WireProducer(wire, Writer);
+        Assert.Equal(KafkaError.None, await producer.InitAsync(timeoutMs: 600_000));
+        Assert.Equal(KafkaError.None, await producer.SendAsync("bank.ledger", Secret));
     }
 }
