@@ -124,6 +124,10 @@ public sealed class NewWiberTokenCommand : TokenCommand
 /// <code>Get-WiberToken | Where-Object IsExpired | Revoke-WiberToken</code>
 /// Removes the expired tokens.
 /// </example>
+/// <example>
+/// <code>Get-WiberToken shop</code>
+/// Gets one token.
+/// </example>
 [Cmdlet(VerbsCommon.Get, "WiberToken")]
 [OutputType(typeof(WiberToken))]
 public sealed class GetWiberTokenCommand : TokenCommand
@@ -168,6 +172,10 @@ public sealed class GetWiberTokenCommand : TokenCommand
 /// <example>
 /// <code>Revoke-WiberToken shop</code>
 /// Revokes the token on all nodes.
+/// </example>
+/// <example>
+/// <code>Revoke-WiberToken shop -WhatIf</code>
+/// Shows which token would be revoked.
 /// </example>
 [Cmdlet(VerbsSecurity.Revoke, "WiberToken", SupportsShouldProcess = true, ConfirmImpact = ConfirmImpact.Medium)]
 public sealed class RevokeWiberTokenCommand : TokenCommand

@@ -10,6 +10,10 @@ namespace Wiber.PowerShell.Transactions;
 /// <code>Get-WiberTransaction</code>
 /// Lists the open transactions.
 /// </example>
+/// <example>
+/// <code>Get-WiberTransaction | Format-List</code>
+/// Shows all properties of each open transaction.
+/// </example>
 [Cmdlet(VerbsCommon.Get, "WiberTransaction")]
 [OutputType(typeof(WiberTransaction))]
 public sealed class GetWiberTransactionCommand : ClusterCommand
@@ -29,6 +33,10 @@ public sealed class GetWiberTransactionCommand : ClusterCommand
 /// <example>
 /// <code>Get-WiberTransaction | Where-Object Age -gt '0:05' | Stop-WiberTransaction -WhatIf</code>
 /// Shows which transactions older than five minutes would be aborted.
+/// </example>
+/// <example>
+/// <code>Stop-WiberTransaction billing-1 -WhatIf</code>
+/// Shows what would be aborted for the transactional ID billing-1.
 /// </example>
 [Cmdlet(VerbsLifecycle.Stop, "WiberTransaction", SupportsShouldProcess = true, ConfirmImpact = ConfirmImpact.High)]
 public sealed class StopWiberTransactionCommand : ClusterCommand
