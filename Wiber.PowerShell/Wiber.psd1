@@ -40,7 +40,6 @@
         'New-WiberBundle'
         'New-WiberCertificate'
         'New-WiberCluster'
-        'New-WiberConfiguration'
         'New-WiberToken'
         'New-WiberTopic'
         'Optimize-WiberCluster'

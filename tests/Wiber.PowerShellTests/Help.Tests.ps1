@@ -66,7 +66,6 @@ BeforeAll {
         }
 
         switch ($Name) {
-            'New-WiberConfiguration' { Remove-Item new -Recurse -ErrorAction Ignore }
             { $_ -in 'Restore-WiberCluster', 'Test-WiberBackup' } {
                 Remove-Item saved.wiberbackup, copy -Recurse -ErrorAction Ignore
                 Backup-WiberCluster saved.wiberbackup | Out-Null
