@@ -98,7 +98,7 @@ internal static class NodeWebServer
         app.UseMiddleware<ProblemMiddleware>(node);
         if (node.Security.Tokens is null)
         {
-            app.UseMiddleware<HostGate>(node.Settings, addresses);
+            app.UseMiddleware<HostGate>(node.Settings);
         }
 
         // The seeds' paths have the same rule with an answer of their own.

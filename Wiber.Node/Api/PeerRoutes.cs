@@ -34,7 +34,7 @@ internal static class PeerRoutes
         // As on the client port, credentials replace the check of the Host header: a web page does not have them.
         if (gate is null)
         {
-            branch.Use((context, next) => new HostGate(next, node.Settings, [context.Connection.LocalIpAddress!]).InvokeAsync(context));
+            branch.Use(next => new HostGate(next, node.Settings).InvokeAsync);
         }
         else
         {

@@ -104,11 +104,8 @@ internal static class LoopbackOrigin
 /// </summary>
 /// <param name="next">What is behind.</param>
 /// <param name="settings">Has the names.</param>
-/// <param name="listeners">Addresses that the node listens on. Only loopback ones are guarded.</param>
-internal sealed class HostGate(RequestDelegate next, LiveSettings settings, IReadOnlyList<IPAddress> listeners)
+internal sealed class HostGate(RequestDelegate next, LiveSettings settings)
 {
-    private readonly IPAddress[] _guarded = [.. listeners.Where(IPAddress.IsLoopback)];
-
     public Task InvokeAsync(HttpContext context)
     {
         string host = RequestHost.FindProblem(context.Request.Headers.Host) is { } problem
@@ -116,7 +113,7 @@ internal sealed class HostGate(RequestDelegate next, LiveSettings settings, IRea
             : context.Request.Host.Host;
         bool isAllowed = settings.AnswersTo(host)
             || context.Request.Path.Value is "/healthz" or "/readyz"
-            || !_guarded.Contains(context.Connection.LocalIpAddress);
+            || !IPAddress.IsLoopback(context.Connection.LocalIpAddress!);
         return isAllowed
             ? next(context)
             : throw new ProblemException(new Problem(
