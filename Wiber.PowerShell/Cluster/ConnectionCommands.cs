@@ -127,7 +127,7 @@ public sealed class ConnectWiberClusterCommand : ClusterCommand
         Detail($"the session is connected to {target}");
         if (PassThru)
         {
-            WriteObject(WiberCluster.OfKafka(AskStatus(connection), target.Kafka!));
+            WriteObject(WiberCluster.OfKafka(Await(connection.Client.GetKafkaBrokersAsync), target.Kafka!));
         }
     }
 
@@ -186,10 +186,9 @@ public sealed class GetWiberClusterCommand : ClusterCommand
     internal override void ProcessInput()
     {
         ClusterConnection connection = Connect();
-        ClusterStatus status = AskStatus(connection);
         WriteObject(connection.Kafka is { } kafka
-            ? WiberCluster.OfKafka(status, kafka)
-            : WiberCluster.Of(status, connection.ConfigOrAddresses));
+            ? WiberCluster.OfKafka(Await(connection.Client.GetKafkaBrokersAsync), kafka)
+            : WiberCluster.Of(AskStatus(connection), connection.ConfigOrAddresses));
     }
 }
 
@@ -234,7 +233,9 @@ public sealed class WaitWiberClusterCommand : ClusterCommand
         var status = Await(token => wait.WaitAsync((TimeSpan)Timeout, _ => AllNodes, token));
         if (PassThru)
         {
-            WriteObject(WiberCluster.Of(status, connection.ConfigOrAddresses));
+            WriteObject(connection.Kafka is { } kafka
+                ? WiberCluster.OfKafka(Await(connection.Client.GetKafkaBrokersAsync), kafka)
+                : WiberCluster.Of(status, connection.ConfigOrAddresses));
         }
     }
 }

@@ -46,10 +46,15 @@ public sealed class WiberCluster
     /// <summary>The cluster's name.</summary>
     public override string ToString() => Name ?? "?";
 
-    /// <summary>A Kafka cluster that answers.</summary>
+    /// <summary>A Kafka cluster with its live brokers.</summary>
     internal static WiberCluster OfKafka(ClusterStatus status, KafkaPlace kafka) => new()
     {
-        Name = status.Cluster, State = ClusterState.Ready, Kafka = kafka.Brokers, Nodes = [], Config = kafka.ToString(),
+        Name = status.Cluster,
+        State = ClusterState.Ready,
+        UpCount = status.Nodes.Count,
+        Kafka = kafka.Brokers,
+        Nodes = WiberNode.ListOf(status, kafka.ToString()),
+        Config = kafka.ToString(),
     };
 
     internal static WiberCluster Of(ClusterStatus status, string config)

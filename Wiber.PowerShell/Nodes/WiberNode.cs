@@ -177,7 +177,8 @@ public sealed class GetWiberNodeCommand : ClusterCommand
     internal override void ProcessInput()
     {
         ClusterConnection connection = Connect();
-        IReadOnlyList<WiberNode> nodes = WiberNode.ListOf(AskStatus(connection), connection.ConfigOrAddresses);
+        ClusterStatus status = connection.Kafka is null ? AskStatus(connection) : Await(connection.Client.GetKafkaBrokersAsync);
+        IReadOnlyList<WiberNode> nodes = WiberNode.ListOf(status, connection.ConfigOrAddresses);
         var pattern = new NamePattern(Id);
         WriteObject(nodes.Where(node => pattern.IsMatch(node.Id ?? "")), enumerateCollection: true);
         if (pattern.FindMissing(nodes.Select(node => node.Id ?? "")) is { } missing)

@@ -117,6 +117,11 @@ public sealed class GetWiberTopicCommand : ClusterCommand
         if (pattern.NeedsList)
         {
             IReadOnlyList<TopicDescription> all = Await(connection.Client.GetTopicsAsync);
+            foreach (TopicDescription topic in all.Where(each => pattern.IsMatch(each.Topic) && each.Partitions.Any(one => one.Offline)))
+            {
+                WriteWarning($"topic {topic.Topic} has offline partitions, whose messages are not counted");
+            }
+
             WriteObject(
                 all.Where(topic => pattern.IsMatch(topic.Topic) && !pattern.Plain.Contains(topic.Topic))
                     .OrderBy(topic => topic.Topic, StringComparer.Ordinal)

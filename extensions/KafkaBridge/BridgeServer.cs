@@ -3,7 +3,11 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using Confluent.Kafka;
+using Confluent.Kafka.Admin;
 using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
+using Wiber.Client.Configuration;
+using Wiber.Client.Kafka;
 using Wiber.Kafka.Groups;
 using Wiber.Kafka.Publishing;
 using Wiber.Kafka.Reading;
@@ -92,7 +96,13 @@ internal sealed class BridgeServer : IAsyncDisposable
                     "wiber-kafka accepts requests only from the program that started it");
             }
 
-            await RouteAsync(context, context.Request.Path.Value!.Split('/')[1..]);
+            string[] path = context.Request.Path.Value!.Split('/')[1..];
+            if (path is ["v1", "groups", var group, ..])
+            {
+                path[2] = GroupSegment.Decode(group);
+            }
+
+            await RouteAsync(context, path);
         }
         catch (OperationCanceledException) when (context.RequestAborted.IsCancellationRequested)
         {
@@ -123,6 +133,7 @@ internal sealed class BridgeServer : IAsyncDisposable
     private Task RouteAsync(HttpContext context, string[] path) => (context.Request.Method, path) switch
     {
         ("GET", ["v1", "status"]) => HandleStatusAsync(context),
+        ("GET", ["v1", "brokers"]) => HandleBrokersAsync(context),
         ("GET", ["v1", "topics"]) => _topics.ListAsync(context),
         ("POST", ["v1", "topics"]) => _topics.CreateAsync(context),
         ("GET", ["v1", "topics", var topic]) => _topics.DescribeAsync(context, topic),
@@ -152,9 +163,28 @@ internal sealed class BridgeServer : IAsyncDisposable
     /// <summary>A cluster that answers counts as one node that leads.</summary>
     private async Task HandleStatusAsync(HttpContext context)
     {
-        var status = new NodeStatus { Cluster = await _kafka.AskNameAsync(), Node = _kafka.Brokers, Role = "leader", Term = 0 };
+        string name = (await _kafka.DescribeClusterAsync()).ClusterId;
+        var status = new NodeStatus { Cluster = name, Node = _kafka.Brokers, Role = "leader", Term = 0 };
         await context.Response.WriteAsJsonAsync(
             status, WiberJsonContext.Default.NodeStatus, cancellationToken: context.RequestAborted);
+    }
+
+    private async Task HandleBrokersAsync(HttpContext context)
+    {
+        DescribeClusterResult cluster = await _kafka.DescribeClusterAsync();
+        var status = new ClusterStatus
+        {
+            Cluster = cluster.ClusterId,
+            Kafka = _kafka.Brokers,
+            Nodes =
+            [
+                .. cluster.Nodes.OrderBy(broker => broker.Id).Select(broker => new ClusterNodeStatus
+                {
+                    Id = $"{broker.Id}", Url = $"{KafkaPlace.Scheme}{new KafkaAddress(broker.Id, broker.Host, broker.Port)}", State = "up",
+                }),
+            ],
+        };
+        await context.Response.WriteAsJsonAsync(status, WiberJsonContext.Default.ClusterStatus, cancellationToken: context.RequestAborted);
     }
 
     private async Task WriteAsync(HttpContext context, BridgeProblem problem)

@@ -1,4 +1,5 @@
 using Confluent.Kafka;
+using Confluent.Kafka.Admin;
 
 namespace Wiber.Kafka;
 
@@ -77,10 +78,9 @@ internal sealed class KafkaConnection : IDisposable
     /// <summary>How long to wait for an answer now.</summary>
     private TimeSpan Patience => FindFault() is null ? KafkaTimes.Answer : KafkaTimes.AnswerAgain;
 
-    /// <summary>The cluster's name.</summary>
+    /// <summary>Returns the cluster's id and its live brokers.</summary>
     /// <exception cref="KafkaException">The cluster does not answer, or does not let this user in.</exception>
-    public async Task<string> AskNameAsync() =>
-        (await Admin.DescribeClusterAsync(new() { RequestTimeout = Patience })).ClusterId;
+    public Task<DescribeClusterResult> DescribeClusterAsync() => Admin.DescribeClusterAsync(new() { RequestTimeout = Patience });
 
     /// <summary>Tells why nothing can be done, where Kafka's client would go on trying in silence.</summary>
     /// <exception cref="KafkaException">No broker answers, or none lets this user in.</exception>

@@ -110,7 +110,15 @@ Describe 'What only nodes of Wiber can do' {
         Stop-ScenarioCluster $cluster
     }
 
+    It 'shows the brokers, not the bridge' {
+        $broker = Get-WiberNode
+        $broker.Id | Should -Be '1'
+        $broker.Uri.Authority | Should -Be $cluster.Kafka
+        (Get-WiberCluster).UpCount | Should -Be 1
+    }
+
     It 'says so: <Name>' -ForEach @(
+        @{ Name = 'attempt limits'; Command = { Register-WiberHandler limited { } -Group g -Attempts 3 -ErrorAction Stop } }
         @{ Name = 'delays'; Command = { Send-WiberMessage later x -Delay 1h -ErrorAction Stop } }
         @{ Name = 'the order of times'; Command = { Send-WiberMessage sorted x; Receive-WiberMessage sorted -Order Timestamp -ErrorAction Stop } }
         @{ Name = 'single messages deleted'; Command = { Remove-WiberMessage sorted 0 -Confirm:$false -ErrorAction Stop } }

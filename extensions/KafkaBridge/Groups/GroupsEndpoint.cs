@@ -17,7 +17,7 @@ internal sealed class GroupsEndpoint(KafkaConnection kafka, TopicOffsets offsets
         ListConsumerGroupsResult listed = await kafka.Admin.ListConsumerGroupsAsync(
             new ListConsumerGroupsOptions { RequestTimeout = KafkaTimes.Answer });
         string[] names = [.. listed.Valid.Select(each => each.GroupId).Order(StringComparer.Ordinal)];
-        IReadOnlyList<ConsumerGroupDescription> groups = names.Length == 0 ? [] : await FindAsync(names);
+        IReadOnlyList<ConsumerGroupDescription> groups = names.Length == 0 ? [] : await FindEachAsync(names);
         var summaries = new GroupSummary[groups.Count];
         await Parallel.ForAsync(
             0,
@@ -30,7 +30,7 @@ internal sealed class GroupsEndpoint(KafkaConnection kafka, TopicOffsets offsets
                 State = StateOf(groups[i]),
                 Generation = 0,
                 MemberCount = groups[i].Members.Count,
-                OffsetCount = (await FindOffsetsAsync(groups[i].GroupId)).Count,
+                OffsetCount = groups[i].Error.IsError ? 0 : (await FindOffsetsAsync(groups[i].GroupId)).Count,
             });
         await context.Response.WriteAsJsonAsync(
             new GroupList { Groups = summaries }, WiberJsonContext.Default.GroupList, cancellationToken: context.RequestAborted);
@@ -53,8 +53,8 @@ internal sealed class GroupsEndpoint(KafkaConnection kafka, TopicOffsets offsets
         [
             .. committed.Keys.Union(owners.Keys).OrderBy(each => each.Topic, StringComparer.Ordinal).ThenBy(each => each.Partition.Value),
         ];
-        IReadOnlyDictionary<TopicPartition, long> ends = await offsets.FindAsync(partitions, OffsetSpec.Latest());
-        IReadOnlyDictionary<TopicPartition, long> firsts = await offsets.FindAsync(partitions, OffsetSpec.Earliest());
+        Metadata metadata = await Task.Run(() => kafka.Admin.GetMetadata(KafkaTimes.Answer), context.RequestAborted);
+        Dictionary<TopicPartition, OffsetRange> ranges = await offsets.FindOnlineAsync(metadata.Topics, partitions);
         GroupPartition[] described =
         [
             .. partitions.Select(each => new GroupPartition
@@ -62,8 +62,9 @@ internal sealed class GroupsEndpoint(KafkaConnection kafka, TopicOffsets offsets
                 Topic = each.Topic,
                 Partition = each.Partition,
                 Offset = committed.TryGetValue(each, out long offset) ? offset : null,
-                EndOffset = ends[each],
-                Lag = Math.Max(0, ends[each] - Math.Max(firsts[each], committed.GetValueOrDefault(each))),
+                Offline = !ranges.TryGetValue(each, out OffsetRange range),
+                EndOffset = range.End,
+                Lag = Math.Max(0, range.End - Math.Max(range.First, committed.GetValueOrDefault(each))),
                 Member = owners.GetValueOrDefault(each),
             }),
         ];
@@ -156,6 +157,7 @@ internal sealed class GroupsEndpoint(KafkaConnection kafka, TopicOffsets offsets
 
     private static string StateOf(ConsumerGroupDescription group) => group.State switch
     {
+        _ when group.Error.IsError => "unknown",
         ConsumerGroupState.Stable => "stable",
         ConsumerGroupState.PreparingRebalance or ConsumerGroupState.CompletingRebalance => "rebalancing",
         _ => "empty",
@@ -164,6 +166,19 @@ internal sealed class GroupsEndpoint(KafkaConnection kafka, TopicOffsets offsets
     private async Task<IReadOnlyList<ConsumerGroupDescription>> FindAsync(IReadOnlyList<string> names) =>
         (await kafka.Admin.DescribeConsumerGroupsAsync(
             names, new DescribeConsumerGroupsOptions { RequestTimeout = KafkaTimes.Answer })).ConsumerGroupDescriptions;
+
+    /// <summary>Returns a group that cannot be described with its error, so that it does not hide the others.</summary>
+    private async Task<IReadOnlyList<ConsumerGroupDescription>> FindEachAsync(IReadOnlyList<string> names)
+    {
+        try
+        {
+            return await FindAsync(names);
+        }
+        catch (DescribeConsumerGroupsException error) when (error.Results.ConsumerGroupDescriptions.Count == names.Count)
+        {
+            return error.Results.ConsumerGroupDescriptions;
+        }
+    }
 
     private async Task<IReadOnlyDictionary<TopicPartition, long>> FindOffsetsAsync(string group)
     {

@@ -7,13 +7,26 @@ using Wiber.Client.Messages;
 namespace Wiber.Kafka.Reading;
 
 /// <summary>
-/// Answers with messages as Wiber's nodes do: each encoded in a <see cref="StoredMessageFrame"/>. If one of them is larger than Wiber's
-/// messages may be, the whole answer is JSON.
+/// Answers with messages as Wiber's nodes do: each encoded in a <see cref="StoredMessageFrame"/>. A record that exceeds the limits of
+/// that encoding is sent as JSON, which loses details such as the payload's type. So the two kinds never share a response.
 /// </summary>
 internal static class FetchAnswerWriter
 {
-    public static async Task WriteAsync(HttpContext context, string topic, Page page)
+    /// <param name="context">The request.</param>
+    /// <param name="topic">The topic.</param>
+    /// <param name="page">The records.</param>
+    /// <param name="isBackward">Whether the client continues before the page instead of after it.</param>
+    public static async Task WriteAsync(HttpContext context, string topic, Page page, bool isBackward = false)
     {
+        var frames = new ArrayBufferWriter<byte>();
+        bool isEncoded = TryEncode(topic, page.Records, frames);
+        if (!isEncoded)
+        {
+            page = isBackward ? page.TakeLast(CountAlike(topic, page.Records.Reverse())) : page.TakeFirst(CountAlike(topic, page.Records));
+            frames.Clear();
+            isEncoded = TryEncode(topic, page.Records, frames);
+        }
+
         var answer = new FetchAnswer
         {
             Messages = [],
@@ -23,8 +36,7 @@ internal static class FetchAnswerWriter
             Complete = page.IsComplete,
             Before = page.Before,
         };
-        var frames = new ArrayBufferWriter<byte>();
-        if (!TryEncode(topic, page.Records, frames))
+        if (!isEncoded)
         {
             await context.Response.WriteAsJsonAsync(
                 answer with { Messages = [.. page.Records.Select(each => each.ToMessage())] },
@@ -42,6 +54,24 @@ internal static class FetchAnswerWriter
         await context.Response.Body.WriteAsync(mark, context.RequestAborted);
         await context.Response.Body.WriteAsync(document, context.RequestAborted);
         await context.Response.Body.WriteAsync(frames.WrittenMemory, context.RequestAborted);
+    }
+
+    /// <summary>Counts the leading records that all can be encoded, or all cannot.</summary>
+    private static int CountAlike(string topic, IEnumerable<StoredRecord> records)
+    {
+        if (!TopicName.TryValidate(topic, out _))
+        {
+            return records.Count();
+        }
+
+        var batch = new MessageBatchWriter();
+        bool? first = null;
+        return records.TakeWhile(record =>
+        {
+            batch.Begin(topic);
+            bool fits = batch.TryAdd(record.ToContent(), out _);
+            return fits == (first ??= fits);
+        }).Count();
     }
 
     /// <summary>Encodes messages in batches, and gives each its frame.</summary>

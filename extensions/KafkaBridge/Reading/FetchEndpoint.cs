@@ -66,7 +66,7 @@ internal sealed class FetchEndpoint : IDisposable
             var last = new PageLimits { CountMax = ReadNumber(query, "last", 0), Filter = RecordFilter.Read(query, since) };
             string? before = query["before"];
             await FetchAnswerWriter.WriteAsync(
-                context, topic, await _last.ReadAsync(partitions, last, before, context.RequestAborted));
+                context, topic, await _last.ReadAsync(partitions, last, before, context.RequestAborted), isBackward: true);
             return;
         }
 

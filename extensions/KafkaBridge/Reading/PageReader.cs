@@ -1,6 +1,7 @@
 using System.Threading.Channels;
 using Confluent.Kafka;
 using Confluent.Kafka.Admin;
+using Wiber.Client.Api;
 using Wiber.Kafka.Topics;
 
 namespace Wiber.Kafka.Reading;
@@ -56,10 +57,11 @@ internal sealed class PageReader(KafkaConnection kafka, TopicOffsets offsets, Fe
     {
         var found = new List<StoredRecord>();
         (long bytes, long looked, long start) = (0, 0, Environment.TickCount64);
+        long lookedCount = 0;
         bool isComplete = false;
         bool isEndSure = wanted.Wait > TimeSpan.Zero || !rented.Exists(each => each.IsUsed);
         long? lookingSince = null;
-        while (found.Count < wanted.CountMax && bytes < wanted.BytesMax && looked < LookedBytesMax
+        while (found.Count < wanted.CountMax && bytes < wanted.BytesMax && looked < LookedBytesMax && lookedCount < wanted.LookedMax
             && !(Environment.TickCount64 - lookingSince > LookTime.TotalMilliseconds))
         {
             (PartitionFeed? next, ConsumeResult<byte[], byte[]>? record, bool isKnown) = FindNext(rented, ranges);
@@ -68,6 +70,7 @@ internal sealed class PageReader(KafkaConnection kafka, TopicOffsets offsets, Fe
                 next.Take();
                 long size = record!.Message.Value?.Length ?? 0;
                 looked += size + MessageBytes;
+                lookedCount++;
                 lookingSince ??= Environment.TickCount64;
                 var stored = new StoredRecord(record);
                 if (wanted.Filter?.Matches(stored) != false)
@@ -106,6 +109,7 @@ internal sealed class PageReader(KafkaConnection kafka, TopicOffsets offsets, Fe
         return new Page(found, [.. rented.Select(each => new TopicPartitionOffset(each.Partition, each.Next))], isComplete)
         {
             End = rented.Count == 1 ? Math.Max(rented[0].Next, rented[0].Consumer.FindEnd(rented[0])) : 0,
+            Looked = lookedCount,
         };
     }
 
@@ -125,7 +129,7 @@ internal sealed class PageReader(KafkaConnection kafka, TopicOffsets offsets, Fe
             FeedState state = rented[i].Look(ranges[i].Until, out ConsumeResult<byte[], byte[]>? record);
             isKnown &= state != FeedState.Unknown;
             if (state == FeedState.Message
-                && !(earliest.Record?.Message.Timestamp.UnixTimestampMs <= record!.Message.Timestamp.UnixTimestampMs))
+                && (earliest.Record is null || StoredRecord.TimeMsOf(record!) < StoredRecord.TimeMsOf(earliest.Record)))
             {
                 earliest = (rented[i], record);
             }
@@ -164,6 +168,9 @@ internal sealed record PageLimits
     /// <summary>Bytes of payloads; one message is answered even if it is larger.</summary>
     public long BytesMax { get; init; } = 8 << 20;
 
+    /// <summary>How many messages to look at, whether or not they match.</summary>
+    public long LookedMax { get; init; } = long.MaxValue;
+
     /// <summary>Which messages; null for all.</summary>
     public RecordFilter? Filter { get; init; }
 
@@ -182,4 +189,36 @@ internal sealed record Page(IReadOnlyList<StoredRecord> Records, IReadOnlyList<T
 
     /// <summary>Where to go on backwards; null if there is nothing before these.</summary>
     public string? Before { get; init; }
+
+    /// <summary>How many messages were looked at, including those that did not match.</summary>
+    public long Looked { get; init; }
+
+    /// <summary>Keeps the first records, and leaves the others to the next forward read.</summary>
+    public Page TakeFirst(int count) => count == Records.Count ? this : this with
+    {
+        Records = [.. Records.Take(count)],
+        Next =
+        [
+            .. Next.Select(next => new TopicPartitionOffset(
+                next.TopicPartition, Records.Skip(count).FirstOrDefault(each => each.Partition == next.Partition)?.Offset ?? next.Offset.Value)),
+        ],
+        IsComplete = false,
+    };
+
+    /// <summary>Keeps the last records, and leaves the others to the next backward read.</summary>
+    public Page TakeLast(int count)
+    {
+        if (count == Records.Count)
+        {
+            return this;
+        }
+
+        TopicPosition before = Before is null ? new TopicPosition() : FetchEndpoint.ReadCursor(Before);
+        foreach (StoredRecord left in Records.SkipLast(count))
+        {
+            before[left.Partition] = left.Offset + 1;
+        }
+
+        return this with { Records = [.. Records.TakeLast(count)], Before = before.ToString() };
+    }
 }

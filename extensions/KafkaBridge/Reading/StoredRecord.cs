@@ -14,6 +14,8 @@ internal sealed class StoredRecord
 {
     private const long UsPerMs = 1_000;
 
+    private static readonly long TimeMsMax = DateTimeOffset.MaxValue.ToUnixTimeMilliseconds();
+
     private readonly Message<byte[], byte[]> _message;
 
     public StoredRecord(ConsumeResult<byte[], byte[]> record)
@@ -22,6 +24,7 @@ internal sealed class StoredRecord
         Topic = record.Topic;
         Partition = record.Partition;
         Offset = record.Offset;
+        TimestampUs = TimeMsOf(record) * UsPerMs;
         var headers = new List<MessageHeader>();
         foreach (IHeader header in (IEnumerable<IHeader>?)_message.Headers ?? [])
         {
@@ -60,9 +63,13 @@ internal sealed class StoredRecord
     public MessageHeader[] Headers { get; }
 
     /// <summary>Its time, microseconds since 1970: its producer's, or the broker's if the topic is set to that.</summary>
-    public long TimestampUs => Math.Max(0, _message.Timestamp.UnixTimestampMs) * UsPerMs;
+    public long TimestampUs { get; }
 
-    private bool HasOwnTime => _message.Timestamp is { Type: TimestampType.CreateTime, UnixTimestampMs: >= 0 };
+    private bool HasOwnTime => _message.Timestamp.Type == TimestampType.CreateTime && IsTime(_message.Timestamp);
+
+    /// <summary>Returns a record's Unix time in milliseconds, or 0 if it has none that is valid, such as one in nanoseconds.</summary>
+    public static long TimeMsOf(ConsumeResult<byte[], byte[]> record) =>
+        IsTime(record.Message.Timestamp) ? record.Message.Timestamp.UnixTimestampMs : 0;
 
     /// <summary>As it goes into an encoded batch; it refers to what this one holds.</summary>
     public MessageContent ToContent() => new()
@@ -102,6 +109,8 @@ internal sealed class StoredRecord
             CorrectedTimestamp = time,
         };
     }
+
+    private static bool IsTime(Timestamp timestamp) => timestamp.UnixTimestampMs >= 0 && timestamp.UnixTimestampMs <= TimeMsMax;
 
     private static string? Text(byte[]? utf8) => utf8 is null ? null : Encoding.UTF8.GetString(utf8);
 

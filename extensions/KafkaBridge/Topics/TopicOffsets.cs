@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Confluent.Kafka;
 using Confluent.Kafka.Admin;
+using Wiber.Client.Api;
 
 namespace Wiber.Kafka.Topics;
 
@@ -11,6 +12,56 @@ internal sealed class TopicOffsets(KafkaConnection kafka)
     private static readonly TimeSpan CountAgeMax = TimeSpan.FromSeconds(10);
 
     private readonly ConcurrentDictionary<string, (int Count, long At)> _counts = new(StringComparer.Ordinal);
+
+    /// <summary>Rejects a request that needs a partition without a leader, for which Kafka's client would only time out.</summary>
+    /// <exception cref="BridgeProblem">One of the partitions is offline.</exception>
+    public static void RequireLeaders(IEnumerable<TopicMetadata> topics, IEnumerable<TopicPartition> needed)
+    {
+        if (SelectPartitions(topics, haveLeader: false).Intersect(needed).FirstOrDefault() is { } offline)
+        {
+            throw new BridgeProblem(
+                StatusCodes.Status503ServiceUnavailable,
+                WiberErrorCodes.KafkaUnreachable,
+                $"partition {offline.Partition.Value} of topic \"{offline.Topic}\" has no leader; start a broker that has one of its replicas");
+        }
+    }
+
+    /// <summary>
+    /// Returns the first and end offsets of the partitions that are online. The others are omitted, so that one failed broker does not
+    /// hide the rest of a listing.
+    /// </summary>
+    /// <param name="topics">The current metadata of the topics.</param>
+    /// <param name="wanted">The partitions, or null for all.</param>
+    public async Task<Dictionary<TopicPartition, OffsetRange>> FindOnlineAsync(
+        IEnumerable<TopicMetadata> topics, IEnumerable<TopicPartition>? wanted = null)
+    {
+        IEnumerable<TopicPartition> led = SelectPartitions(topics, haveLeader: true);
+        TopicPartition[] partitions = [.. wanted is null ? led : led.Intersect(wanted)];
+        if (partitions.Length == 0)
+        {
+            return [];
+        }
+
+        Dictionary<TopicPartition, long>[] found = await Task.WhenAll(FindAnyAsync(OffsetSpec.Earliest()), FindAnyAsync(OffsetSpec.Latest()));
+        return found[0].Where(first => found[1].ContainsKey(first.Key))
+            .ToDictionary(first => first.Key, first => new OffsetRange(first.Value, found[1][first.Key]));
+
+        async Task<Dictionary<TopicPartition, long>> FindAnyAsync(OffsetSpec which)
+        {
+            List<ListOffsetsResultInfo> results;
+            try
+            {
+                results = (await RequestAsync(partitions, which, KafkaTimes.Answer)).ResultInfos;
+            }
+            catch (ListOffsetsException error) when (error.Result.ResultInfos.Count > 0)
+            {
+                results = error.Result.ResultInfos;
+            }
+
+            return results.Select(each => each.TopicPartitionOffsetError).Where(each => !each.Error.IsError && each.Offset.Value >= 0)
+                .ToDictionary(each => each.TopicPartition, each => each.Offset.Value);
+        }
+    }
 
     /// <summary>How many partitions a topic has.</summary>
     /// <exception cref="BridgeProblem">There is no such topic.</exception>
@@ -62,8 +113,9 @@ internal sealed class TopicOffsets(KafkaConnection kafka)
         {
             // The client may have looked at the topics before they were given more partitions, or before a broker was lost that led some. They
             // are there, so this makes none.
-            await Task.WhenAll(partitions.Select(each => each.Topic).Distinct().Select(
+            Metadata[] current = await Task.WhenAll(partitions.Select(each => each.Topic).Distinct().Select(
                 topic => Task.Run(() => kafka.Admin.GetMetadata(topic, KafkaTimes.Answer))));
+            RequireLeaders(current.SelectMany(each => each.Topics), partitions);
             result = await ListAsync(partitions, which, KafkaTimes.AnswerAgain);
         }
 
@@ -81,12 +133,18 @@ internal sealed class TopicOffsets(KafkaConnection kafka)
         return found;
     }
 
+    private static IEnumerable<TopicPartition> SelectPartitions(IEnumerable<TopicMetadata> topics, bool haveLeader) => topics.SelectMany(
+        topic => topic.Partitions.Where(each => each.Leader >= 0 == haveLeader).Select(each => new TopicPartition(topic.Topic, each.PartitionId)));
+
+    private Task<ListOffsetsResult> RequestAsync(IEnumerable<TopicPartition> partitions, OffsetSpec which, TimeSpan timeout) =>
+        kafka.Admin.ListOffsetsAsync(
+            partitions.Select(each => new TopicPartitionOffsetSpec { TopicPartition = each, OffsetSpec = which }),
+            new ListOffsetsOptions { RequestTimeout = timeout, IsolationLevel = IsolationLevel.ReadCommitted });
+
     /// <exception cref="KafkaException">Some broker does not say where its partitions are.</exception>
     private async Task<ListOffsetsResult> ListAsync(IEnumerable<TopicPartition> partitions, OffsetSpec which, TimeSpan timeout)
     {
-        ListOffsetsResult result = await kafka.Admin.ListOffsetsAsync(
-            partitions.Select(each => new TopicPartitionOffsetSpec { TopicPartition = each, OffsetSpec = which }),
-            new ListOffsetsOptions { RequestTimeout = timeout, IsolationLevel = IsolationLevel.ReadCommitted });
+        ListOffsetsResult result = await RequestAsync(partitions, which, timeout);
 
         // Of a broker that does not answer while others do, the client says neither an offset nor an error.
         return result.ResultInfos.Any(each => each.TopicPartitionOffsetError.Offset == Offset.Unset)
@@ -94,3 +152,6 @@ internal sealed class TopicOffsets(KafkaConnection kafka)
             : result;
     }
 }
+
+/// <summary>The first offset and the end offset of a partition.</summary>
+internal readonly record struct OffsetRange(long First, long End);

@@ -37,7 +37,7 @@ internal sealed class TopicsEndpoint(KafkaConnection kafka, TopicOffsets offsets
             .. metadata.Topics.Where(topic => !topic.Topic.StartsWith(InternalPrefix, StringComparison.Ordinal) && !topic.Error.IsError)
                 .OrderBy(topic => topic.Topic, StringComparer.Ordinal),
         ];
-        var list = new TopicList { Topics = topics.Length == 0 ? [] : await DescribeAsync(topics) };
+        var list = new TopicList { Topics = topics.Length == 0 ? [] : await DescribeAsync(topics, await offsets.FindOnlineAsync(topics)) };
         await context.Response.WriteAsJsonAsync(list, WiberJsonContext.Default.TopicList, cancellationToken: context.RequestAborted);
     }
 
@@ -199,24 +199,27 @@ internal sealed class TopicsEndpoint(KafkaConnection kafka, TopicOffsets offsets
         }
     }
 
-    private async Task<TopicDescription> DescribeAsync(string topic) => (await DescribeAsync([await offsets.FindAsync(topic)]))[0];
-
-    private async Task<IReadOnlyList<TopicDescription>> DescribeAsync(IReadOnlyList<TopicMetadata> topics)
+    /// <summary>Unlike the listing, fails if a partition is offline: callers such as the mirror act on these offsets.</summary>
+    private async Task<TopicDescription> DescribeAsync(string topic)
     {
-        TopicPartition[] partitions =
-            [.. topics.SelectMany(topic => topic.Partitions.Select(each => new TopicPartition(topic.Topic, each.PartitionId)))];
+        TopicMetadata found = await offsets.FindAsync(topic);
+        TopicPartition[] partitions = [.. found.Partitions.Select(each => new TopicPartition(topic, each.PartitionId))];
+        TopicOffsets.RequireLeaders([found], partitions);
         Task<IReadOnlyDictionary<TopicPartition, long>> beginnings = offsets.FindAsync(partitions, OffsetSpec.Earliest());
         IReadOnlyDictionary<TopicPartition, long> ends = await offsets.FindAsync(partitions, OffsetSpec.Latest());
         IReadOnlyDictionary<TopicPartition, long> firsts = await beginnings;
+        return (await DescribeAsync([found], partitions.ToDictionary(each => each, each => new OffsetRange(firsts[each], ends[each]))))[0];
+    }
+
+    private async Task<IReadOnlyList<TopicDescription>> DescribeAsync(
+        IReadOnlyList<TopicMetadata> topics, Dictionary<TopicPartition, OffsetRange> ranges)
+    {
         Dictionary<string, Dictionary<string, string>> configs = await ReadConfigsAsync(topics.Select(topic => topic.Topic));
-        return [.. topics.Select(topic => Describe(topic, firsts, ends, configs.GetValueOrDefault(topic.Topic, [])))];
+        return [.. topics.Select(topic => Describe(topic, ranges, configs.GetValueOrDefault(topic.Topic, [])))];
     }
 
     private static TopicDescription Describe(
-        TopicMetadata topic,
-        IReadOnlyDictionary<TopicPartition, long> firsts,
-        IReadOnlyDictionary<TopicPartition, long> ends,
-        Dictionary<string, string> configs)
+        TopicMetadata topic, Dictionary<TopicPartition, OffsetRange> ranges, Dictionary<string, string> configs)
     {
         long? Number(string name) =>
             long.TryParse(configs.GetValueOrDefault(name), CultureInfo.InvariantCulture, out long number) ? number : null;
@@ -229,9 +232,10 @@ internal sealed class TopicsEndpoint(KafkaConnection kafka, TopicOffsets offsets
                 .Select(each => new PartitionDescription
                 {
                     Partition = each.Partition,
-                    FirstOffset = firsts[each],
-                    EndOffset = ends[each],
-                    MessageCount = ends[each] - firsts[each],
+                    Offline = !ranges.TryGetValue(each, out OffsetRange range),
+                    FirstOffset = range.First,
+                    EndOffset = range.End,
+                    MessageCount = range.End - range.First,
                 }),
         ];
         return new TopicDescription
