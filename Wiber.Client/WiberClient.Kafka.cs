@@ -21,7 +21,9 @@ public sealed partial class WiberClient
         return Read(body, WiberJsonContext.Default.ClusterStatus);
     }
 
-    /// <summary>Rejects retry options that Kafka lacks before the consumer joins, instead of at its first failed message.</summary>
+    /// <summary>
+    /// Rejects retry options that Kafka lacks before the consumer joins, instead of at its first failed message.
+    /// </summary>
     internal void RequireSupported(RetryOptions? retry)
     {
         if (_options.Kafka is not null && retry is { Attempts: not null } or { DeadLetterTopic: not null })

@@ -155,7 +155,9 @@ public sealed record PartitionDescription
     /// <summary>Gets the zero-based partition number.</summary>
     public required int Partition { get; init; }
 
-    /// <summary>Gets a value indicating whether this partition of a Kafka cluster has no reachable leader. Its offsets are then 0.</summary>
+    /// <summary>
+    /// Gets a value indicating whether this partition of a Kafka cluster has no reachable leader. Its offsets are then 0.
+    /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool Offline { get; init; }
 

@@ -113,7 +113,8 @@ public sealed class ClusterConfig
 
     /// <summary>
     /// Reads and validates a configuration file together with the environment variables <c>WIBER_TABLE__KEY</c> and
-    /// <c>WIBER_NODE__ID__KEY</c>, which take precedence. If they define a cluster, <c>cluster.toml</c> in the current directory does
+    /// <c>WIBER_NODE__ID__KEY</c>, which take precedence. If they define a cluster, <c>cluster.toml</c> in the current directory
+    /// does
     /// not have to exist. They never apply to an ephemeral cluster.
     /// </summary>
     /// <param name="path">The path of the file. Error messages show it as given.</param>
@@ -166,7 +167,9 @@ public sealed class ClusterConfig
     internal static ClusterConfig LoadWith(string path, IReadOnlyList<SettingVariable> variables) =>
         ClusterConfigReader.Load(path, variables.Count > 0 && IsEphemeral(path) ? [] : variables);
 
-    /// <summary>Gives a node process the variables of this configuration, and no others: those are meant for another cluster.</summary>
+    /// <summary>
+    /// Gives a node process the variables of this configuration, and no others: those are meant for another cluster.
+    /// </summary>
     internal void PassVariablesTo(ProcessStartInfo start)
     {
         foreach (SettingVariable inherited in SettingVariable.Select(start.Environment))
@@ -253,7 +256,9 @@ internal static class ClusterConfigLocator
             : throw new ClusterConfigException(path, null, null, $"file not found{origin}");
     }
 
-    /// <summary>Only the default file is optional. Any other was specified on purpose, and may hold the security settings.</summary>
+    /// <summary>
+    /// Only the default file is optional. Any other was specified on purpose, and may hold the security settings.
+    /// </summary>
     public static bool IsReplacedBy(string path, IReadOnlyList<SettingVariable> variables) =>
         SettingVariable.DefineCluster(variables)
         && !File.Exists(path)

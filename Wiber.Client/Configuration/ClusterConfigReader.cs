@@ -23,7 +23,9 @@ internal static class ClusterConfigReader
     {
         try
         {
-            string toml = ClusterConfigLocator.IsReplacedBy(path, variables) ? "" : InputText.ReadFile(path, TomlDocument.SizeBytesMax);
+            string toml = ClusterConfigLocator.IsReplacedBy(path, variables)
+                ? ""
+                : InputText.ReadFile(path, TomlDocument.SizeBytesMax);
             return Parse(toml, path, path, variables);
         }
         catch (TextEncodingException error)
@@ -41,7 +43,8 @@ internal static class ClusterConfigReader
     /// <param name="sourceName">The name that messages begin with.</param>
     /// <param name="filePath">Where the file is or will be.</param>
     /// <param name="variables">The environment variables that take precedence over the document.</param>
-    public static ClusterConfig Parse(string toml, string sourceName, string filePath, IReadOnlyList<SettingVariable>? variables = null)
+    public static ClusterConfig Parse(
+        string toml, string sourceName, string filePath, IReadOnlyList<SettingVariable>? variables = null)
     {
         try
         {
@@ -56,7 +59,8 @@ internal static class ClusterConfigReader
     private static ClusterConfigException Refused(TomlException error) =>
         new(error.SourceName, error.Line, error.Key, error.Detail, error);
 
-    private static ClusterConfig Read(TomlTable document, string sourceName, string filePath, IReadOnlyList<SettingVariable> variables)
+    private static ClusterConfig Read(
+        TomlTable document, string sourceName, string filePath, IReadOnlyList<SettingVariable> variables)
     {
         var root = new ConfigSection(
             document,

@@ -29,7 +29,10 @@ internal static class HostRule
             : null;
     }
 
-    /// <summary>Returns why a listen address is invalid, or null. A bare number is rejected: it parses as an address, but is meant as a port.</summary>
+    /// <summary>
+    /// Returns why a listen address is invalid, or null. A bare number is rejected: it parses as an address, but is meant as a
+    /// port.
+    /// </summary>
     public static string? FindListenProblem(string? value) =>
         value is null || (IPAddress.TryParse(value, out _) && !value.StartsWith('[') && value.Any(c => c is '.' or ':'))
             ? null

@@ -17,7 +17,8 @@ internal sealed class ConfigSection
     private readonly string _sourceName;
     private readonly IReadOnlyList<SettingVariable> _variables;
 
-    public ConfigSection(TomlTable table, string path, string sourceName, string[] knownKeys, IReadOnlyList<SettingVariable> variables)
+    public ConfigSection(
+        TomlTable table, string path, string sourceName, string[] knownKeys, IReadOnlyList<SettingVariable> variables)
     {
         _table = table;
         _path = path;
@@ -45,7 +46,8 @@ internal sealed class ConfigSection
     public int LineOf(string key) => _table.TryGet(key, out TomlEntry? entry) ? entry.KeyPosition.Line : _table.Position.Line;
 
     /// <summary>Where a key is set, for messages: a line or a variable.</summary>
-    public string OriginOf(string key) => FindVariable(key)?.Name ?? (LineOf(key) is > 0 and var line ? $"line {line}" : "the environment");
+    public string OriginOf(string key) =>
+        FindVariable(key)?.Name ?? (LineOf(key) is > 0 and var line ? $"line {line}" : "the environment");
 
     public ClusterConfigException Error(string key, string detail) => FindVariable(key) is { } variable
         ? new(variable.Name, null, FullKey(key), detail)
@@ -141,7 +143,8 @@ internal sealed class ConfigSection
     /// <summary>Creates a table that is not in the file, and so has line 0.</summary>
     private static TomlTable CreateTable() => new(default, TomlTableOrigin.Header);
 
-    private static string IdOf(TomlTable table) => table.TryGet(IdKey, out TomlEntry? entry) && entry.Value is TomlString id ? id.Value : "";
+    private static string IdOf(TomlTable table) =>
+        table.TryGet(IdKey, out TomlEntry? entry) && entry.Value is TomlString id ? id.Value : "";
 
     private static string KindOf(TomlValue value) =>
         value is TomlTable or TomlArray { IsArrayOfTables: true } ? "table" : "key";

@@ -18,7 +18,8 @@ public sealed record NodeConfig
     public required string Host { get; init; }
 
     /// <summary>
-    /// Gets the IP address that the node listens on, such as <c>0.0.0.0</c> in a container or behind NAT, or null to listen on the
+    /// Gets the IP address that the node listens on, such as <c>0.0.0.0</c> in a container or behind NAT, or null to listen on
+    /// the
     /// addresses of <see cref="Host"/>.
     /// </summary>
     public string? Listen { get; init; }

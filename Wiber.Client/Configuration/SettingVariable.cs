@@ -4,7 +4,8 @@ using Wiber.Client.Toml;
 namespace Wiber.Client.Configuration;
 
 /// <summary>
-/// An environment variable that sets a key of cluster.toml: <c>WIBER_TABLE__KEY</c>, or <c>WIBER_NODE__ID__KEY</c> for one node. The
+/// An environment variable that sets a key of cluster.toml: <c>WIBER_TABLE__KEY</c>, or <c>WIBER_NODE__ID__KEY</c> for one node.
+/// The
 /// double underscore is the .NET convention, and cannot occur in the variables that Kubernetes defines for a service named wiber.
 /// </summary>
 /// <param name="Name">The name of the variable.</param>
@@ -29,13 +30,16 @@ internal sealed record SettingVariable(string Name, string Value, string Table, 
 
     /// <summary>Returns the settings among some variables, ordered by name. An empty variable counts as not set.</summary>
     public static SettingVariable[] Select(IEnumerable<KeyValuePair<string, string?>> variables) =>
-        [.. variables.Select(each => Parse(each.Key, each.Value)).OfType<SettingVariable>().OrderBy(each => each.Name, StringComparer.Ordinal)];
+        [.. variables.Select(each => Parse(each.Key, each.Value)).OfType<SettingVariable>()
+            .OrderBy(each => each.Name, StringComparer.Ordinal)];
 
     /// <summary>Determines whether the variables define a cluster, so that no file is needed.</summary>
     public static bool DefineCluster(IReadOnlyList<SettingVariable> variables) =>
         variables.Any(each => each is { Table: "cluster", Key: "name" }) && variables.Any(each => each.Node is not null);
 
-    /// <summary>Determines whether the variable names a node. Shells allow no hyphen in a name, so an underscore matches one.</summary>
+    /// <summary>
+    /// Determines whether the variable names a node. Shells allow no hyphen in a name, so an underscore matches one.
+    /// </summary>
     public bool IsFor(string id) =>
         string.Equals(Node?.Replace('-', '_'), id.Replace('-', '_'), StringComparison.OrdinalIgnoreCase);
 
@@ -44,7 +48,9 @@ internal sealed record SettingVariable(string Name, string Value, string Table, 
     {
         try
         {
-            return TomlDocument.Parse($"value = {Value}", Name).Entries is [var only] ? only.Value : new TomlString(default, Value);
+            return TomlDocument.Parse($"value = {Value}", Name).Entries is [var only]
+                ? only.Value
+                : new TomlString(default, Value);
         }
         catch (TomlException)
         {

@@ -5,8 +5,10 @@ using Wiber.Client.Configuration;
 namespace Wiber.Node.Host;
 
 /// <summary>
-/// Finds the addresses that a node listens on: its <c>listen</c> setting, or else those of its host name. After a boot or a move, the
-/// name may resolve late, or still point to the previous address. The node waits then, because a service manager does not restart it
+/// Finds the addresses that a node listens on: its <c>listen</c> setting, or else those of its host name. After a boot or a move,
+/// the
+/// name may resolve late, or still point to the previous address. The node waits then, because a service manager does not restart
+/// it
 /// after a usage error.
 /// </summary>
 /// <param name="configPath">The path of cluster.toml, for messages.</param>
@@ -83,7 +85,9 @@ internal sealed class ListenAddresses(string configPath, ClusterConfig cluster, 
         }
     }
 
-    /// <summary>Returns the local address of the route to a peer, or null if there is no route. Connecting a UDP socket sends nothing.</summary>
+    /// <summary>
+    /// Returns the local address of the route to a peer, or null if there is no route. Connecting a UDP socket sends nothing.
+    /// </summary>
     private static IPAddress? FindSourceAddress(IPAddress peer)
     {
         try
@@ -99,7 +103,8 @@ internal sealed class ListenAddresses(string configPath, ClusterConfig cluster, 
     }
 
     /// <summary>
-    /// Debian and Ubuntu map a machine's own name to 127.0.1.1 in /etc/hosts, where no other machine can connect. The node then also
+    /// Debian and Ubuntu map a machine's own name to 127.0.1.1 in /etc/hosts, where no other machine can connect. The node then
+    /// also
     /// listens where its peers reach it, but not on all addresses, which could include a public network.
     /// </summary>
     private async Task<(IPAddress[] Addresses, string? Problem)> AddPeerFacingAsync(IPAddress[] loopback, ILogger logger)
@@ -108,7 +113,8 @@ internal sealed class ListenAddresses(string configPath, ClusterConfig cluster, 
             cluster.Nodes.Where(each => each.Id != node.Id).Select(each => TryResolveAsync(each.Host)));
         IPAddress[] facing =
         [
-            .. peers.SelectMany(each => each).Where(each => !IPAddress.IsLoopback(each)).Select(FindSourceAddress).OfType<IPAddress>().Distinct(),
+            .. peers.SelectMany(each => each).Where(each => !IPAddress.IsLoopback(each)).Select(FindSourceAddress)
+                .OfType<IPAddress>().Distinct(),
         ];
         string cause = $"{node.Host} resolves only to the loopback address {loopback[0]} on this machine (see /etc/hosts)";
         if (facing.Length == 0 && peers.Length > 0 && !peers.SelectMany(each => each).Any(IPAddress.IsLoopback))
@@ -118,8 +124,9 @@ internal sealed class ListenAddresses(string configPath, ClusterConfig cluster, 
 
         string result = facing.Length == 0
             ? "so other machines cannot connect"
-            : $"so the node also listens on {string.Join(", ", facing.Select(each => each.ToString()))}, which faces the other nodes";
-        logger.LogWarning("[{Node}] {Cause}, {Result}; set listen in its [[node]] table to choose the address", node.Id, cause, result);
+            : $"so the node also listens on {string.Join<IPAddress>(", ", facing)}, which faces the other nodes";
+        logger.LogWarning(
+            "[{Node}] {Cause}, {Result}; set listen in its [[node]] table to choose the address", node.Id, cause, result);
         return ([.. loopback, .. facing], null);
     }
 

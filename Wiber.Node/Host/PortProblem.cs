@@ -41,7 +41,7 @@ internal static class PlaintextRule
             configPath,
             ClusterConfigLines.Find(configPath, position, key),
             $"node[{position}].{key}",
-            $"{node.Listen ?? node.Host} is not a loopback address, and without TLS anyone on the network path could read and modify the traffic; "
-            + "create certificates with `wiber cert`, or set allow_plaintext = true in [security]");
+            $"{node.Listen ?? node.Host} is not a loopback address, and without TLS anyone on the network path could read "
+            + "and modify the traffic; create certificates with `wiber cert`, or set allow_plaintext = true in [security]");
     }
 }

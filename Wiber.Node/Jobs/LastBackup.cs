@@ -4,7 +4,9 @@ using Wiber.Client.Files;
 
 namespace Wiber.Node.Jobs;
 
-/// <summary>The time of a node's last complete backup. It is kept in the data folder, so that a restart does not reset it.</summary>
+/// <summary>
+/// The time of a node's last complete backup. It is kept in the data folder, so that a restart does not reset it.
+/// </summary>
 internal static class LastBackup
 {
     private const string FileName = "last-backup";
@@ -29,7 +31,9 @@ internal static class LastBackup
         string path = Path.Combine(dataDirectory, FileName);
         try
         {
-            return File.Exists(path) && long.TryParse(File.ReadAllText(path), CultureInfo.InvariantCulture, out long seconds) ? seconds : 0;
+            return File.Exists(path) && long.TryParse(File.ReadAllText(path), CultureInfo.InvariantCulture, out long seconds)
+                ? seconds
+                : 0;
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {

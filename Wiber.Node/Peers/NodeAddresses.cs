@@ -51,7 +51,8 @@ internal sealed class NodeAddresses(ClusterConfig config, Func<IReadOnlyList<Nod
     }
 
     /// <summary>
-    /// Returns the address that Kafka clients use for a node, or null if it has none. A node that has moved is described by what it
+    /// Returns the address that Kafka clients use for a node, or null if it has none. A node that has moved is described by what
+    /// it
     /// announced. Otherwise the host and <c>kafka_advertised</c> come from cluster.toml, where a reload can change them.
     /// </summary>
     public KafkaAddress? KafkaAddressOf(string name)

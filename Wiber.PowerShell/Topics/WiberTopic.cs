@@ -117,7 +117,8 @@ public sealed class GetWiberTopicCommand : ClusterCommand
         if (pattern.NeedsList)
         {
             IReadOnlyList<TopicDescription> all = Await(connection.Client.GetTopicsAsync);
-            foreach (TopicDescription topic in all.Where(each => pattern.IsMatch(each.Topic) && each.Partitions.Any(one => one.Offline)))
+            foreach (TopicDescription topic in all.Where(
+                each => pattern.IsMatch(each.Topic) && each.Partitions.Any(one => one.Offline)))
             {
                 WriteWarning($"topic {topic.Topic} has offline partitions, whose messages are not counted");
             }

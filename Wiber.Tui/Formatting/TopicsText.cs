@@ -123,7 +123,8 @@ internal static class GroupsText
                 Cell.Of(partition.Partition),
                 Cell.Of(partition.Offset),
                 Cell.Of(partition.Offline ? null : partition.EndOffset),
-                new Cell(partition.Offline ? "offline" : $"{partition.Lag}", partition.Lag > 0 || partition.Offline ? Tone.Warning : Tone.Plain),
+                new Cell(partition.Offline ? "offline" : $"{partition.Lag}",
+                    partition.Lag > 0 || partition.Offline ? Tone.Warning : Tone.Plain),
                 new Cell(partition.Member is null ? "-" : partition.Revoking ? $"{partition.Member} (revoking)" : partition.Member));
         }
 

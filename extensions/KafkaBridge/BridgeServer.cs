@@ -180,11 +180,13 @@ internal sealed class BridgeServer : IAsyncDisposable
             [
                 .. cluster.Nodes.OrderBy(broker => broker.Id).Select(broker => new ClusterNodeStatus
                 {
-                    Id = $"{broker.Id}", Url = $"{KafkaPlace.Scheme}{new KafkaAddress(broker.Id, broker.Host, broker.Port)}", State = "up",
+                    Id = $"{broker.Id}", Url = $"{KafkaPlace.Scheme}{new KafkaAddress(broker.Id, broker.Host, broker.Port)}",
+                    State = "up",
                 }),
             ],
         };
-        await context.Response.WriteAsJsonAsync(status, WiberJsonContext.Default.ClusterStatus, cancellationToken: context.RequestAborted);
+        await context.Response.WriteAsJsonAsync(
+            status, WiberJsonContext.Default.ClusterStatus, cancellationToken: context.RequestAborted);
     }
 
     private async Task WriteAsync(HttpContext context, BridgeProblem problem)

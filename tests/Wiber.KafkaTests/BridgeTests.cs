@@ -25,7 +25,8 @@ public sealed class BridgeTests(BridgeTests.Bridged kafka) : IClassFixture<Bridg
             new ConsumerConfig { BootstrapServers = kafka.Brokers.Addresses, GroupId = group }).Build();
         consumer.Commit([new TopicPartitionOffset(topic, 0, 1)]);
 
-        await using GroupConsumer member = await GroupConsumer.JoinAsync(kafka.Client, group, new GroupConsumerOptions { Topics = [topic] });
+        await using GroupConsumer member =
+            await GroupConsumer.JoinAsync(kafka.Client, group, new GroupConsumerOptions { Topics = [topic] });
         using var deadline = new CancellationTokenSource(Deadline);
 
         Assert.Equal("next", (await member.ReceiveAsync(deadline.Token).FirstAsync()).GetText());
@@ -35,15 +36,18 @@ public sealed class BridgeTests(BridgeTests.Bridged kafka) : IClassFixture<Bridg
     public async Task An_offline_partition_hides_no_other_and_is_named()
     {
         using WiberClient client = kafka.SparseBridge.Connect();
-        using WiberClient impatient = kafka.SparseBridge.Connect(new WiberClientOptions { CallTimeout = TimeSpan.FromSeconds(2) });
+        using WiberClient impatient =
+            kafka.SparseBridge.Connect(new WiberClientOptions { CallTimeout = TimeSpan.FromSeconds(2) });
 
         IReadOnlyList<TopicDescription> topics = await client.GetTopicsAsync();
-        WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(() => impatient.GetTopicAsync(SparseBroker.OfflineTopic));
+        WiberApiException error =
+            await Assert.ThrowsAsync<WiberApiException>(() => impatient.GetTopicAsync(SparseBroker.OfflineTopic));
 
         Assert.Equal(
             [(SparseBroker.OfflineTopic, true, 0), (SparseBroker.Topic, false, AfterGap + 1)],
             topics.Select(topic => (topic.Topic, topic.Partitions[0].Offline, topic.Partitions[0].EndOffset)));
-        Assert.Contains($"partition 0 of topic \"{SparseBroker.OfflineTopic}\" has no leader", error.Detail, StringComparison.Ordinal);
+        Assert.Contains(
+            $"partition 0 of topic \"{SparseBroker.OfflineTopic}\" has no leader", error.Detail, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -51,7 +55,8 @@ public sealed class BridgeTests(BridgeTests.Bridged kafka) : IClassFixture<Bridg
     [InlineData(1, 1_700_000_000_000_000)]
     public async Task An_unusual_record_changes_no_other(int valueBytes, long timestampMs)
     {
-        var unusual = new Message<byte[], byte[]> { Value = new byte[valueBytes], Timestamp = new(timestampMs, TimestampType.CreateTime) };
+        var unusual =
+            new Message<byte[], byte[]> { Value = new byte[valueBytes], Timestamp = new(timestampMs, TimestampType.CreateTime) };
         string topic = kafka.Produce([Text("a"), Text("b"), unusual, Text("c")]);
         var forward = new List<Message>();
         var backward = new List<Message>();
@@ -70,7 +75,8 @@ public sealed class BridgeTests(BridgeTests.Bridged kafka) : IClassFixture<Bridg
         {
             Assert.Equal([0, 1, 2, 3], messages.Select(each => each.Offset));
             Assert.Equal(valueBytes, messages[2].GetBytes().Length);
-            Assert.Equal(["k=a", "k=b", "k=c"], messages.Where(each => each.Offset != 2).Select(each => $"{each.Key}={each.GetText()}"));
+            Assert.Equal(
+                ["k=a", "k=b", "k=c"], messages.Where(each => each.Offset != 2).Select(each => $"{each.Key}={each.GetText()}"));
         });
     }
 
@@ -102,16 +108,19 @@ public sealed class BridgeTests(BridgeTests.Bridged kafka) : IClassFixture<Bridg
     [InlineData(null, "dead")]
     public async Task Retry_options_that_Kafka_lacks_are_rejected_before_joining(int? attempts, string? deadLetterTopic)
     {
-        var options = new GroupConsumerOptions { Topics = ["t"], Retry = new() { Attempts = attempts, DeadLetterTopic = deadLetterTopic } };
+        var options =
+            new GroupConsumerOptions { Topics = ["t"], Retry = new() { Attempts = attempts, DeadLetterTopic = deadLetterTopic } };
 
-        WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(() => GroupConsumer.JoinAsync(kafka.Client, "g", options));
+        WiberApiException error =
+            await Assert.ThrowsAsync<WiberApiException>(() => GroupConsumer.JoinAsync(kafka.Client, "g", options));
 
         Assert.Equal(WiberErrorCodes.NeedsWiber, error.Code);
     }
 
     private static Message<byte[], byte[]> Text(string text) => new()
     {
-        Key = "k"u8.ToArray(), Value = Encoding.UTF8.GetBytes(text), Headers = [new Header("content-type", "text/plain"u8.ToArray())],
+        Key = "k"u8.ToArray(), Value = Encoding.UTF8.GetBytes(text),
+        Headers = [new Header("content-type", "text/plain"u8.ToArray())],
     };
 
     /// <summary>Pages backward. A search that is linear in the offsets would need thousands of requests.</summary>

@@ -6,8 +6,10 @@ using System.Text;
 namespace Wiber.KafkaTests;
 
 /// <summary>
-/// A read-only broker with one partition whose records have arbitrary offsets, as after compaction. Wiber's Kafka port cannot create a gap
-/// of billions of offsets, and librdkafka's mock cluster has no controller for admin requests. The value of each record is its offset.
+/// A read-only broker with one partition whose records have arbitrary offsets, as after compaction. Wiber's Kafka port cannot
+/// create a gap
+/// of billions of offsets, and librdkafka's mock cluster has no controller for admin requests. The value of each record is its
+/// offset.
 /// </summary>
 internal sealed class SparseBroker : IDisposable
 {
@@ -23,7 +25,8 @@ internal sealed class SparseBroker : IDisposable
     private const short ApiVersions = 18;
 
     /// <summary>Includes Produce, from whose version clients infer the record format.</summary>
-    private static readonly (short Key, short Version)[] Versions = [(0, 3), (Fetch, 4), (ListOffsets, 2), (Metadata, 4), (ApiVersions, 3)];
+    private static readonly (short Key, short Version)[] Versions =
+        [(0, 3), (Fetch, 4), (ListOffsets, 2), (Metadata, 4), (ApiVersions, 3)];
 
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
     private readonly long[] _offsets;
@@ -56,7 +59,8 @@ internal sealed class SparseBroker : IDisposable
         const short LeaderNotAvailable = 5;
         (int error, int leader) = topic == Topic ? (0, 1) : (LeaderNotAvailable, -1);
         byte[] replicas = [.. Int32(1), .. Int32(1)];
-        return [.. Int16(0), .. Text(topic), 0, .. Int32(1), .. Int16(error), .. Int32(0), .. Int32(leader), .. replicas, .. replicas];
+        return [.. Int16(0), .. Text(topic), 0, .. Int32(1), .. Int16(error), .. Int32(0), .. Int32(leader), .. replicas,
+            .. replicas];
     }
 
     /// <summary>A batch of one record. Its CRC is 0, which librdkafka does not check by default.</summary>
@@ -64,7 +68,8 @@ internal sealed class SparseBroker : IDisposable
     {
         byte[] value = Encoding.ASCII.GetBytes($"{offset}");
         byte[] record = [0, 0, 0, 1, (byte)(2 * value.Length), .. value, 0];
-        byte[] header = [.. Int32(0), 2, .. Int32(0), .. Int16(0), .. Int32(0), .. Int64(1), .. Int64(1), .. Int64(-1), .. Int16(-1), .. Int32(-1)];
+        byte[] header = [.. Int32(0), 2, .. Int32(0), .. Int16(0), .. Int32(0), .. Int64(1), .. Int64(1), .. Int64(-1),
+            .. Int16(-1), .. Int32(-1)];
         return [.. Int64(offset), .. Sized([.. header, .. Int32(1), (byte)(2 * record.Length), .. record])];
     }
 
@@ -95,17 +100,21 @@ internal sealed class SparseBroker : IDisposable
         }
     }
 
-    /// <summary>With one partition, the offset or timestamp that a request asks for is at a fixed distance from its end.</summary>
+    /// <summary>
+    /// With one partition, the offset or timestamp that a request asks for is at a fixed distance from its end.
+    /// </summary>
     private async Task<byte[]> RespondAsync(byte[] request)
     {
         byte[] partition = [.. Int32(0), .. Int32(1), .. Text(Topic), .. Int32(1), .. Int32(0), .. Int16(0)];
         switch (BinaryPrimitives.ReadInt16BigEndian(request))
         {
             case ApiVersions:
-                byte[] versions = [.. Versions.SelectMany(each => (byte[])[.. Int16(each.Key), .. Int16(0), .. Int16(each.Version), 0])];
+                byte[] versions =
+                    [.. Versions.SelectMany(each => (byte[])[.. Int16(each.Key), .. Int16(0), .. Int16(each.Version), 0])];
                 return [.. Int16(0), (byte)(Versions.Length + 1), .. versions, .. Int32(0), 0];
             case Metadata:
-                byte[] broker = [.. Int32(1), .. Text("127.0.0.1"), .. Int32(((IPEndPoint)_listener.LocalEndpoint).Port), .. Int16(-1)];
+                byte[] broker =
+                    [.. Int32(1), .. Text("127.0.0.1"), .. Int32(((IPEndPoint)_listener.LocalEndpoint).Port), .. Int16(-1)];
                 string[] all = [Topic, OfflineTopic];
                 string[] topics = all.FirstOrDefault(Encoding.ASCII.GetString(request).Contains) is { } named ? [named] : all;
 
@@ -113,7 +122,8 @@ internal sealed class SparseBroker : IDisposable
                 byte[] cluster = [.. Text(new string('c', 800)), .. Int32(1)];
                 return [.. Int32(0), .. Int32(1), .. broker, .. cluster, .. Int32(topics.Length), .. topics.SelectMany(Describe)];
             case ListOffsets:
-                return [.. partition, .. Int64(-1), .. Int64(BinaryPrimitives.ReadInt64BigEndian(request.AsSpan(^8)) == -1 ? End : 0)];
+                return [.. partition, .. Int64(-1),
+                    .. Int64(BinaryPrimitives.ReadInt64BigEndian(request.AsSpan(^8)) == -1 ? End : 0)];
             default:
                 long from = BinaryPrimitives.ReadInt64BigEndian(request.AsSpan(^12));
                 byte[] batches = [.. _offsets.Where(each => each >= from).Take(RecordsPerFetch).SelectMany(Batch)];

@@ -120,7 +120,8 @@ public sealed record GroupPartition
     public long? Offset { get; init; }
 
     /// <summary>
-    /// Gets a value indicating whether this partition of a Kafka cluster has no reachable leader. Its end offset and lag are then 0.
+    /// Gets a value indicating whether this partition of a Kafka cluster has no reachable leader. Its end offset and lag are then
+    /// 0.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool Offline { get; init; }

@@ -31,7 +31,8 @@ internal sealed class KafkaCluster(NodeContext node, ReadGate gate, KafkaEvictio
     /// <summary>Those of them that this node can reach.</summary>
     public IReadOnlyList<int> InSync =>
     [
-        .. AddressesOf(node.Loop.Status.Membership.Members.Where(member => member.Id == node.Self || node.Peers.IsConnected(member.Id)))
+        .. AddressesOf(
+            node.Loop.Status.Membership.Members.Where(member => member.Id == node.Self || node.Peers.IsConnected(member.Id)))
             .Select(each => each.NodeId),
     ];
 

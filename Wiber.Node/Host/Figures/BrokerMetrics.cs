@@ -74,7 +74,9 @@ internal static class BrokerMetrics
                 MetricUnit.Seconds,
                 "How long a worker has held the oldest running job of a queue, or 0.",
                 () => broker.Groups.ListGroups().Where(group => group.Kind == GroupKind.Queue).Select(group => MetricSample.Of(
-                    broker.Groups.DescribeGroup(group.Name)?.Jobs?.OldestLeaseUs is { } leaseUs ? Math.Max(0, nowUs() - leaseUs) / 1e6 : 0,
+                    broker.Groups.DescribeGroup(group.Name)?.Jobs?.OldestLeaseUs is { } leaseUs
+                        ? Math.Max(0, nowUs() - leaseUs) / 1e6
+                        : 0,
                     "group",
                     group.Name))),
         ];

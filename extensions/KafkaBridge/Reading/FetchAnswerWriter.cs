@@ -7,7 +7,8 @@ using Wiber.Client.Messages;
 namespace Wiber.Kafka.Reading;
 
 /// <summary>
-/// Answers with messages as Wiber's nodes do: each encoded in a <see cref="StoredMessageFrame"/>. A record that exceeds the limits of
+/// Answers with messages as Wiber's nodes do: each encoded in a <see cref="StoredMessageFrame"/>. A record that exceeds the
+/// limits of
 /// that encoding is sent as JSON, which loses details such as the payload's type. So the two kinds never share a response.
 /// </summary>
 internal static class FetchAnswerWriter
@@ -22,7 +23,9 @@ internal static class FetchAnswerWriter
         bool isEncoded = TryEncode(topic, page.Records, frames);
         if (!isEncoded)
         {
-            page = isBackward ? page.TakeLast(CountAlike(topic, page.Records.Reverse())) : page.TakeFirst(CountAlike(topic, page.Records));
+            page = isBackward
+                ? page.TakeLast(CountAlike(topic, page.Records.Reverse()))
+                : page.TakeFirst(CountAlike(topic, page.Records));
             frames.Clear();
             isEncoded = TryEncode(topic, page.Records, frames);
         }

@@ -40,7 +40,8 @@ internal sealed class LastReader(TopicOffsets offsets, PageReader pages)
             && partitions.Any(each => until[each] > firsts[each]))
         {
             PartitionRange[] ranges =
-                [.. partitions.Select(each => new PartitionRange(each, Math.Max(firsts[each], until[each] - window.Offsets), until[each]))];
+                [.. partitions.Select(
+                    each => new PartitionRange(each, Math.Max(firsts[each], until[each] - window.Offsets), until[each]))];
             long lookedMax = Math.Max(WindowRecordsMin, 2 * ((windowMin * partitions.Count) + looked));
             if (await ReadAllAsync(ranges, wanted.Filter, lookedMax, cancellationToken) is not { } page)
             {
@@ -77,7 +78,8 @@ internal sealed class LastReader(TopicOffsets offsets, PageReader pages)
     }
 
     /// <summary>Reads ranges completely. Returns null if they hold more than <paramref name="lookedMax"/> records.</summary>
-    private async Task<Page?> ReadAllAsync(PartitionRange[] ranges, RecordFilter? filter, long lookedMax, CancellationToken cancellationToken)
+    private async Task<Page?> ReadAllAsync(
+        PartitionRange[] ranges, RecordFilter? filter, long lookedMax, CancellationToken cancellationToken)
     {
         var found = new List<StoredRecord>();
         var limits = new PageLimits { CountMax = int.MaxValue, BytesMax = long.MaxValue, Filter = filter };

@@ -61,7 +61,8 @@ internal sealed class PageReader(KafkaConnection kafka, TopicOffsets offsets, Fe
         bool isComplete = false;
         bool isEndSure = wanted.Wait > TimeSpan.Zero || !rented.Exists(each => each.IsUsed);
         long? lookingSince = null;
-        while (found.Count < wanted.CountMax && bytes < wanted.BytesMax && looked < LookedBytesMax && lookedCount < wanted.LookedMax
+        while (found.Count < wanted.CountMax && bytes < wanted.BytesMax && looked < LookedBytesMax
+            && lookedCount < wanted.LookedMax
             && !(Environment.TickCount64 - lookingSince > LookTime.TotalMilliseconds))
         {
             (PartitionFeed? next, ConsumeResult<byte[], byte[]>? record, bool isKnown) = FindNext(rented, ranges);
@@ -200,7 +201,8 @@ internal sealed record Page(IReadOnlyList<StoredRecord> Records, IReadOnlyList<T
         Next =
         [
             .. Next.Select(next => new TopicPartitionOffset(
-                next.TopicPartition, Records.Skip(count).FirstOrDefault(each => each.Partition == next.Partition)?.Offset ?? next.Offset.Value)),
+                next.TopicPartition,
+                Records.Skip(count).FirstOrDefault(each => each.Partition == next.Partition)?.Offset ?? next.Offset.Value)),
         ],
         IsComplete = false,
     };

@@ -3,7 +3,8 @@ using System.Globalization;
 namespace Wiber.Kafka.Reading;
 
 /// <summary>
-/// How many offsets a backward search reads next. Kafka reads only forward, and compaction can leave gaps of billions of offsets. The
+/// How many offsets a backward search reads next. Kafka reads only forward, and compaction can leave gaps of billions of offsets.
+/// The
 /// window therefore grows quickly across a gap. When it reaches too far into the records before the gap, it is halved until their
 /// end is found.
 /// </summary>
@@ -18,11 +19,14 @@ internal readonly record struct SearchWindow(long Offsets, bool IsNarrowing = fa
     /// <summary>Splits the result of <see cref="AppendTo"/>. The window is null if the text is a plain cursor.</summary>
     public static (string Cursor, SearchWindow? Window) Split(string before) =>
         before.Split(Separator) is [var cursor, var text]
-        && long.TryParse(text, CultureInfo.InvariantCulture, out long offsets) && offsets is not 0 and >= -OffsetsMax and <= OffsetsMax
+        && long.TryParse(text, CultureInfo.InvariantCulture, out long offsets)
+        && offsets is not 0 and >= -OffsetsMax and <= OffsetsMax
             ? (cursor, new SearchWindow(Math.Abs(offsets), offsets < 0))
             : (before, null);
 
-    /// <summary>Adds the window to a cursor, so that the next request continues the search instead of starting it again.</summary>
+    /// <summary>
+    /// Adds the window to a cursor, so that the next request continues the search instead of starting it again.
+    /// </summary>
     public string AppendTo(string cursor) =>
         string.Create(CultureInfo.InvariantCulture, $"{cursor}{Separator}{(IsNarrowing ? -Offsets : Offsets)}");
 

@@ -67,7 +67,9 @@ internal sealed class StoredRecord
 
     private bool HasOwnTime => _message.Timestamp.Type == TimestampType.CreateTime && IsTime(_message.Timestamp);
 
-    /// <summary>Returns a record's Unix time in milliseconds, or 0 if it has none that is valid, such as one in nanoseconds.</summary>
+    /// <summary>
+    /// Returns a record's Unix time in milliseconds, or 0 if it has none that is valid, such as one in nanoseconds.
+    /// </summary>
     public static long TimeMsOf(ConsumeResult<byte[], byte[]> record) =>
         IsTime(record.Message.Timestamp) ? record.Message.Timestamp.UnixTimestampMs : 0;
 

@@ -13,7 +13,9 @@ internal sealed class TopicOffsets(KafkaConnection kafka)
 
     private readonly ConcurrentDictionary<string, (int Count, long At)> _counts = new(StringComparer.Ordinal);
 
-    /// <summary>Rejects a request that needs a partition without a leader, for which Kafka's client would only time out.</summary>
+    /// <summary>
+    /// Rejects a request that needs a partition without a leader, for which Kafka's client would only time out.
+    /// </summary>
     /// <exception cref="BridgeProblem">One of the partitions is offline.</exception>
     public static void RequireLeaders(IEnumerable<TopicMetadata> topics, IEnumerable<TopicPartition> needed)
     {
@@ -22,12 +24,14 @@ internal sealed class TopicOffsets(KafkaConnection kafka)
             throw new BridgeProblem(
                 StatusCodes.Status503ServiceUnavailable,
                 WiberErrorCodes.KafkaUnreachable,
-                $"partition {offline.Partition.Value} of topic \"{offline.Topic}\" has no leader; start a broker that has one of its replicas");
+                $"partition {offline.Partition.Value} of topic \"{offline.Topic}\" has no leader; "
+                + "start a broker that has one of its replicas");
         }
     }
 
     /// <summary>
-    /// Returns the first and end offsets of the partitions that are online. The others are omitted, so that one failed broker does not
+    /// Returns the first and end offsets of the partitions that are online. The others are omitted, so that one failed broker
+    /// does not
     /// hide the rest of a listing.
     /// </summary>
     /// <param name="topics">The current metadata of the topics.</param>
@@ -42,7 +46,8 @@ internal sealed class TopicOffsets(KafkaConnection kafka)
             return [];
         }
 
-        Dictionary<TopicPartition, long>[] found = await Task.WhenAll(FindAnyAsync(OffsetSpec.Earliest()), FindAnyAsync(OffsetSpec.Latest()));
+        Dictionary<TopicPartition, long>[] found =
+            await Task.WhenAll(FindAnyAsync(OffsetSpec.Earliest()), FindAnyAsync(OffsetSpec.Latest()));
         return found[0].Where(first => found[1].ContainsKey(first.Key))
             .ToDictionary(first => first.Key, first => new OffsetRange(first.Value, found[1][first.Key]));
 
@@ -58,7 +63,8 @@ internal sealed class TopicOffsets(KafkaConnection kafka)
                 results = error.Result.ResultInfos;
             }
 
-            return results.Select(each => each.TopicPartitionOffsetError).Where(each => !each.Error.IsError && each.Offset.Value >= 0)
+            return results.Select(each => each.TopicPartitionOffsetError)
+                .Where(each => !each.Error.IsError && each.Offset.Value >= 0)
                 .ToDictionary(each => each.TopicPartition, each => each.Offset.Value);
         }
     }
@@ -133,8 +139,10 @@ internal sealed class TopicOffsets(KafkaConnection kafka)
         return found;
     }
 
-    private static IEnumerable<TopicPartition> SelectPartitions(IEnumerable<TopicMetadata> topics, bool haveLeader) => topics.SelectMany(
-        topic => topic.Partitions.Where(each => each.Leader >= 0 == haveLeader).Select(each => new TopicPartition(topic.Topic, each.PartitionId)));
+    private static IEnumerable<TopicPartition> SelectPartitions(IEnumerable<TopicMetadata> topics, bool haveLeader) =>
+        topics.SelectMany(
+        topic => topic.Partitions.Where(each => each.Leader >= 0 == haveLeader)
+            .Select(each => new TopicPartition(topic.Topic, each.PartitionId)));
 
     private Task<ListOffsetsResult> RequestAsync(IEnumerable<TopicPartition> partitions, OffsetSpec which, TimeSpan timeout) =>
         kafka.Admin.ListOffsetsAsync(

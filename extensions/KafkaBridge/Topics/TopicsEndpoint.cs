@@ -37,7 +37,9 @@ internal sealed class TopicsEndpoint(KafkaConnection kafka, TopicOffsets offsets
             .. metadata.Topics.Where(topic => !topic.Topic.StartsWith(InternalPrefix, StringComparison.Ordinal) && !topic.Error.IsError)
                 .OrderBy(topic => topic.Topic, StringComparer.Ordinal),
         ];
-        var list = new TopicList { Topics = topics.Length == 0 ? [] : await DescribeAsync(topics, await offsets.FindOnlineAsync(topics)) };
+        var list = new TopicList { Topics = topics.Length == 0
+            ? []
+            : await DescribeAsync(topics, await offsets.FindOnlineAsync(topics)) };
         await context.Response.WriteAsJsonAsync(list, WiberJsonContext.Default.TopicList, cancellationToken: context.RequestAborted);
     }
 
@@ -208,7 +210,8 @@ internal sealed class TopicsEndpoint(KafkaConnection kafka, TopicOffsets offsets
         Task<IReadOnlyDictionary<TopicPartition, long>> beginnings = offsets.FindAsync(partitions, OffsetSpec.Earliest());
         IReadOnlyDictionary<TopicPartition, long> ends = await offsets.FindAsync(partitions, OffsetSpec.Latest());
         IReadOnlyDictionary<TopicPartition, long> firsts = await beginnings;
-        return (await DescribeAsync([found], partitions.ToDictionary(each => each, each => new OffsetRange(firsts[each], ends[each]))))[0];
+        return (await DescribeAsync(
+            [found], partitions.ToDictionary(each => each, each => new OffsetRange(firsts[each], ends[each]))))[0];
     }
 
     private async Task<IReadOnlyList<TopicDescription>> DescribeAsync(

@@ -6,7 +6,8 @@ using YamlDotNet.Serialization;
 namespace Wiber.ClusterTests.Deploy;
 
 /// <summary>
-/// Runs the services of compose.yaml without a container engine. A container is a network namespace, a volume is a folder, and the
+/// Runs the services of compose.yaml without a container engine. A container is a network namespace, a volume is a folder, and
+/// the
 /// image is the programs of this build with the settings of the Containerfile.
 /// </summary>
 internal sealed class ComposeProject : IDisposable
@@ -42,7 +43,8 @@ internal sealed class ComposeProject : IDisposable
         ((List<object>?)Services[service].GetValueOrDefault(key) ?? []).Cast<string>();
 
     /// <summary>The address at which the test process reaches the container port of a service's first published port.</summary>
-    public Uri UrlOf(string service) => new($"http://{_network.AddressOf(HostOf(service))}:{ListOf(service, "ports").First().Split(':')[^1]}");
+    public Uri UrlOf(string service) =>
+        new($"http://{_network.AddressOf(HostOf(service))}:{ListOf(service, "ports").First().Split(':')[^1]}");
 
     public string VolumeFolder(string volume) => Directory.CreateDirectory(Path.Combine(_folder, volume)).FullName;
 
@@ -62,7 +64,8 @@ internal sealed class ComposeProject : IDisposable
 
         variables["PATH"] = $"{Path.Combine(_folder, "bin")}:{Environment.GetEnvironmentVariable("PATH")}";
         string folder = Mount(image.Last(line => line.StartsWith("WORKDIR ", StringComparison.Ordinal)).Split(' ')[1]);
-        _processes.Add(new HostProcess(_network, HostOf(service), folder, command.Length > 0 ? command : ListOf(service, "command"), variables));
+        _processes.Add(new HostProcess(
+            _network, HostOf(service), folder, command.Length > 0 ? command : ListOf(service, "command"), variables));
         return _processes[^1];
 
         string Mount(string path) =>

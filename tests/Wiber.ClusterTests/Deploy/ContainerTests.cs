@@ -37,18 +37,22 @@ public sealed class ContainerTests : IDisposable
             Assert.Equal(HttpStatusCode.Unauthorized, anonymous.StatusCode);
         }
 
-        Assert.True(await compose.Start("dashboard", "wiber", "send", "t", "hello", "--timeout", "50").WaitForExitAsync() == 0, compose.Output);
+        Assert.True(await compose.Start("dashboard", "wiber", "send", "t", "hello", "--timeout", "50").WaitForExitAsync() == 0,
+            compose.Output);
         _http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", token);
         foreach (string name in servers)
         {
-            await WaitForAsync(new Uri(compose.UrlOf(name), "/v1/topics/t/messages?from=earliest"), () => compose.Output, "hello");
+            await WaitForAsync(
+                new Uri(compose.UrlOf(name), "/v1/topics/t/messages?from=earliest"), () => compose.Output, "hello");
         }
 
         await TestCluster.WaitUntilAsync(
-            async () => (await Task.WhenAll(servers[..3].Select(name => _http.GetStringAsync(new Uri(compose.UrlOf(name), "/metrics")))))
+            async () =>
+                (await Task.WhenAll(servers[..3].Select(name => _http.GetStringAsync(new Uri(compose.UrlOf(name), "/metrics")))))
                 .Any(page => page.Contains("\nwiber_raft_failure_tolerance 1\n", StringComparison.Ordinal)),
             "a leader that can lose one node");
-        Assert.True(File.Exists(NodeFiles.Identity(Path.Combine(compose.VolumeFolder("n1"), "n1"))), "the data is not in the volume");
+        Assert.True(
+            File.Exists(NodeFiles.Identity(Path.Combine(compose.VolumeFolder("n1"), "n1"))), "the data is not in the volume");
     }
 
     [NetworkFact]
@@ -56,7 +60,8 @@ public sealed class ContainerTests : IDisposable
     {
         using NodeNetwork network = NodeNetwork.Create(2);
         using var folder = new Security.TemporaryFolder();
-        NodeConfig[] nodes = [.. network.Surroundings.Addresses!.Select(node => node with { Host = NodeNetwork.NameOf(node.Id) })];
+        NodeConfig[] nodes =
+            [.. network.Surroundings.Addresses!.Select(node => node with { Host = NodeNetwork.NameOf(node.Id) })];
         new ClusterConfig("c", Path.Combine(folder.Path, ClusterConfig.DefaultFileName), "data", new RaftOptions(), nodes)
         {
             Security = new SecurityOptions { AllowPlaintext = true },
@@ -65,11 +70,13 @@ public sealed class ContainerTests : IDisposable
 
         // The host has its own mount namespace, so the machine's file stays as it is.
         using var node = new HostProcess(
-            network, "n1", folder.Path, ["sh", "-c", "mount --bind hosts /etc/hosts && exec \"$0\" --id n1", NodeExecutable.Locate()]);
+            network, "n1", folder.Path,
+            ["sh", "-c", "mount --bind hosts /etc/hosts && exec \"$0\" --id n1", NodeExecutable.Locate()]);
 
         await WaitForAsync(new Uri($"http://{network.AddressOf("n1")}:{nodes[0].Port}/healthz"), () => node.Output);
         await TestCluster.WaitUntilAsync(
-            () => Task.FromResult(node.Output.Contains("only to the loopback address 127.0.1.1", StringComparison.Ordinal)), "a warning");
+            () => Task.FromResult(node.Output.Contains("only to the loopback address 127.0.1.1", StringComparison.Ordinal)),
+            "a warning");
     }
 
     [NetworkFact]

@@ -7,5 +7,6 @@ internal static class DeployFiles
 {
     public static string PathOf(string name) => Path.Combine(Root(), "deploy", name);
 
-    private static string Root([CallerFilePath] string source = "") => Path.Combine(Path.GetDirectoryName(source)!, "..", "..", "..");
+    private static string Root([CallerFilePath] string source = "") =>
+        Path.Combine(Path.GetDirectoryName(source)!, "..", "..", "..");
 }

@@ -11,7 +11,8 @@ internal sealed class HostProcess : IDisposable
     private readonly Process _process;
 
     public HostProcess(
-        NodeNetwork network, string host, string folder, IEnumerable<string> command, IReadOnlyDictionary<string, string>? variables = null)
+        NodeNetwork network, string host, string folder, IEnumerable<string> command,
+        IReadOnlyDictionary<string, string>? variables = null)
     {
         // env sets the variables on the host, and finds the program on the PATH that they specify.
         string[] assignments = [.. variables?.Select(each => $"{each.Key}={each.Value}") ?? []];

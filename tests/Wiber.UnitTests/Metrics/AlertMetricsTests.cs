@@ -39,8 +39,10 @@ public sealed partial class AlertMetricsTests(SingleNode node) : IClassFixture<S
         const string Series = "wiber_queue_oldest_lease_age_seconds{group=\"q\"}";
         const string Member = "/v1/groups/q/members/w";
         await SendAsync(HttpMethod.Post, "/v1/topics/jobs/messages", """{"payload":"a"}""");
-        JsonElement joined = await SendAsync(HttpMethod.Put, Member, """{"topics":["jobs"],"queue":true,"sessionTimeoutMs":300000}""");
-        await SendAsync(HttpMethod.Post, $"{Member}/leases?waitMs=20000", $$"""{"joinedAt":{{joined.GetProperty("joinedAt")}},"after":0,"max":1}""");
+        JsonElement joined =
+            await SendAsync(HttpMethod.Put, Member, """{"topics":["jobs"],"queue":true,"sessionTimeoutMs":300000}""");
+        await SendAsync(HttpMethod.Post, $"{Member}/leases?waitMs=20000",
+            $$"""{"joinedAt":{{joined.GetProperty("joinedAt")}},"after":0,"max":1}""");
 
         await TestCluster.WaitUntilAsync(async () => (await ReadPageAsync())[Series] is > 0.2 and < 600, "the lease to age");
         using HttpResponseMessage left = await node.Http.DeleteAsync(Member);

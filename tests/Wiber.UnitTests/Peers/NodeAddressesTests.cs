@@ -78,7 +78,8 @@ public sealed class NodeAddressesTests
     [InlineData("configured", "at-start", null, "configured:9999")]
     [InlineData("moved", null, "old", "moved:9999")]
     [InlineData("moved", "[::1]:1", "old", "[::1]:1")]
-    public void Kafka_clients_are_sent_to_the_announced_address(string host, string? announced, string? configured, string expected)
+    public void Kafka_clients_are_sent_to_the_announced_address(
+        string host, string? announced, string? configured, string expected)
     {
         _nodes = [_nodes[0] with { KafkaPort = 9092, KafkaAdvertised = configured }];
 
@@ -112,7 +113,8 @@ public sealed class NodeAddressesTests
     {
         using var request = new HttpRequestMessage();
         address.WriteTo(request.Headers);
-        var headers = new HeaderDictionary(request.Headers.ToDictionary(each => each.Key, each => new StringValues(each.Value.Single())));
+        var headers =
+            new HeaderDictionary(request.Headers.ToDictionary(each => each.Key, each => new StringValues(each.Value.Single())));
         Assert.True(NodeAddress.TryRead(headers, _addresses.Scheme, out NodeAddress? received));
         _addresses.NoteSaid(name, received);
     }

@@ -178,8 +178,8 @@ public sealed class ClusterConfigTests : IDisposable
     [InlineData("host = \"127.0.0.1\"\nport = 9102", "host = \"a b\"\nport = 9102",
         "16: node[1].host: must be a host name or an IP address, without a port")]
     [InlineData("host = \"127.0.0.1\"\nport = 9102", "host = \"0.0.0.0\"\nport = 9102",
-        "16: node[1].host: 0.0.0.0 is a wildcard address, which clients and peers cannot connect to; specify the address that they use"
-        + ", and set listen = \"0.0.0.0\"")]
+        "16: node[1].host: 0.0.0.0 is a wildcard address, which clients and peers cannot connect to; specify the address "
+        + "that they use, and set listen = \"0.0.0.0\"")]
     [InlineData("heartbeat_ms = 100", "heartbeat_ms = 150",
         "7: raft.heartbeat_ms: the heartbeat interval (150 ms) must be less than half of the minimum election timeout (300 ms); "
         + "otherwise one late heartbeat starts an election")]

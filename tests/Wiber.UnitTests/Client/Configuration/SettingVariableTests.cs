@@ -51,26 +51,31 @@ public sealed class SettingVariableTests : IDisposable
 
     [Fact]
     public void Empty_variables_and_those_of_handlers_and_Kubernetes_are_not_settings() => Assert.Empty(Load(
-        "WIBER_CLUSTER__NAME=", "WIBER_HEADER__A=1", "WIBER_HEADER_A__B=1", "WIBER_NODE_PORT=tcp://10.0.0.1:1", "WIBER__URL=x").VariableNames);
+        "WIBER_CLUSTER__NAME=", "WIBER_HEADER__A=1", "WIBER_HEADER_A__B=1", "WIBER_NODE_PORT=tcp://10.0.0.1:1", "WIBER__URL=x")
+            .VariableNames);
 
     [Theory]
     [InlineData("WIBER_SECURTY__TOKENS=t", "WIBER_SECURTY__TOKENS: securty: unknown table; did you mean security?")]
     [InlineData("WIBER_LOG__FORMT=json", "WIBER_LOG__FORMT: log.formt: unknown key; did you mean format?")]
-    [InlineData("WIBER_TOPICS__PARTITIONS=many", "WIBER_TOPICS__PARTITIONS: topics.partitions: is a string but must be an integer")]
-    [InlineData("WIBER_TOPICS__PARTITIONS=1\nx=2", "WIBER_TOPICS__PARTITIONS: topics.partitions: is a string but must be an integer")]
+    [InlineData(
+        "WIBER_TOPICS__PARTITIONS=many", "WIBER_TOPICS__PARTITIONS: topics.partitions: is a string but must be an integer")]
+    [InlineData(
+        "WIBER_TOPICS__PARTITIONS=1\nx=2", "WIBER_TOPICS__PARTITIONS: topics.partitions: is a string but must be an integer")]
     [InlineData("WIBER_NODE__N2__HOST=n2", "environment: node[1].port: this required key is missing")]
     [InlineData("WIBER_NODE__LISTEN=9101", "WIBER_NODE__LISTEN: node[0].listen: must be an IP address without a port")]
     [InlineData("WIBER_NODE__LISTEN=[::]:9101", "WIBER_NODE__LISTEN: node[0].listen: must be an IP address without a port")]
     [InlineData("WIBER_NODE__LISTEN=0.0.0.0:9101", "WIBER_NODE__LISTEN: node[0].listen: must be an IP address without a port")]
     public void An_invalid_variable_is_rejected_by_name(string variable, string expected) =>
-        Assert.StartsWith(expected, Assert.Throws<ClusterConfigException>(() => Load(variable)).Message, StringComparison.Ordinal);
+        Assert.StartsWith(
+            expected, Assert.Throws<ClusterConfigException>(() => Load(variable)).Message, StringComparison.Ordinal);
 
     [Fact]
     public void A_specified_file_must_exist_even_if_the_variables_define_a_cluster()
     {
         File.Delete(FilePath);
 
-        Assert.Throws<ClusterConfigException>(() => Load("WIBER_CLUSTER__NAME=c", "WIBER_NODE__N1__HOST=n1", "WIBER_NODE__PORT=1"));
+        Assert.Throws<ClusterConfigException>(
+            () => Load("WIBER_CLUSTER__NAME=c", "WIBER_NODE__N1__HOST=n1", "WIBER_NODE__PORT=1"));
     }
 
     [Fact]
@@ -88,5 +93,6 @@ public sealed class SettingVariableTests : IDisposable
 
     private ClusterConfig Load(params string[] variables) => ClusterConfig.LoadWith(
         FilePath,
-        SettingVariable.Select(variables.Select(each => each.Split('=', 2)).Select(parts => KeyValuePair.Create(parts[0], (string?)parts[1]))));
+        SettingVariable.Select(
+            variables.Select(each => each.Split('=', 2)).Select(parts => KeyValuePair.Create(parts[0], (string?)parts[1]))));
 }
