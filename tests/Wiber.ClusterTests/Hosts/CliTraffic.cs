@@ -10,21 +10,29 @@ namespace Wiber.ClusterTests.Hosts;
 /// A writer (<c>wiber send</c>) and a reader (<c>wiber receive --follow</c>) on the client's host. The writer publishes the numbers
 /// from 0, each after the previous one is acknowledged.
 /// </summary>
-internal sealed class CliTraffic : IAsyncDisposable
+/// <param name="program">The CLI, or a program that runs it.</param>
+/// <param name="prefix">The arguments that precede the command.</param>
+/// <param name="options">The options that select the cluster and the token.</param>
+/// <param name="topic">The topic.</param>
+/// <param name="readLogs">Returns the nodes' logs, for failure messages.</param>
+internal sealed class CliTraffic(string program, string[] prefix, string[] options, string topic, Func<string> readLogs) : IAsyncDisposable
 {
-    private const string Topic = "numbers";
-
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(50);
 
     private readonly ConcurrentQueue<long> _acknowledgedAt = new();
     private readonly ConcurrentQueue<(string Payload, long ReceivedAt)> _received = new();
     private readonly ConcurrentQueue<string> _errors = new();
     private readonly List<Process> _processes = [];
-    private readonly HostedCluster _cluster;
     private Task _writing = Task.CompletedTask;
     private volatile bool _isStopping;
 
-    public CliTraffic(HostedCluster cluster) => _cluster = cluster;
+    public CliTraffic(HostedCluster cluster)
+        : this(CliOf(cluster), [], cluster.CliOptions, "numbers", () => string.Join('\n', cluster.NodeIds.Select(cluster.ReadLog)))
+    {
+    }
+
+    /// <summary>The number of messages that have been acknowledged.</summary>
+    public int Acknowledged => _acknowledgedAt.Count;
 
     /// <summary>The CLI on the client's host.</summary>
     public static string CliOf(HostedCluster cluster) =>
@@ -33,9 +41,9 @@ internal sealed class CliTraffic : IAsyncDisposable
     /// <summary>Returns when the first messages have been written and read.</summary>
     public async Task StartAsync()
     {
-        _writing = WriteAsync(Start("send", Topic));
+        _writing = WriteAsync(Start("send", topic));
         await WaitAsync(() => !_acknowledgedAt.IsEmpty, "the first acknowledgement");
-        Process reader = Start("receive", Topic, "--follow", "--from", "earliest");
+        Process reader = Start("receive", topic, "--follow", "--from", "earliest");
         reader.OutputDataReceived += (_, line) =>
         {
             if (line.Data is not null)
@@ -70,12 +78,18 @@ internal sealed class CliTraffic : IAsyncDisposable
         string[] acknowledged = [.. Enumerable.Range(0, _acknowledgedAt.Count).Select(number => $"{number}")];
         await WaitAsync(() => _received.Count >= acknowledged.Length, "the reader to reach the end");
         Assert.Equal(acknowledged, _received.Select(message => message.Payload));
+        Assert.Equal(acknowledged, await ReadStoredAsync());
+    }
 
-        string stored = await Start("receive", Topic, "--consistency", "linearizable").StandardOutput.ReadToEndAsync();
-        Assert.Equal(
-            acknowledged,
-            stored.Split('\n', StringSplitOptions.RemoveEmptyEntries)
-                .Select(line => JsonSerializer.Deserialize<JsonElement>(line).GetProperty("payload").GetString()));
+    /// <summary>Returns the payloads that the cluster has.</summary>
+    public async Task<string[]> ReadStoredAsync()
+    {
+        string stored = await Start("receive", topic, "--consistency", "linearizable").StandardOutput.ReadToEndAsync();
+        return
+        [
+            .. stored.Split('\n', StringSplitOptions.RemoveEmptyEntries)
+                .Select(line => JsonSerializer.Deserialize<JsonElement>(line).GetProperty("payload").GetString()!),
+        ];
     }
 
     public async ValueTask DisposeAsync()
@@ -89,7 +103,7 @@ internal sealed class CliTraffic : IAsyncDisposable
     private Process Start(params string[] arguments)
     {
         Process process = Process.Start(
-            new ProcessStartInfo(CliOf(_cluster), [.. arguments, "--json", "--timeout", "60", .. _cluster.CliOptions])
+            new ProcessStartInfo(program, [.. prefix, .. arguments, "--json", "--timeout", "60", .. options])
             {
                 RedirectStandardInput = true,
                 RedirectStandardOutput = true,
@@ -115,5 +129,5 @@ internal sealed class CliTraffic : IAsyncDisposable
     private Task WaitAsync(Func<bool> condition, string what) => TestCluster.WaitUntilAsync(
         () => Task.FromResult(condition()),
         what,
-        () => Task.FromResult(string.Join('\n', _errors.Concat(_cluster.NodeIds.Select(_cluster.ReadLog)))));
+        () => Task.FromResult(string.Join('\n', _errors.Append(readLogs()))));
 }
