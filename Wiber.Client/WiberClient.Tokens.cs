@@ -7,8 +7,8 @@ namespace Wiber.Client;
 
 public sealed partial class WiberClient
 {
-    /// <summary>A node waits this long at most for the others, once before a change of the tokens and once after it.</summary>
-    private static readonly TimeSpan TokenConfirmTime = TimeSpan.FromSeconds(10);
+    /// <summary>How long a node waits for the others to confirm a change of the tokens.</summary>
+    private static readonly TimeSpan TokenConfirmTime = TimeSpan.FromSeconds(4);
 
     /// <summary>Creates a token in the cluster. This requires the admin role.</summary>
     /// <param name="token">The token to create.</param>

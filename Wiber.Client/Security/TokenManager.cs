@@ -117,7 +117,7 @@ public sealed class TokenManager(WiberClient client, ClusterConfig? config)
             Unconfirmed =
             [
                 .. config!.Nodes.Where(node => !ReadsFile(node, survey)).Select(node => new UnconfirmedNode(
-                    node.Id, $"it has its own token file, and the cluster is unavailable: {Explain(survey.ErrorOf(node) ?? error)}")),
+                    node.Id, $"it does not read this token file, and the cluster cannot revoke the token: {Explain(survey.ErrorOf(node) ?? error)}")),
             ],
         };
     }
@@ -137,8 +137,9 @@ public sealed class TokenManager(WiberClient client, ClusterConfig? config)
     private static string Explain(WiberApiException? error) =>
         error is null || error.Code == UnknownPath ? "not all nodes are upgraded" : error.Detail;
 
-    private static bool ReadsFile(NodeConfig node, Survey survey) =>
-        Directory.Exists(node.DataDirectory) || (survey.ErrorOf(node) is { Status: null } && LocalCluster.IsLocal(node));
+    /// <summary>Whether a node runs from this folder, or will when this machine's cluster is started for the first time.</summary>
+    private bool ReadsFile(NodeConfig node, Survey survey) => Directory.Exists(node.DataDirectory)
+        || (!survey.RequiresTokens && !config!.Nodes.Any(each => Directory.Exists(each.DataDirectory)) && LocalCluster.IsLocal(node));
 
     /// <summary>Asks every node whether it accepts the token of a client.</summary>
     private async Task<Survey> SurveyAsync(WiberClient asker, CancellationToken cancellationToken)

@@ -42,7 +42,7 @@ internal sealed class TokenChanges(NodeContext node)
         NodeTokens[] nodes = await SurveyAsync(LogIndex.Zero, aborted);
         if (!await _gate.TryConfirmAsync(aborted))
         {
-            nodes[0] = nodes[0] with { Problem = "has not reached a majority, so the list may be out of date" };
+            nodes[0] = nodes[0] with { Problem = "has no contact with a majority" };
         }
 
         TokenState state = Tokens.State;

@@ -66,7 +66,8 @@ public sealed class TokenRightsTests
             Assert.Equal([TokenRights.Of(ApiRole.Write), rights], TokenFile.Read(path).Select(entry => entry.Rights));
 
             // A released node accepts exactly three words in a line.
-            Assert.Equal([true, false], File.ReadLines(path).Skip(1).Select(line => line.Split(' ').Length == 3));
+            Assert.Equal(
+                [true, false], File.ReadLines(path).Where(line => line[0] != '#').Select(line => line.Split(' ').Length == 3));
             Assert.Throws<SecurityFileException>(() => TokenFile.Add(path, "none", ApiRole.Admin, new TokenRights([])));
         }
         finally
