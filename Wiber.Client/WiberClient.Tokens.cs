@@ -19,7 +19,8 @@ public sealed partial class WiberClient
         ArgumentNullException.ThrowIfNull(token);
         byte[] request = JsonSerializer.SerializeToUtf8Bytes(
             token with { Token = token.Token ?? ApiToken.Create() }, WiberJsonContext.Default.NewToken);
-        byte[] body = await SendToAllAsync(Change(HttpMethod.Post, "/v1/tokens", request), cancellationToken).ConfigureAwait(false);
+        byte[] body =
+            await SendToAllAsync(Change(HttpMethod.Post, "/v1/tokens", request), cancellationToken).ConfigureAwait(false);
         return Read(body, WiberJsonContext.Default.TokenChange);
     }
 

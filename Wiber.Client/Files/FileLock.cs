@@ -31,7 +31,8 @@ internal static class FileLock
             try
             {
                 // With these options, .NET opens the file again if the previous holder deleted it in the meantime.
-                return File.OpenHandle(lockPath, FileMode.OpenOrCreate, FileAccess.Write, FileShare.None, FileOptions.DeleteOnClose);
+                return File.OpenHandle(
+                    lockPath, FileMode.OpenOrCreate, FileAccess.Write, FileShare.None, FileOptions.DeleteOnClose);
             }
             catch (IOException error) when (error.HResult == Locked && Stopwatch.GetElapsedTime(start) < Timeout)
             {

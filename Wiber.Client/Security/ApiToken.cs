@@ -106,7 +106,9 @@ public sealed class Grant
     /// <summary>Gets the rights of the token.</summary>
     public TokenRights Rights { get; }
 
-    /// <summary>Gets a cancellation token that is canceled when the API token is revoked, expires or changes its rights.</summary>
+    /// <summary>
+    /// Gets a cancellation token that is canceled when the API token is revoked, expires or changes its rights.
+    /// </summary>
     public CancellationToken Revoked => _revoked.Token;
 
     /// <summary>Gets the stored form of the token when it was first accepted.</summary>

@@ -39,7 +39,8 @@ public sealed class ScramCredential
             throw new FormatException($"SCRAM needs {IterationsMin} to {IterationsMax} iterations, not {iterations}");
         }
 
-        if (salt.Length is 0 or > SaltBytesMax || storedKey.Length != KeyBytesOf(mechanism) || serverKey.Length != storedKey.Length)
+        if (salt.Length is 0 or > SaltBytesMax || storedKey.Length != KeyBytesOf(mechanism)
+            || serverKey.Length != storedKey.Length)
         {
             throw InvalidSize(mechanism);
         }
@@ -57,7 +58,8 @@ public sealed class ScramCredential
     public ReadOnlyMemory<byte> Salt => _salt;
 
     /// <summary>Returns the SASL name of a mechanism.</summary>
-    public static string NameOf(ScramMechanism mechanism) => mechanism == ScramMechanism.Sha256 ? "SCRAM-SHA-256" : "SCRAM-SHA-512";
+    public static string NameOf(ScramMechanism mechanism) =>
+        mechanism == ScramMechanism.Sha256 ? "SCRAM-SHA-256" : "SCRAM-SHA-512";
 
     /// <summary>Derives the credential of a password, with a random salt.</summary>
     public static ScramCredential FromPassword(ScramMechanism mechanism, string password)

@@ -154,14 +154,16 @@ public static class TokenFile
                     : throw new FormatException("the expiry must be a time such as 2026-01-31T12:00:00Z");
             }
 
-            entry = entry with { Scram = [.. scram.Select(ScramCredential.Parse).DistinctBy(credential => credential.Mechanism)] };
+            entry =
+                entry with { Scram = [.. scram.Select(ScramCredential.Parse).DistinctBy(credential => credential.Mechanism)] };
             return rules.Length == 0 ? entry : entry with { Rights = new TokenRights(rules.Select(AccessRule.Parse)) };
         }
         catch (FormatException error)
         {
             throw new SecurityFileException(path, string.Create(
                 CultureInfo.InvariantCulture,
-                $"line {line} must contain a unique name, a role, a hash and then only an expiry and rules: {error.Message}"), error);
+                $"line {line} must contain a unique name, a role, a hash and then only an expiry and rules: {error.Message}"),
+                error);
         }
     }
 
@@ -208,7 +210,8 @@ public static class TokenFile
             byte[] content = Encoding.UTF8.GetBytes(string.Concat(edit().Select(line => line + "\n")));
             if (content.Length > BytesMax)
             {
-                throw new SecurityFileException(path, $"the file would exceed its limit of {BytesMax} bytes; revoke a token first");
+                throw new SecurityFileException(
+                    path, $"the file would exceed its limit of {BytesMax} bytes; revoke a token first");
             }
 
             DurableFile.Replace(path, content, isSecret: true);

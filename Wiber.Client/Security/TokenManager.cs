@@ -84,7 +84,9 @@ public sealed class TokenManager(WiberClient client, ClusterConfig? config)
 
     /// <summary>Revokes a token, and removes it from the token file.</summary>
     /// <exception cref="WiberApiException">The request was rejected, or no leader responded in time.</exception>
-    /// <exception cref="SecurityFileException">The cluster is unavailable, and the token file is unusable or lacks the token.</exception>
+    /// <exception cref="SecurityFileException">
+    /// The cluster is unavailable, and the token file is unusable or lacks the token.
+    /// </exception>
     public async Task<TokenChange> RevokeAsync(string name, CancellationToken cancellationToken = default)
     {
         Survey survey = await SurveyAsync(client, cancellationToken).ConfigureAwait(false);
@@ -103,10 +105,12 @@ public sealed class TokenManager(WiberClient client, ClusterConfig? config)
             throw error ?? survey.Errors.Values.First(each => each?.Status is not null)!;
         }
 
-        if (local is null && !survey.HasOldNode && File.Exists(FilePath) && TokenFile.Read(FilePath).All(entry => entry.Name != name))
+        if (local is null && !survey.HasOldNode && File.Exists(FilePath)
+            && TokenFile.Read(FilePath).All(entry => entry.Name != name))
         {
             throw new SecurityFileException(
-                FilePath, $"there is no token named \"{name}\" in this file; if it is stored in the cluster, start the nodes first");
+                FilePath,
+                $"there is no token named \"{name}\" in this file; if it is stored in the cluster, start the nodes first");
         }
 
         TokenFile.Remove(FilePath, name);
@@ -117,7 +121,8 @@ public sealed class TokenManager(WiberClient client, ClusterConfig? config)
             Unconfirmed =
             [
                 .. config!.Nodes.Where(node => !ReadsFile(node, survey)).Select(node => new UnconfirmedNode(
-                    node.Id, $"it does not read this token file, and the cluster cannot revoke the token: {Explain(survey.ErrorOf(node) ?? error)}")),
+                    node.Id,
+                    $"it has another token file, and the cluster is unavailable: {Explain(survey.ErrorOf(node) ?? error)}")),
             ],
         };
     }
@@ -137,9 +142,12 @@ public sealed class TokenManager(WiberClient client, ClusterConfig? config)
     private static string Explain(WiberApiException? error) =>
         error is null || error.Code == UnknownPath ? "not all nodes are upgraded" : error.Detail;
 
-    /// <summary>Whether a node runs from this folder, or will when this machine's cluster is started for the first time.</summary>
+    /// <summary>
+    /// Whether a node runs from this folder, or will when this machine's cluster is started for the first time.
+    /// </summary>
     private bool ReadsFile(NodeConfig node, Survey survey) => Directory.Exists(node.DataDirectory)
-        || (!survey.RequiresTokens && !config!.Nodes.Any(each => Directory.Exists(each.DataDirectory)) && LocalCluster.IsLocal(node));
+        || (!survey.RequiresTokens && !config!.Nodes.Any(each => Directory.Exists(each.DataDirectory))
+            && LocalCluster.IsLocal(node));
 
     /// <summary>Asks every node whether it accepts the token of a client.</summary>
     private async Task<Survey> SurveyAsync(WiberClient asker, CancellationToken cancellationToken)
@@ -182,7 +190,9 @@ public sealed class TokenManager(WiberClient client, ClusterConfig? config)
         }
     }
 
-    /// <summary>Whether a node reads the token file or will get a copy of it. The file in a client's folder changes nothing.</summary>
+    /// <summary>
+    /// Whether a node reads the token file or will get a copy of it. The file in a client's folder changes nothing.
+    /// </summary>
     private bool MayUseFile(Survey survey)
     {
         if (config is not { Security.Tokens: { } path, Addresses: null } || (survey.RequiresTokens && !File.Exists(path)))

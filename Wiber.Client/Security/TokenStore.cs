@@ -135,7 +135,9 @@ public sealed class TokenStore : IAsyncDisposable
         }
     }
 
-    /// <summary>The tokens at one moment. A token keeps its grant until its rights change or it loses a SCRAM mechanism.</summary>
+    /// <summary>
+    /// The tokens at one moment. A token keeps its grant until its rights change or it loses a SCRAM mechanism.
+    /// </summary>
     private sealed class Snapshot
     {
         private readonly ILookup<string, (TokenEntry Entry, Grant Grant)> _byName;

@@ -17,7 +17,8 @@ internal sealed partial class PeerClient
 
     /// <summary>Requests a node's tokens; null if it does not serve them.</summary>
     /// <exception cref="PeerAnswerException">The node did not respond in time, or the response is invalid.</exception>
-    public Task<PeerTokens?> GetTokensAsync(Uri peer, PeerTokensRequest request, CancellationToken cancellationToken) => PostAsync(
+    public Task<PeerTokens?> GetTokensAsync(Uri peer, PeerTokensRequest request, CancellationToken cancellationToken) =>
+        PostAsync(
         new Uri(peer, TokensPath),
         JsonSerializer.SerializeToUtf8Bytes(request, PeerTokensJsonContext.Default.PeerTokensRequest),
         PeerTokensJsonContext.Default.PeerTokens,

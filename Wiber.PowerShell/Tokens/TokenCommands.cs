@@ -119,7 +119,9 @@ public sealed class NewWiberTokenCommand : TokenCommand
 }
 
 /// <summary>Gets the API tokens, without their secrets.</summary>
-/// <remarks>Lists the tokens of the cluster and of the nodes' token files. A node that does not respond causes a warning.</remarks>
+/// <remarks>
+/// Lists the tokens of the cluster and of the nodes' token files. A node that does not respond causes a warning.
+/// </remarks>
 /// <example>
 /// <code>Get-WiberToken | Where-Object IsExpired | Revoke-WiberToken</code>
 /// Removes the expired tokens.

@@ -60,7 +60,8 @@ internal static class TokenVerb
             HelpName = "TIME",
             CustomParser = QuantityRule.Time("--expires-in", LifetimeMsMax),
         };
-        var inFile = new Option<bool>("--in-file") { Description = "Store the token in the token file, for use without a majority." };
+        var inFile =
+            new Option<bool>("--in-file") { Description = "Store the token in the token file, for use without a majority." };
         verb.Arguments.Add(name);
         Array.ForEach<Option>([role, topics, groups, transactions, lifetime, inFile], verb.Options.Add);
         Bind(runner, verb, async (context, tokens) =>
@@ -95,7 +96,8 @@ internal static class TokenVerb
     private static Verb CreateList(CommandRunner runner)
     {
         var verb = new Verb("list", "List the names, roles and limits of all tokens.", """
-            With --json: {"tokens": [{"name", "role", "rules", "expiresAt", "source", "nodes"}], "unconfirmed": [{"node", "problem"}]}.
+            With --json: {"tokens": [{"name", "role", "rules", "expiresAt", "source", "nodes"}],
+            "unconfirmed": [{"node", "problem"}]}.
 
             Examples:
               wiber token list

@@ -6,7 +6,9 @@ BeforeDiscovery {
 
     # The monitor needs a terminal, and the dashboard serves until it is stopped; what cannot run in a scenario is not run.
     $cmdlets = Get-Command -Module Wiber
-    $examples = foreach ($cmdlet in $cmdlets | Where-Object Name -NotIn 'Show-WiberMonitor', 'Show-WiberDashboard') {
+
+    # The token cmdlets need a cluster with tokens, which Tokens.Tests.ps1 has.
+    $examples = foreach ($cmdlet in $cmdlets | Where-Object Noun -NotIn WiberMonitor, WiberDashboard, WiberToken) {
         $number = 0
         foreach ($example in (Get-Help $cmdlet.Name -Full).examples.example) {
             @{ Name = $cmdlet.Name; Number = ++$number; Code = $example.code }

@@ -91,7 +91,9 @@ internal sealed class KafkaSession : ClientSession
 
     protected override Task LeaveAsync() => _evictionWatch ?? Task.CompletedTask;
 
-    /// <summary>Handles a SASL message after SaslHandshake v0, which can report a failure only by closing the connection.</summary>
+    /// <summary>
+    /// Handles a SASL message after SaslHandshake v0, which can report a failure only by closing the connection.
+    /// </summary>
     private async Task<bool> TryLogInAsync(KafkaRequest message)
     {
         try

@@ -31,7 +31,9 @@ internal sealed class AccessGate(RequestDelegate next, NodeContext node)
         }
 
         string? token = ReadToken(request);
-        return tokens.TryAuthenticate(token) is { } grant ? Run(context, action, grant) : AuthenticateAsync(context, action, token);
+        return tokens.TryAuthenticate(token) is { } grant
+            ? Run(context, action, grant)
+            : AuthenticateAsync(context, action, token);
     }
 
     /// <summary>The token that a request shows; null if it shows none.</summary>

@@ -77,7 +77,9 @@ internal sealed class Authenticator(
         }
     }
 
-    /// <summary>Returns the grant of a valid token without waiting; null if <see cref="AuthenticateAsync"/> must decide.</summary>
+    /// <summary>
+    /// Returns the grant of a valid token without waiting; null if <see cref="AuthenticateAsync"/> must decide.
+    /// </summary>
     public Grant? TryAuthenticate(string? token)
     {
         if (!loader.IsLoaded)

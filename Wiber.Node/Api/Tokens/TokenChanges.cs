@@ -34,7 +34,10 @@ internal sealed class TokenChanges(NodeContext node)
     /// <exception cref="ProblemException">The name is invalid.</exception>
     public static TokenEntry NewUser(string name) => NewToken.FindNameProblem(name) is { } problem
         ? throw new ProblemException(Problem.InvalidArgument(problem))
-        : new TokenEntry(name, ApiRole.Monitor, RandomNumberGenerator.GetBytes(ApiToken.HashBytes)) { Rights = new TokenRights([]) };
+        : new TokenEntry(name, ApiRole.Monitor, RandomNumberGenerator.GetBytes(ApiToken.HashBytes))
+        {
+            Rights = new TokenRights([]),
+        };
 
     /// <summary>Lists the cluster's tokens and those of all token files. It works without a majority.</summary>
     public async Task<TokenList> ListAsync(CancellationToken aborted)
@@ -97,7 +100,9 @@ internal sealed class TokenChanges(NodeContext node)
         }
     }
 
-    /// <summary>Changes the rules or SCRAM keys of a token, even of a file's, and waits until this node enforces the change.</summary>
+    /// <summary>
+    /// Changes the rules or SCRAM keys of a token, even of a file's, and waits until this node enforces the change.
+    /// </summary>
     /// <param name="caller">The client.</param>
     /// <param name="name">The token's name.</param>
     /// <param name="change">
@@ -115,7 +120,9 @@ internal sealed class TokenChanges(NodeContext node)
         await SurveyAsync(index, aborted, onlyConnected: true);
     }
 
-    /// <summary>Revokes every token of a name. Revoking it again succeeds, so that a client can retry or ask for confirmation.</summary>
+    /// <summary>
+    /// Revokes every token of a name. Revoking it again succeeds, so that a client can retry or ask for confirmation.
+    /// </summary>
     /// <param name="caller">The client.</param>
     /// <param name="name">The token's name.</param>
     /// <param name="fileHash">The hash that the client's own token file has for the name, or null.</param>
@@ -151,7 +158,8 @@ internal sealed class TokenChanges(NodeContext node)
 
     private void Audit(Caller caller, string change) => node.Admission.Audit.Action(change, caller.Grant?.Name ?? "the cluster");
 
-    private async Task<LogIndex> PutAsync(Caller caller, string name, Func<TokenEntry?, TokenEntry> change, CancellationToken aborted)
+    private async Task<LogIndex> PutAsync(
+        Caller caller, string name, Func<TokenEntry?, TokenEntry> change, CancellationToken aborted)
     {
         for (int attempt = 0; attempt < AttemptsMax; attempt++)
         {
@@ -197,7 +205,9 @@ internal sealed class TokenChanges(NodeContext node)
             await Task.Delay(PollInterval, aborted);
         }
 
-        return node.Broker.ClusterVersion < ClusterVersion.Archive ? throw new ProblemException(TokenProblems.NotUpgraded()) : nodes;
+        return node.Broker.ClusterVersion < ClusterVersion.Archive
+            ? throw new ProblemException(TokenProblems.NotUpgraded())
+            : nodes;
     }
 
     /// <summary>Returns the tokens of all members once they enforce an entry, this node's first.</summary>
@@ -205,9 +215,11 @@ internal sealed class TokenChanges(NodeContext node)
     {
         Authenticator tokens = Tokens;
         IEnumerable<string> names = onlyConnected
-            ? node.Loop.Status.Membership.Members.Where(member => node.Peers.IsConnected(member.Id)).Select(member => member.Id.Value)
+            ? node.Loop.Status.Membership.Members.Where(member => node.Peers.IsConnected(member.Id))
+                .Select(member => member.Id.Value)
             : node.TokenPeers.Members;
-        Task<NodeTokens[]> others = node.TokenPeers.AskAsync(names, new PeerTokensRequest(index.Value, WantsState: false), aborted);
+        Task<NodeTokens[]> others =
+            node.TokenPeers.AskAsync(names, new PeerTokensRequest(index.Value, WantsState: false), aborted);
         await PeerTokensEndpoint.WaitForAsync(node, index, aborted);
         string? problem = node.Broker.AppliedIndex < index ? "has not applied the change yet" : null;
         tokens.Refresh();
@@ -234,9 +246,11 @@ internal sealed class TokenChanges(NodeContext node)
         }
     }
 
-    private async Task<(ApplyStatus Status, LogIndex Index)> ApplyAsync(TokenCommand command, Caller caller, CancellationToken aborted)
+    private async Task<(ApplyStatus Status, LogIndex Index)> ApplyAsync(
+        TokenCommand command, Caller caller, CancellationToken aborted)
     {
-        if (node.Loop.Status is not { Role: not Role.Leader, Leader: { } id } status || status.Membership.Find(id) is not { } leader)
+        if (node.Loop.Status is not { Role: not Role.Leader, Leader: { } id } status
+            || status.Membership.Find(id) is not { } leader)
         {
             ApplyOutcome applied = await node.Proposer.ProposeAsync(command, caller);
             return (applied.Status, applied.Entry.Index);

@@ -55,7 +55,8 @@ internal sealed class TokenLoader(MessageBroker broker, ReplicaLoop loop, ReadGa
             bool isLate = delay.IsCompleted;
             NodeTokens[] nodes = await peers.AskAsync(
                 peers.Members.Concat(settings.Nodes.Select(node => node.Id)), new PeerTokensRequest(0, WantsState: true), stop);
-            _borrowed = nodes.Where(node => node is { IsCurrent: true, State: not null }).MaxBy(node => node.AppliedIndex) ?? _borrowed;
+            _borrowed =
+                nodes.Where(node => node is { IsCurrent: true, State: not null }).MaxBy(node => node.AppliedIndex) ?? _borrowed;
             revoked.UnionWith(nodes.SelectMany(node => node.State?.Revoked ?? []).Select(token => token.Hash));
             if (isLate && !IsLoaded && loop.Status.Leader is null)
             {
@@ -67,7 +68,9 @@ internal sealed class TokenLoader(MessageBroker broker, ReplicaLoop loop, ReadGa
         }
     }
 
-    /// <summary>The state store is written in the background, so a revocation that this node confirmed may be only in its log.</summary>
+    /// <summary>
+    /// The state store is written in the background, so a revocation that this node confirmed may be only in its log.
+    /// </summary>
     private TokenRecovery ReadLog()
     {
         var revoked = new HashSet<string>();
@@ -84,5 +87,7 @@ internal sealed class TokenLoader(MessageBroker broker, ReplicaLoop loop, ReadGa
 
 /// <summary>What a node without a majority knows about revocations, beyond its own state.</summary>
 /// <param name="Revoked">The hashes that its log or a peer has as revoked.</param>
-/// <param name="IsFileOnly">Whether the cluster's version is too old for revocations, so that the token file alone decides.</param>
+/// <param name="IsFileOnly">
+/// Whether the cluster's version is too old for revocations, so that the token file alone decides.
+/// </param>
 internal sealed record TokenRecovery(IReadOnlySet<string> Revoked, bool IsFileOnly);

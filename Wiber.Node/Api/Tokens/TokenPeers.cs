@@ -18,8 +18,10 @@ internal sealed class TokenPeers(NodeId self, ReplicaLoop loop, NodeAddresses ad
         loop.Status.Membership.Members.Select(member => member.Id.Value).Where(name => name != self.Value);
 
     /// <summary>Asks nodes concurrently.</summary>
-    public Task<NodeTokens[]> AskAsync(IEnumerable<string> names, PeerTokensRequest request, CancellationToken cancellationToken) =>
-        Task.WhenAll(names.Where(name => name != self.Value).Distinct().Select(name => AskAsync(name, request, cancellationToken)));
+    public Task<NodeTokens[]> AskAsync(
+        IEnumerable<string> names, PeerTokensRequest request, CancellationToken cancellationToken) =>
+        Task.WhenAll(
+            names.Where(name => name != self.Value).Distinct().Select(name => AskAsync(name, request, cancellationToken)));
 
     /// <inheritdoc cref="PeerClient.ChangeTokenAsync"/>
     public Task<PeerTokenOutcome?> ForwardAsync(Member leader, TokenCommand command, CancellationToken cancellationToken) =>
@@ -36,7 +38,8 @@ internal sealed class TokenPeers(NodeId self, ReplicaLoop loop, NodeAddresses ad
                 ? await client.GetTokensAsync(address.Peers, request, timeout.Token)
                 : null;
             return response is null ? new(name, "runs an older release, or does not require tokens")
-                : response.Cluster != addresses.Cluster || response.Node != name ? new(name, "another node responds at its address")
+                : response.Cluster != addresses.Cluster || response.Node != name
+                    ? new(name, "another node responds at its address")
                 : new(name, response.AppliedIndex < request.AppliedIndexMin ? "has not applied the change yet" : null)
                 {
                     File = TokenCodec.DecodeEntries(response.File),

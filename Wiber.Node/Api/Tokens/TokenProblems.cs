@@ -16,12 +16,12 @@ internal static class TokenProblems
     public static Problem Disabled() => new(
         StatusCodes.Status409Conflict,
         ProblemCode.TokensDisabled,
-        "this node does not require tokens; to enable them, set [security] tokens = \"api-tokens\" in cluster.toml and restart it");
+        "this node does not require tokens; set [security] tokens = \"api-tokens\" in cluster.toml and restart it");
 
     public static Problem NotUpgraded() => new(
         StatusCodes.Status409Conflict,
         ProblemCode.NotUpgraded,
-        "tokens cannot be stored in the cluster until all nodes are upgraded; upgrade and start all nodes, or use the token file");
+        "tokens cannot be stored in the cluster until all nodes are upgraded; upgrade and start them, or use the token file");
 
     public static Problem Exists(string name) => new(
         StatusCodes.Status409Conflict,

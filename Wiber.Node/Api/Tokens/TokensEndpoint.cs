@@ -10,8 +10,8 @@ using Problem = Wiber.Node.Api.Problems.Problem;
 namespace Wiber.Node.Api.Tokens;
 
 /// <summary>
-/// <c>GET</c> and <c>POST /v1/tokens</c>, <c>DELETE /v1/tokens/{name}</c>, and <c>GET /v1/token</c> for the caller's own token. Any
-/// node serves them.
+/// <c>GET</c> and <c>POST /v1/tokens</c>, <c>DELETE /v1/tokens/{name}</c>, and <c>GET /v1/token</c> for the caller's own token.
+/// Any node serves them.
 /// </summary>
 internal sealed class TokensEndpoint(NodeContext node)
 {
@@ -63,7 +63,10 @@ internal sealed class TokensEndpoint(NodeContext node)
         }
 
         await WriteAsync(
-            context, name, null, await node.TokenChanges.RevokeAsync(Caller.Of(context.Request), name, hash, context.RequestAborted));
+            context,
+            name,
+            null,
+            await node.TokenChanges.RevokeAsync(Caller.Of(context.Request), name, hash, context.RequestAborted));
     }
 
     private static TokenEntry ToEntry(NewToken wanted)
@@ -85,8 +88,8 @@ internal sealed class TokensEndpoint(NodeContext node)
             cancellationToken: context.RequestAborted);
 
     private static Problem Invalid(string detail) => Problem.InvalidArgument(
-        $"{detail}; expected {{\"name\", \"role\", \"topics\"?, \"groups\"?, \"transactionalIds\"?, \"expiresAt\"?, \"token\"?}}, "
-        + "where ? marks an optional field");
+        $"{detail}; expected {{\"name\", \"role\", \"topics\"?, \"groups\"?, \"transactionalIds\"?, \"expiresAt\"?, "
+        + "\"token\"?}, where ? marks an optional field");
 }
 
 /// <summary>Rejects unknown fields: a misspelled restriction must not yield an unrestricted token.</summary>

@@ -41,7 +41,9 @@ internal sealed class TokenState(IReadOnlyList<StoredToken> tokens, IReadOnlyLis
     public IReadOnlyList<TokenEntry> Merge(IReadOnlyList<TokenEntry> file) =>
         [.. tokens.Where(token => !token.IsOverlay).Select(token => token.Entry), .. Filter(file)];
 
-    /// <summary>The entries of a token file that are not revoked, with the rules and SCRAM keys that the cluster has for them.</summary>
+    /// <summary>
+    /// The entries of a token file that are not revoked, with the rules and SCRAM keys that the cluster has for them.
+    /// </summary>
     public IEnumerable<TokenEntry> Filter(IEnumerable<TokenEntry> file) =>
         from entry in file
         where FindRevoked(HashOf(entry)) is null
@@ -90,7 +92,9 @@ internal sealed class TokenState(IReadOnlyList<StoredToken> tokens, IReadOnlyLis
 
 /// <summary>A token in the replicated state.</summary>
 /// <param name="entry">The token.</param>
-/// <param name="isOverlay">Whether it only holds the rules and SCRAM keys of a file's token, and grants nothing by itself.</param>
+/// <param name="isOverlay">
+/// Whether it only holds the rules and SCRAM keys of a file's token, and grants nothing by itself.
+/// </param>
 /// <param name="version">The log entry that changed it last.</param>
 internal sealed class StoredToken(TokenEntry entry, bool isOverlay, LogIndex version)
 {

@@ -49,7 +49,9 @@ internal sealed class GatewayLogins : IAsyncDisposable
             return known;
         }
 
-        return await CheckAsync(token, null, aborted) is { } description ? _logins.GetOrAdd(token, new GatewayLogin(description)) : null;
+        return await CheckAsync(token, null, aborted) is { } description
+            ? _logins.GetOrAdd(token, new GatewayLogin(description))
+            : null;
     }
 
     public async ValueTask DisposeAsync()
@@ -67,7 +69,8 @@ internal sealed class GatewayLogins : IAsyncDisposable
     private async Task<TokenDescription?> CheckAsync(string token, TokenDescription? known, CancellationToken cancellationToken)
     {
         string hash = Convert.ToHexString(ApiToken.Hash(token));
-        TokenDescription? ofFile = _file?.Find(token) is { } grant ? TokenDescription.Of(grant.Entry, TokenDescription.InFile) : null;
+        TokenDescription? ofFile =
+            _file?.Find(token) is { } grant ? TokenDescription.Of(grant.Entry, TokenDescription.InFile) : null;
         try
         {
             using WiberClient holder = _client.WithToken(token);

@@ -9,8 +9,8 @@ using Wiber.Testing;
 namespace Wiber.ClusterTests.Security;
 
 /// <summary>
-/// Goal: a change of the tokens reaches every node, or names the nodes that it has not reached. Method: three nodes with their own
-/// token files, managed from a folder without one; one node misses a revocation and then starts without a majority.
+/// Goal: a change of the tokens reaches every node, or names the nodes that it has not reached. Method: three nodes with their
+/// own token files, managed from a folder without one; one node misses a revocation and then starts without a majority.
 /// </summary>
 public sealed class ClusterTokenTests
 {
@@ -50,8 +50,12 @@ public sealed class ClusterTokenTests
 
         await cluster.Node(absent).KillAsync();
         ProgramRun revoke = await ProgramRun.OfAsync(
-            ProgramRun.Locate("Wiber.Tui", "wiber"), ["token", "revoke", "write", .. cluster.CliOptions], null, TimeSpan.FromMinutes(1));
-        Assert.Equal((3, true), (revoke.ExitCode, revoke.Errors.Contains($"{absent} has not confirmed", StringComparison.Ordinal)));
+            ProgramRun.Locate("Wiber.Tui", "wiber"),
+            ["token", "revoke", "write", .. cluster.CliOptions],
+            null,
+            TimeSpan.FromMinutes(1));
+        Assert.Equal(
+            (3, true), (revoke.ExitCode, revoke.Errors.Contains($"{absent} has not confirmed", StringComparison.Ordinal)));
         Assert.Equal([absent], (await follower.RevokeTokenAsync("ops")).Unconfirmed.Select(node => node.Node));
         Assert.Equal(HttpStatusCode.Unauthorized, await AskAsync(cluster.Address(leader).ClientUri, writer));
         await TestCluster.WaitUntilAsync(

@@ -11,7 +11,9 @@ namespace Wiber.Node.Api.Kafka.Sasl;
 /// <summary>
 /// The SASL login of one connection. The password is an API token. PLAIN ignores the user name; for SCRAM it is the token's name.
 /// </summary>
-/// <param name="tokens">Null if tokens are off. Then PLAIN accepts any password, and SCRAM has no keys to prove the server with.</param>
+/// <param name="tokens">
+/// Null if tokens are off. Then PLAIN accepts any password, and SCRAM has no keys to prove the server with.
+/// </param>
 /// <param name="access">Receives the token.</param>
 /// <param name="audit">Logs invalid messages.</param>
 internal sealed class SaslLogin(Authenticator? tokens, SessionAccess access, AuditLog audit)
@@ -31,7 +33,10 @@ internal sealed class SaslLogin(Authenticator? tokens, SessionAccess access, Aud
     public static void AddTo(KafkaRouter router)
     {
         router.Add<SaslHandshakeRequest, SaslHandshakeResponse>(
-            SaslHandshakeRequest.ApiKey, (0, 1), ClientAction.Handshake, (request, call) => new(call.Login!.Begin(request, call)));
+            SaslHandshakeRequest.ApiKey,
+            (0, 1),
+            ClientAction.Handshake,
+            (request, call) => new(call.Login!.Begin(request, call)));
         router.Add<SaslAuthenticateRequest, SaslAuthenticateResponse>(
             SaslAuthenticateRequest.ApiKey,
             (0, 2),
@@ -64,7 +69,7 @@ internal sealed class SaslLogin(Authenticator? tokens, SessionAccess access, Aud
         {
             failure = _scram is null
                 ? error.Problem.Detail
-                : "invalid user name or password: use the name of a valid API token as the user name, and the token as the password. "
+                : "invalid user name or password: use the name of a valid API token as user name, and the token as password. "
                     + "Tokens from releases without SCRAM work only with PLAIN";
         }
 
@@ -75,7 +80,8 @@ internal sealed class SaslLogin(Authenticator? tokens, SessionAccess access, Aud
     private SaslHandshakeResponse Begin(SaslHandshakeRequest request, KafkaCall call)
     {
         ScramMechanism[] offered = tokens is null ? [] : Enum.GetValues<ScramMechanism>();
-        _scram = Array.FindAll(offered, each => ScramCredential.NameOf(each) == request.Mechanism) is [var chosen] ? chosen : null;
+        _scram =
+            Array.FindAll(offered, each => ScramCredential.NameOf(each) == request.Mechanism) is [var chosen] ? chosen : null;
         _exchange = null;
         bool isSupported = _scram is not null || request.Mechanism == Plain;
         ExpectsBareMessage = isSupported && call.Version == 0;

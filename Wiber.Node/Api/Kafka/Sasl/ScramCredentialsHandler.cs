@@ -86,7 +86,10 @@ internal sealed class ScramCredentialsHandler(TokenChanges tokens)
             IEnumerable<string> users = request.Users is { Count: > 0 } asked
                 ? asked.Select(user => user.Name)
                 : credentials.Select(user => user.Key);
-            return new() { Results = [.. users.CountBy(user => user).Select(user => Describe(user.Key, user.Value, credentials, call))] };
+            return new()
+            {
+                Results = [.. users.CountBy(user => user).Select(user => Describe(user.Key, user.Value, credentials, call))],
+            };
         }
         catch (Exception exception) when (exception is KafkaException or ProblemException)
         {
@@ -95,7 +98,8 @@ internal sealed class ScramCredentialsHandler(TokenChanges tokens)
         }
     }
 
-    private async ValueTask<AlterUserScramCredentialsResponse> AlterAsync(AlterUserScramCredentialsRequest request, KafkaCall call)
+    private async ValueTask<AlterUserScramCredentialsResponse> AlterAsync(
+        AlterUserScramCredentialsRequest request, KafkaCall call)
     {
         ILookup<string, sbyte> deletions = request.Deletions.ToLookup(each => each.Name, each => each.Mechanism);
         ILookup<string, Upsertion> upsertions = request.Upsertions.ToLookup(each => each.Name);
@@ -112,13 +116,17 @@ internal sealed class ScramCredentialsHandler(TokenChanges tokens)
                     throw new KafkaException(KafkaError.InvalidRequest, $"a request can change at most {UsersMax} users");
                 }
 
-                await AlterAsync(user, [.. deletions[user].Select(MechanismOf)], [.. upsertions[user].Select(CredentialOf)], call);
+                await AlterAsync(
+                    user, [.. deletions[user].Select(MechanismOf)], [.. upsertions[user].Select(CredentialOf)], call);
                 results.Add(new AlterResult { User = user, ErrorMessage = null });
             }
             catch (Exception exception) when (exception is KafkaException or ProblemException)
             {
                 KafkaException error = exception as KafkaException ?? Translate(((ProblemException)exception).Problem);
-                results.Add(new AlterResult { User = user, ErrorCode = (short)error.Error, ErrorMessage = call.ErrorMessage(error.Message) });
+                results.Add(new AlterResult
+                {
+                    User = user, ErrorCode = (short)error.Error, ErrorMessage = call.ErrorMessage(error.Message),
+                });
             }
         }
 

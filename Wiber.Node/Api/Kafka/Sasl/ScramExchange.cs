@@ -24,7 +24,8 @@ internal sealed class ScramExchange
     public ScramExchange(ScramMechanism mechanism, string message, IReadOnlyList<TokenEntry> tokens)
     {
         // "y" means that the client supports channel binding and has seen that the server does not.
-        if (message.Split(',') is not [("n" or "y") and var flag, var authorizationId, ['n', '=', .. var user], ['r', '=', _, ..] nonce, ..]
+        if (message.Split(',')
+            is not [("n" or "y") and var flag, var authorizationId, ['n', '=', .. var user], ['r', '=', _, ..] nonce, ..]
             || (authorizationId.Length > 0 && authorizationId != $"a={user}"))
         {
             throw new FormatException("the first SCRAM message must be n,,n=USER,r=NONCE");
@@ -67,10 +68,13 @@ internal sealed class ScramExchange
             $"v={Convert.ToBase64String(_credential.Sign(signed))}");
     }
 
-    /// <summary>An unknown user gets a constant salt that it cannot predict, so the exchange does not reveal which names exist.</summary>
+    /// <summary>
+    /// An unknown user gets a constant salt that it cannot predict, so the exchange does not reveal which names exist.
+    /// </summary>
     private static ScramCredential Decoy(ScramMechanism mechanism, string user, IReadOnlyList<TokenEntry> tokens)
     {
-        byte[] salt = HMACSHA256.HashData(tokens is [var first, ..] ? first.Hash.Span : [], Encoding.UTF8.GetBytes($"{mechanism} {user}"));
+        byte[] salt =
+            HMACSHA256.HashData(tokens is [var first, ..] ? first.Hash.Span : [], Encoding.UTF8.GetBytes($"{mechanism} {user}"));
         return ScramCredential.FromSaltedPassword(
             mechanism,
             ScramCredential.IterationsMin,

@@ -21,7 +21,8 @@ internal sealed class ClientsFeed(GatewayContext gateway) : ILiveFeed
     {
         NodeClients[] nodes = await Task.WhenAll(gateway.Cluster.Nodes.Select(node => AskAsync(node, cancellationToken)));
         (TokenHolder[]? tokens, string? problem) = await ListTokensAsync(cancellationToken);
-        return JsonSerializer.SerializeToUtf8Bytes(new ClientsFrame(nodes, tokens, problem), GatewayJsonContext.Default.ClientsFrame);
+        return JsonSerializer.SerializeToUtf8Bytes(
+            new ClientsFrame(nodes, tokens, problem), GatewayJsonContext.Default.ClientsFrame);
     }
 
     private async Task<NodeClients> AskAsync(NodeConfig node, CancellationToken cancellationToken)

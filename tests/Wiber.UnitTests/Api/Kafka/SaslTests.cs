@@ -7,8 +7,8 @@ using Wiber.UnitTests.Api.Security;
 namespace Wiber.UnitTests.Api.Kafka;
 
 /// <summary>
-/// Goal: Kafka clients log in with SCRAM and with SaslHandshake v0. Method: a client that follows RFC 5802 and shares no code with
-/// the node.
+/// Goal: Kafka clients log in with SCRAM and with SaslHandshake v0. Method: a client that follows RFC 5802 and shares no code
+/// with the node.
 /// </summary>
 public sealed class SaslTests(GuardedNode node) : IClassFixture<GuardedNode>
 {
@@ -44,24 +44,28 @@ public sealed class SaslTests(GuardedNode node) : IClassFixture<GuardedNode>
     {
         using KafkaWire admin = await KafkaWire.ConnectAsync(node, node.TokenOf(ApiRole.Admin));
         byte[] salt = [1, 2, 3];
-        AlterUserScramCredentialsRequest.ScramCredentialUpsertion Upsert(string name, sbyte mechanism = 2, int iterations = 8192) => new()
+        AlterUserScramCredentialsRequest.ScramCredentialUpsertion Upsert(
+            string name, sbyte mechanism = 2, int iterations = 8192) => new()
         {
             Name = name, Mechanism = mechanism, Iterations = iterations, Salt = salt,
             SaltedPassword = Rfc2898DeriveBytes.Pbkdf2("pässword", salt, iterations, HashAlgorithmName.SHA512, 64),
         };
         async Task<int[]> AlterAsync(AlterUserScramCredentialsRequest request) =>
         [
-            .. (await admin.CallAsync<AlterUserScramCredentialsResponse>(AlterUserScramCredentialsRequest.ApiKey, 0, request.Write))
+            .. (await admin.CallAsync<AlterUserScramCredentialsResponse>(
+                AlterUserScramCredentialsRequest.ApiKey, 0, request.Write))
                 .Results.Select(result => (int)result.ErrorCode),
         ];
 
         int[] errors = await AlterAsync(new()
         {
-            Upsertions = [Upsert("ana"), Upsert("twice"), Upsert("twice"), Upsert("weak", iterations: 1), Upsert(""), Upsert("m", 9)],
+            Upsertions =
+                [Upsert("ana"), Upsert("twice"), Upsert("twice"), Upsert("weak", iterations: 1), Upsert(""), Upsert("m", 9)],
         });
         var describe = new DescribeUserScramCredentialsRequest { Users = [new() { Name = "ana" }, new() { Name = "weak" }] };
         DescribeUserScramCredentialsResponse users =
-            await admin.CallAsync<DescribeUserScramCredentialsResponse>(DescribeUserScramCredentialsRequest.ApiKey, 0, describe.Write);
+            await admin.CallAsync<DescribeUserScramCredentialsResponse>(
+                DescribeUserScramCredentialsRequest.ApiKey, 0, describe.Write);
 
         Assert.Equal([0, 92, 93, 93, 33], errors);
         Assert.Equal([(2, 8192)], users.Results[0].CredentialInfos.Select(info => ((int)info.Mechanism, info.Iterations)));
@@ -94,13 +98,16 @@ public sealed class SaslTests(GuardedNode node) : IClassFixture<GuardedNode>
     {
         KafkaWire wire = await KafkaWire.ConnectAsync(node);
         var request = new SaslHandshakeRequest { Mechanism = mechanism };
-        Assert.Equal(0, (await wire.CallAsync<SaslHandshakeResponse>(SaslHandshakeRequest.ApiKey, version, request.Write)).ErrorCode);
+        Assert.Equal(
+            0, (await wire.CallAsync<SaslHandshakeResponse>(SaslHandshakeRequest.ApiKey, version, request.Write)).ErrorCode);
         return wire;
     }
 
-    private async Task<bool> LogInAsync(string mechanism, string user, string password, short version = 1, string noncePrefix = "")
+    private async Task<bool> LogInAsync(
+        string mechanism, string user, string password, short version = 1, string noncePrefix = "")
     {
-        (HashAlgorithmName hash, int size) = mechanism == Sha256 ? (HashAlgorithmName.SHA256, 32) : (HashAlgorithmName.SHA512, 64);
+        (HashAlgorithmName hash, int size) =
+            mechanism == Sha256 ? (HashAlgorithmName.SHA256, 32) : (HashAlgorithmName.SHA512, 64);
         byte[] Hmac(byte[] key, string text) => CryptographicOperations.HmacData(hash, key, Encoding.UTF8.GetBytes(text));
         using KafkaWire wire = await ShakeHandsAsync(mechanism, version);
         string first = $"n={user},r=abc";

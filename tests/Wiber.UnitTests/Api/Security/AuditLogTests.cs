@@ -33,7 +33,8 @@ public sealed class AuditLogTests
 
         clock.FireAll();
         await TestCluster.WaitUntilAsync(
-            () => Task.FromResult(_log.Lines.Contains("omitted 940 more rejected logins of the last minute from this log")), "the count");
+            () => Task.FromResult(_log.Lines.Contains("omitted 940 more rejected logins of the last minute from this log")),
+            "the count");
         audit.RejectedLogin(new ClientOrigin("kafka", IPAddress.Loopback), "no token");
         Assert.Equal("rejected a login from 127.0.0.1 (kafka): no token", _log.Lines.Last());
     }

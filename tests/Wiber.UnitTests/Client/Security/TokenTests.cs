@@ -121,7 +121,8 @@ public sealed class TokenTests : IDisposable
     public void A_file_keeps_the_expiry_and_the_SCRAM_keys_of_a_token()
     {
         var end = new DateTimeOffset(2999, 1, 2, 3, 4, 5, TimeSpan.Zero);
-        TokenEntry entry = TokenEntry.Of("ana", ApiRole.Write, "x") with { ExpiresAt = end, Rights = TokenRights.Of(ApiRole.Write, ["t"]) };
+        TokenEntry entry =
+            TokenEntry.Of("ana", ApiRole.Write, "x") with { ExpiresAt = end, Rights = TokenRights.Of(ApiRole.Write, ["t"]) };
         TokenFile.Add(FilePath, entry);
 
         TokenEntry read = Assert.Single(TokenFile.Read(FilePath));

@@ -13,7 +13,7 @@ using Wiber.UnitTests.Api.OpenApi;
 namespace Wiber.UnitTests.Api.Security;
 
 /// <summary>Goal: tokens and revocations are replicated state, without secrets. Method: one node in this process.</summary>
-public sealed class ClusterTokenTests(GuardedNode node) : IClassFixture<GuardedNode>
+public sealed class ReplicatedTokenTests(GuardedNode node) : IClassFixture<GuardedNode>
 {
     private string TokenFilePath => node.Context.Cluster.Security.Tokens!;
 
@@ -37,7 +37,8 @@ public sealed class ClusterTokenTests(GuardedNode node) : IClassFixture<GuardedN
             Assert.Contains("token \"gone\" was revoked", await RejectionOfAsync(gone), StringComparison.Ordinal);
             Assert.Contains("token \"old\" was revoked", await RejectionOfAsync(ofFile), StringComparison.Ordinal);
             foreach (string file in Directory.GetFiles(Path.GetDirectoryName(backup)!, "*", SearchOption.AllDirectories)
-                .Where(file => new FileInfo(file) is { Exists: true, Length: > 0 } && file.Contains("log", StringComparison.Ordinal))
+                .Where(
+                    file => new FileInfo(file) is { Exists: true, Length: > 0 } && file.Contains("log", StringComparison.Ordinal))
                 .Append(backup))
             {
                 using var content = new MemoryStream();
@@ -143,7 +144,8 @@ public sealed class ClusterTokenTests(GuardedNode node) : IClassFixture<GuardedN
     private async Task<string> AddToFileAsync(string name)
     {
         string token = TokenFile.Add(TokenFilePath, name, ApiRole.Write);
-        await TestCluster.WaitUntilAsync(() => Task.FromResult(node.Context.Tokens!.TryAuthenticate(token) is not null), "the reload");
+        await TestCluster.WaitUntilAsync(
+            () => Task.FromResult(node.Context.Tokens!.TryAuthenticate(token) is not null), "the reload");
         return token;
     }
 
