@@ -28,6 +28,9 @@ public sealed class ClusterTokenTests
             return response.StatusCode;
         }
 
+        Task WaitForLogAsync(string node, string text) =>
+            TestCluster.WaitUntilAsync(() => Task.FromResult(cluster.LogLines(node, text).Any()), $"{node} to log: {text}");
+
         await cluster.WaitForAllToFollowAsync();
         string leader = await cluster.WaitForLeaderAsync();
         string[] followers = [.. cluster.NodeIds.Where(id => id != leader)];
@@ -57,6 +60,7 @@ public sealed class ClusterTokenTests
         Assert.Equal(
             (3, true), (revoke.ExitCode, revoke.Errors.Contains($"{absent} has not confirmed", StringComparison.Ordinal)));
         Assert.Equal([absent], (await follower.RevokeTokenAsync("ops")).Unconfirmed.Select(node => node.Node));
+        await WaitForLogAsync(followers[1], "revoked token ops by admin");
         Assert.Equal(HttpStatusCode.Unauthorized, await AskAsync(cluster.Address(leader).ClientUri, writer));
         await TestCluster.WaitUntilAsync(
             async () => await AskAsync(gateway.Address, created.Token!) == HttpStatusCode.Unauthorized, "the gateway to agree");
@@ -78,8 +82,7 @@ public sealed class ClusterTokenTests
             },
             "the node to learn of the revocation");
         Assert.Equal(HttpStatusCode.OK, await AskAsync(absentUri, security.Tokens[ApiRole.Read]));
-        Assert.NotEmpty(cluster.LogLines(absent, "(http): token \"write\" was revoked"));
-        Assert.NotEmpty(cluster.LogLines(followers[1], "revoked token ops by admin"));
+        await WaitForLogAsync(absent, "(http): token \"write\" was revoked");
         Assert.All(cluster.NodeIds, id => Assert.Empty(cluster.LogLines(id, created.Token!)));
     }
 }
