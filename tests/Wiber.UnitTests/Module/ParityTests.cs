@@ -1,0 +1,150 @@
+using System.CommandLine;
+using System.CommandLine.Help;
+using Wiber.PowerShell;
+using Wiber.PowerShell.Help;
+using Wiber.Tui.CommandLine;
+using Wiber.Tui.Terminal;
+
+namespace Wiber.UnitTests.Module;
+
+/// <summary>
+/// Goal: the module does everything that the CLI does. Method: every command has a row that names its cmdlets, and every option
+/// and argument is a parameter of one of them, with the same name unless the row renames it. A new command or option fails here.
+/// </summary>
+public sealed class ParityTests
+{
+    /// <summary>
+    /// For each command: its cmdlets, then OPTION=Parameter, or OPTION=Cmdlet for an option that selects a cmdlet.
+    /// </summary>
+    private static readonly Dictionary<string, string> Counterparts = new()
+    {
+        [""] = "Get-WiberCluster --timeout=RequestTimeout --token-file=Token",
+        ["up"] = "Start-WiberCluster Show-WiberDashboard --monitor=Show-WiberMonitor --web=Show-WiberDashboard",
+        ["down"] = "Stop-WiberCluster",
+        ["start"] = "Start-WiberNode",
+        ["stop"] = "Stop-WiberNode",
+        ["kill"] = "Stop-WiberNode",
+        ["restart"] = "Restart-WiberNode Restart-WiberCluster --rolling=Restart-WiberCluster --with=Command",
+        ["reload"] = "Update-WiberConfiguration",
+        ["cut"] = "Disconnect-WiberNode",
+        ["heal"] = "Connect-WiberNode",
+        ["node add"] = "Add-WiberNode --host=HostName",
+        ["node remove"] = "Remove-WiberNode",
+        ["node list"] = "Get-WiberNode",
+        ["status"] = "Get-WiberCluster Get-WiberNode",
+        ["monitor"] = "Show-WiberMonitor --yes=Force",
+        ["gateway"] = "Show-WiberDashboard",
+        ["send"] = "Send-WiberMessage TEXT=InputObject --file=InputObject --null=InputObject --ndjson=InputObject",
+        ["receive"] = "Receive-WiberMessage --max=MaxMessages --follow=Wait",
+        ["history"] = "Get-WiberMessage N=Last",
+        ["request"] = "Invoke-WiberRequest TEXT=InputObject --within=TimeoutSeconds",
+        ["run"] = "Register-WiberHandler PROGRAM=ScriptBlock --latest=From --dead-topic=DeadLetterTopic --reply=Send-WiberReply",
+        ["dead list"] = "Get-WiberDeadLetter",
+        ["dead show"] = "Get-WiberDeadLetter OFFSET=From",
+        ["dead send-back"] = "Get-WiberDeadLetter Restore-WiberDeadLetter OFFSET=From --all=InputObject",
+        ["topics"] = "Get-WiberTopic",
+        ["topics create"] = "New-WiberTopic --retention-age=Retention --max-message-bytes=MessageBytesMax",
+        ["topics describe"] = "Get-WiberTopic",
+        ["topics alter"] = "Set-WiberTopic --retention-age=Retention --max-message-bytes=MessageBytesMax",
+        ["topics delete"] = "Remove-WiberTopic",
+        ["groups"] = "Get-WiberConsumerGroup",
+        ["groups describe"] = "Get-WiberConsumerGroup",
+        ["groups pause"] = "Suspend-WiberConsumerGroup",
+        ["groups resume"] = "Resume-WiberConsumerGroup",
+        ["groups reset"] = "Reset-WiberConsumerGroup",
+        ["groups delete"] = "Remove-WiberConsumerGroup",
+        ["time"] = "Get-WiberTime",
+        ["time show"] = "Get-WiberTime",
+        ["time sync"] = "Sync-WiberTime",
+        ["time stats"] = "Get-WiberTimeStatistic",
+        ["logs"] = "Get-WiberLog",
+        ["diagnostics"] = "Export-WiberDiagnostic FILE=Path",
+        ["doctor"] = "Test-WiberCluster",
+        ["reclaim"] = "Optimize-WiberCluster --wait=Timeout",
+        ["backup"] = "Backup-WiberCluster FILE=Path",
+        ["backup verify"] = "Test-WiberBackup FILE=Path",
+        ["restore"] = "Restore-WiberCluster FILE=Path",
+        ["bench"] = "Measure-WiberCluster --size=PayloadBytes --producers=Concurrency",
+        ["init"] = "New-WiberCluster",
+        ["setup"] = "New-WiberCluster HOST=HostName",
+        ["bundle"] = "New-WiberBundle --host=HostName",
+        ["install"] = "Install-WiberNode BUNDLE=Path",
+        ["service install"] = "Install-WiberService",
+        ["service uninstall"] = "Uninstall-WiberService",
+        ["service status"] = "Get-WiberService",
+        ["cert"] = "New-WiberCertificate --write=EnableTls",
+        ["cert node"] = "New-WiberCertificate --host=HostName",
+        ["cert gateway"] = "New-WiberCertificate --host=HostName",
+        ["cert renew"] = "Update-WiberCertificate",
+        ["token create"] = "New-WiberToken",
+        ["token list"] = "Get-WiberToken",
+        ["token revoke"] = "Revoke-WiberToken",
+        ["mirror"] = "Sync-WiberMirror --from=Config --check-cutover=Test-WiberMirror",
+        ["transactions"] = "Get-WiberTransaction",
+        ["transactions abort"] = "Stop-WiberTransaction ID=TransactionalId",
+    };
+
+    /// <summary>Options that have the same counterpart in every command, unless a parameter has their own name.</summary>
+    private static readonly Dictionary<string, string> CommonNames = new()
+    {
+        ["--yes"] = "Confirm",
+        ["--key-base64"] = "Key",
+        ["--header"] = "Headers",
+        ["--kafka"] = "Config",
+    };
+
+    /// <summary>Commands and options that have no counterpart, and why.</summary>
+    private static readonly Dictionary<string, string> Exceptions = new()
+    {
+        ["--json"] = "cmdlets return objects, which ConvertTo-Json formats",
+        ["bench --csv"] = "Export-Csv formats the result",
+        ["status --watch"] = "it only repeats the command; Show-WiberMonitor is the live view",
+        ["run --max"] = "a handler runs in the background; Receive-WiberMessage -MaxMessages processes a fixed number",
+        ["demo"] = "it is a guided tour of the CLI; the tutorial has the same steps as cmdlets",
+    };
+
+    [Fact]
+    public void Every_command_and_option_has_a_cmdlet_and_parameter_or_a_reason()
+    {
+        Dictionary<string, CmdletDescription> cmdlets =
+            CmdletReader.ReadAll(typeof(ModuleCleanup).Assembly).ToDictionary(cmdlet => cmdlet.Name);
+        RootCommand root = WiberCommandLine.Create(
+            new CommandStreams { Input = Stream.Null, Output = TextWriter.Null, Error = TextWriter.Null });
+        (string Path, Command Command)[] commands = [.. Flatten("", root)];
+
+        string[] gaps = [.. commands.SelectMany(each => FindGaps(each.Path, each.Command, cmdlets))];
+
+        string[] unexplained = [.. gaps.Except(Exceptions.Keys)];
+        Assert.True(unexplained.Length == 0, $"no cmdlet or parameter for: {string.Join("; ", unexplained)}");
+        Assert.Empty(Exceptions.Keys.Except(gaps));
+        Assert.Empty(Counterparts.Keys.Except(commands.Select(each => each.Path)));
+    }
+
+    /// <summary>Returns the root, and every command that does something itself.</summary>
+    private static IEnumerable<(string Path, Command Command)> Flatten(string path, Command command) => command.Subcommands
+        .Where(each => !each.Hidden)
+        .SelectMany(each => Flatten($"{path} {each.Name}".Trim(), each))
+        .Concat(command is RootCommand || command.Action is not null ? [(path, command)] : []);
+
+    private static IEnumerable<string> FindGaps(string path, Command command, Dictionary<string, CmdletDescription> cmdlets)
+    {
+        string[][] row = [.. (Counterparts.GetValueOrDefault(path) ?? "").Split(' ').Select(word => word.Split('='))];
+        CmdletDescription?[] own = [.. row.Where(word => word.Length == 1).Select(word => cmdlets.GetValueOrDefault(word[0]))];
+        if (own.Contains(null))
+        {
+            return [path];
+        }
+
+        var known = new HashSet<string>(cmdlets.Keys, StringComparer.OrdinalIgnoreCase);
+        known.UnionWith(own.SelectMany(cmdlet => cmdlet!.Parameters).SelectMany(each => each.Aliases.Append(each.Name)));
+        known.UnionWith(own.Any(cmdlet => cmdlet!.SupportsShouldProcess) ? ["Confirm"] : []);
+        Dictionary<string, string> renamed = row.Where(word => word.Length == 2).ToDictionary(word => word[0], word => word[1]);
+        return command.Options.Where(option => option is not (HelpOption or VersionOption))
+            .Concat<Symbol>(command.Arguments)
+            .Where(symbol => !symbol.Hidden)
+            .Select(symbol => symbol.Name)
+            .Where(name => !known.Contains(renamed.GetValueOrDefault(name) ?? name.Replace("-", "", StringComparison.Ordinal))
+                && !known.Contains(CommonNames.GetValueOrDefault(name, "")))
+            .Select(name => $"{path} {name}".Trim());
+    }
+}
