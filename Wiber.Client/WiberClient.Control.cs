@@ -12,7 +12,8 @@ public sealed partial class WiberClient
     /// <param name="action">The last segment of the path, with its query.</param>
     /// <param name="cancellationToken">The token to cancel the operation.</param>
     internal async Task ControlAsync(NodeConfig node, string action, CancellationToken cancellationToken) =>
-        await SendToNodeAsync(node, Change(HttpMethod.Post, PathOf(node, action), default), cancellationToken).ConfigureAwait(false);
+        await SendToNodeAsync(node, Change(HttpMethod.Post, PathOf(node, action), default), cancellationToken)
+            .ConfigureAwait(false);
 
     internal async Task<LogStream> OpenLogAsync(NodeConfig node, string query, CancellationToken cancellationToken)
     {
@@ -37,7 +38,8 @@ public sealed partial class WiberClient
             { Code: "unknown_path" } error => new WiberApiException(
                 error.Code,
                 error.Status,
-                $"{node.Id} runs a release without remote management; run the command on its host, {node.Host}, or upgrade the node",
+                $"{node.Id} runs a release without remote management; "
+                    + $"run the command on its host, {node.Host}, or upgrade the node",
                 error),
             { } error => error,
             null => NotOfThisApi(null),

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using Wiber.Client.Api;
 using Wiber.Client.Security;
@@ -7,6 +8,8 @@ namespace Wiber.Client.Configuration;
 /// <summary>Works with a cluster that is specified by node addresses instead of a cluster.toml.</summary>
 public static class ClusterAddresses
 {
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(200);
+
     /// <summary>Parses comma-separated addresses such as <c>https://a:9101,https://b:9101</c>.</summary>
     /// <returns>False if the text does not begin with http:// or https://, and so is a path.</returns>
     /// <exception cref="ClusterConfigException">An address is invalid.</exception>
@@ -47,26 +50,14 @@ public static class ClusterAddresses
     {
         ArgumentNullException.ThrowIfNull(addresses);
         options ??= new WiberClientOptions();
-        using var client = new WiberClient(addresses, options with { StatusTimeout = options.AttemptTimeout });
-        Task<NodeStatus>[] requests = [.. addresses.Select(address => client.GetStatusAsync(address, cancellationToken))];
-        await Task.WhenAll((Task[])requests).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        cancellationToken.ThrowIfCancellationRequested();
         (Uri Address, NodeStatus Status)[] responses =
-        [
-            .. addresses.Zip(requests).Where(each => each.Second.IsCompletedSuccessfully).Select(each => (each.First, each.Second.Result)),
-        ];
-        if (responses.Length == 0)
-        {
-            // A rejected token or certificate explains more than a node that is down.
-            throw requests.Select(request => request.Exception!.InnerException!)
-                .OrderBy(error => error is WiberApiException { IsTransient: true }).First();
-        }
-
+            await QueryAsync(addresses, options, cancellationToken).ConfigureAwait(false);
         string text = Format(addresses);
         string[] names = [.. responses.Select(each => each.Status.Cluster ?? "wiber").Distinct()];
         if (names is not [var name])
         {
-            throw new ClusterConfigException(text, null, null, $"the addresses belong to different clusters: {string.Join(", ", names)}");
+            throw new ClusterConfigException(
+                text, null, null, $"the addresses belong to different clusters: {string.Join(", ", names)}");
         }
 
         // No directory has this name, so nothing on this machine is mistaken for a node's files.
@@ -79,7 +70,8 @@ public static class ClusterAddresses
         IEnumerable<NodeConfig> nodes = responses
             .Select(each => ToNode(each.Status.Node, each.Address.IdnHost, each.Address.Port, [each.Address]))
             .Concat(members);
-        return Create(name, nowhere, addresses, nodes, new SecurityOptions { Tokens = hasToken ? Path.Combine(nowhere, "tokens") : null });
+        var security = new SecurityOptions { Tokens = hasToken ? Path.Combine(nowhere, "tokens") : null };
+        return Create(name, nowhere, addresses, nodes, security);
     }
 
     /// <summary>Returns a discovered configuration that has been updated after a membership change.</summary>
@@ -92,6 +84,35 @@ public static class ClusterAddresses
             ?? throw new ArgumentException("the configuration was read from a file", nameof(config));
         IEnumerable<NodeConfig> nodes = members.Select(member => config.FindNode(member.Id) ?? ToNode(member, addresses));
         return Create(config.Name, config.DataDirectory, addresses, nodes, config.Security);
+    }
+
+    /// <summary>Queries all addresses, and retries until one responds or the call times out.</summary>
+    private static async Task<(Uri Address, NodeStatus Status)[]> QueryAsync(
+        IReadOnlyList<Uri> addresses, WiberClientOptions options, CancellationToken cancellationToken)
+    {
+        using var client = new WiberClient(addresses, options);
+        long start = Stopwatch.GetTimestamp();
+        while (true)
+        {
+            Task<NodeStatus>[] requests = [.. addresses.Select(address => client.GetStatusAsync(address, cancellationToken))];
+            await Task.WhenAll((Task[])requests).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            cancellationToken.ThrowIfCancellationRequested();
+            if (requests.Any(request => request.IsCompletedSuccessfully))
+            {
+                return [.. addresses.Zip(requests).Where(each => each.Second.IsCompletedSuccessfully)
+                    .Select(each => (each.First, each.Second.Result))];
+            }
+
+            // A rejected token or certificate explains more than a node that is down.
+            Exception[] errors = [.. requests.Select(request => request.Exception!.InnerException!)];
+            Exception? rejection = errors.FirstOrDefault(error => error is not WiberApiException { IsTransient: true });
+            if (rejection is not null || Stopwatch.GetElapsedTime(start) >= options.CallTimeout)
+            {
+                throw rejection ?? errors[0];
+            }
+
+            await Task.Delay(RetryInterval, cancellationToken).ConfigureAwait(false);
+        }
     }
 
     private static ClusterConfig Create(
@@ -110,7 +131,9 @@ public static class ClusterAddresses
     private static NodeConfig ToNode(ClusterMember member, IReadOnlyList<Uri> addresses) =>
         ToNode(member.Id, member.Url?.IdnHost ?? member.Host, member.Url?.Port ?? member.Port, addresses);
 
-    /// <summary>The user's addresses decide about TLS, so that no response can make the client send its token without it.</summary>
+    /// <summary>
+    /// The user's addresses decide about TLS, so that no response can make the client send its token without it.
+    /// </summary>
     private static NodeConfig ToNode(string id, string host, int port, IReadOnlyList<Uri> addresses) => new()
     {
         Id = id,

@@ -29,7 +29,8 @@ public sealed class DiagnosticArchive(WiberClient client, ClusterConfig? config,
     /// <param name="cancellationToken">The token to cancel the operation.</param>
     /// <returns>The parts that could not be collected, with the reasons. They are also listed in about.txt.</returns>
     /// <exception cref="IOException">The file cannot be written.</exception>
-    public async Task<IReadOnlyList<string>> WriteAsync(string path, bool overwrite, CancellationToken cancellationToken = default)
+    public async Task<IReadOnlyList<string>> WriteAsync(
+        string path, bool overwrite, CancellationToken cancellationToken = default)
     {
         string unfinished = $"{path}.{Guid.NewGuid():N}.part";
         var missing = new List<string>();

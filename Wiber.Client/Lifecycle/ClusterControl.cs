@@ -122,7 +122,8 @@ public sealed class ClusterControl(ClusterConfig config, NodeProcessOptions? opt
 
         StoppedNode[] stopped = [.. results.Select(result => result.Stopped).OfType<StoppedNode>()];
         NodeControlException[] errors = [.. results.Select(result => result.Error).OfType<NodeControlException>()];
-        string down = stopped.Length == 0 ? "no node was stopped" : $"down: {string.Join(", ", stopped.Select(each => each.Node.Id))}";
+        string down =
+            stopped.Length == 0 ? "no node was stopped" : $"down: {string.Join(", ", stopped.Select(each => each.Node.Id))}";
         return errors.Length == 0
             ? stopped
             : throw new NodeControlException(

@@ -8,13 +8,15 @@ namespace Wiber.Client.Lifecycle;
 
 /// <summary>
 /// Controls a node wherever it runs, and reports only effects that it has confirmed. A process on this machine gets signals. Any
-/// other node is stopped and restarted over the API, which requires an admin token; the remaining operations need the node's host.
+/// other node is stopped and restarted over the API, which requires an admin token; the remaining operations need the node's
+/// host.
 /// </summary>
 /// <param name="config">The cluster configuration.</param>
 /// <param name="node">The node.</param>
 /// <param name="connect">Returns a client of the cluster, which the caller owns. It is called only if the API is needed.</param>
 /// <param name="options">The process options, or null to use the defaults.</param>
-public sealed class NodeControl(ClusterConfig config, NodeConfig node, Func<WiberClient> connect, NodeProcessOptions? options = null)
+public sealed class NodeControl(
+    ClusterConfig config, NodeConfig node, Func<WiberClient> connect, NodeProcessOptions? options = null)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
@@ -102,7 +104,9 @@ public sealed class NodeControl(ClusterConfig config, NodeConfig node, Func<Wibe
     public Task<bool> ResumeAsync(CancellationToken cancellationToken = default) =>
         SignalAsync("resume", _process.ResumeAsync, cancellationToken);
 
-    /// <summary>Decides how to restart the node. If that is over the API, the node confirms that it would accept the request.</summary>
+    /// <summary>
+    /// Decides how to restart the node. If that is over the API, the node confirms that it would accept the request.
+    /// </summary>
     /// <exception cref="NodeControlException">The node cannot be restarted from here.</exception>
     internal async Task<bool> UsesApiToRestartAsync(CancellationToken cancellationToken)
     {
@@ -112,7 +116,8 @@ public sealed class NodeControl(ClusterConfig config, NodeConfig node, Func<Wibe
             return BelongsHere ? false : throw NeedsHost("start");
         }
 
-        // A process that was not started detached belongs to a service manager or a terminal. Replacing it would take it from them.
+        // A process that was not started detached belongs to a service manager or a terminal. Replacing it would take it from
+        // them.
         if (local is not null && (config.Security.Tokens is null || IsDetached(local)))
         {
             return false;
@@ -123,7 +128,8 @@ public sealed class NodeControl(ClusterConfig config, NodeConfig node, Func<Wibe
             await RequestAsync("restart", "?validateOnly=true", cancellationToken).ConfigureAwait(false);
             return true;
         }
-        catch (NodeControlException error) when (local is not null && error.InnerException is not WiberApiException { Code: "invalid_config" })
+        catch (NodeControlException error)
+            when (local is not null && error.InnerException is not WiberApiException { Code: "invalid_config" })
         {
             return false;
         }
@@ -141,7 +147,8 @@ public sealed class NodeControl(ClusterConfig config, NodeConfig node, Func<Wibe
     private static bool IsDetached(NodePidFile process) =>
         ProcessControl.Current.CommandLineOf(process.Pid)?.Contains("--detached", StringComparison.Ordinal) == true;
 
-    private async Task<bool> SignalAsync(string verb, Func<CancellationToken, Task<bool>> send, CancellationToken cancellationToken)
+    private async Task<bool> SignalAsync(
+        string verb, Func<CancellationToken, Task<bool>> send, CancellationToken cancellationToken)
     {
         if (LocalProcess is not null)
         {
@@ -169,12 +176,15 @@ public sealed class NodeControl(ClusterConfig config, NodeConfig node, Func<Wibe
         }
         catch (WiberApiException error)
         {
-            // Silence proves nothing, except that Windows takes seconds to refuse a connection to a local port.
+            // Silence proves nothing about another host. A local node is down if its folder has no process or its port is free.
             bool isDown = error.Code == WiberErrorCodes.OtherCluster
                 || error.GetBaseException() is SocketException { SocketErrorCode: SocketError.ConnectionRefused }
-                || (error.Code == WiberErrorCodes.Unreachable && node.ClientUri.IsLoopback && !PortState.IsTaken(node.Host, node.Port));
+                || (error.Code == WiberErrorCodes.Unreachable && node.ClientUri.IsLoopback
+                    && (File.Exists(NodeFiles.Identity(node.DataDirectory)) || !PortState.IsTaken(node.Host, node.Port)));
             string state = error.Code == WiberErrorCodes.Unreachable ? ", which may be running" : "";
-            return isDown ? false : throw new NodeControlException($"cannot {verb} {node.Id}{state}: {error.LocalMessage}", error);
+            return isDown
+                ? false
+                : throw new NodeControlException($"cannot {verb} {node.Id}{state}: {error.LocalMessage}", error);
         }
     }
 
@@ -186,7 +196,8 @@ public sealed class NodeControl(ClusterConfig config, NodeConfig node, Func<Wibe
         }
         catch (WiberApiException error)
         {
-            string result = error.Status is null && query.Length == 0 ? $"{node.Id} did not confirm the {verb}" : $"cannot {verb} {node.Id}";
+            string result =
+                error.Status is null && query.Length == 0 ? $"{node.Id} did not confirm the {verb}" : $"cannot {verb} {node.Id}";
             throw new NodeControlException($"{result}: {error.LocalMessage}", error);
         }
     }
@@ -208,7 +219,8 @@ public sealed class NodeControl(ClusterConfig config, NodeConfig node, Func<Wibe
         Stopwatch.GetElapsedTime(start) < timeout
             ? Task.Delay(PollInterval, cancellationToken)
             : throw new NodeControlException(
-                $"{node.Id} accepted the request to {state} after {timeout.TotalSeconds:0} s; check its log and its service on {node.Host}");
+                $"{node.Id} accepted the request to {state} after {timeout.TotalSeconds:0} s; "
+                + $"check its log and its service on {node.Host}");
 
     private NodeControlException NeedsHost(string verb) => new(
         BelongsHere

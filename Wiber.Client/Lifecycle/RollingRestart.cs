@@ -50,7 +50,8 @@ public sealed class RollingRestart(
                 start = Stopwatch.GetTimestamp();
                 await RestartAsync(next, start, cancellationToken).ConfigureAwait(false);
             }
-            catch (Exception error) when (error is WiberApiException or NodeStartException or NodeControlException or TimeoutException)
+            catch (Exception error)
+                when (error is WiberApiException or NodeStartException or NodeControlException or TimeoutException)
             {
                 throw new RollingRestartException($"{next.Id}: {error.Message}{untouched}", error);
             }

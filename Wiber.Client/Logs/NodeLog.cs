@@ -70,7 +70,8 @@ public sealed class NodeLog(NodeConfig node, Func<WiberClient> connect, bool isR
                 {
                     stream ??= cursor is null
                         ? await OpenAsync(lineCount, isFollowing: true, cancellationToken).ConfigureAwait(false)
-                        : await connect().OpenLogAsync(node, $"follow=true&cursor={Uri.EscapeDataString(cursor)}", cancellationToken)
+                        : await connect().OpenLogAsync(
+                            node, $"follow=true&cursor={Uri.EscapeDataString(cursor)}", cancellationToken)
                             .ConfigureAwait(false);
                     if (stream is null)
                     {
@@ -110,7 +111,8 @@ public sealed class NodeLog(NodeConfig node, Func<WiberClient> connect, bool isR
             stream?.Dispose();
         }
 
-        await foreach (string line in new LogFollower(FilePath, isRaw).FollowAsync(lineCount, cancellationToken).ConfigureAwait(false))
+        await foreach (string line
+            in new LogFollower(FilePath, isRaw).FollowAsync(lineCount, cancellationToken).ConfigureAwait(false))
         {
             yield return line;
         }

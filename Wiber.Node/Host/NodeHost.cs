@@ -78,7 +78,8 @@ internal sealed class NodeHost : INodeLifetime
         }
         catch (StartException exception)
         {
-            throw new ClusterConfigException(_configPath, null, null, $"node \"{_node.Id}\" cannot start with this file", exception);
+            throw new ClusterConfigException(
+                _configPath, null, null, $"node \"{_node.Id}\" cannot start with this file", exception);
         }
     }
 

@@ -46,8 +46,8 @@ public sealed class BackupWiberClusterCommand : ClusterCommand
     public SwitchParameter Offline { get; set; }
 
     /// <summary>
-    /// Specifies what the backup includes. Linearizable includes everything acknowledged so far. Local uses the node's own state, and works
-    /// without a quorum.
+    /// Specifies what the backup includes. Linearizable includes everything acknowledged so far. Local uses the node's own state,
+    /// and works without a quorum.
     /// </summary>
     [Parameter]
     public ReadConsistency Consistency { get; set; } = ReadConsistency.Linearizable;
@@ -76,7 +76,9 @@ public sealed class BackupWiberClusterCommand : ClusterCommand
 }
 
 /// <summary>Verifies every checksum in a backup.</summary>
-/// <remarks>Returns the backup if it is intact. Otherwise, the cmdlet reports an error with the position of the corruption.</remarks>
+/// <remarks>
+/// Returns the backup if it is intact. Otherwise, the cmdlet reports an error with the position of the corruption.
+/// </remarks>
 /// <example>
 /// <code>Test-WiberBackup ./saved.wiberbackup</code>
 /// Verifies one backup.

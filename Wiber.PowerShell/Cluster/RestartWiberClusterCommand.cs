@@ -9,9 +9,9 @@ namespace Wiber.PowerShell.Cluster;
 
 /// <summary>Performs a rolling restart while the cluster stays available.</summary>
 /// <remarks>
-/// Each restart waits until all members are up and have caught up. The leader is restarted last, after it transfers leadership. If a node
-/// does not come back, the cmdlet reports a terminating error and does not restart the remaining nodes. Nodes on other hosts are restarted
-/// over the API, which requires an admin token.
+/// Each restart waits until all members are up and have caught up. The leader is restarted last, after it transfers leadership.
+/// If a node does not come back, the cmdlet reports a terminating error and does not restart the remaining nodes. Nodes on other
+/// hosts are restarted over the API, which requires an admin token.
 /// </remarks>
 /// <example>
 /// <code>Restart-WiberCluster -PassThru</code>
@@ -33,14 +33,18 @@ public sealed class RestartWiberClusterCommand : ClusterCommand
     [NoScriptBlock]
     public string[]? Id { get; set; }
 
-    /// <summary>Specifies a shell command that restarts a node. {id} and {host} are replaced with the node's ID and host.</summary>
+    /// <summary>
+    /// Specifies a shell command that restarts a node. {id} and {host} are replaced with the node's ID and host.
+    /// </summary>
     [Parameter]
     [ArgumentCompleter(typeof(NoCompleter))]
     [ValidateNotNullOrEmpty]
     [NoScriptBlock]
     public string? Command { get; set; }
 
-    /// <summary>Specifies how long the cluster may take to recover after each node, in seconds or as a duration such as 2m.</summary>
+    /// <summary>
+    /// Specifies how long the cluster may take to recover after each node, in seconds or as a duration such as 2m.
+    /// </summary>
     [Parameter]
     [DurationTransformation]
     [ValidateDuration(1_000, 86_400_000)]

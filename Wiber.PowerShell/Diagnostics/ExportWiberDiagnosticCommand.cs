@@ -10,8 +10,8 @@ namespace Wiber.PowerShell.Diagnostics;
 /// <summary>Exports diagnostic information about a cluster to a zip file.</summary>
 /// <remarks>
 /// The file contains the status of the cluster and of each node, the topics, the cluster configuration without comments, and the end of
-/// each node's log. It contains no messages. The logs of nodes on other hosts require an admin token. Anything that could not be collected
-/// is reported as a warning and listed in about.txt.
+/// each node's log. It contains no messages. The logs of nodes on other hosts require an admin token. Anything that could not be
+/// collected is reported as a warning and listed in about.txt.
 /// </remarks>
 /// <example>
 /// <code>Export-WiberDiagnostic</code>
@@ -46,7 +46,8 @@ public sealed class ExportWiberDiagnosticCommand : ClusterCommand
         if (File.Exists(path) && !Force)
         {
             throw new CommandException(
-                new Failure("FileExists", ErrorCategory.ResourceExists, "Specify a different path, or add -Force to overwrite the file."),
+                new Failure(
+                    "FileExists", ErrorCategory.ResourceExists, "Specify a different path, or add -Force to overwrite the file."),
                 $"{path} already exists",
                 path);
         }
@@ -58,7 +59,8 @@ public sealed class ExportWiberDiagnosticCommand : ClusterCommand
         }
 
         ClusterConfig? config = connection.Kafka is null ? Await(connection.DiscoverAsync) : null;
-        var archive = new DiagnosticArchive(connection.Client, config, LogLines, $"module Wiber {MyInvocation.MyCommand.Module?.Version}");
+        var archive =
+            new DiagnosticArchive(connection.Client, config, LogLines, $"module Wiber {MyInvocation.MyCommand.Module?.Version}");
         foreach (string missing in Await(token => archive.WriteAsync(path, Force, token)))
         {
             WriteWarning($"not included: {missing}");

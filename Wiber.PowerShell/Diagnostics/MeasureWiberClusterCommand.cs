@@ -13,7 +13,8 @@ namespace Wiber.PowerShell.Diagnostics;
 /// <summary>Measures the publish throughput and latency of a cluster.</summary>
 /// <remarks>
 /// Publishes one message per request to a temporary topic, with the specified concurrency, and reports the acknowledgement latency. This is
-/// the performance seen by a client that waits for each message. Clients that send batches, as -Batch does, achieve higher throughput.
+/// the performance seen by a client that waits for each message. Clients that send batches, as -Batch does, achieve higher
+/// throughput.
 /// </remarks>
 /// <example>
 /// <code>Measure-WiberCluster -Count 200</code>
@@ -51,12 +52,16 @@ public sealed class MeasureWiberClusterCommand : ClusterCommand
     [ValidateRange(1, 10_000_000)]
     public int? Rate { get; set; }
 
-    /// <summary>Specifies the number of messages per request. More than one are sent as an encoded batch to partition 0.</summary>
+    /// <summary>
+    /// Specifies the number of messages per request. More than one are sent as an encoded batch to partition 0.
+    /// </summary>
     [Parameter]
     [ValidateRange(1, MessageBatchLimits.MessagesMax)]
     public int Batch { get; set; } = 1;
 
-    /// <summary>Specifies how long to publish, in seconds or as a duration such as 30s or 5m. Default: until -Count is reached.</summary>
+    /// <summary>
+    /// Specifies how long to publish, in seconds or as a duration such as 30s or 5m. Default: until -Count is reached.
+    /// </summary>
     [Parameter]
     [DurationTransformation]
     [ValidateDuration(1, 86_400_000)]
@@ -119,7 +124,8 @@ public sealed class MeasureWiberClusterCommand : ClusterCommand
             {
                 bool isAcknowledged = await TryPublishAsync(connection.Client, topic, batch, token).ConfigureAwait(false);
                 long now = Interlocked.Add(ref done, Batch);
-                Progress("Measuring the cluster", $"{now} messages", countMax is { } max ? (int)Math.Min(now * 100 / max, 100) : -1);
+                int percent = countMax is { } max ? (int)Math.Min(now * 100 / max, 100) : -1;
+                Progress("Measuring the cluster", $"{now} messages", percent);
                 return isAcknowledged;
             });
         Await(load.RunAsync);

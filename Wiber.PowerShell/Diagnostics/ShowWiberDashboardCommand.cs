@@ -10,8 +10,8 @@ namespace Wiber.PowerShell.Diagnostics;
 
 /// <summary>Serves the web dashboard for a cluster.</summary>
 /// <remarks>
-/// Runs `wiber gateway`, returns the dashboard's address as soon as it is listening, and serves until you press Ctrl+C or stop the
-/// pipeline. The nodes keep running. Requires the wiber CLI.
+/// Runs `wiber gateway`, returns the dashboard's address as soon as it is listening, and serves until you press Ctrl+C or stop
+/// the pipeline. The nodes keep running. Requires the wiber CLI.
 /// </remarks>
 /// <example>
 /// <code>Show-WiberDashboard</code>
@@ -47,7 +47,10 @@ public sealed class ShowWiberDashboardCommand : ClusterCommand
         gateway.AddIf(Address is not null, "--address", $"{Address}");
         gateway.AddIf(AllowPlaintext, "--allow-plaintext");
         var failure = new Failure(
-            "DashboardFailed", ErrorCategory.OpenError, "Check -Port and -Address, and run Test-WiberCluster.", EndsPipeline: true);
+            "DashboardFailed",
+            ErrorCategory.OpenError,
+            "Check -Port and -Address, and run Test-WiberCluster.",
+            EndsPipeline: true);
         foreach (string line in Enumerate(token => gateway.ReadAsync(failure, Warn, token)))
         {
             using var listening = JsonDocument.Parse(line);

@@ -87,7 +87,8 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     public int? Attempts { get; set; }
 
     /// <summary>
-    /// Specifies the member name. A handler that rejoins a group with the same name keeps its partitions. Default: a generated name.
+    /// Specifies the member name. A handler that rejoins a group with the same name keeps its partitions. Default: a generated
+    /// name.
     /// </summary>
     [Parameter]
     [NoScriptBlock]

@@ -15,9 +15,9 @@ namespace Wiber.PowerShell.Logs;
 
 /// <summary>Gets or follows the logs of nodes.</summary>
 /// <remarks>
-/// Nodes on this machine do not have to be running. The log of a node on another host is read over the API, which requires an admin
-/// token if the cluster uses tokens. With -Wait, the cmdlet continues across log rotation and restarts, and returns the lines of several
-/// nodes in the order they are written.
+/// Nodes on this machine do not have to be running. The log of a node on another host is read over the API, which requires an
+/// admin token if the cluster uses tokens. With -Wait, the cmdlet continues across log rotation and restarts, and returns the
+/// lines of several nodes in the order they are written.
 /// </remarks>
 /// <example>
 /// <code>Get-WiberLog n1 -Tail 20</code>
@@ -72,7 +72,8 @@ public sealed class GetWiberLogCommand : ClusterCommand
         if (Wait)
         {
             foreach (WiberLogLine line in Enumerate(token => IdleEnd.ReadAsync(
-                ending => LogLines.FollowAsync(nodes, node => new NodeLog(node, () => connection.Client, Raw), Tail, Warn, ending),
+                ending =>
+                    LogLines.FollowAsync(nodes, node => new NodeLog(node, () => connection.Client, Raw), Tail, Warn, ending),
                 (TimeSpan?)Timeout,
                 null,
                 token)))

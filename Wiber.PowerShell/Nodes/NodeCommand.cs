@@ -109,8 +109,8 @@ public sealed class StartWiberNodeCommand : NodeCommand
 /// <summary>Stops nodes gracefully, or kills them to simulate a crash.</summary>
 /// <remarks>
 /// A leader transfers leadership before it stops. A node that does not stop within 10 seconds is killed. With -Force, the node is killed
-/// immediately (SIGKILL). No acknowledged message is lost in either case. A node on another host is stopped over the API, which requires an
-/// admin token. It can be killed or started only on its host.
+/// immediately (SIGKILL). No acknowledged message is lost in either case. A node on another host is stopped over the API, which
+/// requires an admin token. It can be killed or started only on its host.
 /// </remarks>
 /// <example>
 /// <code>Stop-WiberNode n2</code>
@@ -192,8 +192,9 @@ public sealed class ResumeWiberNodeCommand : NodeCommand
 /// Each node is stopped if it is running, and then started. The next node is stopped only after the previous one is back and has applied
 /// the entries committed so far, so a cluster of three or more nodes keeps its quorum. While the leader restarts, writes wait for a new
 /// leader. If a node does not catch up in time, the cmdlet reports a terminating error and does not restart the remaining nodes. If the
-/// cluster has no quorum, nodes cannot catch up, so the cmdlet only waits for each node to start. A node on another host is restarted
-/// over the API, which requires an admin token. It then rereads cluster.toml and its certificates, but keeps its process and program.
+/// cluster has no quorum, nodes cannot catch up, so the cmdlet only waits for each node to start. A node on another host is
+/// restarted over the API, which requires an admin token. It then rereads cluster.toml and its certificates, but keeps its
+/// process and program.
 /// </remarks>
 /// <example>
 /// <code>Restart-WiberNode n1 -PassThru</code>
@@ -235,7 +236,8 @@ public sealed class RestartWiberNodeCommand : NodeCommand
             var wait = new ClusterWait(connection.Client, missing => Progress($"Restarting {id}", missing));
             return Await(token => wait.WaitAsync((TimeSpan)Timeout, node => node.Id == id, token));
         }
-        catch (Exception error) when (error is not (NodeControlException or CommandException) && FailureCatalog.Find(error) is { } failure)
+        catch (Exception error)
+            when (error is not (NodeControlException or CommandException) && FailureCatalog.Find(error) is { } failure)
         {
             throw new CommandException(
                 failure with { EndsPipeline = true }, $"{id} did not recover after the restart: {error.Message}", id, error);

@@ -8,8 +8,8 @@ namespace Wiber.PowerShell.Nodes;
 
 /// <summary>Reloads cluster.toml on running nodes.</summary>
 /// <remarks>
-/// Each node rereads the file that it was started with, on its own machine. The result lists the settings that were applied, and those that
-/// require Restart-WiberCluster. If the file is invalid, nothing changes on that node.
+/// Each node rereads the file that it was started with, on its own machine. The result lists the settings that were applied, and
+/// those that require Restart-WiberCluster. If the file is invalid, nothing changes on that node.
 /// </remarks>
 /// <example>
 /// <code>Update-WiberConfiguration</code>

@@ -11,8 +11,8 @@ internal sealed class GlobalOptions
 
     public Option<string?> Config { get; } = new("--config", "-c")
     {
-        Description = "The cluster configuration file, or node addresses such as https://a:9101,https://b:9101. Default: WIBER_CONFIG "
-            + "if set, otherwise cluster.toml in the current directory.",
+        Description = "The cluster configuration file, or node addresses such as https://a:9101,https://b:9101. "
+            + "Default: WIBER_CONFIG if set, otherwise cluster.toml in the current directory.",
         HelpName = "FILE",
         Recursive = true,
     };

@@ -16,10 +16,10 @@ internal static class LogsVerb
     public static Verb Create(CommandRunner runner)
     {
         var verb = new Verb("logs", "Print the last lines of a node's log, or follow it.", """
-            Reads the log file of a node on this machine, whether or not it is running. The log of a node on another host is read over
-            the API, which requires an admin token if the cluster uses tokens. --follow continues across log rotation and restarts. On
-            a terminal, control characters are escaped. JSON logs ([log] format in cluster.toml) are displayed as text unless you
-            specify --raw. With --json, prints {"node", "line"} for each log line.
+            Reads the log file of a node on this machine, whether or not it is running. The log of a node on another host is read
+            over the API, which requires an admin token if the cluster uses tokens. --follow continues across log rotation and
+            restarts. On a terminal, control characters are escaped. JSON logs ([log] format in cluster.toml) are displayed as
+            text unless you specify --raw. With --json, prints {"node", "line"} for each log line.
 
             Examples:
               wiber logs n1

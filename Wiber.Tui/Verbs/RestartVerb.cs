@@ -14,13 +14,14 @@ internal static class RestartVerb
     {
         var verb = new Verb("restart", "Restart a node, or perform a rolling restart while the cluster stays available.", """
             Without --rolling, stops one node if it is running, and starts it again. A node on another host is restarted over the
-            API, which requires an admin token. It then rereads cluster.toml and its certificates, but keeps its process and program.
+            API, which requires an admin token. It then rereads cluster.toml and its certificates, but keeps its process and
+            program.
 
             With --rolling, restarts the specified nodes, or all nodes, one at a time. Each restart waits until all members are up
             and have applied the entries committed so far. The leader is restarted last, after it transfers leadership. If a node
-            does not come back, the command exits with code 1 and does not restart the remaining nodes. To restart nodes in another
-            way, such as through their service manager, specify a command with --with. {id} and {host} in the command are replaced
-            with the node's ID and host.
+            does not come back, the command exits with code 1 and does not restart the remaining nodes. To restart nodes in
+            another way, such as through their service manager, specify a command with --with. {id} and {host} in the command are
+            replaced with the node's ID and host.
 
             With --json: {"id", "outcome": "restarted", "pid"}, or with --rolling one line per node: {"id", "wasLeader",
             "durationMs"}.

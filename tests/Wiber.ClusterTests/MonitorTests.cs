@@ -19,12 +19,11 @@ public sealed class MonitorTests : IAsyncLifetime
     private static readonly TimeSpan StepTimeout = TimeSpan.FromSeconds(60);
 
     private readonly string _folder = Directory.CreateTempSubdirectory("wiber-monitor-").FullName;
+    private readonly Tmux _tmux = new();
     private readonly ClusterConfig _config;
 
     public MonitorTests() => _config = new ClusterConfig(
         "monitored", Path.Combine(_folder, ClusterConfig.DefaultFileName), "data", new RaftOptions(), FreePorts.PickNodes(3));
-
-    private string Socket => Path.Combine(_folder, "tmux");
 
     public Task InitializeAsync()
     {
@@ -34,10 +33,7 @@ public sealed class MonitorTests : IAsyncLifetime
 
     public async Task DisposeAsync()
     {
-        if (File.Exists(Socket))
-        {
-            await TmuxAsync("kill-server");
-        }
+        await _tmux.DisposeAsync();
 
         // Nodes may have been added.
         ClusterConfig config = ClusterConfig.Load(_config.FilePath);
@@ -78,7 +74,7 @@ public sealed class MonitorTests : IAsyncLifetime
         await ShowsAsync("hello from the monitor");
         await TypeAsync("?");
         await ShowsAsync("kill the node (SIGKILL)");
-        await TmuxAsync("resize-window", "-t", "m", "-x", "160", "-y", "48");
+        await _tmux.RunAsync("resize-window", "-t", "m", "-x", "160", "-y", "48");
         await ShowsAsync("Prompts and forms");
 
         await TypeAsync("q", "q", "q", "q");
@@ -159,12 +155,12 @@ public sealed class MonitorTests : IAsyncLifetime
         await OpenShellAsync();
         await TypeAsync($"{before}exec '{ProgramRun.Locate("Wiber.Tui", "wiber")}' monitor", "Enter");
         await ShowsAsync("no leader");
-        int id = int.Parse(await TmuxAsync("display-message", "-p", "-t", "m", "#{pane_pid}"), CultureInfo.InvariantCulture);
+        int id = int.Parse(await _tmux.RunAsync("display-message", "-p", "-t", "m", "#{pane_pid}"), CultureInfo.InvariantCulture);
         using var monitor = Process.GetProcessById(id);
 
         // Another session keeps the server, which is ended with the test.
-        await TmuxAsync("new-session", "-d", "-s", "other");
-        await TmuxAsync("kill-session", "-t", "m");
+        await _tmux.RunAsync("new-session", "-d", "-s", "other");
+        await _tmux.RunAsync("kill-session", "-t", "m");
 
         using var deadline = new CancellationTokenSource(StepTimeout);
         try
@@ -179,7 +175,7 @@ public sealed class MonitorTests : IAsyncLifetime
 
     private async Task OpenShellAsync()
     {
-        await TmuxAsync("-f", "/dev/null", "new-session", "-d", "-x", "80", "-y", "24", "-s", "m", "bash --norc --noprofile");
+        await _tmux.OpenAsync(80, 24, "bash --norc --noprofile");
         await TypeAsync($"export LC_ALL=C.UTF-8; PS1='{Prompt[..2]}''{Prompt[2..]}> '; cd '{_folder}'; clear", "Enter");
         await ShowsAsync(Prompt);
     }
@@ -207,41 +203,9 @@ public sealed class MonitorTests : IAsyncLifetime
         return leader!;
     }
 
-    private async Task ShowsAsync(string text, Func<string, bool>? isRight = null)
-    {
-        long start = Stopwatch.GetTimestamp();
-        string screen;
-        do
-        {
-            screen = await ScreenAsync();
-            if (screen.Contains(text, StringComparison.Ordinal) && isRight?.Invoke(screen) is not false)
-            {
-                return;
-            }
+    private Task ShowsAsync(string text, Func<string, bool>? isRight = null) => _tmux.ShowsAsync(text, isRight);
 
-            await Task.Delay(50);
-        }
-        while (Stopwatch.GetElapsedTime(start) < StepTimeout);
+    private Task<string> ScreenAsync() => _tmux.ReadScreenAsync();
 
-        Assert.Fail($"the screen does not show '{text}':\n{screen}");
-    }
-
-    private Task<string> ScreenAsync() => TmuxAsync("capture-pane", "-p", "-t", "m");
-
-    private Task<string> TypeAsync(params string[] keys) => TmuxAsync(["send-keys", "-t", "m", .. keys]);
-
-    private async Task<string> TmuxAsync(params string[] arguments)
-    {
-        var start = new ProcessStartInfo("tmux", ["-S", Socket, .. arguments])
-        {
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        };
-        using Process process = Process.Start(start)!;
-        using var deadline = new CancellationTokenSource(StepTimeout);
-        Task<string> errors = process.StandardError.ReadToEndAsync(deadline.Token);
-        string output = await process.StandardOutput.ReadToEndAsync(deadline.Token);
-        await process.WaitForExitAsync(deadline.Token);
-        return process.ExitCode == 0 ? output : throw new InvalidOperationException(await errors);
-    }
+    private Task<string> TypeAsync(params string[] keys) => _tmux.TypeAsync(keys);
 }

@@ -6,5 +6,12 @@ namespace Wiber.ClusterTests;
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class NetworkFactAttribute : FactAttribute
 {
-    public NetworkFactAttribute() => Skip = NodeNetwork.FindObstacle();
+    /// <param name="programs">The names of programs that the test also needs.</param>
+    public NetworkFactAttribute(params string[] programs)
+    {
+        Programs = programs;
+        Skip = NodeNetwork.FindObstacle() ?? new ProgramFactAttribute(programs).Skip;
+    }
+
+    public IReadOnlyList<string> Programs { get; }
 }

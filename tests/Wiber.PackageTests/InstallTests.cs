@@ -74,6 +74,34 @@ public sealed partial class InstallTests : IDisposable
     }
 
     [UnixFact]
+    public async Task The_module_without_programs_is_about_1_MB_and_works_as_a_client()
+    {
+        string zip = Path.Combine(Packages, "Wiber.zip");
+        Assert.InRange(new FileInfo(zip).Length, 1, 1_200_000);
+        ZipFile.ExtractToDirectory(zip, _home.PathOf("modules"));
+        string node =
+            Directory.GetFiles(Path.Combine(Packages, "module", "Wiber", "node"), "wiber-node", SearchOption.AllDirectories)
+            .Single(path => path.Contains(OperatingSystem.IsLinux() ? "linux-x64" : "osx-arm64", StringComparison.Ordinal));
+
+        string output = await _home.RunPowerShellAsync($$"""
+            Import-Module ./modules/Wiber
+            $path, $env:PATH = $env:PATH, ''
+            try { Start-WiberCluster -Ephemeral -Nodes 1 } catch { $_.FullyQualifiedErrorId.Split(',')[0] }
+            try { Show-WiberDashboard -Config http://127.0.0.1:1 } catch { $_.FullyQualifiedErrorId.Split(',')[0] }
+
+            $env:PATH, $env:WIBER_NODE = $path, '{{node}}'
+            $cluster = Start-WiberCluster -Ephemeral -Nodes 1 -Timeout 120 -PassThru
+            $env:WIBER_NODE = $null
+            Connect-WiberCluster -Uri (Get-WiberNode).Uri
+            Send-WiberMessage chat 'from a small module'
+            (Receive-WiberMessage chat).Payload
+            Stop-WiberCluster -Config $cluster.Config -Force
+            """);
+
+        Assert.Equal(["NodeExecutableNotFound", "ConsoleNotFound", "from a small module"], output.Split('\n'));
+    }
+
+    [UnixFact]
     public async Task Installing_the_module_again_replaces_it_with_a_higher_the_same_or_a_lower_version()
     {
         string output = await _home.RunPowerShellAsync($$"""

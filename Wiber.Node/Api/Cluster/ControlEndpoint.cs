@@ -20,7 +20,9 @@ internal interface INodeLifetime
     Task ValidateRestartAsync();
 }
 
-/// <summary><c>POST /v1/nodes/{id}/stop</c> and <c>POST /v1/nodes/{id}/restart</c>. The node responds with 202 and then acts.</summary>
+/// <summary>
+/// <c>POST /v1/nodes/{id}/stop</c> and <c>POST /v1/nodes/{id}/restart</c>. The node responds with 202 and then acts.
+/// </summary>
 /// <remarks>
 /// A cluster without tokens rejects both, even from its own machine. There, any web page on localhost and any copy of the default
 /// cluster.toml could stop a node by accident. Errors: 403 local_only, 409 wrong_node, invalid_config.

@@ -45,7 +45,8 @@ internal sealed class EffectRunner(NodeRoster roster, WiberClient client, EventQ
             case Effect.StopAll stop:
                 Start(token => ActAsync(
                     null,
-                    async () => ActionText.Of(await new ClusterControl(roster.Config).StopEverywhereAsync(client, stop.Leader, token)),
+                    async () =>
+                        ActionText.Of(await new ClusterControl(roster.Config).StopEverywhereAsync(client, stop.Leader, token)),
                     token));
                 break;
             case Effect.Publish publish:

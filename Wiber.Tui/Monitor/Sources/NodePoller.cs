@@ -38,6 +38,7 @@ internal sealed class NodePoller(
     private TimeSpan _patience = Interval;
     private long _lastQuestion;
     private string? _told;
+    private bool _hasResponded;
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
@@ -77,8 +78,16 @@ internal sealed class NodePoller(
             NodeStatus status = await client.GetStatusAsync(node.ClientUri, cancellationToken);
             _patience = Interval;
             _told = null;
+            _hasResponded = true;
             heard(status);
             return status;
+        }
+        catch (WiberApiException error)
+            when (_hasResponded && state.State == NodeRunState.Down && error.InnerException is OperationCanceledException)
+        {
+            // Without a local process, silence is shown as down. One slow response is not enough for that.
+            _hasResponded = false;
+            return await AskAsync(state, cancellationToken);
         }
         catch (WiberApiException error)
         {

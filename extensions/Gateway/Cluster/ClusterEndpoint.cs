@@ -15,7 +15,8 @@ internal sealed class ClusterEndpoint(GatewayContext gateway)
     public async Task HandleNodesAsync(HttpContext context)
     {
         NodeDescription[] nodes = await Task.WhenAll(gateway.Cluster.Nodes.Select(
-            async node => new NodeDescription(node.Id, node.Host, node.Port, await IsRunningAsync(node, context.RequestAborted))));
+            async node =>
+                new NodeDescription(node.Id, node.Host, node.Port, await IsRunningAsync(node, context.RequestAborted))));
         await JsonAnswer.WriteAsync(context, nodes, GatewayJsonContext.Default.NodeDescriptionArray);
     }
 

@@ -24,10 +24,12 @@ internal sealed class NodeLogSocket(GatewayContext gateway)
 
     private async Task ServeAsync(NodeConfig node, int tail, TextSocket socket, CancellationToken cancellationToken)
     {
-        Task ReportAsync(string detail) => socket.SendAsync(new SocketEvent("info") { Detail = detail }.ToJson(), cancellationToken);
+        Task ReportAsync(string detail) =>
+            socket.SendAsync(new SocketEvent("info") { Detail = detail }.ToJson(), cancellationToken);
         try
         {
-            await foreach (string line in new NodeLog(node, () => gateway.Client).FollowAsync(tail, ReportAsync, cancellationToken))
+            await foreach (string line
+                in new NodeLog(node, () => gateway.Client).FollowAsync(tail, ReportAsync, cancellationToken))
             {
                 await socket.SendAsync(new SocketEvent("log") { Line = line }.ToJson(), cancellationToken);
             }
