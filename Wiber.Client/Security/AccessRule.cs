@@ -110,7 +110,7 @@ public sealed record AccessRule
     /// <summary>Gets a value indicating whether <see cref="Name"/> is a prefix.</summary>
     public bool IsPrefix { get; }
 
-    /// <summary>Gets a value indicating whether the rule denies its operation, which overrides every rule that allows it.</summary>
+    /// <summary>Gets a value indicating whether the rule denies its operation, whatever other rules allow.</summary>
     public bool IsDeny { get; }
 
     internal bool IsWildcard => !IsPrefix && Name == Wildcard;

@@ -100,7 +100,7 @@ public sealed class Grant
     /// <summary>Gets the name of the token.</summary>
     public string Name => Entry.Name;
 
-    /// <summary>Gets the role that the token was created with. Authorize by <see cref="Rights"/>, which can be narrower.</summary>
+    /// <summary>Gets the role given at creation. Authorize by <see cref="Rights"/>, which can be narrower.</summary>
     public ApiRole Role => Entry.Role;
 
     /// <summary>Gets the rights of the token.</summary>

@@ -14,7 +14,7 @@ public sealed class TokenRights : IEquatable<TokenRights>
 
     private readonly KindRules[] _byKind;
 
-    /// <summary>Creates rights from rules, ignoring duplicates. Without rules, a token can only see the cluster's status.</summary>
+    /// <summary>Creates rights from rules, ignoring duplicates. Without rules, a token sees only the nodes.</summary>
     /// <exception cref="FormatException">There are more than <see cref="RulesMax"/> rules.</exception>
     public TokenRights(IEnumerable<AccessRule> rules)
     {
@@ -57,7 +57,8 @@ public sealed class TokenRights : IEquatable<TokenRights>
             .. RulesOf(role, ResourceKind.Topic, isScoped ? (topics ?? []).SelectMany(WithDeadLetters) : every),
             .. RulesOf(role, ResourceKind.Group, isScoped ? groups ?? [] : every),
             .. RulesOf(
-                role, ResourceKind.TransactionalId, !isScoped ? every : transactionalIds?.Count > 0 ? transactionalIds : groups ?? []),
+                role, ResourceKind.TransactionalId,
+                !isScoped ? every : transactionalIds?.Count > 0 ? transactionalIds : groups ?? []),
             .. RulesOf(role, ResourceKind.Cluster, isScoped ? [] : every),
         ]);
     }
@@ -71,7 +72,7 @@ public sealed class TokenRights : IEquatable<TokenRights>
     }
 
     /// <summary>Determines whether an operation is allowed on a resource.</summary>
-    public bool Allows(AccessOperation operation, ResourceKind kind, string name) => RulesOf(kind).Allows(BitsOf(operation), name);
+    public bool Allows(AccessOperation operation, ResourceKind kind, string name) => RulesOf(kind).Allows(operation, name);
 
     /// <summary>Determines whether an operation is allowed on every resource of a kind, or on the cluster.</summary>
     public bool AllowsEvery(AccessOperation operation, ResourceKind kind) =>
@@ -81,7 +82,8 @@ public sealed class TokenRights : IEquatable<TokenRights>
     public bool AllowsAny(AccessOperation operation, ResourceKind kind) => RulesOf(kind).AllowsAny(BitsOf(operation));
 
     /// <summary>Determines whether a rule explicitly denies an operation on a resource.</summary>
-    public bool Denies(AccessOperation operation, ResourceKind kind, string name) => RulesOf(kind).Denies(BitsOf(operation), name);
+    public bool Denies(AccessOperation operation, ResourceKind kind, string name) =>
+        RulesOf(kind).Denies(BitsOf(operation), name);
 
     /// <summary>Determines whether two rights have the same rules, in any order.</summary>
     public bool Equals(TokenRights? other) => other?.Rules.Count == Rules.Count && Rules.ToHashSet().SetEquals(other.Rules);
@@ -141,6 +143,9 @@ public sealed class TokenRights : IEquatable<TokenRights>
         private readonly (int Bits, AccessRule Rule)[] _allows;
         private readonly (int Bits, AccessRule Rule)[] _denies;
 
+        /// <summary>By operation, the name that was last allowed. The rules never change, so threads need no lock.</summary>
+        private readonly string?[] _lastAllowed = new string?[(int)AccessOperation.IdempotentWrite + 1];
+
         public KindRules(AccessRule[] rules)
         {
             _allows = [.. rules.Where(rule => !rule.IsDeny).Select(rule => (BitsOf(rule), rule))];
@@ -152,8 +157,23 @@ public sealed class TokenRights : IEquatable<TokenRights>
         /// <summary>The operations that are allowed on every name.</summary>
         public int Everywhere { get; }
 
-        public bool Allows(int bits, string name) =>
-            (Everywhere & bits) == bits || (Match(_allows, bits, name) == bits && !Denies(bits, name));
+        public bool Allows(AccessOperation operation, string name)
+        {
+            ArgumentNullException.ThrowIfNull(name);
+            int bits = BitsOf(operation);
+            if ((Everywhere & bits) == bits || name == _lastAllowed[(int)operation])
+            {
+                return true;
+            }
+
+            bool isAllowed = Match(_allows, bits, name) == bits && !Denies(bits, name);
+            if (isAllowed)
+            {
+                _lastAllowed[(int)operation] = name;
+            }
+
+            return isAllowed;
+        }
 
         public bool Denies(int bits, string name) => Match(_denies, bits, name) != 0;
 
@@ -162,7 +182,8 @@ public sealed class TokenRights : IEquatable<TokenRights>
             foreach ((int allowed, AccessRule rule) in _allows)
             {
                 // The appended character stands for a name under the prefix that has no rule of its own.
-                if ((allowed & bits) == bits && (_denies.Length == 0 || !Denies(bits, rule.IsPrefix ? rule.Name + '\0' : rule.Name)))
+                if ((allowed & bits) == bits
+                    && (_denies.Length == 0 || !Denies(bits, rule.IsPrefix ? rule.Name + '\0' : rule.Name)))
                 {
                     return true;
                 }

@@ -43,7 +43,8 @@ internal static class PrometheusText
         string name = NameOf(metric);
         text.Append($"# HELP {name} {EscapeHelp(metric.Help)}\n");
         text.Append($"# TYPE {name} {metric.Kind.ToString().ToLowerInvariant()}\n");
-        foreach (MetricSample sample in metric.Samples.Where(each => isVisible is null || Array.TrueForAll(each.Labels, isVisible)))
+        foreach (MetricSample sample
+            in metric.Samples.Where(each => isVisible is null || Array.TrueForAll(each.Labels, isVisible)))
         {
             WriteSample(text, name, sample.Labels, sample.Value);
         }

@@ -71,7 +71,7 @@ internal readonly record struct BatchDestination(string Topic, int Partitions, i
     /// <summary>Whether every message must have a key, as in a compacted topic.</summary>
     public bool RequiresKeys { get; init; }
 
-    /// <summary>For delayed messages whose delivery headers this node wrote, their target: the topic that is authorized.</summary>
+    /// <summary>The topic to authorize instead: the target of delayed messages whose headers this node wrote.</summary>
     public string? DelayedFor { get; init; }
 
     public Problem ProblemOf(MessageBatchError error) =>

@@ -51,7 +51,8 @@ internal static class Authorization
             (ClientAction.DescribeTopic or ClientAction.ReadFiltered, ReplyAddress.RepliesTopic or PlannedDelivery.WaitingTopic)
                 or (ClientAction.Publish, ReplyAddress.RepliesTopic)
                 or (ClientAction.DeleteMessage, PlannedDelivery.WaitingTopic) =>
-                (Allows(rights, action, null) || (action == ClientAction.ReadFiltered && Allows(rights, ClientAction.Publish, null)))
+                (Allows(rights, action, null)
+                    || (action == ClientAction.ReadFiltered && Allows(rights, ClientAction.Publish, null)))
                 && !rights.Denies(ActionRules.OperationOf(action)!.Value, ResourceKind.Topic, name!),
             _ => false,
         };
@@ -77,7 +78,8 @@ internal static class Authorization
         }
 
         return topic == ReplyAddress.RepliesTopic
-            && headers.Any(each => each.Value.Length >= CorrelationBytesMin && each.Name.AsSpan().SequenceEqual(CorrelationHeader))
+            && headers.Any(
+                each => each.Value.Length >= CorrelationBytesMin && each.Name.AsSpan().SequenceEqual(CorrelationHeader))
             ? null
             : throw new ProblemException(AccessProblems.Forbidden(
                 $"token \"{caller.Grant!.Name}\" may read only its own replies in topic \"{topic}\"; "

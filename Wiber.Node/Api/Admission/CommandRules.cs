@@ -56,7 +56,8 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
     {
         (ClientAction Action, IEnumerable<string?> Topics) needed = command switch
         {
-            AlterTopic alter when broker.FindTopic(alter.Name) is { } known && known.Config.Partitions != alter.Config.Partitions =>
+            AlterTopic alter when broker.FindTopic(alter.Name) is { } known
+                && known.Config.Partitions != alter.Config.Partitions =>
                 (ClientAction.GrowTopic, [alter.Name]),
             _ when grant.Rights.AllowsEvery(AccessOperation.Read, ResourceKind.Topic) => (ClientAction.ReadTopic, []),
             JoinGroup join => (ClientAction.ReadTopic, join.Topics),
@@ -64,7 +65,8 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
             ForgetOffsets forget => (ClientAction.ReadTopic, NamesOf(forget.Partitions)),
             _ => (ClientAction.ReadTopic, []),
         };
-        return needed.Topics.FirstOrDefault(topic => topic is not null && !Authorization.Allows(grant.Rights, needed.Action, topic))
+        return needed.Topics.FirstOrDefault(
+            topic => topic is not null && !Authorization.Allows(grant.Rights, needed.Action, topic))
             is { } denied
             ? AccessProblems.Denied(grant, needed.Action, denied, autoCreate: false)
             : null;
@@ -124,7 +126,8 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
 
     /// <summary>Topics for dead letters and for the ds_messaging API are created with one partition.</summary>
     private ClientAction ActionOf(CreateTopic create) =>
-        create.Config == TopicDefaults.Of(create.Name, settings.Topics.Partitions) || create.Config == TopicDefaults.Of(create.Name, 1)
+        create.Config == TopicDefaults.Of(create.Name, settings.Topics.Partitions)
+            || create.Config == TopicDefaults.Of(create.Name, 1)
             ? ClientAction.AutoCreateTopic
             : ClientAction.CreateTopic;
 

@@ -151,7 +151,8 @@ internal readonly record struct Caller
     /// Whether the token's rules allow an action on a resource. Use it only after the request was admitted: a caller without a
     /// token is then of a cluster without tokens, and may do everything.
     /// </summary>
-    public bool May(ClientAction action, string? resource) => Grant is null || Authorization.Allows(Grant.Rights, action, resource);
+    public bool May(ClientAction action, string? resource) =>
+        Grant is null || Authorization.Allows(Grant.Rights, action, resource);
 
     /// <summary>Like <see cref="May"/>, for a resource that an admitted request names in its body.</summary>
     /// <exception cref="ProblemException">The action is not allowed.</exception>

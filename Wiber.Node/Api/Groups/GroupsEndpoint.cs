@@ -34,7 +34,8 @@ internal sealed class GroupsEndpoint(MessageBroker broker, Leadership leadership
         {
             Groups =
             [
-                .. broker.Groups.ListGroups().Where(each => caller.May(ClientAction.DescribeGroup, each.Name)).Select(GroupDocuments.Of),
+                .. broker.Groups.ListGroups().Where(each => caller.May(ClientAction.DescribeGroup, each.Name))
+                    .Select(GroupDocuments.Of),
             ],
         };
         return context.Response.WriteAsJsonAsync(

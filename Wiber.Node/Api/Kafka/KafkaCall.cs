@@ -49,7 +49,7 @@ internal sealed record KafkaCall(
             ? KafkaProblems.OfAdmission(problem, action)
             : KafkaError.None;
 
-    /// <summary>Like <see cref="Admit(ClientAction, string)"/>, for a lookup, in which an invalid name is just not found.</summary>
+    /// <summary>Like <see cref="Admit(ClientAction, string)"/>, but does not validate the name.</summary>
     public KafkaError Authorize(ClientAction action, string resource) =>
         Admission.Admit(new Operation(Access.Caller, action, resource)) is { Code: Problems.ProblemCode.Forbidden } problem
             ? KafkaProblems.OfAdmission(problem, action)

@@ -16,7 +16,7 @@ namespace Wiber.Node.Api.Kafka;
 /// </summary>
 internal sealed class MetadataAnswer(NodeContext node, KafkaCluster cluster, Publisher publisher) : IDisposable
 {
-    /// <summary>The operations on a topic: read, write, create, delete, alter, describe, and describe and alter configs.</summary>
+    /// <summary>The operations on a topic: read, write, create, delete, alter, describe, and both on configs.</summary>
     private const int TopicOperations = 3576;
 
     private const int ClusterOperations = 8096;
@@ -190,7 +190,8 @@ internal sealed class MetadataAnswer(NodeContext node, KafkaCluster cluster, Pub
                     OfflineReplicas = offline,
                 }),
             ],
-            TopicAuthorizedOperations = withOperations ? call.OperationsOn(ResourceKind.Topic, topic.Name, TopicOperations) : int.MinValue,
+            TopicAuthorizedOperations =
+                withOperations ? call.OperationsOn(ResourceKind.Topic, topic.Name, TopicOperations) : int.MinValue,
         };
     }
 }

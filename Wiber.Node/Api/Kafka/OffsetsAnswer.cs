@@ -43,7 +43,8 @@ internal sealed class OffsetsAnswer(NodeContext node, KafkaCluster cluster)
                             each,
                             request.IsolationLevel == ReadCommitted,
                             leader,
-                            seen.Add((topic.Name, each.PartitionIndex)) ? Admit(call, topic.Name, refusal) : KafkaError.InvalidRequest,
+                            seen.Add((topic.Name, each.PartitionIndex)) ? Admit(call, topic.Name, refusal)
+                                : KafkaError.InvalidRequest,
                             call.Ended)),
                     ],
                 }),
@@ -66,7 +67,8 @@ internal sealed class OffsetsAnswer(NodeContext node, KafkaCluster cluster)
                 .. request.Topics.Select(topic => new OffsetForLeaderEpochResponse.OffsetForLeaderTopicResult
                 {
                     Topic = topic.Topic,
-                    Partitions = [.. topic.Partitions.Select(each => FindEnd(topic.Topic, each, leader, Admit(call, topic.Topic, refusal)))],
+                    Partitions = [.. topic.Partitions.Select(
+                        each => FindEnd(topic.Topic, each, leader, Admit(call, topic.Topic, refusal)))],
                 }),
             ],
         };

@@ -117,8 +117,8 @@ internal static class AccessProblems
             : kind == ResourceKind.Topic && Authorization.IsShared(resource) ? $"all topics, which \"{resource}\" requires"
             : $"{AccessRule.NameOf(kind)} \"{resource}\"";
         return Forbidden(
-            $"token \"{grant.Name}\" lacks the right \"{AccessRule.NameOf(ActionRules.OperationOf(action)!.Value)}\" on {target}; "
-            + "an admin can see its rules with `wiber token list`");
+            $"token \"{grant.Name}\" lacks the right \"{AccessRule.NameOf(ActionRules.OperationOf(action)!.Value)}\" "
+            + $"on {target}; an admin can see its rules with `wiber token list`");
     }
 
     public static Problem NoRule() => Forbidden("this request is denied because the node has no access rule for it");

@@ -47,7 +47,8 @@ internal sealed record AclBinding(string Token, AccessRule Rule)
             : acl.Host != AnyHost ? $"the host must be {AnyHost}, because rights do not depend on the client's address"
             : acl.ResourcePatternType is not (Literal or Prefixed) ? "the pattern type must be LITERAL or PREFIXED"
             : acl.PermissionType is not (Allow or Deny) ? "the permission type must be ALLOW or DENY"
-            : kind == ResourceKind.Cluster && acl.ResourceName != ClusterName ? $"the name of the cluster resource is {ClusterName}"
+            : kind == ResourceKind.Cluster && acl.ResourceName != ClusterName
+                ? $"the name of the cluster resource is {ClusterName}"
             : null;
         try
         {
@@ -69,7 +70,8 @@ internal sealed record AclBinding(string Token, AccessRule Rule)
 
 /// <summary>Selects ACLs in DescribeAcls and DeleteAcls. Null and the value 1 match anything.</summary>
 internal sealed record AclFilter(
-    sbyte ResourceType, string? ResourceName, sbyte PatternType, string? Principal, string? Host, sbyte Operation, sbyte PermissionType)
+    sbyte ResourceType, string? ResourceName, sbyte PatternType, string? Principal, string? Host,
+    sbyte Operation, sbyte PermissionType)
 {
     private const sbyte Any = 1;
 

@@ -16,8 +16,10 @@ internal sealed class AclHandler(NodeContext node)
     {
         router.Add<DescribeAclsRequest, DescribeAclsResponse>(
             DescribeAclsRequest.ApiKey, (1, 3), ClientAction.DescribeRules, DescribeAsync);
-        router.Add<CreateAclsRequest, CreateAclsResponse>(CreateAclsRequest.ApiKey, (1, 3), ClientAction.ManageCluster, CreateAsync);
-        router.Add<DeleteAclsRequest, DeleteAclsResponse>(DeleteAclsRequest.ApiKey, (1, 3), ClientAction.ManageCluster, DeleteAsync);
+        router.Add<CreateAclsRequest, CreateAclsResponse>(
+            CreateAclsRequest.ApiKey, (1, 3), ClientAction.ManageCluster, CreateAsync);
+        router.Add<DeleteAclsRequest, DeleteAclsResponse>(
+            DeleteAclsRequest.ApiKey, (1, 3), ClientAction.ManageCluster, DeleteAsync);
     }
 
     private static Outcome Try(KafkaCall call, Action step)
@@ -93,7 +95,8 @@ internal sealed class AclHandler(NodeContext node)
         {
             // As in Kafka, the ACLs of a user can precede its credentials.
             Outcome outcome = await UpdateAsync(
-                call, ofToken.Key, token => Add(token ?? TokenChanges.NewUser(ofToken.Key), ofToken.Select(each => each.Acl.Rule)));
+                call, ofToken.Key,
+                token => Add(token ?? TokenChanges.NewUser(ofToken.Key), ofToken.Select(each => each.Acl.Rule)));
             foreach ((int index, _) in ofToken)
             {
                 outcomes[index] = outcome;
@@ -104,7 +107,8 @@ internal sealed class AclHandler(NodeContext node)
         {
             Results =
             [
-                .. outcomes.Select(each => new CreateAclsResponse.AclCreationResult { ErrorCode = each.Code, ErrorMessage = each.Message }),
+                .. outcomes.Select(
+                    each => new CreateAclsResponse.AclCreationResult { ErrorCode = each.Code, ErrorMessage = each.Message }),
             ],
         };
     }
@@ -118,7 +122,8 @@ internal sealed class AclHandler(NodeContext node)
         [
             .. from each in request.Filters
                let filter = new AclFilter(
-                   each.ResourceTypeFilter, each.ResourceNameFilter, each.PatternTypeFilter, each.PrincipalFilter, each.HostFilter,
+                   each.ResourceTypeFilter, each.ResourceNameFilter, each.PatternTypeFilter, each.PrincipalFilter,
+                   each.HostFilter,
                    each.Operation, each.PermissionType)
                select (filter, rejected ?? Try(call, filter.Validate)),
         ];
@@ -129,7 +134,8 @@ internal sealed class AclHandler(NodeContext node)
             AclBinding[] matches = [.. AclBinding.Of(token).Where(acl => valid.Any(filter => filter.Matches(acl)))];
             if (matches.Length > 0)
             {
-                Outcome outcome = await UpdateAsync(call, token.Name, current => current is null || AclBinding.IsSuperUser(current)
+                Outcome outcome = await UpdateAsync(call, token.Name, current => current is null
+                    || AclBinding.IsSuperUser(current)
                     ? throw new KafkaException(KafkaError.InvalidRequest, $"token \"{token.Name}\" was just revoked or replaced")
                     : WithRules(current, current.Rights.Rules.Except(matches.Select(acl => acl.Rule))));
                 deleted.AddRange(matches.Select(acl => (acl, outcome)));
@@ -196,8 +202,8 @@ internal sealed class AclHandler(NodeContext node)
                 ProblemException { Problem.Code: ProblemCode.NotUpgraded } => KafkaError.UnsupportedVersion,
 
                 // Admin clients retry this code, and both changes are idempotent.
-                ProblemException { Problem.Status: StatusCodes.Status503ServiceUnavailable or StatusCodes.Status504GatewayTimeout } =>
-                    KafkaError.RequestTimedOut,
+                ProblemException { Problem.Status: StatusCodes.Status503ServiceUnavailable }
+                    or ProblemException { Problem.Code: ProblemCode.OutcomeUnknown } => KafkaError.RequestTimedOut,
                 ProblemException { Problem.Code: ProblemCode.DiskFull } => KafkaError.KafkaStorageError,
                 _ => KafkaError.InvalidRequest,
             };

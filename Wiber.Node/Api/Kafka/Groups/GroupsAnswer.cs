@@ -49,7 +49,8 @@ internal sealed class GroupsAnswer(
         short ErrorOf(string key) => (short)(call.Authorize(action, key) is not KafkaError.None and var denied ? denied : error);
 
         return call.Version < ManyKeysVersion
-            ? new FindCoordinatorResponse { ErrorCode = ErrorOf(request.Key), ErrorMessage = text, NodeId = id, Host = host, Port = port }
+            ? new FindCoordinatorResponse
+                { ErrorCode = ErrorOf(request.Key), ErrorMessage = text, NodeId = id, Host = host, Port = port }
             : new FindCoordinatorResponse
             {
                 Coordinators =
@@ -144,7 +145,8 @@ internal sealed class GroupsAnswer(
     {
         bool IsHidden(string topic) => !caller.May(ClientAction.DescribeTopic, topic);
 
-        foreach (DescribeGroupsResponse.DescribedGroupMember member in group.ProtocolType == ConsumerProtocol.Type ? group.Members : [])
+        foreach (DescribeGroupsResponse.DescribedGroupMember member
+            in group.ProtocolType == ConsumerProtocol.Type ? group.Members : [])
         {
             if (ConsumerProtocol.ReadTopics(member.MemberMetadata.Span)?.Any(IsHidden) is true
                 || ConsumerProtocol.ReadPartitions(member.MemberAssignment.Span)?.Any(each => IsHidden(each.Topic)) is true)

@@ -30,7 +30,8 @@ public sealed class ProtocolRoleTests(GuardedNode node) : IClassFixture<GuardedN
             ApiRole.Read, FetchRequest.ApiKey, new FetchRequest { Topics = [new() { Topic = "t", Partitions = [new()] }] }.Write)
             with { VersionMax = 12 },
         Sample<ListOffsetsResponse>(
-            ApiRole.Monitor, ListOffsetsRequest.ApiKey, new ListOffsetsRequest { Topics = [new() { Name = "t", Partitions = [new()] }] }.Write),
+            ApiRole.Monitor, ListOffsetsRequest.ApiKey,
+            new ListOffsetsRequest { Topics = [new() { Name = "t", Partitions = [new()] }] }.Write),
         Sample<OffsetForLeaderEpochResponse>(
             ApiRole.Monitor,
             OffsetForLeaderEpochRequest.ApiKey,
@@ -40,7 +41,8 @@ public sealed class ProtocolRoleTests(GuardedNode node) : IClassFixture<GuardedN
             DescribeConfigsRequest.ApiKey,
             new DescribeConfigsRequest { Resources = [new() { ResourceType = TopicResource, ResourceName = "t" }] }.Write),
         Sample<FindCoordinatorResponse>(
-            ApiRole.Monitor, FindCoordinatorRequest.ApiKey, new FindCoordinatorRequest { Key = "g", CoordinatorKeys = ["g"] }.Write),
+            ApiRole.Monitor, FindCoordinatorRequest.ApiKey,
+            new FindCoordinatorRequest { Key = "g", CoordinatorKeys = ["g"] }.Write),
         Sample<OffsetFetchResponse>(
             ApiRole.Monitor,
             OffsetFetchRequest.ApiKey,
@@ -49,7 +51,8 @@ public sealed class ProtocolRoleTests(GuardedNode node) : IClassFixture<GuardedN
                 GroupId = "g", Topics = [new() { Name = "t", PartitionIndexes = [0] }], Groups = [new() { GroupId = "g" }],
             }.Write),
         Sample<ListGroupsResponse>(ApiRole.Monitor, ListGroupsRequest.ApiKey, new ListGroupsRequest().Write),
-        Sample<DescribeGroupsResponse>(ApiRole.Monitor, DescribeGroupsRequest.ApiKey, new DescribeGroupsRequest { Groups = ["g"] }.Write),
+        Sample<DescribeGroupsResponse>(
+            ApiRole.Monitor, DescribeGroupsRequest.ApiKey, new DescribeGroupsRequest { Groups = ["g"] }.Write),
         Sample<ProduceResponse>(
             ApiRole.Write, ProduceRequest.ApiKey, new ProduceRequest { Acks = 1, TopicData = [new() { Name = "t", PartitionData = [new()] }] }.Write),
         Sample<InitProducerIdResponse>(
@@ -70,7 +73,8 @@ public sealed class ProtocolRoleTests(GuardedNode node) : IClassFixture<GuardedN
             DescribeProducersRequest.ApiKey,
             new DescribeProducersRequest { Topics = [new() { Name = "t", PartitionIndexes = [0] }] }.Write),
         Sample<DescribeTransactionsResponse>(
-            ApiRole.Monitor, DescribeTransactionsRequest.ApiKey, new DescribeTransactionsRequest { TransactionalIds = ["x"] }.Write),
+            ApiRole.Monitor, DescribeTransactionsRequest.ApiKey,
+            new DescribeTransactionsRequest { TransactionalIds = ["x"] }.Write),
         Sample<ListTransactionsResponse>(ApiRole.Monitor, ListTransactionsRequest.ApiKey, new ListTransactionsRequest().Write),
         Sample<JoinGroupResponse>(ApiRole.Write, JoinGroupRequest.ApiKey, new JoinGroupRequest { GroupId = "g" }.Write),
         Sample<SyncGroupResponse>(ApiRole.Write, SyncGroupRequest.ApiKey, new SyncGroupRequest { GroupId = "g" }.Write),
@@ -122,7 +126,8 @@ public sealed class ProtocolRoleTests(GuardedNode node) : IClassFixture<GuardedN
     private static readonly (string Line, ApiRole? Role)[] LineSamples =
     [
         ("PING", null), ("QUIT", null), ("\nPING", null), ("NONSENSE", null), ("GET / HTTP/1.1", null), ("AUTH {token}", null),
-        ("SUB t", ApiRole.Read), ("HISTORY t 0", ApiRole.Read), ("TIME_SYNC 1", ApiRole.Monitor), ("PUB lines text", ApiRole.Write),
+        ("SUB t", ApiRole.Read), ("HISTORY t 0", ApiRole.Read), ("TIME_SYNC 1", ApiRole.Monitor),
+        ("PUB lines text", ApiRole.Write),
     ];
 
     [Fact]
@@ -186,7 +191,8 @@ public sealed class ProtocolRoleTests(GuardedNode node) : IClassFixture<GuardedN
         foreach ((string line, ApiRole? needed) in LineSamples.Where(sample => sample.Role is not null))
         {
             string? response = await TextWire.CallAsync(node.Context.Node.LinePort!.Value, $"AUTH {node.TeamToken}", line);
-            Assert.Equal((line, needed > ApiRole.Monitor), (line, response!.StartsWith("ERR forbidden", StringComparison.Ordinal)));
+            Assert.Equal((line, needed > ApiRole.Monitor),
+                (line, response!.StartsWith("ERR forbidden", StringComparison.Ordinal)));
         }
 
         string producer = await node.AddTokenAsync("producer", ApiRole.Write, TokenRights.Parse("allow:write:topic:chat"));

@@ -90,7 +90,8 @@ public sealed class AclTests(GuardedNode node) : IClassFixture<GuardedNode>
         }
     }
 
-    private static CreateAclsRequest.AclCreation Acl(string token, string topic, sbyte pattern = Literal, sbyte permission = Allow) => new()
+    private static CreateAclsRequest.AclCreation Acl(
+        string token, string topic, sbyte pattern = Literal, sbyte permission = Allow) => new()
     {
         ResourceType = (sbyte)ResourceKind.Topic,
         ResourceName = topic,
@@ -124,7 +125,8 @@ public sealed class AclTests(GuardedNode node) : IClassFixture<GuardedNode>
             HostFilter = null, Operation = Any, PermissionType = Any,
         };
         var request = new DeleteAclsRequest { Filters = [filter] };
-        return (await wire.CallAsync<DeleteAclsResponse>(DeleteAclsRequest.ApiKey, 2, request.Write)).FilterResults[0].MatchingAcls;
+        return (await wire.CallAsync<DeleteAclsResponse>(DeleteAclsRequest.ApiKey, 2, request.Write))
+            .FilterResults[0].MatchingAcls;
     }
 
     private Task<KafkaWire> ConnectAsync() => KafkaWire.ConnectAsync(node, node.TokenOf(ApiRole.Admin));

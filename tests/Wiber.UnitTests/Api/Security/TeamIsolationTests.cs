@@ -26,7 +26,8 @@ namespace Wiber.UnitTests.Api.Security;
 public sealed partial class TeamIsolationTests(TwoTeamsNode node) : IClassFixture<TwoTeamsNode>
 {
     /// <summary>Routes that list the bank's resources to an admin.</summary>
-    private static readonly string[] Lists = ["GET /v1/topics", "GET /v1/groups", "GET /v1/transactions", "GET /metrics", "GET /status"];
+    private static readonly string[] Lists =
+        ["GET /v1/topics", "GET /v1/groups", "GET /v1/transactions", "GET /metrics", "GET /status"];
 
     /// <summary>Routes about the nodes, and those whose topics are in the body, which have tests of their own.</summary>
     private static readonly string[] OfAnyTeam =
@@ -90,7 +91,8 @@ public sealed partial class TeamIsolationTests(TwoTeamsNode node) : IClassFixtur
     {
         foreach (string topic in (string[])[Topic, "bank.unknown", PlannedDelivery.WaitingTopic])
         {
-            (HttpStatusCode status, _) = await SendAsync(node.TeamToken, route, body.Replace("TOPIC", topic, StringComparison.Ordinal));
+            (HttpStatusCode status, _) =
+                await SendAsync(node.TeamToken, route, body.Replace("TOPIC", topic, StringComparison.Ordinal));
             Assert.Equal((topic, HttpStatusCode.Forbidden), (topic, status));
         }
     }
@@ -107,7 +109,8 @@ public sealed partial class TeamIsolationTests(TwoTeamsNode node) : IClassFixtur
         }
 
         await AssertForbiddenAsync(shop.PublishBatchAsync(Topic, 99, ["foreign"]));
-        await AssertForbiddenAsync(shop.PublishAsync(Topic, OutgoingMessage.Text("later") with { Delay = TimeSpan.FromHours(1) }));
+        await AssertForbiddenAsync(
+            shop.PublishAsync(Topic, OutgoingMessage.Text("later") with { Delay = TimeSpan.FromHours(1) }));
     }
 
     [Fact]
@@ -147,7 +150,8 @@ public sealed partial class TeamIsolationTests(TwoTeamsNode node) : IClassFixtur
         (own.ProducerId, own.Epoch) = (open.Producer.ProducerId, open.Producer.Epoch);
         Assert.Equal(KafkaError.InvalidProducerIdMapping, await own.SendAsync("shop.orders", "into the bank's transaction"));
         Assert.Equal(KafkaError.InvalidProducerIdMapping, await own.EndAsync(isCommit: false));
-        Assert.Equal(HttpStatusCode.NotFound, (await SendAsync(node.TeamToken, $"DELETE /v1/transactions/{open.BeganAt.Value}")).Status);
+        Assert.Equal(HttpStatusCode.NotFound,
+            (await SendAsync(node.TeamToken, $"DELETE /v1/transactions/{open.BeganAt.Value}")).Status);
         Assert.Single(node.Context.Broker.Transactions.DescribeOpen());
     }
 
@@ -156,9 +160,11 @@ public sealed partial class TeamIsolationTests(TwoTeamsNode node) : IClassFixtur
     {
         const string Waiting = PlannedDelivery.WaitingTopic;
         using WiberClient shop = node.ClientOf(node.TeamToken);
-        PublishAnswer own = await shop.PublishAsync("shop.orders", OutgoingMessage.Text("later") with { Delay = TimeSpan.FromDays(1) });
+        PublishAnswer own =
+            await shop.PublishAsync("shop.orders", OutgoingMessage.Text("later") with { Delay = TimeSpan.FromDays(1) });
 
-        Assert.Equal([own.Offset!.Value], (await shop.FetchAsync(Waiting, FetchStart.Earliest)).Messages.Select(each => each.Offset));
+        Assert.Equal([own.Offset!.Value],
+            (await shop.FetchAsync(Waiting, FetchStart.Earliest)).Messages.Select(each => each.Offset));
         foreach (string query in (string[])["last=10", "order=timestamp", "text=pin"])
         {
             (HttpStatusCode status, string text) = await SendAsync(node.TeamToken, $"GET /v1/topics/{Waiting}/messages?{query}");
@@ -174,11 +180,13 @@ public sealed partial class TeamIsolationTests(TwoTeamsNode node) : IClassFixtur
     [Fact]
     public async Task A_pattern_that_matches_a_shared_topic_does_not_open_it()
     {
-        using WiberClient web = node.ClientOf(await node.AddTokenAsync("web", ApiRole.Admin, TokenRights.Of(ApiRole.Admin, ["w*"])));
+        using WiberClient web =
+            node.ClientOf(await node.AddTokenAsync("web", ApiRole.Admin, TokenRights.Of(ApiRole.Admin, ["w*"])));
         var forged = new PlannedDelivery { Topic = Topic, Time = DateTimeOffset.UnixEpoch };
 
         await AssertForbiddenAsync(
-            web.PublishAsync(PlannedDelivery.WaitingTopic, OutgoingMessage.Text("forged") with { HeaderList = forged.ToHeaders() }));
+            web.PublishAsync(PlannedDelivery.WaitingTopic,
+                OutgoingMessage.Text("forged") with { HeaderList = forged.ToHeaders() }));
         await AssertForbiddenAsync(web.DeleteTopicAsync(PlannedDelivery.WaitingTopic));
         await AssertForbiddenAsync(web.FetchAsync(ReplyAddress.RepliesTopic, FetchStart.Earliest));
         await AssertForbiddenAsync(web.FetchAsync(
@@ -199,7 +207,8 @@ public sealed partial class TeamIsolationTests(TwoTeamsNode node) : IClassFixtur
         var poll = new LeaseRequest { JoinedAt = joinedAt, After = 0, Max = 1, Attempts = 1 };
 
         LeaseResponse lease = await client.LeaseAsync("mailers", "m", poll, TimeSpan.FromSeconds(30));
-        JobFailure failure = new() { Topic = "mail", Partition = 0, Offset = Assert.Single(lease.Messages).Offset, Reason = "no" };
+        JobFailure failure =
+            new() { Topic = "mail", Partition = 0, Offset = Assert.Single(lease.Messages).Offset, Reason = "no" };
         await client.LeaseAsync("mailers", "m", poll with { After = lease.Lease, Max = 0, Failed = [failure] });
         Assert.Single((await client.FetchAsync("mail.dead", FetchStart.Earliest)).Messages);
 
@@ -216,7 +225,8 @@ public sealed partial class TeamIsolationTests(TwoTeamsNode node) : IClassFixtur
         builder.Configuration["ConnectionStrings:wiber"] = node.Http.BaseAddress!.ToString();
         builder.AddWiber(configure: options => options with { Token = node.TeamToken }).UseJson(JsonSerializerOptions.Web);
         builder.Services.AddWiberConsumer<string>(
-            "shop.jobs", "shop-hosted", (_, _, _) => throw new InvalidOperationException("no"), new() { Attempts = 1, Queue = true });
+            "shop.jobs", "shop-hosted", (_, _, _) => throw new InvalidOperationException("no"),
+            new() { Attempts = 1, Queue = true });
         using IHost host = builder.Build();
         await host.StartAsync();
 
@@ -266,12 +276,14 @@ public sealed partial class TeamIsolationTests(TwoTeamsNode node) : IClassFixtur
             (DescribeLogDirsRequest.ApiKey, 4, new DescribeLogDirsRequest { Topics = null }.Write),
             (DescribeGroupsRequest.ApiKey, 5, new DescribeGroupsRequest { Groups = [SharedGroup] }.Write),
             (OffsetFetchRequest.ApiKey, 7, new OffsetFetchRequest { GroupId = SharedGroup, Topics = null }.Write),
-            (OffsetFetchRequest.ApiKey, 8, new OffsetFetchRequest { Groups = [new() { GroupId = SharedGroup, Topics = null }] }.Write),
+            (OffsetFetchRequest.ApiKey, 8,
+                new OffsetFetchRequest { Groups = [new() { GroupId = SharedGroup, Topics = null }] }.Write),
         ];
         foreach ((short key, short version, Action<KafkaWriter, short> write) in requests)
         {
             string name = $"{KafkaApis.NameOf(key)} v{version}";
-            Assert.Equal((name, true, false), (name, await RevealsAsync(admin, key, version, write), await RevealsAsync(shop, key, version, write)));
+            Assert.Equal((name, true, false),
+                (name, await RevealsAsync(admin, key, version, write), await RevealsAsync(shop, key, version, write)));
         }
 
         var deletion = new DeleteTopicsRequest { Topics = [new() { Name = null, TopicId = id }] };
@@ -300,7 +312,8 @@ public sealed partial class TeamIsolationTests(TwoTeamsNode node) : IClassFixtur
         var commit = new OffsetCommitRequest
         {
             GroupId = "shop-till",
-            Topics = [.. topics.Select(name => new OffsetCommitRequest.OffsetCommitRequestTopic { Name = name, Partitions = [new()] })],
+            Topics = [.. topics.Select(
+                name => new OffsetCommitRequest.OffsetCommitRequestTopic { Name = name, Partitions = [new()] })],
         };
         OffsetCommitResponse committed = await wire.CallAsync<OffsetCommitResponse>(OffsetCommitRequest.ApiKey, 8, commit.Write);
         Assert.Equal(expected, committed.Topics.Select(topic => (KafkaError)topic.Partitions[0].ErrorCode));
@@ -310,7 +323,8 @@ public sealed partial class TeamIsolationTests(TwoTeamsNode node) : IClassFixtur
         {
             GroupId = SharedGroup, Topics = [new() { Name = Topic, PartitionIndexes = [0] }],
         };
-        var fetched = (await wire.CallAsync<OffsetFetchResponse>(OffsetFetchRequest.ApiKey, 7, fetch.Write)).Topics[0].Partitions[0];
+        var fetched = (await wire.CallAsync<OffsetFetchResponse>(OffsetFetchRequest.ApiKey, 7, fetch.Write))
+            .Topics[0].Partitions[0];
         Assert.Equal((KafkaError.TopicAuthorizationFailed, -1L), ((KafkaError)fetched.ErrorCode, fetched.CommittedOffset));
     }
 
@@ -330,7 +344,8 @@ public sealed partial class TeamIsolationTests(TwoTeamsNode node) : IClassFixtur
         return error.Message;
     }
 
-    private static string WithNames(string route, string topic = Topic) => Placeholder().Replace(route, match => match.Value switch
+    private static string WithNames(string route, string topic = Topic) =>
+        Placeholder().Replace(route, match => match.Value switch
     {
         "{topic}" => topic,
         "{group}" => BankGroup,
