@@ -2,6 +2,7 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
+using Wiber.Client.Lifecycle;
 using Wiber.Client.Mirroring;
 using Wiber.Testing;
 using static Wiber.KafkaTests.MirrorClusters;
@@ -126,9 +127,15 @@ public sealed class MirrorCompletenessTests(MirrorClusters clusters)
         await A.CreateTopicAsync(new NewTopic { Topic = Topic, Partitions = 1, CleanupPolicy = CleanupPolicies.Compact });
         await A.PublishAsync(Topic, [Keyed("gone", "1"), Keyed("changed", "1"), Keyed("kept", "1")]);
         await CopyAsync(clusters.SideA(isKafka: true), clusters.SideB(), Topic);
-        await A.AlterTopicAsync(Topic, new TopicSettings { TombstoneRetentionMs = 1 });
+        await A.AlterTopicAsync(Topic, new TopicSettings { TombstoneRetentionMs = 0 });
         await A.PublishAsync(Topic, [Keyed("gone", "") with { IsPayloadNull = true }, Keyed("changed", "2")]);
-        await TestCluster.WaitUntilAsync(async () => await TextsAsync(A, Topic) == "1 2", "the tombstone to expire");
+        await TestCluster.WaitUntilAsync(
+            async () =>
+            {
+                await new SpaceReclaim(A, _ => { }).RunAsync(TimeSpan.FromMinutes(1), CancellationToken.None);
+                return await TextsAsync(A, Topic) == "1 2";
+            },
+            "the tombstone to expire");
 
         MirrorCheck check = Assert.Single(await (await CopyAsync(clusters.SideA(), clusters.SideB(), Topic)).CheckAsync());
 

@@ -32,7 +32,8 @@ public sealed class MoveTests(ITestOutputHelper output)
         await using TestCluster? target =
             brokers is null ? await TestCluster.StartAsync(hasKafkaPorts: true, profile: TestProfile.Local) : null;
         brokers ??= string.Join(',', target!.Config.Nodes.Select(node => node.KafkaAddress));
-        MirrorRun Start(params string[] options) => MirrorRun.Start(source.Config.FilePath, $"kafka://{brokers}", options);
+        MirrorRun Start(params string[] options) =>
+            MirrorRun.Start(source.Config.FilePath, $"kafka://{brokers}", ["--timeout", "60", .. options]);
 
         await source.Client.CreateTopicAsync(new NewTopic { Topic = _topic, Partitions = Partitions });
         using var end = new CancellationTokenSource();

@@ -47,6 +47,22 @@ Describe 'A cluster of <Kind>' -ForEach $kinds {
         $all[0].Headers.trace | Should -Be '7'
     }
 
+    It 'is mirrored, and reports when it can be switched off' {
+        $target = Start-WiberCluster -Ephemeral -Nodes 1 -Timeout 60 -PassThru
+        try {
+            $move = @{ Config = $connected.Config; To = $target.Config; Topic = 'letters' }
+            (Test-WiberMirror @move).Reasons | Should -Match 'missing on the target'
+            $check = Sync-WiberMirror @move -ErrorAction Stop
+            $check.PSObject.Properties['Count'].Value | Should -Be 1001
+            $check.IsIdentical | Should -BeTrue
+            Test-WiberMirror @move -Quiet | Should -BeTrue
+        }
+        finally {
+            Stop-ScenarioCluster $target
+            Connect-WiberCluster -Config $connected.Config
+        }
+    }
+
     It 'keeps objects, bytes and null' {
         @{ Total = 12 } | Send-WiberMessage things
         Send-WiberMessage things ([byte[]] (0, 255))
