@@ -199,7 +199,8 @@ public sealed class NodeAddition(ClusterConfig config, WiberClientOptions option
     private async Task TellOthersAsync(
         WiberClient client, ClusterConfig withNode, NodeConfig node, CancellationToken cancellationToken)
     {
-        foreach (NodeConfig other in withNode.Nodes.Where(each => node.KafkaPort is not null && each.Id != node.Id && LocalCluster.IsLocal(each)))
+        IEnumerable<NodeConfig> others = withNode.Nodes.Where(each => node.KafkaPort is not null && each.Id != node.Id);
+        foreach (NodeConfig other in others.Where(LocalCluster.IsLocal))
         {
             try
             {

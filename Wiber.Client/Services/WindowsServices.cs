@@ -40,16 +40,7 @@ internal sealed partial class WindowsServices(ClusterConfig config) : ServiceMan
         }
 
         NodeExecutable.CopyTo(NodeExecutable.Locate(), ProgramsOf(node));
-        if (!Directory.Exists(Config.DataDirectory))
-        {
-            // All users can read what is under ProgramData.
-            Directory.CreateDirectory(Config.DataDirectory);
-            await ServiceTool.SucceedAsync(
-                Rights,
-                [Config.DataDirectory, "/inheritance:r", "/grant", $"{SystemId}:(OI)(CI)F", $"{AdministratorsId}:(OI)(CI)F", "/Q"],
-                cancellationToken).ConfigureAwait(false);
-        }
-
+        Directory.CreateDirectory(Config.DataDirectory);
         foreach (string[] command in ListCommands(node, isNew))
         {
             await ServiceTool.SucceedAsync(command[0], command[1..], cancellationToken).ConfigureAwait(false);
@@ -141,6 +132,16 @@ internal sealed partial class WindowsServices(ClusterConfig config) : ServiceMan
         ProcessStartInfo start = NodeExecutable.StartOf(
             Path.Combine(ProgramsOf(node), Path.GetFileName(NodeExecutable.Locate())));
         string program = CommandLineOf([start.FileName, .. start.ArgumentList, .. ArgumentsOf(node), "--service"]);
+        if (Config.DataDirectory.StartsWith($@"{Path.GetDirectoryName(SystemConfigPath)}\", StringComparison.OrdinalIgnoreCase))
+        {
+            // All users can read what is under ProgramData.
+            yield return
+            [
+                Rights, Config.DataDirectory, "/inheritance:r",
+                "/grant", $"{SystemId}:(OI)(CI)F", $"{AdministratorsId}:(OI)(CI)F", "/Q",
+            ];
+        }
+
         yield return [Rights, Config.DataDirectory, "/grant", $"{AccountId}:(OI)(CI)M", "/Q"];
 
         // A file that takes the place of cluster.toml has the rights that its folder gives.

@@ -83,7 +83,7 @@ public static class ClusterSetup
     /// <param name="host">The new host name or IP address.</param>
     /// <param name="days">The validity period of the certificate.</param>
     /// <param name="cancellationToken">The token to cancel the operation.</param>
-    /// <exception cref="SetupException">The host is invalid, the node still runs, or the CA key is missing. Nothing was changed.</exception>
+    /// <exception cref="SetupException">The host is invalid, the node still runs, or the CA key is missing.</exception>
     public static async Task<WrittenBundle> ReplaceHostAsync(
         ClusterConfig config, WiberClient client, NodeConfig node, string host, int days, CancellationToken cancellationToken = default)
     {

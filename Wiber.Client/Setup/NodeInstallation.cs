@@ -21,6 +21,9 @@ public sealed class NodeInstallation(InstallRequest request, Action<string> tell
     private const UnixFileMode FolderMode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute
         | UnixFileMode.GroupRead | UnixFileMode.GroupExecute | UnixFileMode.OtherRead | UnixFileMode.OtherExecute;
 
+    /// <summary>Longer than usual, because the node may open a restored log, or wait for its name to resolve.</summary>
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(1);
+
     internal Func<ClusterConfig, bool, ServiceManager> OpenServices { get; init; } = ServiceManager.Of;
 
     /// <summary>Gets the path of the cluster.toml that is written.</summary>
@@ -55,7 +58,7 @@ public sealed class NodeInstallation(InstallRequest request, Action<string> tell
             tell($"restored {backup} into {node.DataDirectory}");
         }
 
-        var process = new NodeProcess(config, node);
+        var process = new NodeProcess(config, node, new NodeProcessOptions { StartTimeout = StartTimeout });
         if (services is null)
         {
             int pid = await process.RestartAsync(cancellationToken).ConfigureAwait(false);
@@ -102,10 +105,10 @@ public sealed class NodeInstallation(InstallRequest request, Action<string> tell
     }
 
     /// <summary>A cluster that is changing its CA lists the old and the new one, so one common CA is enough.</summary>
-    private static bool SharesAuthority(HostBundle bundle, ClusterConfig existing) =>
-        existing.Tls is { } tls && (!File.Exists(tls.Authority) || TrustedAuthority.Load(tls.Authority).SharesCertificateWith(bundle.Authority));
+    private static bool SharesAuthority(HostBundle bundle, ClusterConfig existing) => existing.Tls is { } tls
+        && (!File.Exists(tls.Authority) || TrustedAuthority.Load(tls.Authority).SharesCertificateWith(bundle.Authority));
 
-    /// <summary>The data directory belongs to the host: an earlier installation keeps its own, and a system service has a fixed one.</summary>
+    /// <summary>An earlier installation keeps its data directory, and a system service has a fixed one.</summary>
     private HostBundle WithLocalData(HostBundle bundle, ClusterConfig? existing)
     {
         ClusterConfig config = bundle.ParseConfig(ConfigPath);
@@ -168,7 +171,10 @@ public sealed class NodeInstallation(InstallRequest request, Action<string> tell
             return OpenServices(config, request.ForUser);
         }
 
-        bool[] scopes = !File.Exists(ConfigPath) ? [] : OperatingSystem.IsLinux() ? [false, true] : OperatingSystem.IsWindows() ? [false] : [];
+        bool[] scopes = !File.Exists(ConfigPath) ? []
+            : OperatingSystem.IsLinux() ? [false, true]
+            : OperatingSystem.IsWindows() ? [false]
+            : [];
         foreach (bool isForUser in scopes)
         {
             ServiceManager services = OpenServices(config, isForUser);

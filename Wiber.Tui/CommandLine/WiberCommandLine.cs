@@ -140,7 +140,8 @@ internal static class WiberCommandLine
             LogsVerb.Create, DiagnosticsVerb.Create,
             DoctorVerb.Create, ReclaimVerb.Create, BackupVerbs.CreateBackup, BackupVerbs.CreateRestore,
             BenchVerb.Create, DemoVerb.Create, InitVerb.Create,
-            SetupVerbs.CreateSetup, SetupVerbs.CreateBundle, SetupVerbs.CreateInstall, ServiceVerb.Create, CertVerb.Create, TokenVerb.Create,
+            SetupVerbs.CreateSetup, SetupVerbs.CreateBundle, SetupVerbs.CreateInstall,
+            ServiceVerb.Create, CertVerb.Create, TokenVerb.Create,
         ];
         foreach (Func<CommandRunner, Verb> create in verbs)
         {

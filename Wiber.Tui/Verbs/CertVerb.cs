@@ -78,7 +78,8 @@ internal static class CertVerb
         Option<int> days = DaysOption();
         verb.Options.Add(hosts);
         verb.Options.Add(days);
-        runner.Bind(verb, context => IssueAsync(context, days, issuer => issuer.IssueForGateway(context.Arguments.GetRequiredValue(hosts))));
+        runner.Bind(verb, context => IssueAsync(
+            context, days, issuer => issuer.IssueForGateway(context.Arguments.GetRequiredValue(hosts))));
         return verb;
     }
 
@@ -108,7 +109,8 @@ internal static class CertVerb
             {
                 try
                 {
-                    RenewedCertificate renewed = await renewal.RenewAsync(node, context.Arguments.GetValue(days), context.CancellationToken);
+                    RenewedCertificate renewed = await renewal.RenewAsync(
+                        node, context.Arguments.GetValue(days), context.CancellationToken);
                     context.Output.WriteLine(context.IsJson ? SetupJson.Of(renewed) : Describe(renewed));
                 }
                 catch (SetupException error)
@@ -133,7 +135,8 @@ internal static class CertVerb
             new CertificateIssuer(context.LoadConfig(), context.Arguments.GetValue(days), MemberVerbs.ProgressOf(context)));
         if (context.IsJson)
         {
-            context.Output.WriteLine(JsonLine.Of(new CertificatesDocument(issued.Authority, issued.Created, issued.Kept, issued.EnabledTls)));
+            context.Output.WriteLine(
+                JsonLine.Of(new CertificatesDocument(issued.Authority, issued.Created, issued.Kept, issued.EnabledTls)));
         }
 
         return Task.FromResult(ExitCode.Done);

@@ -123,7 +123,10 @@ internal static class SetupVerbs
               wiber install n1.wiberbundle --restore last.wiberbackup
             """);
         var bundle = new Argument<string>("BUNDLE") { Description = "A file from `wiber setup`, `wiber bundle` or `wiber node add`." };
-        var service = new Option<bool>("--service") { Description = "Run the node as a system service. Requires root or an elevated terminal." };
+        var service = new Option<bool>("--service")
+        {
+            Description = "Run the node as a system service. Requires root or an elevated terminal.",
+        };
         var user = new Option<bool>("--user") { Description = "Run the node as a per-user systemd unit." };
         var restore = new Option<string?>("--restore")
         {

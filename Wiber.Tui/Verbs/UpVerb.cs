@@ -78,7 +78,8 @@ internal static class UpVerb
         using WiberClient client = context.Connect(config);
         if (nodes.Count < config.Nodes.Count)
         {
-            context.Error.WriteLine($"on other hosts: {string.Join(", ", config.Nodes.Except(nodes.Select(node => node.Node)).Select(node => node.Id))}");
+            IEnumerable<string> others = config.Nodes.Select(node => node.Id).Except(nodes.Select(node => node.Node.Id));
+            context.Error.WriteLine($"on other hosts: {string.Join(", ", others)}");
             Print(context, await control.WaitOnHostAsync(client, LeaderTimeout, context.CancellationToken));
             ThrowFailure(context, control.LookAgain(nodes));
             return ExitCode.Done;

@@ -36,7 +36,9 @@ internal sealed class GuideHosts : IAsyncDisposable
                 ? $"exec '{pwsh}' \"$@\""
                 : $"exec dotnet '{PlaceOf("PowerShell")}unix/pwsh.dll' \"$@\"");
         WriteProgram($"{_root}/bin/ssh", $"host=$1; shift; exec '{_root}'/\"$host.run\" \"$@\" </dev/null");
-        WriteProgram($"{_root}/bin/scp", $"for to; do :; done; while [ $# -gt 1 ]; do cp \"$1\" '{_root}'/\"${{to%:}}/\" || exit; shift; done");
+        WriteProgram(
+            $"{_root}/bin/scp",
+            $"for to; do :; done; while [ $# -gt 1 ]; do cp \"$1\" '{_root}'/\"${{to%:}}/\" || exit; shift; done");
         AddHost(Admin, NodeNetwork.ClientHost);
         foreach ((int index, string name) in Servers.Index())
         {

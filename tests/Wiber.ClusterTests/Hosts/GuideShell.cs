@@ -3,7 +3,7 @@ using System.Diagnostics;
 
 namespace Wiber.ClusterTests.Hosts;
 
-/// <summary>A terminal on the admin's machine: one bash or PowerShell process that runs code blocks and stops each at its first error.</summary>
+/// <summary>A bash or PowerShell process on the admin's machine. It runs code blocks, and stops each at its first error.</summary>
 internal sealed class GuideShell : IDisposable
 {
     private const string Marker = "end-of-block ";
@@ -60,7 +60,8 @@ internal sealed class GuideShell : IDisposable
         string? line;
         try
         {
-            while ((line = await _process.StandardOutput.ReadLineAsync(deadline.Token))?.StartsWith(Marker, StringComparison.Ordinal) == false)
+            while ((line = await _process.StandardOutput.ReadLineAsync(deadline.Token)) is not null
+                && !line.StartsWith(Marker, StringComparison.Ordinal))
             {
                 _output.Enqueue(line);
             }

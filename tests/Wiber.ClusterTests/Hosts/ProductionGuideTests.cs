@@ -163,7 +163,8 @@ public sealed partial class ProductionGuideTests(ITestOutputHelper output)
         Task adding = RunAsync("Add a host", shell);
         using var second = new GuideShell(hosts, language);
         await TestCluster.WaitUntilAsync(
-            () => Task.FromResult(adding.IsCompleted || File.Exists(hosts.PathOn(GuideHosts.Admin, "bundles/n4.wiberbundle"))), "the bundle");
+            () => Task.FromResult(adding.IsCompleted || File.Exists(hosts.PathOn(GuideHosts.Admin, "bundles/n4.wiberbundle"))),
+            "the bundle");
         await Task.WhenAll(adding, RunAsync("Add a host", second));
         Assert.Equal(4, (await WaitUntilHealthyAsync(hosts)).Length);
         Assert.Empty(blocks);
@@ -178,7 +179,7 @@ public sealed partial class ProductionGuideTests(ITestOutputHelper output)
 
         string printed = await shell.RunAsync(language == "sh"
             ? "ssh c.example.org sh -c 'wiber up && wiber doctor --machine'"
-            : "Invoke-Command -HostName c.example.org { Start-WiberCluster; Test-WiberCluster -Machine | ForEach-Object Message }");
+            : "Invoke-Command -HostName c.example.org { Start-WiberCluster -Timeout 60; (Test-WiberCluster -Machine).Message }");
 
         Assert.Contains("in use by the node", printed, StringComparison.Ordinal);
         Assert.Equal([process.Node.DataDirectory], Directory.GetDirectories(Path.GetDirectoryName(process.Node.DataDirectory)!));

@@ -47,10 +47,8 @@ public sealed class CertificateRenewalTests : IAsyncLifetime
     [Fact]
     public async Task Expiry_is_announced_and_renewal_needs_no_restart()
     {
-        using var http = new HttpClient(new SocketsHttpHandler { SslOptions = TrustedAuthority.Load(_admin.Authority).CreateClientOptions() })
-        {
-            BaseAddress = Node.ClientUri,
-        };
+        SslClientAuthenticationOptions trust = TrustedAuthority.Load(_admin.Authority).CreateClientOptions();
+        using var http = new HttpClient(new SocketsHttpHandler { SslOptions = trust }) { BaseAddress = Node.ClientUri };
         http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", ApiToken.ReadFile(_admin.Login));
         int? pid = new NodeProcess(_host, Node).GetState().Pid;
         string certificateFile = _host.CertificateFilesOf(Node).Certificate;
@@ -95,7 +93,8 @@ public sealed class CertificateRenewalTests : IAsyncLifetime
     {
         const string Metric = "wiber_tls_certificate_expiry_timestamp_seconds ";
         string line = (await http.GetStringAsync("/metrics")).Split('\n').Single(each => each.StartsWith(Metric, StringComparison.Ordinal));
-        Assert.Equal(days, DaysUntil(DateTimeOffset.UnixEpoch.AddSeconds(double.Parse(line[Metric.Length..], CultureInfo.InvariantCulture))));
+        double seconds = double.Parse(line[Metric.Length..], CultureInfo.InvariantCulture);
+        Assert.Equal(days, DaysUntil(DateTimeOffset.UnixEpoch.AddSeconds(seconds)));
         Assert.Equal(days, await ReadServedDaysAsync(Node.Port));
         Assert.Equal(days, await ReadServedDaysAsync(Node.PeerPort));
     }

@@ -30,7 +30,8 @@ public sealed class ClusterSetupTests : IDisposable
         Assert.Equal(3, created.GetProperty("bundles").GetArrayLength());
         foreach (string path in created.GetProperty("bundles").EnumerateArray().Select(each => each.GetProperty("path").GetString()!))
         {
-            string text = string.Concat(JsonDocument.Parse(File.ReadAllText(path)).RootElement.EnumerateObject().Select(each => each.Value));
+            string text = string.Concat(
+                JsonDocument.Parse(File.ReadAllText(path)).RootElement.EnumerateObject().Select(each => each.Value));
             Assert.Equal(2, text.Split("BEGIN PRIVATE KEY").Length);
             Assert.DoesNotContain(authorityKey, text, StringComparison.Ordinal);
             Assert.DoesNotContain(token, text, StringComparison.Ordinal);

@@ -81,10 +81,12 @@ public sealed class SystemdServicesTests
     {
         using var system = new FakeSystem();
         string root = system.Root;
-        CreatedCluster created = ClusterSetup.Create($"{root}/admin/cluster.toml", ["127.0.0.1"], new ClusterSetupOptions { Name = "shop" });
+        CreatedCluster created = ClusterSetup.Create(
+            $"{root}/admin/cluster.toml", ["127.0.0.1"], new ClusterSetupOptions { Name = "shop" });
         var request = new InstallRequest(created.Bundles[0].Path) { ConfigPath = $"{root}/etc/wiber/cluster.toml", AsService = true };
         Task<InstalledNode> InstallAsync(InstallRequest wanted) =>
-            new NodeInstallation(wanted, _ => { }) { OpenServices = (config, _) => new SystemdServices(config, system.SystemPlace) }.RunAsync();
+            new NodeInstallation(wanted, _ => { }) { OpenServices = (config, _) => new SystemdServices(config, system.SystemPlace) }
+                .RunAsync();
 
         InstalledNode node = await InstallAsync(request);
 
