@@ -31,6 +31,9 @@ internal static class WordCount
             AutoOffsetReset = AutoOffsetReset.Earliest,
             SessionTimeoutMs = 3_000,
             HeartbeatIntervalMs = 500,
+
+            // Each start has a new transactional id, so only the timeout ends the transaction of a killed instance.
+            TransactionTimeoutMs = 8_000,
             Logger = LoggerFactory.Create(logging => logging.SetMinimumLevel(LogLevel.Warning).AddConsole()),
         };
         var builder = new StreamBuilder();

@@ -32,8 +32,8 @@ internal sealed class TransactionalPublishEndpoint(NodeContext node, Publisher p
     public async Task HandleCommitAsync(HttpContext context)
     {
         HttpRequest request = context.Request;
-        RequestContentType.Require(request.ContentType, BatchFrame.MediaType);
         (string id, ProducerEpoch producer) = await ReadHolderAsync(request);
+        RequestContentType.Require(request.ContentType, BatchFrame.MediaType);
         using RequestBody body = await RequestBody.ReadAsync(request, node.Limits.RequestBytes, context.RequestAborted);
         List<BatchTarget> targets = BatchPublishEndpoint.ReadTargets(body.Span);
         if (producer == ProducerEpoch.None || targets.Count == 0)

@@ -26,6 +26,9 @@ internal sealed class TransferWorker(
 
     private static long s_attempts;
 
+    private readonly List<IProducer<string, string>> _blocked = [];
+    private Task _staging = Task.CompletedTask;
+
     /// <summary>Runs until it is stopped, and returns its committed offset once no transaction of it is open.</summary>
     public long Run(int seed, CancellationToken stop)
     {
@@ -40,7 +43,7 @@ internal sealed class TransferWorker(
             {
                 TransactionalId = $"teller-{worker}", TransactionTimeoutMs = 5_000, LingerMs = 0,
             };
-            using IProducer<string, string> producer = new ProducerBuilder<string, string>(config).SetLogHandler((_, _) => { }).Build();
+            IProducer<string, string> producer = new ProducerBuilder<string, string>(config).SetLogHandler((_, _) => { }).Build();
             try
             {
                 producer.InitTransactions(Timeout);
@@ -55,9 +58,23 @@ internal sealed class TransferWorker(
                     order = next;
                 }
             }
-            catch (KafkaException)
+            catch (Exception exception) when (exception is KafkaException or TimeoutException)
             {
                 // The next instance decides the transaction, if it is still open.
+                Console.WriteLine($"worker {worker} starts again: {exception.Message}");
+            }
+            finally
+            {
+                // Disposing a producer while one of its calls is blocked is not safe.
+                if (_staging.IsCompleted)
+                {
+                    producer.Dispose();
+                }
+                else
+                {
+                    _blocked.Add(producer);
+                    _staging = Task.CompletedTask;
+                }
             }
         }
     }
@@ -79,10 +96,14 @@ internal sealed class TransferWorker(
             {
                 Key = account.ToString(CultureInfo.InvariantCulture), Value = new LedgerEntry(attempt, worker, order, change).ToString(),
             };
-            producer.ProduceAsync(new TopicPartition(Ledger, account % LedgerPartitions), message).GetAwaiter().GetResult();
+            producer.ProduceAsync(new TopicPartition(Ledger, account % LedgerPartitions), message)
+                .WaitAsync(Timeout).GetAwaiter().GetResult();
         }
 
-        producer.SendOffsetsToTransaction([new TopicPartitionOffset(Orders, worker, order + 1)], consumer.ConsumerGroupMetadata, Timeout);
+        // After a change of coordinator, librdkafka can block in this call past its timeout.
+        TopicPartitionOffset[] offsets = [new(Orders, worker, order + 1)];
+        _staging = Task.Run(() => producer.SendOffsetsToTransaction(offsets, consumer.ConsumerGroupMetadata, Timeout));
+        _staging.WaitAsync(2 * Timeout).GetAwaiter().GetResult();
         if (fate == 0)
         {
             return null;
