@@ -7,8 +7,8 @@ BeforeDiscovery {
     # The monitor needs a terminal, and the dashboard serves until it is stopped; what cannot run in a scenario is not run.
     $cmdlets = Get-Command -Module Wiber
 
-    # The token cmdlets need a cluster with tokens, which Tokens.Tests.ps1 has.
-    $examples = foreach ($cmdlet in $cmdlets | Where-Object Noun -NotIn WiberMonitor, WiberDashboard, WiberToken) {
+    # The token cmdlets need a cluster with tokens, which Tokens.Tests.ps1 has. No cmdlet opens a transaction.
+    $examples = foreach ($cmdlet in $cmdlets | Where-Object Noun -NotIn WiberMonitor, WiberDashboard, WiberToken, WiberTransaction) {
         $number = 0
         foreach ($example in (Get-Help $cmdlet.Name -Full).examples.example) {
             @{ Name = $cmdlet.Name; Number = ++$number; Code = $example.code }

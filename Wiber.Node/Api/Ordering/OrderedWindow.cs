@@ -17,6 +17,7 @@ internal sealed class OrderedWindow
     private readonly ReorderBuffer<StoredMessage> _buffer;
     private readonly Dictionary<int, SortedSet<long>> _heldOffsets = [];
     private OrderedStart? _restoring;
+    private OrderedStart? _resumed;
     private TopicCursor _position;
 
     /// <param name="memory">Where room for what is held is taken from.</param>
@@ -29,6 +30,7 @@ internal sealed class OrderedWindow
         _buffer = new ReorderBuffer<StoredMessage>(limits);
         _buffer.Resume(start.Last);
         _restoring = start;
+        _resumed = start;
         _position = start.Low.Copy();
     }
 
@@ -101,7 +103,7 @@ internal sealed class OrderedWindow
                 _buffer.AddBack(Hold(message, key));
             }
         }
-        else
+        else if (!WasDelivered(message, key))
         {
             _buffer.Advance(message.TimestampUs);
             if (_buffer.HasDue)
@@ -144,6 +146,7 @@ internal sealed class OrderedWindow
         _buffer.Clear();
         _heldOffsets.Clear();
         _position = TopicCursor.Start;
+        _resumed = null;
         _restoring = null;
     }
 
@@ -164,6 +167,13 @@ internal sealed class OrderedWindow
 
         return (low, _position.Copy());
     }
+
+    /// <summary>
+    /// Whether the earlier reader delivered a message. A transaction that has committed since can end the restoring early, because
+    /// its messages precede, in the log, messages of other partitions that were read.
+    /// </summary>
+    private bool WasDelivered(StoredMessage message, OrderKey key) =>
+        _resumed is { } start && message.Offset < start.Next[message.Partition] && key <= start.Last;
 
     private Held<StoredMessage> Hold(StoredMessage message, OrderKey key)
     {

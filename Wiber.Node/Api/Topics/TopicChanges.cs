@@ -115,6 +115,12 @@ internal sealed class TopicChanges(
         leadership.Require(caller.Request);
         using IDisposable? held = await HoldDelaysAsync(topic, aborted);
         TopicDescription known = await FindAsync(topic, aborted);
+        if (known.Partitions.Any(partition => partition.UnstableCount > 0))
+        {
+            throw new ProblemException(Problem.NotReady(
+                $"topic \"{topic}\" has an open transaction, so nothing was deleted; retry, or abort it with wiber transactions"));
+        }
+
         await proposer.ProposeAsync(
             new TrimPartitions([.. known.Partitions.Select(
                 partition => new PartitionBeginning(known.Number, partition.Partition, partition.EndOffset))]),

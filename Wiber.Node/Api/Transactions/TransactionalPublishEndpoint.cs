@@ -48,7 +48,7 @@ internal sealed class TransactionalPublishEndpoint(NodeContext node, Publisher p
         }
 
         // With an earlier epoch, the end commits nothing: it only reports what became of that epoch's transaction.
-        if (IsCurrent(id, producer) && await StoreAsync(request, producer, targets) is { } problem)
+        if (IsCurrent(id, producer) && await StoreAsync(request, producer, targets) is { } problem && IsCurrent(id, producer))
         {
             await node.Proposer.ProposeAsync(new EndTransaction(id, producer, IsCommit: false, RaisesEpoch: true), request);
             throw new ProblemException(problem);
@@ -69,7 +69,8 @@ internal sealed class TransactionalPublishEndpoint(NodeContext node, Publisher p
 
     private static Problem? ProblemOf(ApplyOutcome outcome) => outcome.Status switch
     {
-        ApplyStatus.ForgottenDuplicate or ApplyStatus.FencedProducer or ApplyStatus.UnknownProducer => null,
+        ApplyStatus.ForgottenDuplicate => null,
+        ApplyStatus.FencedProducer or ApplyStatus.UnknownProducer => Aborted(),
         ApplyStatus.OutOfOrder or ApplyStatus.NotInTransaction or ApplyStatus.TransactionTooLarge => Aborted(),
         _ => PublishProblems.Of(outcome),
     };

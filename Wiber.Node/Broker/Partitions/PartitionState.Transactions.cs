@@ -165,10 +165,21 @@ internal sealed partial class PartitionState
 
     private void Abort(OffsetRanges written, AppliedState state)
     {
-        (_aborted ??= new OffsetRanges()).Merge(written.All);
+        // A client that aborts in a loop keeps extending one range.
+        _aborted ??= new OffsetRanges();
+        bool isAdjacent = written.Count == 1 && _aborted.Count > 0 && _aborted[^1].End == written[0].Start;
+        if (isAdjacent)
+        {
+            _aborted.Extend(written[0]);
+        }
+        else
+        {
+            _aborted.Merge(written.All);
+        }
+
         foreach (OffsetRange range in written.All)
         {
-            state.Changes.Transactions.Note(new AbortedRange(Topic, Partition, range));
+            state.Changes.Transactions.Note(new AbortedRange(Topic, Partition, isAdjacent ? _aborted[^1] : range));
             if (IsCompacted)
             {
                 RemoveLive(range.Start, range.End, static block => block.Visible, state.Changes);

@@ -156,6 +156,11 @@ internal sealed class TransactionApplier(AppliedState state, LogEntry entry)
 
     private TransactionOutcome Add(TransactionalProducer producer, AddToTransaction command)
     {
+        if (_table.Open.Sum(each => each.Partitions.Count) + command.Partitions.Count > TransactionLimits.PartitionsOfAllMax)
+        {
+            return Reject(TransactionStatus.TooLarge);
+        }
+
         Begin(producer);
         foreach (TopicPartition partition in command.Partitions)
         {
@@ -180,7 +185,7 @@ internal sealed class TransactionApplier(AppliedState state, LogEntry entry)
             return Reject(TransactionStatus.GroupRejected) with { GroupProblem = problem };
         }
 
-        if (!producer.TryStage(command.Commit))
+        if (_table.Open.Sum(each => each.StagedBytes) >= TransactionLimits.StagedBytesOfAllMax || !producer.TryStage(command.Commit))
         {
             return Reject(TransactionStatus.TooLarge);
         }

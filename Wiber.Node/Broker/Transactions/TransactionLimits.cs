@@ -21,6 +21,12 @@ internal static class TransactionLimits
     /// <summary>The encoded size of the group offsets of one transaction.</summary>
     public const int StagedBytesMax = 4 * 1024 * 1024;
 
+    /// <summary>The same, of all open transactions.</summary>
+    public const int StagedBytesOfAllMax = 32 * 1024 * 1024;
+
+    /// <summary>The partitions of all open transactions, beyond which none can be added in advance.</summary>
+    public const int PartitionsOfAllMax = 1_000_000;
+
     /// <summary>
     /// The <see cref="HeldKeys"/> of all partitions, above which the leader aborts the oldest transaction that holds any.
     /// </summary>

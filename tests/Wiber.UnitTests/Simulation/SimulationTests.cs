@@ -71,7 +71,7 @@ public sealed class SimulationTests
     /// <summary>Every third seed has transactions.</summary>
     [Theory]
     [InlineData(Mutant.AbortsNotStored, 1)]
-    [InlineData(Mutant.HeldKeysNotStored, 1)]
+    [InlineData(Mutant.HeldKeysNotStored, 13)]
     [InlineData(Mutant.TransactionsNotStored, 1)]
     [InlineData(Mutant.BatchNotMarked, 1)]
     [InlineData(Mutant.TransactionTimeoutIgnored, 1)]

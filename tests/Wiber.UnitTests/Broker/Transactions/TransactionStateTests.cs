@@ -132,8 +132,11 @@ public sealed class TransactionStateTests
         _broker.CreateTopics(_log, "t");
         Write(new TestMessage("aborted"));
         End(isCommit: false);
+        Write(new TestMessage("aborted too"));
+        End(isCommit: false);
         Write(new TestMessage("open"));
         Restart();
+        Assert.Single(_store.Load().Transactions, row => row.Key.Kind == TransactionRowKind.Aborted);
         Apply(new DeleteTopic("t"));
         Restart();
         End(isCommit: true);

@@ -155,6 +155,9 @@ public sealed class TransactionTests : IAsyncLifetime
                 .EndsWith(" 0", StringComparison.Ordinal),
             "the age of the transaction");
 
+        using HttpResponseMessage purge = await _node.Http.DeleteAsync("/v1/topics/t/messages");
+        Assert.Equal(HttpStatusCode.ServiceUnavailable, purge.StatusCode);
+
         await _client.AbortTransactionAsync("a/b");
 
         Assert.Equal(KafkaError.InvalidProducerEpoch, await producer.SendAsync("t", "more"));
@@ -199,6 +202,26 @@ public sealed class TransactionTests : IAsyncLifetime
         Assert.Equal("producer_fenced", await PostAsync($"init?{second}", HttpStatusCode.Conflict));
         Assert.Equal(["a", "c"], await ReadAsync());
         Assert.Equal(["b"], await ReadAsync("u"));
+    }
+
+    [Fact]
+    public async Task A_commit_does_not_make_a_resumed_ordered_read_repeat_a_message()
+    {
+        await _client.CreateTopicAsync(new NewTopic { Topic = "u", Partitions = 2 });
+        WireProducer producer = await StartAsync("p");
+        await producer.SendAsync("u", "committed");
+        using HttpResponseMessage sent = await _node.Http.PostAsJsonAsync<object[]>(
+            "/v1/topics/u/messages?partition=1",
+            [new { payload = "held" }, new { payload = "delivered", timestamp = "2020-01-01T00:00:00Z" }]);
+        sent.EnsureSuccessStatusCode();
+        const string Ordered = "/v1/topics/u/messages?order=timestamp&windowMs=60000";
+        JsonElement first = await _node.Http.GetFromJsonAsync<JsonElement>($"{Ordered}&waitMs=30000");
+        Assert.Equal(["delivered"], Payloads(first));
+
+        await producer.EndAsync(isCommit: true);
+
+        string cursor = Uri.EscapeDataString(first.GetProperty("cursor").GetString()!);
+        Assert.DoesNotContain("delivered", Payloads(await _node.Http.GetFromJsonAsync<JsonElement>($"{Ordered}&cursor={cursor}")));
     }
 
     private static string[] Payloads(JsonElement response) =>
