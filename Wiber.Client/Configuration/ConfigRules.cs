@@ -88,12 +88,12 @@ internal static class IdentityRule
     }
 
     /// <summary>What is wrong with an id; null if nothing is.</summary>
-    public static string? FindProblem(string value)
+    public static string? FindProblem(string value, int lengthMax = LengthMax)
     {
-        bool valid = value.Length is > 0 and <= LengthMax
+        bool valid = value.Length > 0 && value.Length <= lengthMax
             && char.IsAsciiLetterOrDigit(value[0])
             && value.All(c => char.IsAsciiLetterOrDigit(c) || c is '_' or '-');
-        return valid ? null : $"must be 1 to {LengthMax} characters from A-Z a-z 0-9 _ - and begin with a letter or digit";
+        return valid ? null : $"must be 1 to {lengthMax} characters from A-Z a-z 0-9 _ - and begin with a letter or digit";
     }
 }
 

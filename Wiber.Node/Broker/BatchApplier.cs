@@ -140,7 +140,7 @@ internal sealed partial class BatchApplier(AppliedState state)
             state.Keys.Add(partition, step.Entry, batch, skipped, state.Changes);
         }
 
-        partition.NoteTimestampLead(summary.ClientTimestampUsMax - step.Entry.Header.TimestampUs, state);
+        partition.NoteTimestampLead(summary.ClientTimestampUsMax - step.Entry.Header.TimestampUs, storedCount, state);
         partition.Append(step.Entry, storedCount, skipped, state);
         if (storedCount > 0)
         {

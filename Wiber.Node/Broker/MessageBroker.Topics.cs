@@ -12,9 +12,19 @@ internal sealed partial class MessageBroker
     public long? FindPartitionBytes(string topic, int partition) =>
         _state.Topics.Find(topic)?.FindPartition(partition)?.KeptBytes;
 
-    /// <summary>Returns an offset before which no message has a producer's timestamp of this time or later.</summary>
-    public long FindSearchStart(string topic, int partition, long timestampUs) =>
-        TryFind(topic, partition, out PartitionState? state, out _)
-            ? _reader.FindOffsetByTime(state!, timestampUs - state!.TimestampLeadUs)
-            : 0;
+    /// <summary>
+    /// Returns the ascending offset ranges outside which no message has a producer's timestamp of this time or later.
+    /// </summary>
+    public (long From, long To)[] FindSearchRanges(string topic, int partition, long timestampUs)
+    {
+        if (!TryFind(topic, partition, out PartitionState? state, out _))
+        {
+            return [];
+        }
+
+        TimestampLead lead = state!.TimestampLead;
+        long start = _reader.FindOffsetByTime(state, timestampUs - PartitionState.TimestampLeadUsMin);
+        long leadStart = lead.Us == 0 ? 0 : Math.Max(lead.From, _reader.FindOffsetByTime(state, timestampUs - lead.Us));
+        return [(leadStart, Math.Min(lead.To, start)), (start, long.MaxValue)];
+    }
 }

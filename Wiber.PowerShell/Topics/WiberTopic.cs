@@ -1,5 +1,6 @@
 using System.Management.Automation;
 using Wiber.Client.Api;
+using Wiber.Client.Messages;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 
@@ -24,6 +25,7 @@ public sealed class WiberTopic
         CleanupPolicy = topic.CleanupPolicy ?? CleanupPolicies.Delete;
         TombstoneRetention = topic.TombstoneRetentionMs is { } retentionMs ? ToTimeSpan(retentionMs) : null;
         CompactionLag = topic.CompactionLagMs is { } lagMs ? ToTimeSpan(lagMs) : null;
+        KeyHash = topic.KeyHash is null ? KeyHashKind.Crc32C : Enum.Parse<KeyHashKind>(topic.KeyHash, ignoreCase: true);
         Config = config;
     }
 
@@ -73,6 +75,9 @@ public sealed class WiberTopic
 
     /// <summary>Gets the minimum age of a message that compaction removes, or null without compaction.</summary>
     public TimeSpan? CompactionLag { get; }
+
+    /// <summary>Gets the hash that maps keys to partitions.</summary>
+    public KeyHashKind KeyHash { get; }
 
     /// <summary>The cluster, as -Config takes it: its file, or the addresses of its nodes.</summary>
     public string Config { get; }

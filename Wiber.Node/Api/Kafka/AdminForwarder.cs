@@ -35,6 +35,9 @@ internal sealed class AdminForwarder(NodeContext node, ReadGate gate, PeerClient
     public async Task<byte[]?> TryForwardAsync(short key, Action<KafkaWriter, short> writeRequest, KafkaCall call)
     {
         await node.Leadership.WaitAsync(LeaderWaitMs, call.Ended);
+
+        // A silent leader must not hold the request past the next election.
+        using var waiting = CancellationTokenSource.CreateLinkedTokenSource(call.Ended, node.Loop.LeaderChanged);
         ReplicaStatus status = node.Loop.Status;
         if (call.IsForwarded || status.Role == Role.Leader || status.Leader is not { } id
             || status.Membership.Find(id) is not { } leader)
@@ -45,26 +48,34 @@ internal sealed class AdminForwarder(NodeContext node, ReadGate gate, PeerClient
         var writer = new KafkaWriter();
         new KafkaRequestHeader(key, call.Version, 0, call.Client.Id).Write(writer);
         writeRequest(writer, call.Version);
-        await _inFlight.WaitAsync(call.Ended);
         try
         {
-            byte[] response = await peers.ForwardKafkaAsync(
-                node.Addresses.PeerUri(leader), writer.Written, call.Access.Token, KafkaMemory.ResponseBytesMax, call.Ended);
+            byte[] response = await SendAsync(node.Addresses.PeerUri(leader), writer.Written, call.Access.Token, waiting.Token);
             call.Memory.ReserveResponse(items: 0, response.Length);
 
             // The client's next request on this connection must see the change.
             await gate.TryConfirmAsync(call.Ended);
             return response;
         }
-        catch (PeerAnswerException)
+        catch (Exception exception)
+            when (exception is PeerAnswerException or OperationCanceledException && !call.Ended.IsCancellationRequested)
         {
             return null;
+        }
+    }
+
+    public void Dispose() => _inFlight.Dispose();
+
+    private async Task<byte[]> SendAsync(Uri leader, ReadOnlyMemory<byte> request, string? token, CancellationToken waiting)
+    {
+        await _inFlight.WaitAsync(waiting);
+        try
+        {
+            return await peers.ForwardKafkaAsync(leader, request, token, KafkaMemory.ResponseBytesMax, waiting);
         }
         finally
         {
             _inFlight.Release();
         }
     }
-
-    public void Dispose() => _inFlight.Dispose();
 }

@@ -106,7 +106,10 @@ internal sealed class ConfigsAnswer(NodeContext node, KafkaCluster cluster, Topi
     private Result Describe(
         DescribeConfigsRequest.DescribeConfigsResource resource, DescribeConfigsRequest request, KafkaCall call)
     {
-        var result = new Result { ResourceType = resource.ResourceType, ResourceName = resource.ResourceName };
+        var result = new Result
+        {
+            ResourceType = resource.ResourceType, ResourceName = resource.ResourceName, ErrorMessage = null,
+        };
         TopicConfig? topic = resource.ResourceType == OfTopic ? node.Broker.FindConfig(resource.ResourceName) : null;
         IEnumerable<Setting> settings = [];
         if (resource.ResourceType == OfTopic && !call.May(ClientAction.DescribeSettings, resource.ResourceName))

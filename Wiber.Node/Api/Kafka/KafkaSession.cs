@@ -55,6 +55,7 @@ internal sealed class KafkaSession : ClientSession
         ClientConnection connection, NodeContext node, ReadGate gate, KafkaRouter router, KafkaEviction eviction, ILogger logger)
         : base(connection, node, gate, HowToLogIn)
     {
+        Access.FollowsRights = true;
         _router = router;
         _eviction = eviction;
         _logger = logger;

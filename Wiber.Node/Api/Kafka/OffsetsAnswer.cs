@@ -162,10 +162,15 @@ internal sealed class OffsetsAnswer(NodeContext node, KafkaCluster cluster)
 
     /// <summary>Returns the messages with at least this timestamp before an end offset.</summary>
     private IEnumerable<(long Offset, long TimestampMs)> Scan(
-        string topic, int partition, long timestampMs, long end, CancellationToken ended)
+        string topic, int partition, long timestampMs, long end, CancellationToken ended) =>
+        node.Broker.FindSearchRanges(topic, partition, timestampMs * UsPerMs)
+            .SelectMany(range => ScanRange(topic, partition, timestampMs, (range.From, Math.Min(range.To, end)), ended));
+
+    private IEnumerable<(long Offset, long TimestampMs)> ScanRange(
+        string topic, int partition, long timestampMs, (long From, long To) range, CancellationToken ended)
     {
         bool hasLogTimestamps = HasLogTimestamps(topic);
-        long next = node.Broker.FindSearchStart(topic, partition, timestampMs * UsPerMs);
+        (long next, long end) = range;
         while (next < end)
         {
             ended.ThrowIfCancellationRequested();

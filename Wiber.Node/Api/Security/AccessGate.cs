@@ -136,8 +136,15 @@ internal static class AccessProblems
 internal sealed class SessionAccess(
     Authenticator? tokens, string howTo, Action onRevoked, ConnectedClient? client = null) : IDisposable
 {
-    private Grant? _grant;
+    private readonly Lock _gate = new();
+    private volatile Grant? _grant;
     private CancellationTokenRegistration _revoked;
+    private bool _isDisposed;
+
+    /// <summary>
+    /// Whether the connection stays open when the token's rights change. Only for a protocol that authorizes every read.
+    /// </summary>
+    public bool FollowsRights { get; set; }
 
     /// <summary>The token that was shown, to go on with it to another node; null while there is none.</summary>
     public string? Token { get; private set; }
@@ -154,17 +161,58 @@ internal sealed class SessionAccess(
         }
 
         Grant grant = await tokens.AuthenticateAsync(token, Origin, howTo, ended);
-        _revoked.Dispose();
-        _grant = grant;
-        Token = token;
-        client?.Grant = grant;
-        _revoked = grant.Revoked.UnsafeRegister(static revoked => ((Action)revoked!)(), onRevoked);
+        lock (_gate)
+        {
+            Token = token;
+            Hold(grant);
+        }
     }
 
     /// <summary>Whether the client has logged in, or need not.</summary>
     public bool IsOpen => tokens is null || _grant is not null;
 
-    public Caller Caller => new() { Grant = _grant, HowToAuthenticate = howTo };
+    public Caller Caller => new()
+    {
+        Grant = FollowsRights && _grant is { Revoked.IsCancellationRequested: true } ? Renew() : _grant,
+        HowToAuthenticate = howTo,
+    };
 
-    public void Dispose() => _revoked.Dispose();
+    public void Dispose()
+    {
+        lock (_gate)
+        {
+            _isDisposed = true;
+            _revoked.Dispose();
+        }
+    }
+
+    private void Hold(Grant grant)
+    {
+        _revoked.Dispose();
+        _grant = grant;
+        client?.Grant = grant;
+
+        // The callback runs while the tokens are being replaced, so the lookup must run later.
+        _revoked = grant.Revoked.UnsafeRegister(
+            static revoked => ((Action)revoked!)(), FollowsRights ? () => _ = Task.Run(Renew) : onRevoked);
+    }
+
+    /// <summary>Replaces a revoked grant by the token's current one, or closes the connection if there is none.</summary>
+    private Grant? Renew()
+    {
+        lock (_gate)
+        {
+            Grant? current = _isDisposed ? null : tokens!.FindCurrent(Token!);
+            if (current is not null)
+            {
+                Hold(current);
+            }
+            else if (!_isDisposed)
+            {
+                onRevoked();
+            }
+
+            return current;
+        }
+    }
 }

@@ -91,6 +91,9 @@ internal sealed class Authenticator(
         return store.Find(token);
     }
 
+    /// <summary>Returns the current grant of a token that has logged in, or null if it is revoked or expired.</summary>
+    public Grant? FindCurrent(string token) => loader.IsLoaded && Find(token) is { } entry ? store.FindGrant(entry) : null;
+
     /// <summary>Returns the grant of a token. After a start, it waits until the node has loaded the cluster's tokens.</summary>
     /// <param name="token">The client's token or <see cref="ScramToken"/>, or null if it sent none.</param>
     /// <param name="origin">The client.</param>

@@ -48,8 +48,8 @@ internal readonly record struct PartitionRow(
     /// <summary>Null unless the partition is compacted.</summary>
     public CompactionProgress? Compaction { get; init; }
 
-    /// <summary>The most that a producer's timestamp was ahead of the leader's; 0 if it was never more than a minute.</summary>
-    public long TimestampLeadUs { get; init; }
+    /// <summary>The batches whose timestamps a search by the leader's time would miss.</summary>
+    public TimestampLead TimestampLead { get; init; }
 
     /// <summary>A partition without messages.</summary>
     public static PartitionRow Empty(int topic, int partition, LogIndex createdAt) =>

@@ -125,7 +125,7 @@ internal sealed class SqliteTopicSweep : IDisposable
         ("field_filter", "partition, block"),
         ("open_block", "partition"),
         ("compacted_partition", "partition"),
-        ("timestamp_lead", "partition"),
+        ("partition_lead", "partition"),
         ("live_block", "partition, block"),
     ];
 

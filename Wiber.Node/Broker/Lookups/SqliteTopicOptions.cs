@@ -1,5 +1,6 @@
 using Microsoft.Data.Sqlite;
 using Wiber.Client.Messages;
+using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Broker.Topics;
 
 namespace Wiber.Node.Broker.Lookups;
@@ -14,14 +15,15 @@ internal sealed class SqliteTopicOptions(SqliteConnection connection) : IDisposa
     public const string Tables = """
         CREATE TABLE IF NOT EXISTS topic_options (
             topic INTEGER PRIMARY KEY, key_hash INTEGER NOT NULL, kafka_configs TEXT NOT NULL);
-        CREATE TABLE IF NOT EXISTS timestamp_lead (
+        CREATE TABLE IF NOT EXISTS partition_lead (
             topic INTEGER NOT NULL, partition INTEGER NOT NULL, lead_us INTEGER NOT NULL,
+            from_offset INTEGER NOT NULL, to_offset INTEGER NOT NULL,
             PRIMARY KEY (topic, partition)) WITHOUT ROWID;
         """;
 
     private readonly SqliteStatement _options = new(connection, "INSERT INTO topic_options VALUES (?, ?, ?)");
     private readonly SqliteStatement _deleteOptions = new(connection, "DELETE FROM topic_options WHERE topic = ?");
-    private readonly SqliteStatement _lead = new(connection, "INSERT OR REPLACE INTO timestamp_lead VALUES (?, ?, ?)");
+    private readonly SqliteStatement _lead = new(connection, "INSERT OR REPLACE INTO partition_lead VALUES (?, ?, ?, ?, ?)");
 
     /// <summary>Adds the stored options to topics.</summary>
     public static List<TopicRow> Complete(SqliteConnection connection, List<TopicRow> topics)
@@ -37,10 +39,11 @@ internal sealed class SqliteTopicOptions(SqliteConnection connection) : IDisposa
     /// <summary>Adds the stored timestamp leads to partitions.</summary>
     public static List<PartitionRow> Complete(SqliteConnection connection, List<PartitionRow> partitions)
     {
-        Dictionary<(int, int), long> stored = connection.ReadAll(
-            "SELECT topic, partition, lead_us FROM timestamp_lead",
-            row => ((row.GetInt32(0), row.GetInt32(1)), row.GetInt64(2))).ToDictionary();
-        return partitions.ConvertAll(row => row with { TimestampLeadUs = stored.GetValueOrDefault((row.Topic, row.Partition)) });
+        Dictionary<(int, int), TimestampLead> stored = connection.ReadAll(
+            "SELECT topic, partition, lead_us, from_offset, to_offset FROM partition_lead",
+            row => ((row.GetInt32(0), row.GetInt32(1)), new TimestampLead(row.GetInt64(2), row.GetInt64(3), row.GetInt64(4))))
+            .ToDictionary();
+        return partitions.ConvertAll(row => row with { TimestampLead = stored.GetValueOrDefault((row.Topic, row.Partition)) });
     }
 
     public void Write(BrokerDelta delta)
@@ -59,9 +62,10 @@ internal sealed class SqliteTopicOptions(SqliteConnection connection) : IDisposa
             }
         }
 
-        foreach (PartitionRow row in delta.Partitions.Where(each => each.TimestampLeadUs > 0))
+        foreach (PartitionRow row in delta.Partitions.Where(each => each.TimestampLead.Us > 0))
         {
-            _lead.Bind(row.Topic).Bind(row.Partition).Bind(row.TimestampLeadUs).Run();
+            _lead.Bind(row.Topic).Bind(row.Partition)
+                .Bind(row.TimestampLead.Us).Bind(row.TimestampLead.From).Bind(row.TimestampLead.To).Run();
         }
     }
 

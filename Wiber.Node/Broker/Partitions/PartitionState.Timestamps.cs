@@ -1,34 +1,31 @@
 namespace Wiber.Node.Broker.Partitions;
 
-// The offset index has the leader's timestamps, and Kafka clients search by the producers'. The largest difference between the
-// two
-// determines where such a search must start.
+// The offset index has the leader's timestamps, and Kafka clients search by the producers'. A search starts a minute early, and
+// also reads the batches whose timestamps were further ahead than that.
 internal sealed partial class PartitionState
 {
     /// <summary>Smaller leads are not recorded, so the usual clock skew costs no writes.</summary>
-    private const long TimestampLeadUsMin = 60_000_000;
+    public const long TimestampLeadUsMin = 60_000_000;
 
-    /// <summary>No producer's timestamp is ahead of the leader's by more than this.</summary>
-    public long TimestampLeadUs
-    {
-        get
-        {
-            lock (_gate)
-            {
-                return Math.Max(_row.TimestampLeadUs, TimestampLeadUsMin);
-            }
-        }
-    }
+    public TimestampLead TimestampLead => ToRow().TimestampLead;
 
     /// <summary>Records the lead of a batch. Call it before the batch is appended.</summary>
-    public void NoteTimestampLead(long leadUs, AppliedState state)
+    public void NoteTimestampLead(long leadUs, int storedCount, AppliedState state)
     {
-        if (leadUs > TimestampLeadUsMin && state.HasArchive)
+        if (leadUs > TimestampLeadUsMin && storedCount > 0 && state.HasArchive)
         {
             lock (_gate)
             {
-                _row = _row with { TimestampLeadUs = Math.Max(_row.TimestampLeadUs, leadUs) };
+                // Batches that retention has removed do not count.
+                TimestampLead known = _row.TimestampLead.To > _row.FirstOffset ? _row.TimestampLead : new(0, _row.EndOffset, 0);
+                _row = _row with { TimestampLead = new(Math.Max(known.Us, leadUs), known.From, _row.EndOffset + storedCount) };
             }
         }
     }
 }
+
+/// <summary>The batches of a partition in which a producer's timestamp was far ahead of the leader's.</summary>
+/// <param name="Us">The largest difference; 0 if there are no such batches.</param>
+/// <param name="From">The first offset of the first such batch.</param>
+/// <param name="To">The offset after the last such batch.</param>
+internal readonly record struct TimestampLead(long Us, long From, long To);

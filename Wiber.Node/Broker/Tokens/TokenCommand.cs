@@ -6,7 +6,7 @@ namespace Wiber.Node.Broker.Tokens;
 /// <summary>Changes the <see cref="TokenState"/>. Requires <see cref="ClusterVersion.Archive"/>.</summary>
 internal abstract record TokenCommand : BrokerCommand
 {
-    private const int NameBytesMax = 64;
+    private const int NameBytesMax = 128;
 
     private protected sealed override int FieldBytes
     {

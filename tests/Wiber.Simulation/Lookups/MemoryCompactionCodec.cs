@@ -18,7 +18,8 @@ internal static class MemoryCompactionCodec
         WriteRows(contents.Partitions.Values.Select(row => row.Compaction is { } progress
             ? [progress.CompactedBefore, progress.ExpiredBefore, progress.ExpiringBefore, progress.ExpiringSinceUs]
             : Array.Empty<long>()));
-        WriteRows(contents.Partitions.Values.Select(row => new[] { row.TimestampLeadUs }));
+        WriteRows(contents.Partitions.Values.Select(
+            row => new[] { row.TimestampLead.Us, row.TimestampLead.From, row.TimestampLead.To }));
         writer.Write(contents.ReclaimRequestedAt.Value);
         writer.Write((long)contents.LiveBlocks.Count);
         writer.Write((long)contents.Keys.Count);
@@ -66,7 +67,8 @@ internal static class MemoryCompactionCodec
 
         foreach ((PartitionRow row, List<long> values) in contents.Partitions.Values.ToArray().Zip(ReadRows()))
         {
-            contents.Partitions[(row.Topic, row.Partition)] = row with { TimestampLeadUs = values[0] };
+            contents.Partitions[(row.Topic, row.Partition)] =
+                row with { TimestampLead = new(values[0], values[1], values[2]) };
         }
 
         contents.ReclaimRequestedAt = new LogIndex(reader.ReadUInt64());

@@ -1,5 +1,6 @@
 using Wiber.Client.Security;
 using Wiber.Node.Api.Kafka.Protocol;
+using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
 using Wiber.UnitTests.Api.Security;
 
@@ -30,6 +31,24 @@ public sealed class AclTests(GuardedNode node) : IClassFixture<GuardedNode>
         DeleteAclsResponse.DeleteAclsMatchingAcl deleted = Assert.Single(await DeleteAsync(admin, "User:ana", "pay.2026"));
         Assert.Equal(("pay.", Prefixed, (short)0), (deleted.ResourceName, deleted.PatternType, deleted.ErrorCode));
         Assert.Equal((false, true), (await MayReadAsync(token, "pay.2026"), await MayReadAsync(token, "news.today")));
+    }
+
+    [Fact]
+    public async Task A_changed_ACL_applies_to_an_open_connection()
+    {
+        string longName = new('u', 100);
+        string token = await node.AddTokenAsync("eve", ApiRole.Read, TokenRights.Of(ApiRole.Read, ["open.*"]));
+        using KafkaWire admin = await ConnectAsync();
+        using KafkaWire wire = await KafkaWire.ConnectAsync(node, token);
+        var lookup = new MetadataRequest { Topics = [new() { Name = "later" }], AllowAutoTopicCreation = false };
+        async Task<KafkaError> LookUpAsync() =>
+            (KafkaError)(await wire.CallAsync<MetadataResponse>(MetadataRequest.ApiKey, 12, lookup.Write)).Topics[0].ErrorCode;
+        Assert.Equal(KafkaError.TopicAuthorizationFailed, await LookUpAsync());
+
+        Assert.Equal([KafkaError.None, KafkaError.None], await CreateAsync(admin, Acl("eve", "later"), Acl(longName, "later")));
+
+        await TestCluster.WaitUntilAsync(
+            async () => await LookUpAsync() == KafkaError.UnknownTopicOrPartition, "the ACL to apply");
     }
 
     [Theory]

@@ -100,6 +100,21 @@ public sealed class RecordConformanceTests(KafkaConformance kafka) : IClassFixtu
     }
 
     [Fact]
+    public async Task A_timestamp_in_the_future_adds_only_its_batch_to_a_search()
+    {
+        long future = NowMs + (1_000 * HourMs);
+        await kafka.CreateAsync("outlier");
+        foreach (long timestampMs in (long[])[1, future, 1])
+        {
+            await kafka.ProduceAsync("outlier", Batch([timestampMs]));
+        }
+
+        (long, long)[] ranges = kafka.Node.Context.Broker.FindSearchRanges("outlier", 0, (NowMs + HourMs) * 1_000);
+
+        Assert.Equal([(1L, 2L), (3L, long.MaxValue)], ranges);
+    }
+
+    [Fact]
     public async Task LogAppendTime_replaces_the_timestamp_of_the_producer()
     {
         await kafka.CreateAsync("appended", configs: "message.timestamp.type=LogAppendTime");
