@@ -109,7 +109,7 @@ public static class ClusterSetup
         }
     }
 
-    /// <summary>Whether a node runs at its address. One that rejects the client's token runs too.</summary>
+    /// <summary>Whether a node runs at its address. One that rejects the client's token, or cannot check it yet, runs too.</summary>
     internal static async Task<bool> RespondsAsync(
         WiberClient client, ClusterConfig config, NodeConfig node, CancellationToken cancellationToken)
     {
@@ -120,7 +120,7 @@ public static class ClusterSetup
         }
         catch (WiberApiException error)
         {
-            return error.Code is WiberErrorCodes.Unauthorized or WiberErrorCodes.Forbidden;
+            return error.Code is WiberErrorCodes.Unauthorized or WiberErrorCodes.Forbidden or "not_ready";
         }
     }
 

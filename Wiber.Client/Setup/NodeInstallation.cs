@@ -26,13 +26,14 @@ public sealed class NodeInstallation(InstallRequest request, Action<string> tell
 
     internal Func<ClusterConfig, bool, ServiceManager> OpenServices { get; init; } = ServiceManager.Of;
 
+    internal string SystemConfigPath { get; init; } = ServiceManager.SystemConfigPath;
+
     /// <summary>Gets the path of the cluster.toml that is written.</summary>
-    public string ConfigPath => Path.GetFullPath(
-        request.ConfigPath
-            ?? (Environment.GetEnvironmentVariable(ClusterConfig.PathVariable) is { Length: > 0 } named ? named
-                : request is { AsService: true, ForUser: false } ? ServiceManager.SystemConfigPath
-                : ClusterConfig.DefaultFileName),
-        request.WorkingDirectory ?? Environment.CurrentDirectory);
+    public string ConfigPath => ToAbsolute(
+        SpecifiedPath ?? (request is { AsService: true, ForUser: false } ? SystemConfigPath : ClusterConfig.DefaultFileName));
+
+    private string? SpecifiedPath =>
+        request.ConfigPath ?? (Environment.GetEnvironmentVariable(ClusterConfig.PathVariable) is { Length: > 0 } named ? named : null);
 
     /// <summary>Installs the bundle, and completes when the node listens. The cluster might not have a leader yet.</summary>
     /// <exception cref="SetupException">The bundle does not fit this host or directory, or the service failed.</exception>
@@ -46,6 +47,11 @@ public sealed class NodeInstallation(InstallRequest request, Action<string> tell
         ClusterConfig config = bundle.ParseConfig(ConfigPath);
         NodeConfig node = config.FindNode(bundle.Node)!;
         RequireFit(bundle, config, node, existing);
+        if (existing is null && SpecifiedPath is null)
+        {
+            RequireNoOtherInstallation(bundle, config);
+        }
+
         _ = NodeExecutable.Locate();
         ServiceManager? services = await FindServicesAsync(config, node, cancellationToken).ConfigureAwait(false);
         services?.RequireInstallable(node);
@@ -162,6 +168,24 @@ public sealed class NodeInstallation(InstallRequest request, Action<string> tell
                 $"only the first node, {config.Nodes[0].Id}, restores a backup; {node.Id} copies the data from it");
         }
     }
+
+    /// <summary>The default path depends on the request. At the other one, the node would start again with an empty data directory.</summary>
+    private void RequireNoOtherInstallation(HostBundle bundle, ClusterConfig config)
+    {
+        foreach (string path in ((string[])[SystemConfigPath, ToAbsolute(ClusterConfig.DefaultFileName)]).Where(File.Exists))
+        {
+            ClusterConfig other = ClusterConfig.Load(path);
+            if (other.Name == config.Name && SharesAuthority(bundle, other) && !CertificateIssuer.HasAuthorityKey(other)
+                && other.FindNode(bundle.Node) is { } node && File.Exists(other.CertificateFilesOf(node).Certificate))
+            {
+                throw SetupException.InvalidInput(
+                    $"{node.Id} is already installed with {path}; to update it, add --config \"{path}\". To relocate it, stop it, "
+                    + $"move that file to {ConfigPath}, move {other.DataDirectory}, and set data in the file to the new place");
+            }
+        }
+    }
+
+    private string ToAbsolute(string path) => Path.GetFullPath(path, request.WorkingDirectory ?? Environment.CurrentDirectory);
 
     /// <summary>A node that is a service remains one, even if the request does not ask for it.</summary>
     private async Task<ServiceManager?> FindServicesAsync(ClusterConfig config, NodeConfig node, CancellationToken cancellationToken)

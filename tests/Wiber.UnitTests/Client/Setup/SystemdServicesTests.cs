@@ -1,4 +1,5 @@
 using System.Runtime.Versioning;
+using Wiber.Client;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
 using Wiber.Client.Services;
@@ -106,6 +107,32 @@ public sealed class SystemdServicesTests
         // Without the option, a second installation must neither move the data nor start a process beside the service.
         Assert.Equal(node, await InstallAsync(request with { AsService = false }));
         Assert.Equal(2, system.CallsOf("systemctl").Count(call => call == "restart wiber@n1"));
+    }
+
+    [RootFact]
+    public async Task A_node_is_not_installed_again_at_the_other_default_path()
+    {
+        using var system = new FakeSystem();
+        string home = Directory.CreateDirectory($"{system.Root}/operator").FullName;
+        string etc = $"{system.Root}/etc/wiber";
+        CreatedCluster created = ClusterSetup.Create($"{system.Root}/admin/cluster.toml", ["127.0.0.1"], new ClusterSetupOptions());
+        Task<InstalledNode> InstallAsync(bool isSystem) => new NodeInstallation(
+            new InstallRequest(created.Bundles[0].Path) { WorkingDirectory = home, AsService = true, ForUser = !isSystem }, _ => { })
+        {
+            SystemConfigPath = $"{etc}/cluster.toml",
+            OpenServices = (config, isForUser) => new SystemdServices(config, isForUser ? system.UserPlace : system.SystemPlace),
+        }.RunAsync();
+
+        await InstallAsync(isSystem: true);
+        SetupException error = await Assert.ThrowsAsync<SetupException>(() => InstallAsync(isSystem: false));
+        Assert.Contains($"already installed with {etc}/", error.Message, StringComparison.Ordinal);
+        Assert.Empty(Directory.GetFileSystemEntries(home));
+
+        Directory.Delete(etc, recursive: true);
+        await InstallAsync(isSystem: false);
+        error = await Assert.ThrowsAsync<SetupException>(() => InstallAsync(isSystem: true));
+        Assert.Contains($"already installed with {home}/", error.Message, StringComparison.Ordinal);
+        Assert.False(Directory.Exists(etc));
     }
 
     [Theory]
