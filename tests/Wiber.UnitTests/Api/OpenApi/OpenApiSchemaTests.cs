@@ -22,7 +22,7 @@ public sealed partial class OpenApiSchemaTests(SingleNode node) : IClassFixture<
     // What the client library has no property for: it reads the first as raw JSON, ignores the second, and writes the others by
     // hand.
     private static readonly string[] WithoutType =
-        ["PeerStatus", "ControlResponse", nameof(OutgoingMessage), nameof(MessageHeader)];
+        ["PeerStatus", "ProducerEpoch", "ControlResponse", nameof(OutgoingMessage), nameof(MessageHeader)];
 
     // What nodes send and the client library does not read.
     private static readonly Dictionary<string, string[]> NodeOnly = new()

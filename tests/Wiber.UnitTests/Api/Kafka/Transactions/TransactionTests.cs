@@ -214,8 +214,8 @@ public sealed class TransactionTests : IAsyncLifetime
             "/v1/topics/u/messages?partition=1",
             [new { payload = "held" }, new { payload = "delivered", timestamp = "2020-01-01T00:00:00Z" }]);
         sent.EnsureSuccessStatusCode();
-        const string Ordered = "/v1/topics/u/messages?order=timestamp&windowMs=60000";
-        JsonElement first = await _node.Http.GetFromJsonAsync<JsonElement>($"{Ordered}&waitMs=30000");
+        const string Ordered = "/v1/topics/u/messages?order=timestamp&windowMs=100";
+        JsonElement first = await _node.Http.GetFromJsonAsync<JsonElement>($"{Ordered}&limit=1&waitMs=30000");
         Assert.Equal(["delivered"], Payloads(first));
 
         await producer.EndAsync(isCommit: true);
