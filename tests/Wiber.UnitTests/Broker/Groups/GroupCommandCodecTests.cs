@@ -74,7 +74,8 @@ public sealed class GroupCommandCodecTests
             Members = [SomeClassic.Members[0] with { Assignment = new byte[ClassicLimits.DataBytesPerGroup] }],
         }),
         ["classic member without id"] = new RemoveClassicMembers("g", [""]),
-        ["classic metadata long"] = new CommitClassicOffsets("g", null, -1, [new(default, 0, new string('x', 4097))]),
+        ["classic metadata long"] =
+            new CommitClassicOffsets("g", null, -1, [new(default, 0, new string('x', KafkaCommit.EncodedBytesMax + 1))]),
         ["metadata long"] = new ResetOffsets("g", [new(default, 0, new string('x', 257))]),
     };
 
