@@ -46,24 +46,29 @@ public sealed class TokenManager(WiberClient client, ClusterConfig? config)
             return created;
         }
 
-        if ((survey.HasOldNode || error?.Code == WiberErrorCodes.NotUpgraded)
-            && (entry.IsScoped || entry.ExpiresAt is not null || entry.Role == ApiRole.Monitor))
+        bool needsUpgrade = entry.IsScoped || entry.ExpiresAt is not null || entry.Role == ApiRole.Monitor;
+        if (needsUpgrade && (survey.HasOldNode || error?.Code == WiberErrorCodes.NotUpgraded))
         {
-            throw new WiberApiException(
-                WiberErrorCodes.NotUpgraded,
-                null,
-                "patterns, expiry and the monitor role are not available until all nodes are upgraded; upgrade them, then retry");
+            throw NotUpgraded();
         }
 
         TokenFile.Add(FilePath, entry);
+        (UnconfirmedNode[] unconfirmed, bool isRejected) = survey.RequiresTokens
+            ? await ConfirmFileAsync(token.Token, inFile, cancellationToken).ConfigureAwait(false)
+            : ([], false);
+        if (needsUpgrade && isRejected)
+        {
+            // An old node reveals its age only to a valid token. With this line it would ignore the file, and every revocation.
+            TokenFile.Remove(FilePath, entry.Name);
+            throw NotUpgraded();
+        }
+
         return new TokenChange
         {
             Name = entry.Name,
             Token = token.Token,
             Source = TokenDescription.InFile,
-            Unconfirmed = survey.RequiresTokens
-                ? await ConfirmFileAsync(token.Token, inFile, cancellationToken).ConfigureAwait(false)
-                : [],
+            Unconfirmed = unconfirmed,
         };
     }
 
@@ -139,6 +144,11 @@ public sealed class TokenManager(WiberClient client, ClusterConfig? config)
         }
     }
 
+    private static WiberApiException NotUpgraded() => new(
+        WiberErrorCodes.NotUpgraded,
+        null,
+        "patterns, expiry and the monitor role are not available until all nodes are upgraded; upgrade them, then retry");
+
     private static string Explain(WiberApiException? error) =>
         error is null || error.Code == UnknownPath ? "not all nodes are upgraded" : error.Detail;
 
@@ -204,7 +214,9 @@ public sealed class TokenManager(WiberClient client, ClusterConfig? config)
         return !client.HasToken || isBootstrap || config.Nodes.Any(LocalCluster.IsLocal);
     }
 
-    private async Task<UnconfirmedNode[]> ConfirmFileAsync(string token, bool onlyReaders, CancellationToken cancellationToken)
+    /// <summary>Returns the nodes that lack a new token, and whether a node that reads the file rejects it.</summary>
+    private async Task<(UnconfirmedNode[] Nodes, bool IsRejected)> ConfirmFileAsync(
+        string token, bool onlyReaders, CancellationToken cancellationToken)
     {
         using WiberClient holder = client.WithToken(token);
         long start = Stopwatch.GetTimestamp();
@@ -221,7 +233,9 @@ public sealed class TokenManager(WiberClient client, ClusterConfig? config)
             ];
             if (open.Length == 0 || Stopwatch.GetElapsedTime(start) >= ReloadTimeout)
             {
-                return [.. open.Select(node => new UnconfirmedNode(node.Id, Describe(node, survey.ErrorOf(node)!)))];
+                return (
+                    [.. open.Select(node => new UnconfirmedNode(node.Id, Describe(node, survey.ErrorOf(node)!)))],
+                    open.Any(node => ReadsFile(node, survey) && survey.ErrorOf(node)!.Code == WiberErrorCodes.Unauthorized));
             }
         }
 

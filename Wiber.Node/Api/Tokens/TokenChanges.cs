@@ -30,6 +30,8 @@ internal sealed class TokenChanges(NodeContext node)
 
     private Authenticator Tokens => node.Tokens ?? throw new ProblemException(TokenProblems.Disabled());
 
+    private int MemberCount => node.Loop.Status.Membership.Members.Count;
+
     /// <summary>A user of Kafka's admin API: it has no rights, and a hash that no token matches.</summary>
     /// <exception cref="ProblemException">The name is invalid.</exception>
     public static TokenEntry NewUser(string name) => NewToken.FindNameProblem(name) is { } problem
@@ -169,11 +171,24 @@ internal sealed class TokenChanges(NodeContext node)
             TokenEntry? ofFile = stored is { IsOverlay: false }
                 ? null
                 : state.Filter(nodes.SelectMany(each => each.File)).FirstOrDefault(entry => entry.Name == name);
+            if (stored is { IsOverlay: true } && ofFile is null && nodes.Count(each => each.Problem is null) < MemberCount)
+            {
+                // Replacing the overlay would drop its deny rules, while the token is still in the file of an absent node.
+                throw new ProblemException(Problem.NotReady(
+                    $"token \"{name}\" may be in the token file of a node that is down; start all nodes, then retry"));
+            }
+
             TokenEntry? existing = stored is { IsOverlay: false } ? stored.Entry : ofFile;
             TokenEntry next = change(existing);
             if (ReferenceEquals(next, existing))
             {
                 return node.Broker.AppliedIndex;
+            }
+
+            if (ofFile is not null && next.Rights.Equals(ofFile.Rights) && stored is not { Entry.IsScoped: true })
+            {
+                // Only the password changes, so the file's rules stay in effect, even if they are edited later.
+                next = next with { Rights = TokenRights.Of(next.Role) };
             }
 
             var command = new PutToken(next, IsOverlay: ofFile is not null, stored?.Version ?? LogIndex.Zero);

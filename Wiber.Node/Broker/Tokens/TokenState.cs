@@ -49,7 +49,7 @@ internal sealed class TokenState(IReadOnlyList<StoredToken> tokens, IReadOnlyLis
         where FindRevoked(HashOf(entry)) is null
         select Find(entry.Name) is { IsOverlay: true, Entry: var overlay }
             && overlay.Role == entry.Role && overlay.Hash.Span.SequenceEqual(entry.Hash.Span)
-                ? entry with { Rights = overlay.Rights, Scram = overlay.Scram }
+                ? entry with { Rights = overlay.IsScoped ? overlay.Rights : entry.Rights, Scram = overlay.Scram }
                 : entry;
 
     /// <summary>Returns the outcome of a command and the state after it.</summary>

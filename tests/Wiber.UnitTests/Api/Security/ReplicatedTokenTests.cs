@@ -54,6 +54,21 @@ public sealed class ReplicatedTokenTests(GuardedNode node) : IClassFixture<Guard
     }
 
     [Fact]
+    public async Task A_file_token_can_be_narrowed_in_the_file_after_its_password_was_changed()
+    {
+        string token = await AddToFileAsync("narrowed");
+        await node.Context.TokenChanges.UpdateAsync(Caller.Cluster, "narrowed", entry => entry! with { Scram = [] }, default);
+
+        await File.WriteAllLinesAsync(
+            TokenFilePath,
+            (await File.ReadAllLinesAsync(TokenFilePath))
+                .Select(line => line.StartsWith("narrowed ", StringComparison.Ordinal) ? $"{line} allow:write:topic:a" : line));
+
+        await TestCluster.WaitUntilAsync(
+            async () => (await DescribeAsync(token)).Rules is ["allow:write:topic:a"], "the file's rule to apply");
+    }
+
+    [Fact]
     public async Task An_expired_token_loses_its_connection_and_stays_in_the_list()
     {
         // The expiry is set after the login, so a slow machine cannot make the login fail.
