@@ -57,9 +57,10 @@ public sealed class NodeControl(
 
         await RequestAsync("stop", "", cancellationToken).ConfigureAwait(false);
         long start = Stopwatch.GetTimestamp();
-        while (await FindStatusAsync(cancellationToken).ConfigureAwait(false) is not null)
+        while (!await HasStoppedAsync(cancellationToken).ConfigureAwait(false))
         {
-            await PauseAsync(start, _options.StopTimeout, "stop, but is still running", cancellationToken).ConfigureAwait(false);
+            await PauseAsync(start, _options.StopTimeout, "stop, but may still be running", cancellationToken)
+                .ConfigureAwait(false);
         }
 
         return NodeStopOutcome.Stopped;
@@ -176,17 +177,33 @@ public sealed class NodeControl(
         }
         catch (WiberApiException error)
         {
-            // Silence proves nothing about another host. A local node is down if its folder has no process or its port is free.
-            bool isDown = error.Code == WiberErrorCodes.OtherCluster
-                || error.GetBaseException() is SocketException { SocketErrorCode: SocketError.ConnectionRefused }
-                || (error.Code == WiberErrorCodes.Unreachable && node.ClientUri.IsLoopback
-                    && (File.Exists(NodeFiles.Identity(node.DataDirectory)) || !PortState.IsTaken(node.Host, node.Port)));
             string state = error.Code == WiberErrorCodes.Unreachable ? ", which may be running" : "";
-            return isDown
+            return ProvesDown(error)
                 ? false
                 : throw new NodeControlException($"cannot {verb} {node.Id}{state}: {error.LocalMessage}", error);
         }
     }
+
+    private async Task<bool> HasStoppedAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            await connect().GetStatusAsync(node.ClientUri, cancellationToken).ConfigureAwait(false);
+            return false;
+        }
+        catch (WiberApiException error)
+        {
+            return ProvesDown(error);
+        }
+    }
+
+    /// <summary>
+    /// Silence proves nothing about another host. A local node is down if its folder has no process or its port is free.
+    /// </summary>
+    private bool ProvesDown(WiberApiException error) => error.Code == WiberErrorCodes.OtherCluster
+        || error.GetBaseException() is SocketException { SocketErrorCode: SocketError.ConnectionRefused }
+        || (error.Code == WiberErrorCodes.Unreachable && node.ClientUri.IsLoopback
+            && (File.Exists(NodeFiles.Identity(node.DataDirectory)) || !PortState.IsTaken(node.Host, node.Port)));
 
     private async Task RequestAsync(string verb, string query, CancellationToken cancellationToken)
     {
