@@ -6,6 +6,8 @@ namespace Wiber.Client.Api;
 
 /// <summary>Provides source-generated JSON serialization for the API types.</summary>
 [JsonSourceGenerationOptions(
+    // The serializer ignores generated write methods if there are converters, so they would only enlarge the assembly.
+    GenerationMode = JsonSourceGenerationMode.Metadata,
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
     MaxDepth = PayloadForm.JsonDepthMax + AnswerDepthMax,
     Converters = [typeof(TimestampConverter)])]
