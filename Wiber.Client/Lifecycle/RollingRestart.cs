@@ -91,7 +91,7 @@ public sealed class RollingRestart(
         catch (NodeControlException error)
         {
             throw new RollingRestartException(
-                $"{error.Message}; nothing was restarted. A restart command can restart nodes that the API cannot", error);
+                $"{error.Message}; nothing was restarted. To use ssh or a service manager, specify a restart command", error);
         }
     }
 

@@ -149,7 +149,7 @@ public static class TokenFile
             if (rules is [var first, .. var rest] && first.StartsWith(ExpiryPrefix, StringComparison.Ordinal))
             {
                 rules = rest;
-                entry = Instant.TryParse(first[ExpiryPrefix.Length..], out DateTimeOffset time)
+                entry = Instant.TryParse(first.AsSpan(ExpiryPrefix.Length), out DateTimeOffset time)
                     ? entry with { ExpiresAt = time }
                     : throw new FormatException("the expiry must be a time such as 2026-01-31T12:00:00Z");
             }
@@ -162,7 +162,7 @@ public static class TokenFile
         {
             throw new SecurityFileException(path, string.Create(
                 CultureInfo.InvariantCulture,
-                $"line {line} must contain a unique name, a role, a hash and then only an expiry and rules: {error.Message}"),
+                $"line {line} must contain a unique name, a role, a hash, and optionally an expiry and rules: {error.Message}"),
                 error);
         }
     }

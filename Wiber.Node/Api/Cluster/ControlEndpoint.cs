@@ -75,8 +75,8 @@ internal sealed class ControlEndpoint(NodeContext node, INodeLifetime lifetime)
             throw new ProblemException(new Problem(
                 StatusCodes.Status403Forbidden,
                 ProblemCode.LocalOnly,
-                "a cluster without API tokens cannot be stopped or restarted over the API; use the service manager or the "
-                + "cluster.toml that started the node, on its host, or enable tokens"));
+                "a cluster without API tokens cannot be stopped or restarted over the API; enable tokens, or run `wiber stop` "
+                + "or `wiber restart` on the node's host"));
         }
     }
 

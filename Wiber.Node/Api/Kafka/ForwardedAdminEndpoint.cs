@@ -42,6 +42,6 @@ internal sealed class ForwardedAdminEndpoint(NodeContext node, KafkaRouter route
         return AdminForwarder.IsForwarded(header.ApiKey) && router.Find(header.ApiKey) is { } api
             && header.ApiVersion >= api.VersionMin && header.ApiVersion <= api.VersionMax
             ? (header, api, request[^reader.Left..])
-            : throw new KafkaException(KafkaError.UnsupportedVersion, "this request cannot be forwarded");
+            : throw new KafkaException(KafkaError.UnsupportedVersion, "only Kafka admin requests can be forwarded to the leader");
     }
 }

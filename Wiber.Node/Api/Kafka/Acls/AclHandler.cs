@@ -37,7 +37,7 @@ internal sealed class AclHandler(NodeContext node)
 
     private static TokenEntry Add(TokenEntry token, IEnumerable<AccessRule> rules) => AclBinding.IsSuperUser(token)
         ? throw new KafkaException(
-            KafkaError.InvalidRequest, $"token \"{token.Name}\" is an admin without limits, to which ACLs do not apply")
+            KafkaError.InvalidRequest, $"token \"{token.Name}\" is an unrestricted admin, so ACLs do not apply to it")
         : WithRules(token, token.Rights.Rules.Concat(rules));
 
     private static TokenEntry WithRules(TokenEntry token, IEnumerable<AccessRule> rules) =>
