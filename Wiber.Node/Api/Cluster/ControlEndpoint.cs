@@ -9,15 +9,15 @@ namespace Wiber.Node.Api.Cluster;
 internal interface INodeLifetime
 {
     /// <summary>Begins a graceful stop, after which the process exits with code 0.</summary>
-    void Stop();
+    public void Stop();
 
     /// <summary>Begins a graceful stop, after which the node starts again in the same process.</summary>
-    void Restart();
+    public void Restart();
 
     /// <summary>Loads the files that a restart would load.</summary>
     /// <exception cref="ClusterConfigException">cluster.toml is invalid.</exception>
     /// <exception cref="SecurityFileException">A certificate, key or token file is invalid.</exception>
-    Task ValidateRestartAsync();
+    public Task ValidateRestartAsync();
 }
 
 /// <summary>
