@@ -2,7 +2,6 @@ using System.Text;
 using Confluent.Kafka;
 using Wiber.Client;
 using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
 using Wiber.Client.Kafka;
 

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Http.Headers;
 using Wiber.Client;
 using Wiber.Client.Api;
+using Wiber.Client.Processes;
 using Wiber.Client.Security;
 using Wiber.Gateway.Hosting;
 using Wiber.Testing;
