@@ -85,9 +85,16 @@ internal sealed class CheckpointLog(MirrorContext context)
         HashSet<string> fenced = [id];
         do
         {
-            foreach (string rival in Transactions is null ? [] : rivals.Except(fenced))
+            if (Transactions is not null && !rivals.IsSubsetOf(fenced))
             {
-                await Target.Client.InitTransactionsAsync(rival, null, cancellationToken).ConfigureAwait(false);
+                foreach (string rival in rivals.Except(fenced))
+                {
+                    await Target.Client.InitTransactionsAsync(rival, null, cancellationToken).ConfigureAwait(false);
+                }
+
+                // The Kafka bridge keeps only a few producers, so the rivals may have evicted this mirror's.
+                Transactions =
+                    await TransactionWriter.TryOpenAsync(context, id, isExpected: true, cancellationToken).ConfigureAwait(false);
             }
 
             fenced.UnionWith(rivals);

@@ -61,7 +61,6 @@ public sealed class CutoverCheck
         await _log.ReadAsync(cancellationToken).ConfigureAwait(false);
         await MirrorContext.ForEachAsync(before, (topic, token) => CheckTopicAsync(topic.Topic, token), cancellationToken)
             .ConfigureAwait(false);
-        await CheckGroupsAsync(before.Select(each => each.Topic).ToHashSet(), cancellationToken).ConfigureAwait(false);
         IReadOnlyList<MirrorCheck> checks = await PartitionComparison.RunAsync(
             _partitions.Where(_ => compare).OrderBy(each => each.Pair.Topic, StringComparer.Ordinal)
                 .ThenBy(each => each.Pair.Partition),
@@ -72,6 +71,8 @@ public sealed class CutoverCheck
             add($"{check.Topic}[{check.Partition}]: {check.Describe()}");
         }
 
+        await CheckGroupsAsync(before.Select(each => each.Topic).ToHashSet(), cancellationToken).ConfigureAwait(false);
+
         // In this order, a delayed message is found either while it waits or as a new message of its topic.
         await quiet.ConfigureAwait(false);
         if (await PendingDelays.DescribeAsync(_context, _log, cancellationToken).ConfigureAwait(false) is { } delays)
@@ -80,6 +81,11 @@ public sealed class CutoverCheck
         }
 
         await _context.Source.Client.PreferLeaderAsync(cancellationToken).ConfigureAwait(false);
+
+        // A transaction that began during the check keeps the end offsets from growing.
+        await MirrorContext.ForEachAsync(
+            before, (topic, token) => CheckTransactionsAsync(topic.Topic, TimeSpan.Zero, token), cancellationToken)
+            .ConfigureAwait(false);
         Dictionary<string, long> ends =
             before.ToDictionary(each => each.Topic, each => each.Partitions.Sum(one => one.EndOffset));
         foreach (TopicDescription topic in await _context.ListTopicsAsync(cancellationToken).ConfigureAwait(false))
@@ -92,7 +98,7 @@ public sealed class CutoverCheck
 
         return new CutoverReport
         {
-            Reasons = [.. _reasons.Order(StringComparer.Ordinal)],
+            Reasons = [.. _reasons.Distinct().Order(StringComparer.Ordinal)],
             Warnings = _context.Warnings,
             Topics = checks,
         };
@@ -112,15 +118,19 @@ public sealed class CutoverCheck
         var settings = new MirroredTopics(_context);
         settings.Compare(source.Description, target.Description);
         await settings.CompareConfigsAsync(source.Description, target.Description, cancellationToken).ConfigureAwait(false);
-        if (!await _context.Source.WaitUntilStableAsync(topic, QuietTime, cancellationToken).ConfigureAwait(false))
-        {
-            _reasons.Add($"topic \"{topic}\" has open transactions on the source, which hide the messages after them");
-        }
-
+        await CheckTransactionsAsync(topic, QuietTime, cancellationToken).ConfigureAwait(false);
         await MirrorContext.ForEachAsync(
             source.Description.Partitions,
             (each, token) => CheckPartitionAsync(new PartitionPair(_context, source, target, each.Partition), token),
             cancellationToken).ConfigureAwait(false);
+    }
+
+    private async Task CheckTransactionsAsync(string topic, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        if (!await _context.Source.WaitUntilStableAsync(topic, timeout, cancellationToken).ConfigureAwait(false))
+        {
+            _reasons.Add($"topic \"{topic}\" has open transactions on the source, which hide the messages after them");
+        }
     }
 
     private async Task CheckPartitionAsync(PartitionPair pair, CancellationToken cancellationToken)
@@ -149,7 +159,7 @@ public sealed class CutoverCheck
         }
 
         _partitions.Add((pair, checkpoint));
-        var returned = new ReturnedCopies(pair, checkpoint.Returned);
+        var returned = new ReturnedCopies(pair, checkpoint);
         await foreach (Message message in pair.ReadSourceAsync(checkpoint.Next, long.MaxValue, cancellationToken)
             .ConfigureAwait(false))
         {
@@ -167,10 +177,12 @@ public sealed class CutoverCheck
     private async Task CheckGroupsAsync(HashSet<string> topics, CancellationToken cancellationToken)
     {
         var groups = new GroupMirror(_context);
+        var all = new List<(GroupDescription Source, GroupDescription? Target)>();
         foreach (GroupDescription group in await groups.ListAsync(topics, cancellationToken).ConfigureAwait(false))
         {
             GroupDescription? onTarget = await groups.FindAsync(_context.Target, group.Group, cancellationToken)
                 .ConfigureAwait(false);
+            all.Add((group, onTarget));
             groups.WarnOfState(group, onTarget);
             HashSet<(string, int)> known =
                 [.. (onTarget?.Partitions ?? []).Where(each => each.Offset >= 0).Select(each => (each.Topic, each.Partition))];
@@ -185,6 +197,21 @@ public sealed class CutoverCheck
                 _reasons.Add(
                     $"group {group.Group} has no offset in {lacking.Topic}[{lacking.Partition}] on the target; "
                     + "mirror the groups, or delete the group on the source");
+            }
+        }
+
+        await MirrorContext.ForEachAsync(
+            _partitions, (each, token) => CheckGapsAsync(each.Pair, each.Checkpoint, token), cancellationToken)
+            .ConfigureAwait(false);
+
+        async Task CheckGapsAsync(PartitionPair pair, MirrorCheckpoint checkpoint, CancellationToken token)
+        {
+            (await GroupGaps.DescribeExpiredAsync(pair, checkpoint, GroupMirror.PositionsIn(pair, all), token)
+                .ConfigureAwait(false)).ForEach(_reasons.Add);
+            foreach (GroupPosition idle in
+                GroupMirror.PositionsIn(pair, all.Where(each => each.Target is { Members.Count: 0 })))
+            {
+                await GroupGaps.WarnIfAheadAsync(pair, checkpoint, idle, token).ConfigureAwait(false);
             }
         }
     }

@@ -11,6 +11,16 @@ internal sealed class GroupMirror(MirrorContext context)
 
     private readonly PatientCalls _calls = context.CallsOf("group offset translation");
 
+    /// <summary>Returns the positions of the groups that read a partition's topic, in ascending order.</summary>
+    public static GroupPosition[] PositionsIn(
+        PartitionPair pair, IEnumerable<(GroupDescription Source, GroupDescription? Target)> groups) =>
+    [
+        .. groups.Where(each => each.Source.Partitions.Any(one => one.Topic == pair.Topic))
+            .Select(
+                each => new GroupPosition(each.Source.Group, OffsetOf(each.Source, pair) ?? 0, OffsetOf(each.Target, pair) ?? 0))
+            .OrderBy(each => each.Target).ThenBy(each => each.Source),
+    ];
+
     /// <summary>Lists the source's groups that have an offset in one of the topics.</summary>
     public async Task<List<GroupDescription>> ListAsync(IReadOnlySet<string> topics, CancellationToken cancellationToken)
     {
@@ -98,23 +108,22 @@ internal sealed class GroupMirror(MirrorContext context)
     {
         // A partition without an offset gets one too: a consumer might otherwise start at its end.
         PartitionPair pair = partition.Pair;
-        (string Group, long From, long Source)[] readers =
-        [
-            .. groups.Where(each => each.Source.Partitions.Any(one => one.Topic == pair.Topic))
-                .Select(
-                    each => (each.Source.Group, From: OffsetOf(each.Target, pair) ?? 0, Source: OffsetOf(each.Source, pair) ?? 0))
-                .OrderBy(each => each.From).ThenBy(each => each.Source),
-        ];
+        GroupPosition[] readers = PositionsIn(pair, groups);
         if (readers.Length == 0)
         {
             return;
         }
 
         await pair.RequireSourceAsync(cancellationToken).ConfigureAwait(false);
+        (await GroupGaps.DescribeExpiredAsync(pair, partition.Checkpoint, readers, cancellationToken).ConfigureAwait(false))
+            .ForEach(context.Warn);
         long first = (await pair.DescribeAsync(context.Target, cancellationToken).ConfigureAwait(false)).FirstOffset;
         (long From, long Offset) previous = (-1, 0);
-        foreach ((string group, long from, long source) in readers)
+        foreach (GroupPosition reader in readers)
         {
+            (string group, long source, long from) = reader;
+            await GroupGaps.WarnIfAheadAsync(pair, partition.Checkpoint, reader, cancellationToken).ConfigureAwait(false);
+
             // Groups that start at the same offset share one scan.
             long start = from == previous.From ? previous.Offset : Math.Max(from, first);
             (long offset, bool isBlocked) = await OffsetTranslation

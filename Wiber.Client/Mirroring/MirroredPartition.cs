@@ -65,23 +65,32 @@ public sealed class MirroredPartition
             TargetNext = writer.IsTransactional ? null : checkpoint.TargetNext ?? pair.TargetRange.EndOffset,
         };
         await writer.SaveAsync(checkpoint, cancellationToken).ConfigureAwait(false);
-        (Pair, _writer, _returned) = (pair, writer, new ReturnedCopies(pair, checkpoint.Returned));
+        (Pair, _writer, _returned) = (pair, writer, new ReturnedCopies(pair, checkpoint));
         (_checkpoint, End) = (checkpoint, pair.SourceRange.EndOffset);
     }
 
-    /// <summary>Copies up to the end of the source, or follows it until canceled.</summary>
+    /// <summary>Copies up to the current end of the source, or follows it until canceled.</summary>
     internal async Task CopyAsync(bool isFollowing, CancellationToken cancellationToken)
     {
+        // A busy producer never lets a page be empty.
+        long until = isFollowing
+            ? long.MaxValue
+            : await Pair.FindEndAsync(Pair.Context.Source, cancellationToken).ConfigureAwait(false);
         Task<FetchAnswer> next = FetchAsync(Next, isFollowing, cancellationToken);
         while (true)
         {
             FetchAnswer page = await next.ConfigureAwait(false);
             End = Math.Max(End, page.EndOffset);
             Message[] messages = [.. page.Messages.Where(message => message.Offset >= Next)];
-            bool isLast = !isFollowing && messages.Length == 0 && page.Complete is not false;
+            bool isLast = !isFollowing && (page.NextOffset >= until || (messages.Length == 0 && page.Complete is not false));
             next = isLast ? next : FetchAsync(Math.Max(Next, page.NextOffset), isFollowing, cancellationToken);
             await CountExpiredAsync(messages.Length > 0 ? messages[0].Offset : page.NextOffset, cancellationToken)
                 .ConfigureAwait(false);
+            if (Topic == PlannedDelivery.WaitingTopic)
+            {
+                await PendingDelays.CreateDestinationsAsync(Pair.Context, messages, cancellationToken).ConfigureAwait(false);
+            }
+
             for (int first = 0; first < messages.Length;)
             {
                 await CopyBatchAsync(messages, first, cancellationToken).ConfigureAwait(false);
@@ -92,7 +101,7 @@ public sealed class MirroredPartition
             }
 
             _checkpoint = page.NextOffset > Next ? _checkpoint with { Next = page.NextOffset } : _checkpoint;
-            if (messages.Length == 0)
+            if (isLast || messages.Length == 0)
             {
                 await _writer.SaveAsync(_checkpoint, cancellationToken).ConfigureAwait(false);
             }
@@ -198,9 +207,10 @@ public sealed class MirroredPartition
             _batchMessagesMax = Math.Max(1, (end - first) / 4);
         }
 
+        _returned.ClearCache();
         if (_returned.Last != _checkpoint.Returned)
         {
-            _returned = new ReturnedCopies(Pair, _checkpoint.Returned);
+            _returned = new ReturnedCopies(Pair, _checkpoint);
         }
     }
 }

@@ -20,10 +20,7 @@ internal static class OffsetTranslation
         PartitionPair pair, MirrorCheckpoint checkpoint, long from, long sourceOffset, CancellationToken cancellationToken)
     {
         // Copies have ascending source offsets. A message that repeats one has only inherited its headers.
-        long near = Math.Max(checkpoint.TargetStart, from - LookBack);
-        long previous = await FindHighestAsync(near, from).ConfigureAwait(false)
-            ?? await FindHighestAsync(checkpoint.TargetStart, near).ConfigureAwait(false)
-            ?? -1;
+        long previous = await FindPreviousAsync(pair, checkpoint, from, cancellationToken).ConfigureAwait(false);
         await foreach (Message message in pair.ReadTargetAsync(from, long.MaxValue, cancellationToken).ConfigureAwait(false))
         {
             if (checkpoint.FindOriginal(message) is not { } original || original <= previous)
@@ -40,6 +37,16 @@ internal static class OffsetTranslation
         }
 
         return (from, false);
+    }
+
+    /// <summary>Returns the source offset of the last copy before a target offset, or -1 if there is none.</summary>
+    public static async Task<long> FindPreviousAsync(
+        PartitionPair pair, MirrorCheckpoint checkpoint, long from, CancellationToken cancellationToken)
+    {
+        long near = Math.Max(checkpoint.TargetStart, from - LookBack);
+        return await FindHighestAsync(near, from).ConfigureAwait(false)
+            ?? await FindHighestAsync(checkpoint.TargetStart, near).ConfigureAwait(false)
+            ?? -1;
 
         async Task<long?> FindHighestAsync(long start, long end)
         {

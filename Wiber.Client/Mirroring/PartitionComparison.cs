@@ -29,13 +29,13 @@ internal sealed class PartitionComparison
     private PartitionComparison(PartitionPair pair, MirrorCheckpoint checkpoint)
     {
         (_pair, _checkpoint) = (pair, checkpoint);
-        _returned = new ReturnedCopies(pair, checkpoint.Returned);
+        _returned = new ReturnedCopies(pair, checkpoint);
         _result = new MirrorCheck { Topic = pair.Topic, Partition = pair.Partition, ExpiredCount = checkpoint.ExpiredCount };
     }
 
-    private bool IsSourceCompacted => IsCompacted(_pair.Source);
+    private bool IsSourceCompacted => _pair.Source.IsCompacted;
 
-    private bool IsTargetCompacted => IsCompacted(_pair.Target);
+    private bool IsTargetCompacted => _pair.Target.IsCompacted;
 
     /// <exception cref="WiberApiException">The source topic has changed, or a cluster rejected a request.</exception>
     public static async Task<IReadOnlyList<MirrorCheck>> RunAsync(
@@ -57,20 +57,21 @@ internal sealed class PartitionComparison
         return [.. comparisons.Select(each => each._result)];
     }
 
-    private static bool IsCompacted(TopicState topic) => topic.Description.CleanupPolicy is not (null or CleanupPolicies.Delete);
-
     private async Task RunAsync(CancellationToken cancellationToken)
     {
         if (_checkpoint.LastOffset is not null)
         {
-            await MatchAsync(cancellationToken).ConfigureAwait(false);
-            await CountUnmatchedKeysAsync(cancellationToken).ConfigureAwait(false);
+            // The producers that have moved keep writing to the target.
+            long end = await _pair.FindEndAsync(_pair.Context.Target, cancellationToken).ConfigureAwait(false);
+            await MatchAsync(end, cancellationToken).ConfigureAwait(false);
+            await CountUnmatchedKeysAsync(end, cancellationToken).ConfigureAwait(false);
+            _returned.ClearCache();
         }
 
         await _pair.RequireSourceAsync(cancellationToken).ConfigureAwait(false);
     }
 
-    private async Task MatchAsync(CancellationToken cancellationToken)
+    private async Task MatchAsync(long targetEnd, CancellationToken cancellationToken)
     {
         PartitionDescription target = await _pair.DescribeAsync(_pair.Context.Target, cancellationToken).ConfigureAwait(false);
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
@@ -83,7 +84,7 @@ internal sealed class PartitionComparison
             bool mayBeTrimmed = target.FirstOffset > _checkpoint.TargetStart
                 && _pair.Target.Description.CleanupPolicy != CleanupPolicies.Compact;
             long previous = -1;
-            await foreach (Message copy in _pair.ReadTargetAsync(_checkpoint.TargetStart, long.MaxValue, cancellationToken)
+            await foreach (Message copy in _pair.ReadTargetAsync(_checkpoint.TargetStart, targetEnd, cancellationToken)
                 .ConfigureAwait(false))
             {
                 long? found = _checkpoint.FindOriginal(copy);
@@ -173,7 +174,8 @@ internal sealed class PartitionComparison
     /// <summary>Handles a source message without a copy.</summary>
     private async ValueTask NoteUncopiedAsync(Message original, bool mayBeTrimmed, CancellationToken cancellationToken)
     {
-        if (MirrorCopy.FindMark(original) is { } mark && _returned.IsFromTarget(mark))
+        if (MirrorCopy.FindMark(original) is { } mark
+            && await _returned.IsFromTargetAsync(original, mark, cancellationToken).ConfigureAwait(false))
         {
             Replace(original);
         }
@@ -223,13 +225,23 @@ internal sealed class PartitionComparison
     }
 
     /// <summary>Counts the keys of a compacted topic that have a value on one side only.</summary>
-    private async Task CountUnmatchedKeysAsync(CancellationToken cancellationToken)
+    private async Task CountUnmatchedKeysAsync(long targetEnd, CancellationToken cancellationToken)
     {
+        if (_sourceOnly.Count + _targetOnly.Count > 0)
+        {
+            // A message that arrived during the comparison may have replaced the value.
+            long end = await _pair.FindEndAsync(_pair.Context.Target, cancellationToken).ConfigureAwait(false);
+            await foreach (Message later in _pair.ReadTargetAsync(targetEnd, end, cancellationToken).ConfigureAwait(false))
+            {
+                Replace(later);
+            }
+        }
+
         if (_targetOnly.Count > 0)
         {
             // A message that is not copied yet may have replaced the value, and retention may have removed it.
-            await foreach (Message later in _pair.ReadSourceAsync(_checkpoint.Next, long.MaxValue, cancellationToken)
-                .ConfigureAwait(false))
+            long end = await _pair.FindEndAsync(_pair.Context.Source, cancellationToken).ConfigureAwait(false);
+            await foreach (Message later in _pair.ReadSourceAsync(_checkpoint.Next, end, cancellationToken).ConfigureAwait(false))
             {
                 _targetOnly.Remove(MirrorCopy.KeyOf(later));
             }

@@ -42,6 +42,11 @@ internal sealed class PartitionPair(MirrorContext context, TopicState source, To
         return topic.Partitions.ElementAtOrDefault(partition) ?? throw MirrorErrors.Changed(Topic);
     }
 
+    /// <summary>Returns the offset after all readable messages of one side. Unlike a description, it is never stale.</summary>
+    public async Task<long> FindEndAsync(MirroredCluster side, CancellationToken cancellationToken) =>
+        (await Calls.RunAsync(() => side.FetchAsync(Topic, partition, FetchStart.Latest, 1, cancellationToken), cancellationToken)
+            .ConfigureAwait(false)).NextOffset;
+
     /// <summary>Confirms that what was read from the source so far belongs to the expected incarnation of the topic.</summary>
     /// <exception cref="WiberApiException">It does not.</exception>
     public async Task RequireSourceAsync(CancellationToken cancellationToken)

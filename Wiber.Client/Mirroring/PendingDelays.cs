@@ -3,9 +3,42 @@ using Wiber.Client.Api;
 
 namespace Wiber.Client.Mirroring;
 
-/// <summary>Finds the delayed messages that are still waiting on the source.</summary>
+/// <summary>Handles the delayed messages that are still waiting on the source.</summary>
 internal static class PendingDelays
 {
+    /// <summary>
+    /// Prepares a Wiber target for copies of waiting messages. It would discard one whose topic is created after the copy.
+    /// </summary>
+    public static async Task CreateDestinationsAsync(
+        MirrorContext context, IEnumerable<Message> waiting, CancellationToken cancellationToken)
+    {
+        if (context.Target.IsKafka)
+        {
+            return;
+        }
+
+        foreach (string topic in waiting.Select(each => PlannedDelivery.Find(each)?.Topic).OfType<string>().Distinct())
+        {
+            context.Warn(
+                $"delayed messages for topic \"{topic}\" now wait on both clusters: one without an id arrives twice if it is "
+                + "due before the source is switched off, and later cancellations are not copied");
+            await context.Calls.RunAsync(() => CreateAsync(topic), cancellationToken).ConfigureAwait(false);
+        }
+
+        async Task<bool> CreateAsync(string topic)
+        {
+            // If the topic was deleted, the source discards the message too.
+            if (await context.Source.FindTopicAsync(topic, cancellationToken).ConfigureAwait(false) is not { } source)
+            {
+                return false;
+            }
+
+            await new MirroredTopics(context).RequireAsync(source.Description, mayGrow: false, cancellationToken)
+                .ConfigureAwait(false);
+            return true;
+        }
+    }
+
     /// <summary>Describes those that the target will not deliver, or returns null if there are none.</summary>
     public static async Task<string?> DescribeAsync(MirrorContext context, CheckpointLog log, CancellationToken cancellationToken)
     {

@@ -31,4 +31,6 @@ internal sealed record TopicIdentity(string Cluster, string? History, string? To
 internal sealed record TopicState(TopicDescription Description, TopicIdentity Identity)
 {
     public string Name => Description.Topic;
+
+    public bool IsCompacted => Description.CleanupPolicy is not (null or CleanupPolicies.Delete);
 }

@@ -190,6 +190,74 @@ public sealed class MirrorCheckpointTests(MirrorClusters clusters)
             [.. await back.CheckAsync(), .. await forth.CheckAsync()], check => Assert.Equal("identical", check.Describe()));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Copies_whose_originals_the_target_has_lost_are_copied_back(bool isKafka)
+    {
+        string topic = await clusters.CreateTopicAsync("1", "2", "3", "4", "5");
+        await CopyAsync(clusters.SideA(), clusters.SideB(), topic);
+
+        // Like a restore: the first messages under a new identity, and then another message at the next offset.
+        IReadOnlyList<Message> backup = await ReadAsync(A, topic);
+        await A.DeleteTopicAsync(topic);
+        await A.PublishAsync(
+            topic, [.. backup.Take(2).Select(each => OutgoingMessage.Text(each.GetText()) with { Timestamp = each.Timestamp })]);
+        await SendAsync(A, topic, "new");
+        CutoverReport early = await CutoverCheck.RunAsync(clusters.SideB(), clusters.SideA(isKafka), [topic]);
+
+        ClusterMirror back = await CopyAsync(clusters.SideB(), clusters.SideA(isKafka), topic);
+
+        Assert.Equal("1 2 new 3 4 5", await TextsAsync(A, topic));
+        Assert.Contains("not copied from offset 2", Assert.Single(early.Reasons), StringComparison.Ordinal);
+        Assert.Equal("identical", Assert.Single(await back.CheckAsync()).Describe());
+        await A.DeleteMessageAsync(topic, 0, (await ReadAsync(A, topic))[^2].Offset);
+        Assert.Equal("1 missing, first at 3", Assert.Single(await back.CheckAsync()).Describe());
+    }
+
+    [Fact]
+    public async Task A_mirror_takes_over_from_more_mirrors_than_the_bridge_has_producers()
+    {
+        string[] topics = await Task.WhenAll(Enumerable.Range(0, 8).Select(_ => clusters.CreateTopicAsync("1")));
+        foreach (string topic in topics)
+        {
+            await ClusterMirror.PrepareAsync(clusters.SideA(), clusters.SideB(isKafka: true), [topic]);
+        }
+
+        ClusterMirror mirror = await CopyAsync(clusters.SideA(), clusters.SideB(isKafka: true), topics);
+
+        Assert.All(mirror.Partitions, each => Assert.Equal(1, each.CopiedCount));
+    }
+
+    [Fact]
+    public async Task A_copy_and_its_comparison_end_while_producers_keep_sending()
+    {
+        string topic = await clusters.CreateTopicAsync("1");
+        ClusterMirror mirror = await ClusterMirror.PrepareAsync(clusters.SideA(), clusters.SideB(), [topic]);
+        using var stop = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+        Task producing = Task.WhenAll(((WiberClient[])[A, A, A, A, B, B]).Select(ProduceAsync));
+        try
+        {
+            await TestCluster.WaitUntilAsync(async () => (await A.GetTopicAsync(topic)).MessageCount > 20, "the producers");
+            await mirror.CopyAsync(stop.Token);
+            MirrorCheck check = Assert.Single(await mirror.CheckAsync(stop.Token));
+            Assert.True(check is { IsIdentical: true, Count: > 20 }, check.ToString());
+        }
+        finally
+        {
+            await stop.CancelAsync();
+            await producing;
+        }
+
+        async Task ProduceAsync(WiberClient client)
+        {
+            while (!stop.IsCancellationRequested)
+            {
+                await SendAsync(client, topic, "more");
+            }
+        }
+    }
+
     [Fact]
     public async Task Topics_and_partitions_that_are_created_while_following_are_copied()
     {

@@ -44,6 +44,68 @@ public sealed class MirrorCompletenessTests(MirrorClusters clusters)
     }
 
     [Fact]
+    public async Task Unread_copies_that_expired_on_the_target_prevent_the_cutover()
+    {
+        string topic = await clusters.CreateTopicAsync("1", "2", "3");
+        await CommitAsync(A, topic, 1);
+        ClusterMirror mirror = await CopyAsync(clusters.SideA(), clusters.SideB(), topic);
+        await B.AlterTopicAsync(topic, new TopicSettings { RetentionMessages = 1 });
+        await TestCluster.WaitUntilAsync(async () => await TextsAsync(B, topic) is "3" or "", "retention");
+        await mirror.CopyGroupsAsync();
+
+        CutoverReport report = await CutoverCheck.RunAsync(clusters.SideA(), clusters.SideB(), [topic], compare: false);
+
+        Assert.Contains("copies expired on the target", Assert.Single(report.Reasons), StringComparison.Ordinal);
+        Assert.Contains(report.Reasons[0], mirror.Warnings);
+        await CommitAsync(A, topic, 3);
+        Assert.Empty((await CutoverCheck.RunAsync(clusters.SideA(), clusters.SideB(), [topic])).Reasons);
+    }
+
+    [Fact]
+    public async Task A_group_that_was_reset_on_the_source_is_named()
+    {
+        string topic = await clusters.CreateTopicAsync("1", "2");
+        await CommitAsync(A, topic, 1);
+        ClusterMirror mirror = await CopyAsync(clusters.SideA(), clusters.SideB(), topic);
+        await mirror.CopyGroupsAsync();
+        await mirror.CopyGroupsAsync();
+        Assert.Empty(mirror.Warnings);
+        await A.ResetGroupAsync(topic, new GroupReset { Topic = topic, To = "earliest" });
+
+        await mirror.CopyGroupsAsync();
+
+        Assert.Contains("is ahead on the target", Assert.Single(mirror.Warnings), StringComparison.Ordinal);
+        Assert.Equal(mirror.Warnings, (await CutoverCheck.RunAsync(clusters.SideA(), clusters.SideB(), [topic])).Warnings);
+    }
+
+    [Fact]
+    public async Task A_delayed_message_that_is_copied_before_its_topic_is_delivered()
+    {
+        const string Waiting = PlannedDelivery.WaitingTopic;
+        await using TestCluster source = await TestCluster.StartAsync(nodes: 1, profile: TestProfile.Local);
+        await using TestCluster target = await TestCluster.StartAsync(nodes: 1, profile: TestProfile.Local);
+        (MirrorSide from, MirrorSide to) = (new(source.Client, false), new(target.Client, false));
+        await source.Client.CreateTopicAsync(new NewTopic { Topic = "later", Partitions = 2 });
+
+        // On a slow machine, the source can deliver a message before it is copied.
+        ClusterMirror mirror = null!;
+        await TestCluster.WaitUntilAsync(
+            async () =>
+            {
+                await source.Client.PublishAsync("later", OutgoingMessage.Text("x") with { Delay = TimeSpan.FromSeconds(2) });
+                mirror = await CopyAsync(from, to, Waiting);
+                return mirror.Partitions[0].CopiedCount > 0;
+            },
+            "a waiting message to be copied");
+        await ClusterMirror.PrepareAsync(from, to, ["later"]);
+        await TestCluster.WaitUntilAsync(async () => await TextsAsync(target.Client, Waiting) == "", "the delivery");
+
+        TopicDescription copy = await target.Client.GetTopicAsync("later");
+        Assert.Equal((2, mirror.Partitions[0].CopiedCount), (copy.Partitions.Count, copy.MessageCount));
+        Assert.Contains(mirror.Warnings, each => each.Contains("arrives twice", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public async Task Generated_ids_do_not_collide_with_mirrored_ones()
     {
         // New clusters, so that both logs and topics are numbered alike.
