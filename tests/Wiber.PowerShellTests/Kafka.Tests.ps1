@@ -58,8 +58,9 @@ Describe 'A cluster of <Kind>' -ForEach $kinds {
             Test-WiberMirror @move -Quiet | Should -BeTrue
         }
         finally {
-            Stop-ScenarioCluster $target
-            Connect-WiberCluster -Config $connected.Config
+            Stop-WiberCluster -Config $target.Config -Force
+            $source = if ($Kind -eq 'Wiber') { @{ Config = $connected.Config } } else { @{ Kafka = $connected.Config } }
+            Connect-WiberCluster @source
         }
     }
 
