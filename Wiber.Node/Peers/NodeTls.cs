@@ -93,7 +93,7 @@ internal sealed class NodeTls : IDisposable
 
             if (_certificatePath == _keyPath)
             {
-                throw new IOException($"{_certificatePath} also contains the private key");
+                throw new IOException($"{_certificatePath} also contains the private key; move the key to a file of its own");
             }
 
             DurableFile.Replace(_certificatePath, Encoding.ASCII.GetBytes(chain.ExportCertificatePems() + "\n"));
