@@ -101,7 +101,7 @@ public sealed class ConnectWiberClusterCommand : ClusterCommand
         ClusterTarget target = Uri is null ? Target : ClusterTarget.OfNodes(Uri);
         using ClusterConnection connection = ClusterConnection.Open(target, ClientOptions);
         ClusterStatus status = AskStatus(connection);
-        if (connection.Config is null)
+        if (connection is { Config: null, Kafka: null })
         {
             target = ClusterTarget.OfNodes(FindAddresses(status, target));
         }

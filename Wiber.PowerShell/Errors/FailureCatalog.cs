@@ -119,6 +119,16 @@ internal static class FailureCatalog
         [WiberErrorCodes.UnknownNode] = new("UnknownNode", ErrorCategory.ObjectNotFound, "Run Get-WiberNode to list the nodes."),
         [WiberErrorCodes.LocalOnly] = new(
             "LocalOnly", ErrorCategory.PermissionDenied, "Run the command on the node's own machine."),
+        [WiberErrorCodes.UnknownTransaction] = new(
+            "UnknownTransaction", ErrorCategory.ObjectNotFound, "Run Get-WiberTransaction to list the open transactions."),
+        [WiberErrorCodes.TokenExists] = new(
+            "TokenExists", ErrorCategory.ResourceExists, "Choose another name, or run Revoke-WiberToken first."),
+        [WiberErrorCodes.UnknownToken] = new(
+            "UnknownToken", ErrorCategory.ObjectNotFound, "Run Get-WiberToken to list the tokens."),
+        [WiberErrorCodes.TokensDisabled] = new(
+            "TokensDisabled", ErrorCategory.NotEnabled, "Set tokens under [security] in cluster.toml, and restart the nodes."),
+        [WiberErrorCodes.NotUpgraded] = new(
+            "NotUpgraded", ErrorCategory.InvalidOperation, "Upgrade and start all nodes, and run the cmdlet again."),
         [WiberErrorCodes.UnknownGroup] = new(
             "UnknownGroup",
             ErrorCategory.ObjectNotFound,

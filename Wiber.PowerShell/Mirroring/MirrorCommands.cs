@@ -4,6 +4,7 @@ using Wiber.Client.Api;
 using Wiber.Client.Mirroring;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
+using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell.Mirroring;
 
@@ -16,6 +17,7 @@ public abstract class MirrorCommand : ClusterCommand
     /// </summary>
     [Parameter(Mandatory = true, Position = 0)]
     [ArgumentCompleter(typeof(ConfigCompleter))]
+    [NoScriptBlock]
     public string To { get; set; } = "";
 
     /// <summary>Specifies the API token for the target. Default: the token for the source.</summary>
@@ -27,6 +29,7 @@ public abstract class MirrorCommand : ClusterCommand
     [Parameter]
     [ValidateNotNullOrEmpty]
     [ArgumentCompleter(typeof(TopicCompleter))]
+    [NoScriptBlock]
     public string[] Topic { get; set; } = [];
 
     /// <summary>Skips reading all messages from both clusters to compare them.</summary>

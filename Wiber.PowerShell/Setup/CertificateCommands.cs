@@ -4,6 +4,7 @@ using Wiber.Client.Security;
 using Wiber.Client.Setup;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
+using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell.Setup;
 
@@ -32,6 +33,7 @@ public sealed class NewWiberCertificateCommand : ClusterCommand
     [Parameter(Mandatory = true, Position = 0, ParameterSetName = NodeSet)]
     [Alias("Name", "Node")]
     [ArgumentCompleter(typeof(NodeCompleter))]
+    [NoScriptBlock]
     public string? Id { get; set; }
 
     /// <summary>Creates the certificate of the gateway, which serves the dashboard.</summary>
@@ -42,6 +44,7 @@ public sealed class NewWiberCertificateCommand : ClusterCommand
     [Parameter(ParameterSetName = NodeSet)]
     [Parameter(Mandatory = true, ParameterSetName = GatewaySet)]
     [ArgumentCompleter(typeof(NoCompleter))]
+    [NoScriptBlock]
     public string[]? HostName { get; set; }
 
     /// <summary>Adds the [tls] table to the configuration file. Restart all nodes together afterwards.</summary>

@@ -5,6 +5,7 @@ using Wiber.Client.Setup;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Errors;
+using Wiber.PowerShell.Parameters;
 using Wiber.PowerShell.Pipeline;
 
 namespace Wiber.PowerShell.Setup;
@@ -34,16 +35,20 @@ public sealed class NewWiberClusterCommand : WiberCommand
     /// <summary>Specifies the host names or IP addresses, for the nodes n1, n2 and so on.</summary>
     [Parameter(Mandatory = true, Position = 0, ParameterSetName = HostsSet)]
     [ArgumentCompleter(typeof(NoCompleter))]
+    [NoScriptBlock]
     public string[] HostName { get; set; } = [];
 
     /// <summary>Specifies the path of the new configuration file. The other files are written next to it.</summary>
     [Parameter]
     [ValidateNotNullOrEmpty]
+    [NoScriptBlock]
+    [ArgumentCompleter(typeof(ConfigCompleter))]
     public string Config { get; set; } = ClusterConfig.DefaultFileName;
 
     /// <summary>Specifies the cluster name.</summary>
     [Parameter(ParameterSetName = HostsSet)]
     [ArgumentCompleter(typeof(NoCompleter))]
+    [NoScriptBlock]
     public string Name { get; set; } = new ClusterSetupOptions().Name;
 
     /// <summary>Specifies the client port of every host. The peer port is 1000 higher.</summary>
@@ -117,6 +122,7 @@ public sealed class NewWiberBundleCommand : ClusterCommand
     /// <summary>Specifies the new host of the node.</summary>
     [Parameter]
     [ArgumentCompleter(typeof(NoCompleter))]
+    [NoScriptBlock]
     public string? HostName { get; set; }
 
     /// <summary>Specifies the validity period of the certificates, in days.</summary>
@@ -170,6 +176,8 @@ public sealed class InstallWiberNodeCommand : WiberCommand
     /// the current directory or, for a system service, in /etc/wiber or C:\ProgramData\Wiber.
     /// </summary>
     [Parameter]
+    [NoScriptBlock]
+    [ArgumentCompleter(typeof(ConfigCompleter))]
     public string? Config { get; set; }
 
     /// <summary>Runs the node as a system service. Requires root or an elevated session.</summary>
@@ -182,6 +190,8 @@ public sealed class InstallWiberNodeCommand : WiberCommand
 
     /// <summary>Specifies a backup to restore before starting. Only for the first node, with an empty data directory.</summary>
     [Parameter]
+    [NoScriptBlock]
+    [ArgumentCompleter(typeof(ConfigCompleter))]
     public string? Restore { get; set; }
 
     internal override void ProcessInput()

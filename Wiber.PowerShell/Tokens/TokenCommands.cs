@@ -47,6 +47,7 @@ public sealed class NewWiberTokenCommand : TokenCommand
     /// <summary>Specifies the name, which identifies the token in lists and logs.</summary>
     [Parameter(Mandatory = true, Position = 0)]
     [ArgumentCompleter(typeof(NoCompleter))]
+    [NoScriptBlock]
     public string Name { get; set; } = "";
 
     /// <summary>Specifies the role: Monitor (no messages), Read, Write (publish, and consume in groups) or Admin.</summary>
@@ -57,18 +58,21 @@ public sealed class NewWiberTokenCommand : TokenCommand
     [Parameter]
     [ValidateNotNullOrEmpty]
     [ArgumentCompleter(typeof(TopicCompleter))]
+    [NoScriptBlock]
     public string[]? Topic { get; set; }
 
     /// <summary>Limits the token to groups: names, or prefixes followed by *.</summary>
     [Parameter]
     [ValidateNotNullOrEmpty]
     [ArgumentCompleter(typeof(GroupCompleter))]
+    [NoScriptBlock]
     public string[]? Group { get; set; }
 
     /// <summary>Limits the token to transactional ids. Default: the patterns of -Group.</summary>
     [Parameter]
     [ValidateNotNullOrEmpty]
     [ArgumentCompleter(typeof(NoCompleter))]
+    [NoScriptBlock]
     public string[]? TransactionalId { get; set; }
 
     /// <summary>Specifies when the token expires, in seconds or as a duration such as 90d. Default: never.</summary>
@@ -138,6 +142,7 @@ public sealed class GetWiberTokenCommand : TokenCommand
     [Parameter(Position = 0)]
     [SupportsWildcards]
     [ArgumentCompleter(typeof(NoCompleter))]
+    [NoScriptBlock]
     public string[] Name { get; set; } = ["*"];
 
     internal override void ProcessInput()

@@ -1,5 +1,6 @@
 using System.Management.Automation;
 using Wiber.Client.Api;
+using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 
 namespace Wiber.PowerShell.Transactions;
@@ -44,6 +45,7 @@ public sealed class StopWiberTransactionCommand : ClusterCommand
     /// <summary>Specifies the producer's transactional ID.</summary>
     [Parameter(Mandatory = true, Position = 0, ValueFromPipelineByPropertyName = true)]
     [ValidateNotNullOrEmpty]
+    [ArgumentCompleter(typeof(NoCompleter))]
     public string TransactionalId { get; set; } = "";
 
     /// <summary>Specifies the transaction's number, so that a later one is not aborted. Default: the open transaction.</summary>

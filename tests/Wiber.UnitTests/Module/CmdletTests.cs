@@ -20,9 +20,9 @@ public sealed class CmdletTests
 
     private static readonly string[] ApprovedVerbs =
     [
-        "Add", "Backup", "Connect", "Disconnect", "Export", "Get", "Invoke", "Measure", "Move", "New", "Optimize", "Receive", "Register",
-        "Remove", "Reset", "Restart", "Restore", "Resume", "Send", "Set", "Show", "Start", "Stop", "Suspend", "Sync", "Test",
-        "Unregister", "Wait",
+        "Add", "Backup", "Connect", "Disconnect", "Export", "Get", "Install", "Invoke", "Measure", "Move", "New", "Optimize",
+        "Receive", "Register", "Remove", "Reset", "Restart", "Restore", "Resume", "Revoke", "Send", "Set", "Show", "Start",
+        "Stop", "Suspend", "Sync", "Test", "Uninstall", "Unregister", "Update", "Wait",
     ];
 
     public static TheoryData<string> Names => [.. Cmdlets.Select(cmdlet => cmdlet.Name)];
