@@ -230,32 +230,25 @@ public sealed class MirrorCheckpointTests(MirrorClusters clusters)
     }
 
     [Fact]
-    public async Task A_copy_and_its_comparison_end_while_producers_keep_sending()
+    public async Task A_copy_does_not_chase_a_producer()
     {
-        string topic = await clusters.CreateTopicAsync("1");
-        ClusterMirror mirror = await ClusterMirror.PrepareAsync(clusters.SideA(), clusters.SideB(), [topic]);
-        using var stop = new CancellationTokenSource(TimeSpan.FromMinutes(1));
-        Task producing = Task.WhenAll(((WiberClient[])[A, A, A, A, B, B]).Select(ProduceAsync));
-        try
-        {
-            await TestCluster.WaitUntilAsync(async () => (await A.GetTopicAsync(topic)).MessageCount > 20, "the producers");
-            await mirror.CopyAsync(stop.Token);
-            MirrorCheck check = Assert.Single(await mirror.CheckAsync(stop.Token));
-            Assert.True(check is { IsIdentical: true, Count: > 20 }, check.ToString());
-        }
-        finally
-        {
-            await stop.CancelAsync();
-            await producing;
-        }
+        string[] page = [.. Enumerable.Repeat("x", 5_000)];
+        string topic = await clusters.CreateTopicAsync("1", "2");
+        Action<string>? onWarning = null;
+        ClusterMirror mirror =
+            await ClusterMirror.PrepareAsync(clusters.SideA(), clusters.SideB(), [topic], text => onWarning?.Invoke(text));
+        await A.AlterTopicAsync(topic, new TopicSettings { RetentionMessages = 1 });
+        await TestCluster.WaitUntilAsync(async () => await TextsAsync(A, topic) == "2", "retention");
+        await A.AlterTopicAsync(topic, new TopicSettings { RetentionMessages = 1_000_000 });
+        await SendAsync(A, topic, page);
 
-        async Task ProduceAsync(WiberClient client)
-        {
-            while (!stop.IsCancellationRequested)
-            {
-                await SendAsync(client, topic, "more");
-            }
-        }
+        // The warning about the expired message comes between the first two pages.
+        onWarning = text => SendTwice(topic, text.Contains("expired", StringComparison.Ordinal) ? page : ["x"]);
+        await mirror.CopyAsync();
+
+        Assert.True((await A.GetTopicAsync(topic)).MessageCount > 15_000);
+        Assert.InRange(mirror.Partitions[0].CopiedCount, 5_001, 10_000);
+        Assert.True(Assert.Single(await mirror.CheckAsync()).IsRight);
     }
 
     [Fact]
@@ -283,6 +276,8 @@ public sealed class MirrorCheckpointTests(MirrorClusters clusters)
     /// <summary>A message with the only header that release 0.2.0 writes.</summary>
     private static OutgoingMessage Untagged(string text, long offset) =>
         OutgoingMessage.Text(text) with { HeaderList = [new MessageHeader("wiber-mirror-offset", $"{offset}")] };
+
+    private void SendTwice(string topic, string[] texts) => Task.WaitAll(SendAsync(A, topic, texts), SendAsync(A, topic, texts));
 }
 
 [CollectionDefinition(nameof(MirrorClusters))]

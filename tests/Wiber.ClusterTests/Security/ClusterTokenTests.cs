@@ -82,7 +82,10 @@ public sealed class ClusterTokenTests
                 return status == HttpStatusCode.Unauthorized;
             },
             "the node to learn of the revocation");
-        Assert.Equal(HttpStatusCode.OK, await AskAsync(absentUri, security.Tokens[ApiRole.Read]));
+
+        // A peer can report the revocation before a leader has confirmed the other tokens.
+        await TestCluster.WaitUntilAsync(
+            async () => await AskAsync(absentUri, security.Tokens[ApiRole.Read]) == HttpStatusCode.OK, "the node to load tokens");
         await WaitForLogAsync(absent, "(http): token \"write\" was revoked");
         Assert.All(cluster.NodeIds, id => Assert.Empty(cluster.LogLines(id, created.Token!)));
     }

@@ -11,7 +11,7 @@ public sealed class PathSegmentTests(SingleNode node) : IClassFixture<SingleNode
     [InlineData("")]
     [InlineData(".")]
     [InlineData("..")]
-    public async Task An_empty_or_dot_name_is_rejected_for_every_kind_of_resource(string name)
+    public async Task An_empty_or_dot_name_never_reaches_another_route(string name)
     {
         using var client = new WiberClient([node.Http.BaseAddress!]);
         (string Kind, Func<Task> Call)[] calls =
@@ -31,6 +31,13 @@ public sealed class PathSegmentTests(SingleNode node) : IClassFixture<SingleNode
             }
 
             WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(call);
+            if (kind == "group")
+            {
+                // Any text is a group name, as in Kafka, so the request reaches the group's own route.
+                Assert.Equal(WiberErrorCodes.UnknownGroup, error.Code);
+                continue;
+            }
+
             Assert.Equal(
                 $"\"{name}\" is not a valid {kind} name; specify a name that is not empty, '.' or '..'",
                 error.Detail);

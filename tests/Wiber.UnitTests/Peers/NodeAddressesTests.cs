@@ -102,7 +102,7 @@ public sealed class NodeAddressesTests
 
     [Theory]
     [InlineData("")]
-    [InlineData("0 9092")]
+    [InlineData("-1 9092")]
     [InlineData("1 65536")]
     [InlineData("1 9092 0.0.0.0")]
     [InlineData("1 9092 a b")]

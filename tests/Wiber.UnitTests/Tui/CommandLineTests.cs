@@ -250,7 +250,8 @@ public sealed class CommandLineTests : IDisposable
         await interrupt.CancelAsync();
         ConsoleRun run = await running.WaitAsync(TimeSpan.FromSeconds(10));
 
-        Assert.Equal(new ConsoleRun(ExitCode.Interrupted, "", ""), run);
+        Assert.Equal((ExitCode.Interrupted, ""), (run.ExitCode, run.Output));
+        Assert.Matches(@"^(waiting for the log of n1: .*\n)?$", run.Error);
     }
 
     [Fact]

@@ -84,7 +84,7 @@ public sealed class RemoteControlTests(GuardedNode guarded, SingleNode open)
 
         NodeControlException stop = await Assert.ThrowsAsync<NodeControlException>(() => ControlWith(admin).StopAsync());
         NodeControlException restart = await Assert.ThrowsAsync<NodeControlException>(() => ControlWith(admin).RestartAsync());
-        Assert.Contains("still running", stop.Message, StringComparison.Ordinal);
+        Assert.Contains("may still be running", stop.Message, StringComparison.Ordinal);
         Assert.Contains("is not back", restart.Message, StringComparison.Ordinal);
         Assert.Equal(["stop", "restart"], guarded.Lifetime.Requests);
     }
