@@ -165,6 +165,12 @@ public sealed class NodeControl(
     /// <exception cref="NodeControlException">That cannot be determined.</exception>
     private async Task<bool> IsRunningElsewhereAsync(string verb, CancellationToken cancellationToken)
     {
+        // This folder has the node's data and no process uses it. A node at the address runs from a copy, and is not ours to stop.
+        if (BelongsHere && File.Exists(NodeFiles.Identity(node.DataDirectory)) && !NodeLock.IsHeld(node.DataDirectory))
+        {
+            return false;
+        }
+
         try
         {
             NodeStatus status = await connect().GetStatusAsync(node.ClientUri, cancellationToken).ConfigureAwait(false);

@@ -87,5 +87,6 @@ public sealed class DurableFileTests(OneNode nodes) : IClassFixture<OneNode>, ID
 
     private static Dictionary<string, string> ReadAll(string folder) => Directory
         .GetFiles(folder, "*", SearchOption.AllDirectories)
+        .Where(file => Path.GetFileName(file) != "tokens.lock") // Its deletion is not synced, because it has no content.
         .ToDictionary(file => Path.GetRelativePath(folder, file), file => Convert.ToHexString(File.ReadAllBytes(file)));
 }
