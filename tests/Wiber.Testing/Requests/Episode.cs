@@ -18,6 +18,17 @@ internal sealed class Episode(int number)
 
     public string Group { get; } = $"g{number % Groups}";
 
+    /// <summary>Whether the group is a work queue, if an HTTP request creates it.</summary>
+    public bool IsQueue { get; } = number % 8 == 4;
+
+    public string TransactionalId { get; } = $"x{number % Groups}";
+
+    /// <summary>The name of a token. Neither this nor any odd value is the name of the run's own token.</summary>
+    public string User { get; } = $"u{number % Groups}";
+
+    /// <summary>The producer id and epoch that Kafka requests have obtained for <see cref="TransactionalId"/>.</summary>
+    public (long Id, long Epoch) TransactionalProducer { get; set; }
+
     /// <summary>The sequence number of the idempotent producer's next record.</summary>
     public int NextSequence { get; set; }
 

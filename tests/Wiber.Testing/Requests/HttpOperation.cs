@@ -26,7 +26,13 @@ internal sealed class HttpOperation(JsonNode document, string path, string metho
     public override bool HasInput =>
         path.Contains('{') || path == PublishFrame.Path || (_operation["parameters"] ?? _operation["requestBody"]) is not null;
 
-    protected override bool MayWait => Name is "fetch" or "fetchBatches" or "stream" or "heartbeat";
+    public override bool RequiresSecurity =>
+        EndsNode || path.StartsWith("/v1/token", StringComparison.Ordinal) || path == "/v1/certificate";
+
+    protected override bool MayWait => Name is "fetch" or "fetchBatches" or "stream" or "heartbeat" or "leaseJobs";
+
+    /// <summary>A run treats a node that stops as a failure, so these requests always have <c>validateOnly=true</c>.</summary>
+    private bool EndsNode => Name is "stopNode" or "restartNode";
 
     /// <summary>Every operation of the document that the node serves.</summary>
     public static async Task<IEnumerable<Operation>> ListAsync(NodeClient node, CancellationToken cancellationToken)
@@ -40,9 +46,6 @@ internal sealed class HttpOperation(JsonNode document, string path, string metho
             from path in document["paths"]!.AsObject()
             from method in path.Value!.AsObject()
             where method.Key != "parameters"
-
-            // A run treats a node that stops as a failure.
-            where (string?)method.Value!["operationId"] is not ("stopNode" or "restartNode")
             select new HttpOperation(document, path.Key, method.Key);
 
         static void Materialize(JsonNode? parent)
@@ -152,7 +155,13 @@ internal sealed class HttpOperation(JsonNode document, string path, string metho
             {
                 Remember(property.Value.EnumerateArray().FirstOrDefault(), episode);
             }
+            else if (property is { Name: "transactions", Value.ValueKind: JsonValueKind.Array })
+            {
+                Remember(property.Value.EnumerateArray().FirstOrDefault(IsOwnTransaction), episode);
+            }
         }
+
+        bool IsOwnTransaction(JsonElement open) => open.GetProperty("transactionalId").ValueEquals(episode.TransactionalId);
     }
 
     private string GenerateTarget(JsonValueGenerator values, Choices choices, Dictionary<string, string> headers)
@@ -164,16 +173,21 @@ internal sealed class HttpOperation(JsonNode document, string path, string metho
                 .Select(parameter => JsonValueGenerator.Resolve(document, parameter!)),
         ];
         string target = path;
-        var query = new StringBuilder();
+        var query = new StringBuilder(EndsNode ? "?validateOnly=true" : "");
         foreach (JsonNode parameter in parameters)
         {
             (string name, string location) = ((string)parameter["name"]!, (string)parameter["in"]!);
-            if (location != "path" && !choices.IsPresent(Math.Min(0.5, 3.0 / parameters.Length)))
+            bool isPresent = (bool?)parameter["required"] == true
+                ? location == "path" || !choices.IsOdd()
+                : choices.IsPresent(Math.Min(0.5, 3.0 / parameters.Length));
+            if (!isPresent || (EndsNode && name == "validateOnly"))
             {
                 continue;
             }
 
-            foreach (string value in values.GenerateParameter(parameter["schema"]!, name).TakeWhile(_ => query.Length < QueryCharsMax))
+            bool isTransactionalId = name == "id" && path.StartsWith("/v1/transactions", StringComparison.Ordinal);
+            foreach (string value in values.GenerateParameter(parameter["schema"]!, isTransactionalId ? "transactionalId" : name)
+                .TakeWhile(_ => query.Length < QueryCharsMax))
             {
                 string escaped = Uri.EscapeDataString(value);
                 escaped = escaped[..Math.Min(escaped.Length, ParameterCharsMax)];

@@ -101,6 +101,7 @@ internal sealed class JsonValueGenerator(JsonNode document, NodeConfig someNode,
         // Optional in the schema, but the request needs them to succeed.
         "member" or "joinedAt" when !isRequired => episode.Recall("joinedAt", "").Length > 0 != choices.IsOdd(),
         "to" => !choices.IsOdd(),
+        "queue" => episode.IsQueue != choices.IsOdd(),
         _ => isRequired ? !(choices.IsOdd() && choices.Chance(0.1)) : choices.IsPresent(Math.Min(0.5, 3.0 / properties)),
     };
 
@@ -122,7 +123,7 @@ internal sealed class JsonValueGenerator(JsonNode document, NodeConfig someNode,
         bool isTime = (string?)schema["format"] == "date-time";
         if (type == "boolean")
         {
-            return choices.OneOf("true", "false");
+            return name == "queue" && !choices.IsOdd() ? "true" : choices.OneOf("true", "false");
         }
 
         if (choices.IsOdd())
@@ -149,9 +150,14 @@ internal sealed class JsonValueGenerator(JsonNode document, NodeConfig someNode,
     {
         "topic" or "topics" => episode.Topic,
         "deadTopic" => $"{episode.Topic}.dead",
-        "group" => episode.Group,
+        "group" or "groups" => episode.Group,
+        "transactionalId" or "transactionalIds" => episode.TransactionalId,
+        "name" => episode.User,
+        "hash" => new string('0', 64),
+        "pem" => episode.Recall(name, ""),
+        "after" => episode.Recall("lease", "0"),
         "id" or "node" or "peers" => someNode.Id,
-        "joinedAt" or "generation" or "topicNumber" => episode.Recall(name, "0"),
+        "joinedAt" or "generation" or "topicNumber" or "producerId" or "epoch" or "number" => episode.Recall(name, "0"),
         "cursor" or "before" => episode.Recall(name, "0"),
         "Last-Event-ID" => episode.Recall("cursor", "0"),
         "header" => "name:text",

@@ -8,7 +8,10 @@ internal sealed class KafkaOperation(KafkaSchema schema, short version) : Operat
 
     public override string Name => $"{schema.Name[..^"Request".Length]} v{version}";
 
-    public override bool CanSucceed => KafkaSchema.Includes(schema.ValidVersions, version) && Name != "SaslHandshake v0";
+    public override bool CanSucceed => KafkaSchema.Includes(schema.ValidVersions, version);
+
+    public override bool RequiresSecurity =>
+        Api is "DescribeAcls" or "CreateAcls" or "DeleteAcls" or "DescribeUserScramCredentials" or "AlterUserScramCredentials";
 
     protected override bool MayWait => Api is "Fetch" or "JoinGroup" or "SyncGroup";
 
@@ -34,27 +37,36 @@ internal sealed class KafkaOperation(KafkaSchema schema, short version) : Operat
         return new GeneratedRequest(generator.Description, async cancellationToken =>
         {
             byte[] response = await node.ExchangeKafkaAsync(request, generator.HasResponse, cancellationToken);
-            if (!generator.HasResponse || Api == "SaslAuthenticate")
+            if (!generator.HasResponse || Api == "SaslAuthenticate" || Name == "SaslHandshake v0")
             {
-                // A broker may close the connection after either one, and the next request must not be blamed.
+                // A broker may close the connection after the first two, and expects a bare SASL message after the third.
                 node.CloseKafka();
             }
 
             return generator.HasResponse
-                ? Classify(KafkaResponse.Decode(KafkaSchema.Of($"{Api}Response"), version, response), episode)
+                ? Classify(
+                    KafkaResponse.Decode(KafkaSchema.Of($"{Api}Response"), version, response), episode, generator.IsTransactional)
                 : Outcome.Rejected("acks=0");
         });
     }
 
-    private Outcome Classify(IReadOnlyList<(string Name, object? Value)> fields, Episode episode)
+    private Outcome Classify(IReadOnlyList<(string Name, object? Value)> fields, Episode episode, bool isTransactional)
     {
-        long[] errors = [.. fields.Where(field => field is { Name: "ErrorCode", Value: not 0L }).Select(field => (long)field.Value!)];
+        long[] errors =
+        [
+            .. fields.Where(field => field is { Name: "ErrorCode" or "PartitionErrorCode", Value: not 0L })
+                .Select(field => (long)field.Value!),
+        ];
         if (errors.Contains(UnknownServerError))
         {
             return Outcome.Failed("UNKNOWN_SERVER_ERROR");
         }
 
-        if (errors is [] or [MemberIdRequired] && Api is "JoinGroup" or "Metadata" or "InitProducerId")
+        if (errors is [] && isTransactional && fields is [.., ("ProducerId", long id), ("ProducerEpoch", long epoch)])
+        {
+            episode.TransactionalProducer = (id, epoch);
+        }
+        else if (errors is [] or [MemberIdRequired] && Api is "JoinGroup" or "Metadata" or "InitProducerId")
         {
             foreach ((string name, object? value) in fields.Reverse().Where(field => field.Value is not null))
             {

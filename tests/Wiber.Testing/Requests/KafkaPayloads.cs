@@ -9,12 +9,13 @@ namespace Wiber.Testing.Requests;
 internal static class KafkaPayloads
 {
     private const int Gzip = 1;
+    private const int Transactional = 0x10;
     private const int Magic = 2;
     private const int RecordsBytesMax = 2 * 1024 * 1024;
     private const long TimestampMs = 1_769_860_800_000;
 
     /// <summary>One record batch with a correct length and checksum.</summary>
-    public static byte[] Records(Episode episode, Choices choices, StringBuilder description)
+    public static byte[] Records(Episode episode, Choices choices, bool isTransactional, StringBuilder description)
     {
         description.Append("{ ");
         int wanted = choices.Either(2, OddValues.Count);
@@ -27,18 +28,27 @@ internal static class KafkaPayloads
         }
 
         bool isCompressed = choices.IsPresent(0.3);
-        long producer = choices.IsPresent(0.5) ? episode.Recall("ProducerId", -1L) : -1;
+        (long producer, long epoch, int sequence) = (-1, -1, -1);
+        if (isTransactional)
+        {
+            ((producer, epoch), sequence) = (episode.TransactionalProducer, 0);
+        }
+        else if (choices.IsPresent(0.5) && episode.Recall("ProducerId", -1L) is >= 0 and var idempotent)
+        {
+            (producer, epoch, sequence) = (idempotent, 0, episode.NextSequence);
+            episode.NextSequence += count;
+        }
+
         KafkaEncoder content = new KafkaEncoder(isFlexible: false)
-            .Integer(Next("attributes", isCompressed ? Gzip : 0), 2)
+            .Integer(Next("attributes", (isCompressed ? Gzip : 0) | (isTransactional ? Transactional : 0)), 2)
             .Integer(Next("lastOffsetDelta", count - 1), 4)
             .Integer(Next("baseTimestamp", TimestampMs), 8)
             .Integer(Next("maxTimestamp", TimestampMs), 8)
             .Integer(Next("producerId", producer), 8)
-            .Integer(Next("producerEpoch", producer < 0 ? -1 : 0), 2)
-            .Integer(Next("baseSequence", producer < 0 ? -1 : episode.NextSequence), 4)
+            .Integer(Next("producerEpoch", epoch), 2)
+            .Integer(Next("baseSequence", sequence), 4)
             .Integer(Next("count", count), 4)
             .Raw(isCompressed ? Compress(records.ToArray()) : records.ToArray());
-        episode.NextSequence += producer < 0 ? 0 : count;
         byte[] checksummed = content.ToArray();
         KafkaEncoder batch = new KafkaEncoder(isFlexible: false)
             .Integer(Next("leaderEpoch", -1), 4).Integer(Magic, 1).Integer(Crc32C.Compute(checksummed), 4).Raw(checksummed);

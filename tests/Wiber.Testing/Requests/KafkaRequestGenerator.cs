@@ -15,6 +15,10 @@ internal sealed class KafkaRequestGenerator(KafkaSchema schema, short version, N
     private const int DistinctItemsMax = 3;
     private const int UnknownTag = 99;
     private const int TopicResource = 2;
+    private const int ReadOperation = 3;
+    private const int AllowPermission = 3;
+    private const int ScramSha256 = 1;
+    private const int Sha256Bytes = 32;
 
     private static readonly (string Name, string Value)[] TopicConfigs =
     [
@@ -25,6 +29,7 @@ internal sealed class KafkaRequestGenerator(KafkaSchema schema, short version, N
     private readonly StringBuilder _description = new();
     private readonly bool _isFlexible = schema.IsFlexible(version);
     private readonly (string Name, string Value) _config = choices.OneOf(TopicConfigs);
+    private readonly bool _deletesCredential = choices.IsPresent(0.3);
     private int _items;
 
     /// <summary>The generated values, for a failure report.</summary>
@@ -32,6 +37,14 @@ internal sealed class KafkaRequestGenerator(KafkaSchema schema, short version, N
 
     /// <summary>False for a Produce request with <c>acks=0</c>.</summary>
     public bool HasResponse { get; private set; } = true;
+
+    /// <summary>Whether the request is for the episode's transactional producer instead of its idempotent one.</summary>
+    public bool IsTransactional { get; } = schema.Name switch
+    {
+        "InitProducerIdRequest" => version >= 2,
+        "ProduceRequest" => choices.IsPresent(0.2),
+        _ => schema.Name.Contains("Txn", StringComparison.Ordinal),
+    };
 
     public byte[] Generate()
     {
@@ -116,7 +129,7 @@ internal sealed class KafkaRequestGenerator(KafkaSchema schema, short version, N
         {
             "string" => encoder.String(Describe(GenerateString(field))).ToArray(),
             "bytes" => encoder.Bytes(Describe(choices.Either(PlausibleBytes(field), OddValues.Bytes))).ToArray(),
-            "records" => encoder.Bytes(KafkaPayloads.Records(episode, choices, _description)).ToArray(),
+            "records" => encoder.Bytes(KafkaPayloads.Records(episode, choices, IsTransactional, _description)).ToArray(),
             "uuid" => Describe(GenerateUuid()),
             _ when field.IntegerBytes > 0 => encoder.Integer(GenerateInteger(field), field.IntegerBytes).ToArray(),
             _ => GenerateStruct(field.Fields),
@@ -126,12 +139,14 @@ internal sealed class KafkaRequestGenerator(KafkaSchema schema, short version, N
     private bool IsPlausiblyNull(KafkaField field) => field.Name switch
     {
         "GroupInstanceId" => !choices.IsPresent(0.2),
-        "TransactionalId" or "Assignments" or "ConfigurationKeys" => true,
+        "TransactionalId" => !IsTransactional,
+        "Assignments" or "ConfigurationKeys" => true,
         _ => field.Default == "null" && field.EntityType is null,
     };
 
     private bool IsPlausiblyEmpty(KafkaField field) =>
         field.Name is "ForgottenTopicsData" or "StatesFilter" or "TypesFilter"
+        || field.Name == (_deletesCredential ? "Upsertions" : "Deletions")
         || (field.Name == "Assignments" && schema.Name != "SyncGroupRequest");
 
     private byte[] GenerateString(KafkaField field)
@@ -144,8 +159,13 @@ internal sealed class KafkaRequestGenerator(KafkaSchema schema, short version, N
         return field.Name == "MemberId" ? episode.Recall<byte[]>("MemberId", []) : Utf8((field.EntityType ?? field.Name) switch
         {
             "topicName" when schema.Name == "CreateTopicsRequest" => $"{episode.Group}.v{version}",
-            "topicName" or "ResourceName" => episode.Topic,
+            "topicName" or "ResourceName" or "ResourceNameFilter" => episode.Topic,
             "groupId" or "Key" or "CoordinatorKeys" => episode.Group,
+            "transactionalId" => episode.TransactionalId,
+            "Name" when schema.Name.Contains("Scram", StringComparison.Ordinal) => episode.User,
+            "Principal" or "PrincipalFilter" => $"User:{episode.User}",
+            "Host" or "HostFilter" => "*",
+            "StateFilters" => "Ongoing",
             "ProtocolType" => "consumer",
             "ProtocolName" => "range",
             "Name" => schema.Name == "JoinGroupRequest" ? "range" : _config.Name,
@@ -160,6 +180,7 @@ internal sealed class KafkaRequestGenerator(KafkaSchema schema, short version, N
     private byte[] PlausibleBytes(KafkaField field) => field.Name switch
     {
         "AuthBytes" => node.SaslPlain,
+        "Salt" or "SaltedPassword" => new byte[Sha256Bytes],
         "Metadata" => KafkaPayloads.Subscription(episode, choices),
         _ => KafkaPayloads.Assignment(episode, choices),
     };
@@ -196,7 +217,14 @@ internal sealed class KafkaRequestGenerator(KafkaSchema schema, short version, N
         "Acks" or "ReplicationFactor" or "ReplicaId" => -1,
         "NumPartitions" => 2,
         "Count" => choices.Between(3, 12),
-        "ResourceType" => TopicResource,
+        "ResourceType" or "ResourceTypeFilter" => TopicResource,
+        "Operation" => ReadOperation,
+        "PermissionType" => AllowPermission,
+        "Mechanism" => ScramSha256,
+        "Iterations" => 4_096,
+        "ProducerId" or "ProducerEpoch" when schema.Name == "InitProducerIdRequest" => -1,
+        "ProducerId" or "V3AndBelowProducerId" or "ProducerIdFilters" => episode.TransactionalProducer.Id,
+        "ProducerEpoch" or "V3AndBelowProducerEpoch" => episode.TransactionalProducer.Epoch,
         "Timestamp" => choices.OneOf(-1, -2, 0),
         "CommittedOffset" or "Offset" or "FetchOffset" => choices.IsPresent(0.5) ? 1 : 0,
         "MaxBytes" or "PartitionMaxBytes" => 1024 * 1024,

@@ -23,7 +23,7 @@ internal sealed class KafkaSchema
         Name = root.GetProperty("name").GetString()!;
         ApiKey = root.GetProperty("apiKey").GetInt16();
         ValidVersions = root.GetProperty("validVersions").GetString()!;
-        Fields = KafkaField.ReadAll(root);
+        Fields = KafkaField.ReadAll(root, root);
         _flexibleVersions = root.GetProperty("flexibleVersions").GetString()!;
     }
 
@@ -74,17 +74,23 @@ internal sealed record KafkaField(
     /// <summary>The size of a boolean or an integer; 0 for other types.</summary>
     public int IntegerBytes => Type switch { "bool" or "int8" => 1, "int16" or "uint16" => 2, "int32" => 4, "int64" => 8, _ => 0 };
 
-    public static IReadOnlyList<KafkaField> ReadAll(JsonElement parent) =>
-        parent.TryGetProperty("fields", out JsonElement fields) ? [.. fields.EnumerateArray().Select(Read)] : [];
+    public static IReadOnlyList<KafkaField> ReadAll(JsonElement parent, JsonElement schema) =>
+        parent.TryGetProperty("fields", out JsonElement fields)
+            ? [.. fields.EnumerateArray().Select(field => Read(field, schema))]
+            : [];
 
     public bool IsIn(short version) => KafkaSchema.Includes(Versions, version);
 
-    private static KafkaField Read(JsonElement element)
+    private static KafkaField Read(JsonElement element, JsonElement schema)
     {
         string type = Text("type")!;
+        string itemType = type.TrimStart('[', ']');
+        JsonElement definition = schema.TryGetProperty("commonStructs", out JsonElement common)
+            ? common.EnumerateArray().FirstOrDefault(each => each.GetProperty("name").ValueEquals(itemType), element)
+            : element;
         return new KafkaField(
             Text("name")!,
-            type.TrimStart('[', ']'),
+            itemType,
             type.StartsWith('['),
             Text("versions")!,
             Text("nullableVersions") ?? "none",
@@ -92,7 +98,7 @@ internal sealed record KafkaField(
             Text("default"),
             Text("entityType"))
         {
-            Fields = ReadAll(element),
+            Fields = ReadAll(definition, schema),
         };
 
         string? Text(string name) => element.TryGetProperty(name, out JsonElement value) ? value.ToString() : null;

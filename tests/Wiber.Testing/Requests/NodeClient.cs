@@ -19,6 +19,9 @@ internal sealed class NodeClient(TestCluster cluster, NodeConfig node) : IDispos
     /// <summary>All nodes of the cluster.</summary>
     public IReadOnlyList<NodeConfig> Nodes => cluster.Config.Nodes;
 
+    /// <summary>Whether the cluster has TLS and tokens.</summary>
+    public bool IsSecure => cluster.Config.Tls is not null && cluster.AdminToken.Length > 0;
+
     /// <summary>The SASL PLAIN message that authenticates with the admin token.</summary>
     public byte[] SaslPlain => Encoding.UTF8.GetBytes($"\0test\0{cluster.AdminToken}");
 

@@ -18,6 +18,9 @@ internal abstract class Operation
     /// <summary>False for a version that the node advertises only because some clients require it, and always rejects.</summary>
     public virtual bool CanSucceed => true;
 
+    /// <summary>Whether the operation is always rejected by a cluster without TLS and tokens.</summary>
+    public abstract bool RequiresSecurity { get; }
+
     /// <summary>Whether the request may ask the node to delay its response, as a long poll does.</summary>
     protected abstract bool MayWait { get; }
 

@@ -44,7 +44,7 @@ public sealed class RequestRun : IDisposable
         _nextEpisode = options.FirstEpisode;
     }
 
-    private Operation[] NotSucceeded => [.. _mix.All.Where(operation => operation.CanSucceed && !_report.HasSucceeded(operation))];
+    private Operation[] NotSucceeded => [.. _mix.MustSucceed.Where(operation => !_report.HasSucceeded(operation))];
 
     /// <summary>Runs the episodes and the checks. Failures of the cluster are in the report.</summary>
     public static async Task<RequestReport> RunAsync(TestCluster cluster, RequestRunOptions options)
