@@ -57,6 +57,11 @@ public sealed class CutoverCheck
     private async Task<CutoverReport> RunAsync(bool compare, CancellationToken cancellationToken)
     {
         TopicDescription[] before = await _context.ListTopicsAsync(cancellationToken).ConfigureAwait(false);
+        if (await _context.Source.HasLimitedTokenAsync(cancellationToken).ConfigureAwait(false))
+        {
+            _reasons.Add("the token may not see all topics and groups of the source; run the check with an unrestricted token");
+        }
+
         Task quiet = Task.Delay(QuietTime, cancellationToken);
         await _log.ReadAsync(cancellationToken).ConfigureAwait(false);
         await MirrorContext.ForEachAsync(before, (topic, token) => CheckTopicAsync(topic.Topic, token), cancellationToken)

@@ -37,6 +37,21 @@ internal sealed class MirroredCluster(MirrorSide side, string name)
         throw new WiberApiException(WiberErrorCodes.Unreachable, null, "cannot mirror: a cluster did not report its name");
     }
 
+    /// <summary>Returns whether the client's token has rules, so that lists may omit topics and groups.</summary>
+    public async Task<bool> HasLimitedTokenAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            return !IsKafka && Client.HasToken
+                && (await Client.GetOwnTokenAsync(cancellationToken).ConfigureAwait(false)).Rules is not null;
+        }
+        catch (WiberApiException error) when (error.Code is "unknown_path" or WiberErrorCodes.TokensDisabled)
+        {
+            // The cluster has no tokens, or its release has no rules.
+            return false;
+        }
+    }
+
     /// <summary>Returns the current incarnation of a topic, or null if it does not exist.</summary>
     public async Task<TopicIdentity?> IdentifyAsync(string topic, CancellationToken cancellationToken)
     {

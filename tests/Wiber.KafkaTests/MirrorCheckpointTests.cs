@@ -117,6 +117,10 @@ public sealed class MirrorCheckpointTests(MirrorClusters clusters)
         Assert.Equal("1 2 3 4 5", await TextsAsync(target.Client, topic));
         Assert.Contains("wiber-mirror-", await TextsAsync(target.Client, early.Topic), StringComparison.Ordinal);
 
+        // What a limited token cannot see may not have moved.
+        CutoverReport report = await CutoverCheck.RunAsync(new MirrorSide(plain, false), clusters.SideB(), [topic], compare: false);
+        Assert.Contains(report.Reasons, reason => reason.Contains("unrestricted token", StringComparison.Ordinal));
+
         string AddToken(ClusterConfig config, string name, string transactionalId) => TokenFile.Add(
             config.Security.Tokens!,
             name,

@@ -179,7 +179,8 @@ public sealed class ForwardingTests(SecureClusterFixture fixture) : IClassFixtur
         if (!isRead && parts[0] != "DELETE")
         {
             request.Content = Json(body);
-            request.Content.Headers.ContentType!.MediaType = path == "/v1/batches" ? Batches : "application/json";
+            request.Content.Headers.ContentType!.MediaType =
+                path is "/v1/batches" or "/v1/transactions/n8/commit" ? Batches : "application/json";
         }
 
         return await client.SendAsync(request);
