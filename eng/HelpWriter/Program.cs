@@ -1,3 +1,4 @@
+using System.Xml.Linq;
 using Wiber.PowerShell;
 using Wiber.PowerShell.Help;
 
@@ -14,5 +15,6 @@ foreach (string gap in gaps)
     Console.Error.WriteLine(gap);
 }
 
-MamlWriter.Write(cmdlets).Save(path);
+// Indentation would count against the size limit of the module without programs.
+MamlWriter.Write(cmdlets).Save(path, SaveOptions.DisableFormatting);
 return gaps.Length == 0 ? 0 : 1;

@@ -51,7 +51,7 @@ public sealed class SecurePageTests(DashboardFixture fixture, SecurePageTests.Fi
         await Expect(gateway).ToContainTextAsync("HTTP");
         await Expect(gateway).ToContainTextAsync("admin (admin)");
         await Expect(page.GetByRole(AriaRole.Region, new() { Name = "Table: Tokens" }).Locator("tbody .name"))
-            .ToHaveTextAsync(["admin", "read", "write"]);
+            .ToHaveTextAsync(["admin", "monitor", "read", "write"]);
         Assert.Empty(_browser.Complaints);
     }
 
