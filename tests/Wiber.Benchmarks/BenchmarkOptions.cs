@@ -1,4 +1,5 @@
 using System.Globalization;
+using Wiber.Benchmarks.Everyday;
 using Wiber.Benchmarks.Load;
 using Wiber.Benchmarks.Systems;
 using Wiber.Client.Messages;
@@ -18,26 +19,39 @@ internal sealed record BenchmarkOptions
                                      kafka; nats; nats-sync, which syncs every write; rabbitmq; etcd (all); one that is not installed is skipped
           --floor                    in A and B also measure the least that three synced copies cost
           --workloads A,B,...        A one in flight, B 64 producers, C 4,096 outstanding, D read back, E leader kill,
-                                     F cold start, H empty jobs through a queue, I eight workers against one (all)
-          --sizes 256,1024           bytes of a payload for A to D; E has the first
+                                     F cold start, H empty jobs through a queue, I eight workers against one,
+                                     J from publish to handler at a fixed rate (all)
+          --sizes 256,1024           bytes of a payload for A to D; E, J and the cases have the first
           --rounds N                 how often everything is measured; tables have the medians (3)
-          --seconds N                how long A, B, C and I take each (10)
+          --seconds N                how long A, B, C, I, J and the timed cases take each (10)
           --warm-up N                seconds of load of each kind before anything but F is measured (20)
           --messages N               how many messages D reads back; fewer where storing them takes over 30 s (5,000,000)
           --jobs N                   how many jobs H measures; its backlog is five times as many (200,000)
+          --rate N                   messages per second of J (500)
           --kills N                  how often E kills the leader in each round (5)
           --markdown FILE            write the tables with the machine and the settings to a file too
           --quick                    only Wiber and the floor, fractions of a second each: whether it works, not how fast it is
 
+        Instead of the workloads, it can measure cases of everyday use, each as a ratio to a baseline. --markdown then replaces only
+        their section of the file.
+
+          --cases all|NAME,...       send-loop, handler, ids, keys, ndjson, tls, follower, nats
+          --lines N,...              the lines that `wiber send` gets in the case ids; the other cases use the lowest number
+                                     (300000,3000000)
+          --short                    all cases in about three minutes: --cases all --seconds 1.5 --lines 300000
+
         Environment variables:
 
           WIBER_NODE                 the wiber-node to measure, such as a native one (that of the build)
+          WIBER_CONSOLE              the wiber CLI of the cases (that of the build)
+          WIBER_PWSH                 the PowerShell of the cases (pwsh on the PATH)
+          WIBER_MODULE               the Wiber.psd1 of the cases (that of the build)
           WIBER_BASELINE_NODE        the wiber-node of wiber-baseline, such as that of the last release
           KAFKA_HOME                 the folder of Apache Kafka; java must be on the PATH, or its folder in JAVA_HOME
           NATS_SERVER                the nats-server to measure (that on the PATH); nats-sync needs 2.10 or later
         """;
 
-    public static readonly string[] AllWorkloads = ["A", "B", "C", "D", "E", "F", "H", "I"];
+    public static readonly string[] AllWorkloads = ["A", "B", "C", "D", "E", "F", "H", "I", "J"];
 
     public IReadOnlyList<string> Systems { get; init; } = SystemNames.All;
 
@@ -57,6 +71,13 @@ internal sealed record BenchmarkOptions
     public long ReadBackMessages { get; init; } = 5_000_000;
 
     public long Jobs { get; init; } = 200_000;
+
+    public double Rate { get; init; } = 500;
+
+    /// <summary>The everyday cases to measure instead of the workloads.</summary>
+    public IReadOnlyList<string> Cases { get; init; } = [];
+
+    public IReadOnlyList<long> Lines { get; init; } = [300_000, 3_000_000];
 
     public int Kills { get; init; } = 5;
 
@@ -87,6 +108,12 @@ internal sealed record BenchmarkOptions
                 continue;
             }
 
+            if (name == "--short")
+            {
+                options = options with { Cases = EverydayCase.Ids, Duration = TimeSpan.FromSeconds(1.5), Lines = [300_000] };
+                continue;
+            }
+
             if (name == "--floor")
             {
                 options = options with { HasFloor = true };
@@ -111,6 +138,9 @@ internal sealed record BenchmarkOptions
                 "--warm-up" => options with { WarmUp = TimeSpan.FromSeconds(Number(name, value, 0.1, 3600)) },
                 "--messages" => options with { ReadBackMessages = (long)Number(name, value, 1, 100_000_000) },
                 "--jobs" => options with { Jobs = (long)Number(name, value, 2, 10_000_000) },
+                "--rate" => options with { Rate = Number(name, value, 1, 100_000) },
+                "--cases" => options with { Cases = value == "all" ? EverydayCase.Ids : Choices(name, value, EverydayCase.Ids) },
+                "--lines" => options with { Lines = [.. value.Split(',').Select(count => (long)Number(name, count, 2, 100_000_000))] },
                 "--kills" => options with { Kills = (int)Number(name, value, 1, 100) },
                 "--markdown" => options with { MarkdownFile = value },
                 _ => throw new ArgumentException($"there is no option {name}"),

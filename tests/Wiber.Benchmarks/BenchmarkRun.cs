@@ -162,6 +162,7 @@ internal sealed class BenchmarkRun(BenchmarkOptions options, IReadOnlyList<IBenc
                 new ReadBackWorkload(bytes, options.ReadBackMessages),
             ]),
             .. QueueWorkload.Create(options.Jobs, options.Duration),
+            new HandlerLatencyWorkload(options.PayloadBytes[0], options.Rate, options.Duration),
             new LeaderKillWorkload(options.PayloadBytes[0], options.Kills),
         ];
         return all.Where(workload => options.Workloads.Contains(workload.Letter));

@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Wiber.Benchmarks;
+using Wiber.Benchmarks.Everyday;
 using Wiber.Benchmarks.Floor;
 using Wiber.Benchmarks.Reports;
 using Wiber.Benchmarks.Systems;
@@ -39,7 +40,7 @@ IBenchmarkSystem[] known =
 var systems = new List<IBenchmarkSystem>();
 var skipped = new List<string>();
 foreach (IBenchmarkSystem system in known.Where(
-    system => options.Systems.Contains(system.Name) && options.Workloads.Any(system.Measures)))
+    system => options.Cases.Count == 0 && options.Systems.Contains(system.Name) && options.Workloads.Any(system.Measures)))
 {
     if (system.FindObstacle() is { } obstacle)
     {
@@ -64,8 +65,15 @@ using PosixSignalRegistration interrupt = PosixSignalRegistration.Create(PosixSi
 using PosixSignalRegistration terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
 try
 {
+    if (options.Cases.Count > 0)
+    {
+        return await EverydayRun.RunAsync(options, string.Join(' ', args), wiber.IsNative, stop.Token);
+    }
+
     ResultSet results = await new BenchmarkRun(options, systems, Console.WriteLine).RunAsync(stop.Token);
-    foreach ((string heading, IEnumerable<string> table) in ResultText.Tables(results).Prepend(("Goals", GoalTable.Write(results))))
+    bool hasGoals = results.Workloads.Any(workload => Goal.All.Any(goal => goal.IsFor(workload)));
+    foreach ((string heading, IEnumerable<string> table) in
+        hasGoals ? ResultText.Tables(results).Prepend(("Goals", GoalTable.Write(results))) : ResultText.Tables(results))
     {
         Console.WriteLine($"\n{heading}\n\n{string.Join('\n', table)}");
     }

@@ -22,7 +22,7 @@ public sealed class BenchmarksTests
 
             Assert.True(run.ExitCode == 0, run.Output + run.Errors);
             string written = await File.ReadAllTextAsync(report);
-            foreach (char workload in "ABCDEFHI")
+            foreach (char workload in "ABCDEFHIJ")
             {
                 Assert.Contains($"\n{workload}: ", run.Output, StringComparison.Ordinal);
                 Assert.Contains($"\n## {workload}: ", written, StringComparison.Ordinal);
@@ -43,6 +43,29 @@ public sealed class BenchmarksTests
         finally
         {
             File.Delete(report);
+        }
+    }
+
+    [Fact]
+    public async Task An_everyday_case_replaces_only_its_section_of_the_page()
+    {
+        string program = ProgramRun.Locate("tests/Wiber.Benchmarks", "Wiber.Benchmarks");
+        string page = Path.GetTempFileName();
+        try
+        {
+            await File.WriteAllTextAsync(page, "# Before\n\n### Everyday use\n\nOutdated.\n\n### After\n");
+
+            ProgramRun run = await ProgramRun.OfAsync(
+                program, ["--cases", "keys", "--lines", "100", "--rounds", "1", "--markdown", page], null, Patience);
+
+            Assert.True(run.ExitCode == 0, run.Output + run.Errors);
+            string written = await File.ReadAllTextAsync(page);
+            Assert.Matches(@"(?s)^# Before\n\n### Everyday use\n.*5,000 keys.*at least 0\.8.*```\n\n### After\n$", written);
+            Assert.DoesNotContain("Outdated", written, StringComparison.Ordinal);
+        }
+        finally
+        {
+            File.Delete(page);
         }
     }
 

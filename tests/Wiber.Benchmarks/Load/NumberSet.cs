@@ -28,14 +28,17 @@ internal sealed class NumberSet
         }
     }
 
-    /// <summary>How many numbers of this set the other one does not have. Nobody may add to either.</summary>
+    /// <summary>How many numbers of this set the other one does not have. Only the other set may change meanwhile.</summary>
     public long CountMissingIn(NumberSet other)
     {
         long missing = 0;
-        for (int i = 0; i < _words.Length; i++)
+        lock (other._gate)
         {
-            ulong there = i < other._words.Length ? other._words[i] : 0;
-            missing += BitOperations.PopCount(_words[i] & ~there);
+            for (int i = 0; i < _words.Length; i++)
+            {
+                ulong there = i < other._words.Length ? other._words[i] : 0;
+                missing += BitOperations.PopCount(_words[i] & ~there);
+            }
         }
 
         return missing;

@@ -30,6 +30,8 @@ internal sealed class Figures
     /// <summary>Of what is done a few times, sorted.</summary>
     public IReadOnlyList<TimeSpan> Times { get; }
 
+    public bool HasFixedRate => _rounds[0].HasFixedRate;
+
     public TimeSpan MedianTime => Times[Times.Count / 2];
 
     public double MessagesPerSecond => Median(each => each.MessageCount / each.Duration.TotalSeconds);

@@ -60,6 +60,7 @@ internal static class MarkdownReport
             $"| H | {options.Jobs:N0} stored jobs, after half as many as a warm-up; `{QueueWorkload.Backlog}` has "
                 + $"{QueueWorkload.BacklogFactor * options.Jobs:N0} more waiting |",
             $"| I | jobs for {options.Duration.TotalSeconds:0.#} s; each worker has its own client and runs one job at a time |",
+            $"| J | {options.Rate:N0} messages/s for {options.Duration.TotalSeconds:0.#} s to one durable consumer; `wiber is` compares p50 |",
             "",
             "| Column | Meaning |",
             "|---|---|",

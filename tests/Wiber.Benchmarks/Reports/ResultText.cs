@@ -81,7 +81,9 @@ internal static class ResultText
         TextTable.Number(row.Figures.CountedBytesPerSecond / Megabyte),
         TextTable.Count(row.Figures.FailedCount),
         TextTable.Count(row.Figures.LostCount),
-        row.Compare(reference => reference.MessagesPerSecond / row.Figures.MessagesPerSecond),
+        row.Compare(reference => reference.HasFixedRate
+            ? row.Figures.Latencies!.Percentile(0.5) / reference.Latencies!.Percentile(0.5)
+            : reference.MessagesPerSecond / row.Figures.MessagesPerSecond),
     ];
 
     private static string Percentile(Figures figures, double part) =>

@@ -7,7 +7,7 @@ internal interface IBenchmarkSystem
     public string Name { get; }
 
     /// <summary>Whether a workload, by its letter, is measured with it.</summary>
-    public bool Measures(string workload) => workload is not ("H" or "I");
+    public bool Measures(string workload) => workload is not ("H" or "I" or "J");
 
     /// <summary>What is measured and who writes to disk when, in a sentence.</summary>
     public string Description { get; }

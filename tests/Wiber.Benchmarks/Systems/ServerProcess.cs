@@ -62,6 +62,7 @@ internal sealed class ServerProcess : IDisposable
         }
 
         using Process process = Process.Start(start)!;
+        using CancellationTokenRegistration stopping = cancellationToken.Register(process.Kill);
         Task<string> errors = process.StandardError.ReadToEndAsync(cancellationToken);
         string output = await process.StandardOutput.ReadToEndAsync(cancellationToken);
         await process.WaitForExitAsync(cancellationToken);

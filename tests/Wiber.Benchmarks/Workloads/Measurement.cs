@@ -10,6 +10,9 @@ internal sealed record Measurement
 
     public TimeSpan Duration { get; init; }
 
+    /// <summary>The workload sets the rate, so systems are compared by their latency.</summary>
+    public bool HasFixedRate { get; init; }
+
     /// <summary>How long messages took.</summary>
     public LatencyHistogram? Latencies { get; init; }
 

@@ -20,10 +20,10 @@ internal sealed partial class NatsSystem(bool isSynced) : IBenchmarkSystem
     public string Description => $"NATS JetStream {ReadVersion()}, three replicas, file storage, " + (isSynced
         ? "synced on every write (`sync_interval: always`)"
         : "defaults. Acknowledged when in memory on a majority; synced every 2 minutes. C: one publish per message. "
-            + "D: stored with one replica, which does not affect reads");
+            + "D: stored with one replica, which does not affect reads. J: a durable pull consumer that acknowledges each message");
 
     /// <summary>Syncs make no difference to readers.</summary>
-    public bool Measures(string workload) => !isSynced || workload != "D";
+    public bool Measures(string workload) => workload is not ("H" or "I") && (!isSynced || workload != "D");
 
     public string? FindObstacle() => !File.Exists(_program)
         ? $"nats-server is not installed, and {PathVariable} names none"

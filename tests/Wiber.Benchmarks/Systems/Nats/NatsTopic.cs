@@ -7,7 +7,7 @@ using Wiber.Benchmarks.Load;
 namespace Wiber.Benchmarks.Systems.Nats;
 
 /// <summary>A stream, through the official client.</summary>
-internal sealed class NatsTopic : IBenchmarkTopic
+internal sealed class NatsTopic : IBenchmarkTopic, IConsumedTopic
 {
     private const int RunMessagesMax = 256;
 
@@ -102,6 +102,25 @@ internal sealed class NatsTopic : IBenchmarkTopic
             {
                 break;
             }
+        }
+    }
+
+    public async Task ConsumeAsync(Action<ReadOnlyMemory<byte>> handle, CancellationToken stop)
+    {
+        await using NatsClient own = _cluster.CreateClient(NatsCluster.IndexOf(await WaitForLeaderAsync(isWhole: false, stop)));
+        INatsJSConsumer consumer =
+            await own.CreateJetStreamContext(new NatsJSOpts(NatsOpts.Default)).CreateOrUpdateConsumerAsync(_name, new(_name), stop);
+        try
+        {
+            await foreach (INatsJSMsg<byte[]> message in consumer.ConsumeAsync<byte[]>(cancellationToken: stop))
+            {
+                handle(message.Data);
+                await message.AckAsync(cancellationToken: stop);
+            }
+        }
+        catch (OperationCanceledException) when (stop.IsCancellationRequested)
+        {
+            // The workload has ended.
         }
     }
 

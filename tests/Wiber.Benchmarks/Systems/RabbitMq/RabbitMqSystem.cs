@@ -9,7 +9,7 @@ internal sealed class RabbitMqSystem : IBenchmarkSystem
 
     public string Description =>
         "a quorum queue with three members, persistent messages, publisher confirms, defaults. Confirmed when synced to disk on a "
-        + "majority (group commit). H: one consumer that acknowledges each message, "
+        + "majority (group commit). H and J: one consumer that acknowledges each message, "
         + $"with a prefetch of {RabbitMqWorker.Prefetch:N0}";
 
     public bool Measures(string workload) => workload != "I";

@@ -7,7 +7,7 @@ using Wiber.Benchmarks.Load;
 namespace Wiber.Benchmarks.Systems.RabbitMq;
 
 /// <summary>A quorum queue, through a channel with publisher confirms.</summary>
-internal sealed class RabbitMqTopic(RabbitMqCluster cluster, string name) : IBenchmarkTopic, IJobQueue
+internal sealed class RabbitMqTopic(RabbitMqCluster cluster, string name) : IBenchmarkTopic, IJobQueue, IConsumedTopic
 {
     private const ushort PrefetchMessages = 2048;
     private const ulong AckEvery = 512;
@@ -147,6 +147,15 @@ internal sealed class RabbitMqTopic(RabbitMqCluster cluster, string name) : IBen
         await using IConnection connection = await OpenOrThrowAsync(stop);
         await RabbitMqWorker.RunAsync(connection, name, handle, stop);
     }
+
+    public Task ConsumeAsync(Action<ReadOnlyMemory<byte>> handle, CancellationToken stop) => WorkAsync(
+        parallel: 1,
+        payload =>
+        {
+            handle(payload);
+            return Task.CompletedTask;
+        },
+        stop);
 
     public async Task<long> CountWaitingAsync(CancellationToken cancellationToken)
     {

@@ -16,6 +16,8 @@ internal sealed class WiberCluster(ClusterConfig config, NodeProcessOptions opti
     private readonly NodeProcess[] _nodes = [.. config.Nodes.Select(node => new NodeProcess(config, node, options))];
     private readonly WiberClient _client = new(config);
 
+    public ClusterConfig Config => config;
+
     public IReadOnlyList<int> ServerPids => [.. _nodes.Select(node => node.GetState().Pid).OfType<int>()];
 
     public async Task<IBenchmarkTopic> CreateTopicAsync(string name, CancellationToken cancellationToken)
@@ -74,7 +76,7 @@ internal sealed class WiberCluster(ClusterConfig config, NodeProcessOptions opti
             ?? throw new InvalidOperationException($"{leader.Id} leads and does not run");
     }
 
-    private async Task<NodeConfig> FindLeaderAsync(CancellationToken cancellationToken)
+    public async Task<NodeConfig> FindLeaderAsync(CancellationToken cancellationToken)
     {
         string? leader = null;
         await Deadline.WaitUntilAsync(

@@ -1,5 +1,8 @@
+using System.Text;
 using Wiber.Client.Configuration;
+using Wiber.Client.Files;
 using Wiber.Client.Processes;
+using Wiber.Client.Security;
 
 namespace Wiber.Benchmarks.Systems.Wiber;
 
@@ -14,6 +17,9 @@ internal sealed class WiberSystem(WiberWay way, string? program = null) : IBench
 
     /// <summary>Whether the nodes are native code; a portable one has its code in a file beside it.</summary>
     public bool IsNative => !File.Exists(Path.ChangeExtension(_program, ".dll"));
+
+    /// <summary>Whether all connections use TLS, and clients need a token.</summary>
+    public bool IsSecure { get; init; }
 
     public string Name => way switch
     {
@@ -31,7 +37,7 @@ internal sealed class WiberSystem(WiberWay way, string? program = null) : IBench
         _ => $"{(IsNative ? "native" : "portable")} nodes. Acknowledged when synced to disk on a majority (group commit). "
             + "A and B: `WiberClient.PublishAsync`, one client for all producers. C: batches of up to 1,024 messages, four in flight. "
             + "D: `FetchBatchesAsync`. E: `TopicPublisher`, one request in flight. "
-            + "H and I: `GroupConsumer` in queue mode, with `Parallel` 256 and 1",
+            + "H and I: `GroupConsumer` in queue mode, with `Parallel` 256 and 1. J: `GroupConsumer` in a consumer group",
     };
 
     public bool Measures(string workload) => way switch
@@ -49,7 +55,8 @@ internal sealed class WiberSystem(WiberWay way, string? program = null) : IBench
         string file = Path.Combine(folder, ClusterConfig.DefaultFileName);
         IEnumerable<NodeConfig> nodes = FreePorts.PickNodes(3);
         nodes = way == WiberWay.Kafka ? nodes.Zip(FreePorts.Pick(3), (node, port) => node with { KafkaPort = port }) : nodes;
-        new ClusterConfig("benchmark", file, "data", new RaftOptions(), [.. nodes]).Save();
+        var config = new ClusterConfig("benchmark", file, "data", new RaftOptions(), [.. nodes]);
+        (IsSecure ? Secure(config, folder) : config).Save();
         var options = new NodeProcessOptions { ExecutablePath = _program, StartTimeout = StartTimeout };
         var cluster = new WiberCluster(ClusterConfig.Load(file), options, way);
         try
@@ -62,5 +69,24 @@ internal sealed class WiberSystem(WiberWay way, string? program = null) : IBench
             await cluster.DisposeAsync();
             throw;
         }
+    }
+
+    /// <summary>Writes certificates, a token file and the login that clients of the configuration use.</summary>
+    private static ClusterConfig Secure(ClusterConfig config, string folder)
+    {
+        using CertificateMaker maker = CertificateMaker.Open(Path.Combine(folder, "tls"), config.Name);
+        foreach (NodeConfig node in config.Nodes)
+        {
+            maker.MakeNode(config.Name, node.Id, [node.Host], CertificateMaker.DaysDefault);
+        }
+
+        string tokens = Path.Combine(folder, "tokens");
+        byte[] login = Encoding.ASCII.GetBytes(TokenFile.Add(tokens, "benchmark", ApiRole.Admin));
+        DurableFile.Create(Path.Combine(folder, "login.token"), login, isSecret: true);
+        return new ClusterConfig(config.Name, config.FilePath, config.DataDirectory, config.Raft, config.Nodes)
+        {
+            Tls = new TlsOptions { Authority = maker.AuthorityPath },
+            Security = new SecurityOptions { Tokens = tokens },
+        };
     }
 }

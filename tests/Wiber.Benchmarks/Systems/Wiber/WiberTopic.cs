@@ -15,7 +15,8 @@ namespace Wiber.Benchmarks.Systems.Wiber;
 /// <param name="leader">The node that leads it at first.</param>
 /// <param name="name">Its name.</param>
 internal sealed class WiberTopic(
-    WiberCluster cluster, WiberClient client, IMessagePublisher publisher, Uri leader, string name) : IBenchmarkTopic, IJobQueue
+    WiberCluster cluster, WiberClient client, IMessagePublisher publisher, Uri leader, string name)
+    : IBenchmarkTopic, IJobQueue, IConsumedTopic
 {
     private const int BatchMessagesMax = 1024;
     private const int RequestsMax = 4;
@@ -74,11 +75,22 @@ internal sealed class WiberTopic(
     public async Task<long?> CountAllAsync(CancellationToken cancellationToken) =>
         await new CountingReader(leader, name).CountAsync(cancellationToken);
 
-    public async Task WorkAsync(int parallel, Func<ReadOnlyMemory<byte>, Task> handle, CancellationToken stop)
+    public Task WorkAsync(int parallel, Func<ReadOnlyMemory<byte>, Task> handle, CancellationToken stop) =>
+        HandleAsync(new() { Topics = [name], Queue = true, Parallel = parallel }, handle, stop);
+
+    public Task ConsumeAsync(Action<ReadOnlyMemory<byte>> handle, CancellationToken stop) => HandleAsync(
+        new() { Topics = [name] },
+        payload =>
+        {
+            handle(payload);
+            return Task.CompletedTask;
+        },
+        stop);
+
+    private async Task HandleAsync(GroupConsumerOptions options, Func<ReadOnlyMemory<byte>, Task> handle, CancellationToken stop)
     {
         using var own = new WiberClient([leader]);
-        await using GroupConsumer worker =
-            await GroupConsumer.JoinAsync(own, name, new() { Topics = [name], Queue = true, Parallel = parallel }, stop);
+        await using GroupConsumer worker = await GroupConsumer.JoinAsync(own, name, options, stop);
         try
         {
             await worker.HandleUntilAsync((message, _) => handle(message.GetBytes()), stop, CancellationToken.None);

@@ -1,0 +1,79 @@
+using Wiber.Benchmarks.Machine;
+using Wiber.Benchmarks.Reports;
+using Wiber.Benchmarks.Systems;
+
+namespace Wiber.Benchmarks.Everyday;
+
+/// <summary>Measures each side of the cases once per round. Every other round runs backwards, so neither side is always first.</summary>
+internal static class EverydayRun
+{
+    /// <summary>Prints the table, and writes it to the results page if the options name one.</summary>
+    /// <returns>The exit code.</returns>
+    public static async Task<int> RunAsync(
+        BenchmarkOptions options, string commandLine, bool isNative, CancellationToken cancellationToken)
+    {
+        var cases = new List<EverydayCase>();
+        var notes = new List<string>();
+        foreach (EverydayCase each in EverydayCase.Create(options))
+        {
+            if ((each.Measured.Obstacle ?? each.Baseline.System.FindObstacle()) is { } obstacle)
+            {
+                notes.Add($"The case `{each.Id}` is skipped: {obstacle}.");
+                continue;
+            }
+
+            cases.Add(each);
+        }
+
+        CaseSide[] sides = [.. cases.SelectMany(each => (CaseSide[])[each.Measured, each.Baseline]).Distinct()];
+        var rounds = new List<Dictionary<CaseSide, SideResult>>();
+        bool hasFailed = false;
+        for (int round = 1; round <= options.Rounds; round++)
+        {
+            Console.WriteLine($"round {round} of {options.Rounds}");
+            rounds.Add([]);
+            foreach (CaseSide side in round % 2 == 1 ? sides : Enumerable.Reverse(sides))
+            {
+                try
+                {
+                    SideResult result = rounds[^1][side] = await MeasureAsync(side, cancellationToken);
+                    Console.WriteLine($"  {side.Name}: {TextTable.Number(result.Value)} {side.Unit}");
+                }
+                catch (Exception error) when (!cancellationToken.IsCancellationRequested)
+                {
+                    // Each client has its own exceptions, and the other sides can still be measured.
+                    hasFailed = true;
+                    notes.Add($"Round {round} of {side.Name} failed: {error.Message.ReplaceLineEndings(" ")}");
+                }
+            }
+        }
+
+        string[] table = [.. EverydayReport.Table(cases, rounds), .. notes.SelectMany(note => (string[])["", note])];
+        Console.WriteLine($"\n{string.Join('\n', table)}");
+        if (options.MarkdownFile is { } file)
+        {
+            string page = File.Exists(file) ? File.ReadAllText(file) : "";
+            File.WriteAllText(file, EverydayReport.ReplaceSection(page, EverydayReport.Section(options, commandLine, isNative, table)));
+        }
+
+        return hasFailed ? 1 : 0;
+    }
+
+    private static async Task<SideResult> MeasureAsync(CaseSide side, CancellationToken cancellationToken)
+    {
+        DirectoryInfo folder = Directory.CreateTempSubdirectory("wiber-benchmark-everyday-");
+        try
+        {
+            await using IBenchmarkCluster cluster = await side.System.StartAsync(folder.FullName, cancellationToken);
+            await cluster.ReviveAsync(cancellationToken);
+            return new SideResult(await side.MeasureAsync(cluster, cancellationToken), ProcessUsage.ResidentBytes(cluster.ServerPids));
+        }
+        finally
+        {
+            folder.Delete(recursive: true);
+        }
+    }
+}
+
+/// <summary>One measurement of a side, in its unit, and the resident memory of the three servers afterwards.</summary>
+internal sealed record SideResult(double Value, long ResidentBytes);

@@ -1,0 +1,98 @@
+using System.Globalization;
+using System.Reflection;
+using Wiber.Benchmarks.Load;
+using Wiber.Benchmarks.Systems;
+using Wiber.Benchmarks.Systems.Wiber;
+
+namespace Wiber.Benchmarks.Everyday;
+
+/// <summary>Measures cmdlets, each in a new PowerShell process. The scripts time themselves and print messages per second.</summary>
+/// <param name="payloadBytes">The size of a payload.</param>
+/// <param name="duration">How long the loop and the handler are measured.</param>
+/// <param name="storedCount">The number of messages that are stored for a reader.</param>
+internal sealed class ModuleLoad(int payloadBytes, TimeSpan duration, long storedCount)
+{
+    private const int OutstandingMax = 4096;
+
+    private const string SendInLoop = """
+        $payload = 'x' * $bytes
+        foreach ($time in $warmUp, $seconds) {
+            $sent = 0
+            $clock = [Diagnostics.Stopwatch]::StartNew()
+            while ($clock.Elapsed.TotalSeconds -lt $time) {
+                foreach ($i in 1..20) { Send-WiberMessage $topic $payload }
+                $sent += 20
+            }
+        }
+        $sent / $clock.Elapsed.TotalSeconds
+        """;
+
+    private const string Receive = """
+        Receive-WiberMessage $topic -MaxMessages ([long] ($stored / 2)) | Out-Null
+        $stored / (Measure-Command { Receive-WiberMessage $topic -MaxMessages $stored | Out-Null }).TotalSeconds
+        """;
+
+    private const string Handle = """
+        foreach ($run in @{ Group = 'warm-up'; Time = $warmUp }, @{ Group = 'measured'; Time = $seconds }) {
+            $first = Register-WiberHandler $topic { } -Group $run.Group
+            $clock = [Diagnostics.Stopwatch]::StartNew()
+            do {
+                Start-Sleep -Milliseconds 100
+                $last = Get-WiberHandler
+            } while ($clock.Elapsed.TotalSeconds -lt $run.Time -and $last.Handled -lt $stored)
+            $rate = ($last.Handled - $first.Handled) / $clock.Elapsed.TotalSeconds
+            Unregister-WiberHandler $topic
+            if ($last.LastError) { throw $last.LastError }
+        }
+        $rate
+        """;
+
+    private readonly string? _pwsh = Variable("WIBER_PWSH") ?? ServerProcess.Find("pwsh");
+
+    private readonly string _module = Variable("WIBER_MODULE") ?? typeof(ModuleLoad).Assembly
+        .GetCustomAttributes<AssemblyMetadataAttribute>().Single(each => each.Key == "Module").Value!;
+
+    public string? Obstacle => _pwsh is null ? "pwsh is not on the PATH, and WIBER_PWSH is not set" : null;
+
+    public Task<double> SendInLoopAsync(WiberCluster cluster, CancellationToken cancellationToken) =>
+        RunAsync(cluster, SendInLoop, stored: 0, cancellationToken);
+
+    public Task<double> ReceiveAsync(WiberCluster cluster, CancellationToken cancellationToken) =>
+        RunAsync(cluster, Receive, storedCount, cancellationToken);
+
+    public Task<double> HandleAsync(WiberCluster cluster, CancellationToken cancellationToken) =>
+        RunAsync(cluster, Handle, storedCount, cancellationToken);
+
+    private static string? Variable(string name) => Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null;
+
+    private async Task<double> RunAsync(WiberCluster cluster, string script, long stored, CancellationToken cancellationToken)
+    {
+        await using (IBenchmarkTopic topic = await cluster.CreateTopicAsync(CaseSide.Topic, cancellationToken))
+        {
+            var queue = new PublishQueue(OutstandingMax, stored, TimeSpan.FromHours(1));
+            await topic.FillAsync(queue, payloadBytes, cancellationToken);
+            if (queue.Acknowledged.Count != stored)
+            {
+                throw new InvalidOperationException($"only {queue.Acknowledged.Count} of {stored} messages were stored");
+            }
+        }
+
+        string command = string.Create(CultureInfo.InvariantCulture, $$"""
+            $ErrorActionPreference = 'Stop'
+            Import-Module $env:WIBER_MODULE
+            $topic, $bytes, $stored = '{{CaseSide.Topic}}', {{payloadBytes}}, {{stored}}
+            $seconds = {{duration.TotalSeconds}}
+            $warmUp = $seconds / {{CaseSide.WarmUpDivisor}}
+            "$(& { {{script}} })"
+            """);
+        var environment = new Dictionary<string, string>
+        {
+            ["WIBER_CONFIG"] = cluster.Config.FilePath,
+            ["WIBER_MODULE"] = _module,
+            ["POWERSHELL_TELEMETRY_OPTOUT"] = "1",
+        };
+        return double.Parse(
+            await ServerProcess.RunAsync(_pwsh!, ["-NoProfile", "-NonInteractive", "-Command", command], cancellationToken, environment),
+            CultureInfo.InvariantCulture);
+    }
+}

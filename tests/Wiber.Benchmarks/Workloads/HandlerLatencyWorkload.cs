@@ -1,0 +1,86 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using Wiber.Benchmarks.Load;
+using Wiber.Benchmarks.Systems;
+using Wiber.Client.Measuring;
+
+namespace Wiber.Benchmarks.Workloads;
+
+/// <summary>J: the time from the start of a publish until a consumer's handler has the message, at a fixed rate.</summary>
+internal sealed class HandlerLatencyWorkload(int payloadBytes, double messagesPerSecond, TimeSpan duration) : IWorkload
+{
+    /// <summary>Enough that a slow acknowledgement does not delay the next publish.</summary>
+    private const int Producers = 256;
+
+    private static readonly TimeSpan DeliveryTimeout = TimeSpan.FromSeconds(30);
+
+    public string Letter => "J";
+
+    public string Title => "from publish to handler, at a fixed rate";
+
+    public int PayloadBytes => payloadBytes;
+
+    public async Task<Measurement> RunAsync(IBenchmarkCluster cluster, IBenchmarkTopic topic, CancellationToken cancellationToken)
+    {
+        byte[] template = Payload.Create(payloadBytes);
+        var started = new ConcurrentDictionary<long, long>();
+        var latencies = new LatencyHistogram();
+        var handled = new NumberSet();
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        Task consuming = ((IConsumedTopic)topic).ConsumeAsync(Handle, stop.Token);
+        try
+        {
+            // The warm-up includes the time that the consumer needs to join.
+            Measurement warmUp = await MeasureAsync(first: 0, duration / 2);
+            latencies.Clear();
+            return await MeasureAsync(warmUp.MessageCount + warmUp.FailedCount!.Value, duration);
+        }
+        finally
+        {
+            await stop.CancelAsync();
+            await consuming;
+        }
+
+        void Handle(ReadOnlyMemory<byte> payload)
+        {
+            long number = Payload.TryReadNumber(payload.Span)!.Value;
+            if (started.TryRemove(number, out long start))
+            {
+                latencies.Record(Stopwatch.GetElapsedTime(start));
+                handled.Add(number);
+            }
+        }
+
+        async Task<Measurement> MeasureAsync(long first, TimeSpan time)
+        {
+            var acknowledged = new NumberSet();
+            var load = new LoadGenerator(
+                new LoadOptions { Producers = Producers, MessagesPerSecond = messagesPerSecond, Duration = time },
+                async (number, token) =>
+                {
+                    started[first + number] = Stopwatch.GetTimestamp();
+                    bool isAcknowledged = await topic.PublishAsync(Payload.Copy(template, first + number), token);
+                    acknowledged.Add(first + number, isAcknowledged ? 1 : 0);
+                    return isAcknowledged;
+                });
+            var meter = new UsageMeter(cluster.ServerPids);
+            await load.RunAsync(cancellationToken);
+            long end = Stopwatch.GetTimestamp();
+            await Deadline.WaitUntilAsync(
+                () => Task.FromResult(
+                    acknowledged.CountMissingIn(handled) == 0 || consuming.IsCompleted || Stopwatch.GetElapsedTime(end) > DeliveryTimeout),
+                "the handler",
+                cancellationToken);
+            return new Measurement
+            {
+                MessageCount = load.AcknowledgedCount,
+                Duration = load.Elapsed,
+                HasFixedRate = true,
+                Latencies = latencies,
+                Usage = meter.Read(),
+                FailedCount = load.FailedCount,
+                LostCount = acknowledged.CountMissingIn(handled),
+            };
+        }
+    }
+}
