@@ -24,6 +24,9 @@ internal sealed class SqliteSession : IDisposable
 
     private const int CacheKiB = 16 * 1024;
 
+    // Copies and checks read each page once, so a larger cache would only raise the peak memory.
+    private const int ScanCacheKiB = 1024;
+
     private readonly SqliteConnection _connection;
     private readonly SqliteDeltaWriter _writer;
     private readonly SqliteApplierLookup _lookup;
@@ -39,7 +42,7 @@ internal sealed class SqliteSession : IDisposable
     {
         bool isNew = !File.Exists(path);
         _path = path;
-        _connection = Connect(path, SqliteOpenMode.ReadWriteCreate);
+        _connection = Connect(path, SqliteOpenMode.ReadWriteCreate, CacheKiB);
         try
         {
             if (isNew)
@@ -64,8 +67,8 @@ internal sealed class SqliteSession : IDisposable
             }
 
             _writer = new SqliteDeltaWriter(_connection);
-            _lookup = new SqliteApplierLookup(Connect(path, SqliteOpenMode.ReadOnly));
-            _blocks = new SqliteBlockLookup(Connect(path, SqliteOpenMode.ReadOnly));
+            _lookup = new SqliteApplierLookup(Connect(path, SqliteOpenMode.ReadOnly, CacheKiB));
+            _blocks = new SqliteBlockLookup(Connect(path, SqliteOpenMode.ReadOnly, CacheKiB));
         }
         catch
         {
@@ -79,7 +82,7 @@ internal sealed class SqliteSession : IDisposable
     /// <summary>Whether a reader prevented the last checkpoint, and the write-ahead log must not grow any further.</summary>
     public bool IsWalFull { get; private set; }
 
-    public static SqliteConnection Connect(string path, SqliteOpenMode mode)
+    public static SqliteConnection Connect(string path, SqliteOpenMode mode, int cacheKiB = ScanCacheKiB)
     {
         var settings = new SqliteConnectionStringBuilder { DataSource = path, Mode = mode, Pooling = false };
         var connection = new SqliteConnection(settings.ToString());
@@ -87,7 +90,7 @@ internal sealed class SqliteSession : IDisposable
         {
             connection.Open();
             // On macOS a sync without fullfsync ends in the memory of the drive; elsewhere it changes nothing.
-            connection.Execute($"PRAGMA synchronous = NORMAL; PRAGMA fullfsync = ON; PRAGMA cache_size = -{CacheKiB}");
+            connection.Execute($"PRAGMA synchronous = NORMAL; PRAGMA fullfsync = ON; PRAGMA cache_size = -{cacheKiB}");
             return connection;
         }
         catch
