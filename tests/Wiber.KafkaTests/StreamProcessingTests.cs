@@ -17,13 +17,9 @@ public sealed class StreamProcessingTests : IDisposable
 {
     private static readonly string[] Words = ["to", "be", "or", "not", "that", "is"];
 
-    private static readonly TimeSpan StallMax = TimeSpan.FromSeconds(25);
-
     private readonly string _state = Directory.CreateTempSubdirectory("wiber-word-count-").FullName;
     private readonly ConcurrentQueue<string> _log = new();
-    private readonly Stopwatch _sinceProgress = new();
     private Process? _application;
-    private long _counted;
 
     [Fact]
     public async Task A_word_count_survives_the_leader_and_its_own_state()
@@ -53,7 +49,7 @@ public sealed class StreamProcessingTests : IDisposable
             async () =>
             {
                 long counted = (await cluster.Client.GetTopicAsync(WordCount.Output)).MessageCount;
-                await SuperviseAsync(counted, client.BootstrapServers, token);
+                _application = _application is { HasExited: false } ? _application : Start(client.BootstrapServers, token);
                 if (isSending)
                 {
                     await lines.ProduceAsync(WordCount.Input, new() { Key = $"{sent++}", Value = string.Join(' ', Words) });
@@ -88,26 +84,6 @@ public sealed class StreamProcessingTests : IDisposable
         if (Directory.Exists(_state))
         {
             Directory.Delete(_state, recursive: true);
-        }
-    }
-
-    /// <summary>
-    /// Starts the application if it is not running or has stalled. After a change of coordinator, librdkafka can block indefinitely
-    /// while it sends offsets.
-    /// </summary>
-    private async Task SuperviseAsync(long counted, string bootstrap, string token)
-    {
-        if (counted == _counted && _sinceProgress.Elapsed > StallMax)
-        {
-            await KillApplicationAsync();
-        }
-
-        bool isRunning = _application is { HasExited: false };
-        _application = isRunning ? _application : Start(bootstrap, token);
-        if (counted != _counted || !isRunning)
-        {
-            _counted = counted;
-            _sinceProgress.Restart();
         }
     }
 

@@ -33,6 +33,9 @@ internal sealed record KafkaCall(
     /// <summary>The SASL state of the connection.</summary>
     public SaslLogin? Login { get; init; }
 
+    /// <summary>Closes the connection and logs a reason. It stays valid until <see cref="Ended"/>.</summary>
+    public Action<string>? Close { get; init; }
+
     /// <summary>The request's buffer, which decoded records refer to.</summary>
     public KafkaRequest? Request { get; set; }
 

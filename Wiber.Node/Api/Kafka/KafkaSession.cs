@@ -46,6 +46,7 @@ internal sealed class KafkaSession : ClientSession
     private readonly string _host;
     private readonly ConnectedClient? _client;
     private readonly ILogger _logger;
+    private readonly Action<string> _close;
     private KafkaWriter _writer = NewWriter();
     private Task _answered = Task.CompletedTask;
     private Task? _evictionWatch;
@@ -59,6 +60,7 @@ internal sealed class KafkaSession : ClientSession
         _router = router;
         _eviction = eviction;
         _logger = logger;
+        _close = Close;
         _client = connection.Client;
         _login = new SaslLogin(node.Tokens, Access, node.Admission.Audit);
         _host = (connection.RemoteEndPoint as IPEndPoint)?.Address.ToString() ?? "";
@@ -151,6 +153,7 @@ internal sealed class KafkaSession : ClientSession
             {
                 Admission = Node.Admission,
                 Login = _login,
+                Close = _close,
                 Action = api.Action,
                 Memory = new KafkaMemory(Node.Limits),
             };
@@ -183,6 +186,12 @@ internal sealed class KafkaSession : ClientSession
             call?.Dispose();
             request.Dispose();
         }
+    }
+
+    private void Close(string problem)
+    {
+        LogEnd(problem);
+        Connection.Abort();
     }
 
     private void LogEnd(string problem) =>
@@ -248,8 +257,7 @@ internal sealed class KafkaSession : ClientSession
         {
             // Nobody may be waiting for this task. The client hears by the end of its connection.
             Node.StopIfDamaged(exception);
-            LogEnd(exception.Message);
-            Connection.Abort();
+            Close(exception.Message);
         }
         finally
         {

@@ -24,6 +24,8 @@ internal sealed class TransactionHandler(NodeContext node, GroupCoordinator coor
     /// <summary>For each transactional id, the connection that its current epoch used last.</summary>
     private readonly ConcurrentDictionary<string, (ProducerEpoch Producer, long Connection)> _connections = new();
 
+    private readonly OffsetCommitWatch _commits = new();
+
     public async ValueTask<InitProducerIdResponse> InitAsync(InitProducerIdRequest request, KafkaCall call)
     {
         var sent = new ProducerEpoch(request.ProducerId, request.ProducerEpoch);
@@ -96,11 +98,17 @@ internal sealed class TransactionHandler(NodeContext node, GroupCoordinator coor
         error = error == KafkaError.None ? call.Authorize(ClientAction.Consume, request.GroupId) : error;
         var add = new AddToTransaction(request.TransactionalId, new ProducerEpoch(request.ProducerId, request.ProducerEpoch), []);
         error = error == KafkaError.None ? (await ProposeAsync(add, call, call.Version >= FencedVersion)).Error : error;
+        if (error == KafkaError.None)
+        {
+            _commits.Expect(request.TransactionalId, call);
+        }
+
         return new AddOffsetsToTxnResponse { ErrorCode = (short)error };
     }
 
     public async ValueTask<EndTxnResponse> EndAsync(EndTxnRequest request, KafkaCall call)
     {
+        _commits.Cancel(request.TransactionalId);
         var end = new EndTransaction(
             request.TransactionalId,
             new ProducerEpoch(request.ProducerId, request.ProducerEpoch),
@@ -113,6 +121,7 @@ internal sealed class TransactionHandler(NodeContext node, GroupCoordinator coor
     /// <summary>Validates the offsets as those of a plain commit, and stages them instead of committing them.</summary>
     public async ValueTask<TxnOffsetCommitResponse> CommitOffsetsAsync(TxnOffsetCommitRequest request, KafkaCall call)
     {
+        _commits.Cancel(request.TransactionalId);
         var producer = new ProducerEpoch(request.ProducerId, request.ProducerEpoch);
         KafkaError denied = call.Admit(ClientAction.Transact, request.TransactionalId);
         OffsetCommitResponse response = await offsets.CommitAsync(ToPlainCommit(request), call, async commit =>
