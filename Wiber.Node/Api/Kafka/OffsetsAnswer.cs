@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
@@ -21,6 +22,9 @@ internal sealed class OffsetsAnswer(NodeContext node, KafkaCluster cluster)
 
     private const long UsPerMs = 1_000;
     private const int ScanBytes = 1024 * 1024;
+
+    /// <summary>By topic number. The first search reads all of a backfilled partition, and later ones only the new messages.</summary>
+    private readonly ConcurrentDictionary<(int Topic, int Partition), HighestSearch> _highest = new();
 
     public async ValueTask<ListOffsetsResponse> AnswerAsync(ListOffsetsRequest request, KafkaCall call)
     {
@@ -124,7 +128,7 @@ internal sealed class OffsetsAnswer(NodeContext node, KafkaCluster cluster)
                 {
                     Latest => (isStableEnd ? bounds.EndOffset : bounds.HighWatermark, -1),
                     Earliest => (bounds.FirstOffset, -1),
-                    HighestTimestamp => FindHighest(topic, asked.PartitionIndex, bounds.EndOffset, ended),
+                    HighestTimestamp => FindHighest(topic, asked.PartitionIndex, ended),
                     _ => FindTime(topic, asked.PartitionIndex, asked.Timestamp, bounds.EndOffset, ended),
                 };
             }
@@ -142,15 +146,41 @@ internal sealed class OffsetsAnswer(NodeContext node, KafkaCluster cluster)
     }
 
     /// <summary>The first message with the highest timestamp; -1 if there is none.</summary>
-    private (long Offset, long TimestampMs) FindHighest(string topic, int partition, long end, CancellationToken ended)
+    private (long Offset, long TimestampMs) FindHighest(string topic, int partition, CancellationToken ended)
     {
+        TopicCursor ends = node.Broker.FindEnd(topic, partition);
+        if (ends.TopicNumber is not { } number)
+        {
+            return (-1, -1);
+        }
+
+        long end = ends[partition];
+        bool hasLogTimestamps = HasLogTimestamps(topic);
+        if (!_highest.TryGetValue((number, partition), out HighestSearch known)
+            || known.HasLogTimestamps != hasLogTimestamps
+            || node.Broker.FindMessage(topic, partition, known.Found.Offset) is null)
+        {
+            known = new HighestSearch((-1, -1), End: 0, hasLogTimestamps);
+        }
+
         // The highest timestamp is at least that of the last message, which limits the search.
         long lastMs = node.Broker.ReadLast(topic, partition, 1, 1).Messages is [var last] && last.Offset < end
-            ? StoredRecords.TimestampMs(last.Open(), last.TimestampUs, HasLogTimestamps(topic))
+            ? StoredRecords.TimestampMs(last.Open(), last.TimestampUs, hasLogTimestamps)
             : 0;
-        return Scan(topic, partition, lastMs, end, ended)
-            .Aggregate((Offset: -1L, TimestampMs: -1L), (highest, each) =>
-                each.TimestampMs > highest.TimestampMs ? each : highest);
+        (long Offset, long TimestampMs) found = Scan(topic, partition, lastMs, (known.End, end), ended)
+            .Aggregate(known.Found, (highest, each) => each.TimestampMs > highest.TimestampMs ? each : highest);
+        if (found.Offset >= 0)
+        {
+            // Only deleted topics can take the count past this limit.
+            if (_highest.Count > BrokerLimits.PartitionsMax)
+            {
+                _highest.Clear();
+            }
+
+            _highest[(number, partition)] = new HighestSearch(found, end, hasLogTimestamps);
+        }
+
+        return found;
     }
 
     /// <summary>The first message of a time or later; -1 if there is none.</summary>
@@ -158,13 +188,13 @@ internal sealed class OffsetsAnswer(NodeContext node, KafkaCluster cluster)
         string topic, int partition, long timestampMs, long end, CancellationToken ended) =>
         timestampMs > StoredRecords.TimestampMsMax
             ? (-1, -1)
-            : Scan(topic, partition, Math.Max(timestampMs, 0), end, ended).FirstOrDefault((-1, -1));
+            : Scan(topic, partition, Math.Max(timestampMs, 0), (0, end), ended).FirstOrDefault((-1, -1));
 
-    /// <summary>Returns the messages with at least this timestamp before an end offset.</summary>
+    /// <summary>Returns the messages with at least this timestamp in a range of offsets.</summary>
     private IEnumerable<(long Offset, long TimestampMs)> Scan(
-        string topic, int partition, long timestampMs, long end, CancellationToken ended) =>
-        node.Broker.FindSearchRanges(topic, partition, timestampMs * UsPerMs)
-            .SelectMany(range => ScanRange(topic, partition, timestampMs, (range.From, Math.Min(range.To, end)), ended));
+        string topic, int partition, long timestampMs, (long From, long To) within, CancellationToken ended) =>
+        node.Broker.FindSearchRanges(topic, partition, timestampMs * UsPerMs).SelectMany(range => ScanRange(
+            topic, partition, timestampMs, (Math.Max(range.From, within.From), Math.Min(range.To, within.To)), ended));
 
     private IEnumerable<(long Offset, long TimestampMs)> ScanRange(
         string topic, int partition, long timestampMs, (long From, long To) range, CancellationToken ended)
@@ -209,4 +239,7 @@ internal sealed class OffsetsAnswer(NodeContext node, KafkaCluster cluster)
 
         return times;
     }
+
+    /// <summary>The first message with the highest timestamp before an end offset.</summary>
+    private readonly record struct HighestSearch((long Offset, long TimestampMs) Found, long End, bool HasLogTimestamps);
 }

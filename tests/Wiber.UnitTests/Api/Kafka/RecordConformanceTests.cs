@@ -100,6 +100,24 @@ public sealed class RecordConformanceTests(KafkaConformance kafka) : IClassFixtu
     }
 
     [Fact]
+    public async Task The_highest_timestamp_follows_new_and_deleted_messages()
+    {
+        await kafka.CreateAsync("backfill");
+        Assert.Equal((-1, -1), await kafka.FindOffsetAsync("backfill", HighestTimestamp));
+        await kafka.ProduceAsync("backfill", Batch([10, 30, 20]));
+        Assert.Equal((1, 30), await kafka.FindOffsetAsync("backfill", HighestTimestamp));
+        await kafka.ProduceAsync("backfill", Batch([30]));
+        Assert.Equal((1, 30), await kafka.FindOffsetAsync("backfill", HighestTimestamp));
+        await kafka.ProduceAsync("backfill", Batch([40, 5]));
+        Assert.Equal((4, 40), await kafka.FindOffsetAsync("backfill", HighestTimestamp));
+
+        using HttpResponseMessage deleted = await kafka.Node.Http.DeleteAsync("/v1/topics/backfill/messages/4");
+
+        deleted.EnsureSuccessStatusCode();
+        Assert.Equal((1, 30), await kafka.FindOffsetAsync("backfill", HighestTimestamp));
+    }
+
+    [Fact]
     public async Task A_timestamp_in_the_future_adds_only_its_batch_to_a_search()
     {
         long future = NowMs + (1_000 * HourMs);
