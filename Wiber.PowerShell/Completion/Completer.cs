@@ -39,9 +39,11 @@ public abstract class Completer : IArgumentCompleter
     internal abstract Task<IEnumerable<string>> FindAsync(
         WiberClient client, ClusterConfig? config, IDictionary bound, CancellationToken cancellationToken);
 
-    private static string Quote(string name) => name.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.' or ':')
-        ? name
-        : $"'{name.Replace("'", "''", StringComparison.Ordinal)}'";
+    /// <summary>PowerShell reads a leading dash as a parameter name, and typographic quotes as quotes.</summary>
+    private static string Quote(string name) =>
+        !name.StartsWith('-') && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.' or ':')
+            ? name
+            : $"'{CodeGeneration.EscapeSingleQuotedStringContent(name)}'";
 
     private IReadOnlyList<string> Find(IDictionary bound)
     {

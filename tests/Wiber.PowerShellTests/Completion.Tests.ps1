@@ -42,6 +42,24 @@ Describe 'Completion' {
         Wait-Until { (@(Complete $Line) -join ' ') -eq ($Expected -join ' ') } "the completion of $Line, which is $(Complete $Line)"
     }
 
+    It 'of an unusual group name is an argument that finds the group' {
+        foreach ($name in 'shop/orders', 'Order Service', '100%', '..', "gr`u{F6}`u{DF}e", '-dash', "it`u{2019}s") {
+            Reset-WiberConsumerGroup -Group $name -Topic chat -To Earliest -Confirm:$false
+            try {
+                $found = @{}
+                Wait-Until {
+                    $found.Text = (TabExpansion2 'Get-WiberConsumerGroup ' 23).CompletionMatches |
+                        Where-Object ListItemText -CEQ $name | ForEach-Object CompletionText
+                    $null -ne $found.Text
+                } "the completion of $name"
+                (& ([scriptblock]::Create("Get-WiberConsumerGroup $($found.Text)"))).Group | Should -BeExactly $name
+            }
+            finally {
+                Remove-WiberConsumerGroup -Group $name -Confirm:$false
+            }
+        }
+    }
+
     It 'goes by the folder of the session, which need not be that of the process: <Line>' -ForEach @(
         @{ Line = 'Stop-WiberNode '; Expected = 'n1', 'n2', 'n3' }
         @{ Line = 'Get-WiberTopic -Config ./own.toml ch'; Expected = @('chat') }
