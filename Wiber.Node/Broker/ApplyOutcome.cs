@@ -282,6 +282,9 @@ internal enum ApplyStatus
 
     /// <summary>The transaction has reached <see cref="TransactionLimits.RangesMax"/>. Nothing is stored.</summary>
     TransactionTooLarge = 88,
+
+    /// <summary>The cluster has reached <see cref="TransactionLimits.RangesOfAllMax"/>. Nothing is stored.</summary>
+    TooManyAborted = 89,
 }
 
 /// <summary>Where a message is.</summary>

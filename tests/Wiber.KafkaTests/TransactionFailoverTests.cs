@@ -20,7 +20,8 @@ public sealed class TransactionFailoverTests(KafkaNodes nodes) : IClassFixture<K
 
         // Disposed only on success, because Dispose would wait for a blocked call.
         IProducer<Null, string> producer = new ProducerBuilder<Null, string>(
-            new ProducerConfig { BootstrapServers = nodes.Bootstrap, TransactionalId = "p" }).SetLogHandler((_, _) => { }).Build();
+            new ProducerConfig { BootstrapServers = nodes.Bootstrap, TransactionalId = "p" })
+            .SetLogHandler((_, _) => { }).Build();
         IAdminClient metadata = new DependentAdminClientBuilder(producer.Handle).Build();
         async Task CommitAsync(long offset, int brokerCount)
         {
@@ -30,7 +31,8 @@ public sealed class TransactionFailoverTests(KafkaNodes nodes) : IClassFixture<K
                 () => Task.FromResult(metadata.GetMetadata(topic, Timeout).Brokers.Count == brokerCount), "the live brokers");
 
             // The call ignores its own timeout when it blocks.
-            await Task.Run(() => producer.SendOffsetsToTransaction([new(topic, 0, offset)], consumer.ConsumerGroupMetadata, Timeout))
+            await Task.Run(
+                    () => producer.SendOffsetsToTransaction([new(topic, 0, offset)], consumer.ConsumerGroupMetadata, Timeout))
                 .WaitAsync(Timeout);
             producer.CommitTransaction(Timeout);
         }

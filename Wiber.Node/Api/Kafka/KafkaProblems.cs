@@ -64,7 +64,7 @@ internal static class KafkaProblems
         ApplyStatus.FencedProducer => KafkaError.InvalidProducerEpoch,
         ApplyStatus.UnknownProducer => KafkaError.InvalidProducerIdMapping,
         ApplyStatus.NotInTransaction => KafkaError.InvalidTxnState,
-        ApplyStatus.TransactionTooLarge => KafkaError.PolicyViolation,
+        ApplyStatus.TransactionTooLarge or ApplyStatus.TooManyAborted => KafkaError.PolicyViolation,
 
         // Clients take it as a success whose offset nobody knows.
         ApplyStatus.ForgottenDuplicate => KafkaError.DuplicateSequenceNumber,

@@ -23,7 +23,7 @@ internal sealed class OffsetsAnswer(NodeContext node, KafkaCluster cluster)
     private const long UsPerMs = 1_000;
     private const int ScanBytes = 1024 * 1024;
 
-    /// <summary>By topic number. The first search reads all of a backfilled partition, and later ones only the new messages.</summary>
+    /// <summary>By topic number. Only the first search reads all of a backfilled partition.</summary>
     private readonly ConcurrentDictionary<(int Topic, int Partition), HighestSearch> _highest = new();
 
     public async ValueTask<ListOffsetsResponse> AnswerAsync(ListOffsetsRequest request, KafkaCall call)

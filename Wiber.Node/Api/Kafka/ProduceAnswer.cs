@@ -4,6 +4,7 @@ using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Kafka.Records;
 using Wiber.Node.Api.Kafka.Transactions;
 using Wiber.Node.Api.Problems;
+using Wiber.Node.Api.Publishing;
 using Wiber.Node.Broker;
 using Wiber.Node.Replica;
 using PartitionAnswer = Wiber.Node.Api.Kafka.Protocol.ProduceResponse.PartitionProduceResponse;
@@ -254,6 +255,10 @@ internal sealed class ProduceAnswer(NodeContext node, KafkaCluster cluster)
             {
                 // An election came between the parts of a retried batch. Clients take this code as a success without offsets.
                 found = KafkaError.DuplicateSequenceNumber;
+            }
+            else if (result.Outcome is { Status: ApplyStatus.TooManyAborted })
+            {
+                answer.ErrorMessage = PublishProblems.TooManyAborted().Detail;
             }
 
             error = found != KafkaError.None && error is KafkaError.None or KafkaError.DuplicateSequenceNumber ? found : error;

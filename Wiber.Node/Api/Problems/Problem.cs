@@ -185,6 +185,9 @@ internal static class ProblemCode
     /// <summary>409: as many messages are deleted one by one as may be.</summary>
     public const string TooManyDeleted = "too_many_deleted";
 
+    /// <summary>409: the cluster has reached its limit of aborted offset ranges.</summary>
+    public const string TooManyAborted = "too_many_aborted";
+
     /// <summary>409: as many messages wait for their time as may.</summary>
     public const string TooManyDelayed = "too_many_delayed";
 

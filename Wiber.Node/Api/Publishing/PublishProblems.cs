@@ -4,6 +4,7 @@ using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Topics;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Topics;
+using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Replica;
 using Problem = Wiber.Node.Api.Problems.Problem;
 
@@ -79,6 +80,12 @@ internal static class PublishProblems
         ProblemCode.TooManyDelayed,
         $"the cluster has reached its limit of {max} delayed messages, so nothing was stored; retry after some have been delivered");
 
+    public static Problem TooManyAborted() => new(
+        StatusCodes.Status409Conflict,
+        ProblemCode.TooManyAborted,
+        $"the cluster has reached its limit of {TransactionLimits.RangesOfAllMax} offset ranges of aborted and open "
+        + "transactions, so nothing was stored; delete old messages or set a retention limit in topics with aborted ones");
+
     /// <summary>Refuses a batch whose messages are numbered one by one.</summary>
     /// <exception cref="ProblemException">They are: only what comes by the protocol of Kafka may be.</exception>
     public static void RequireOwnNumber(in MessageBatchReader batch)
@@ -107,6 +114,7 @@ internal static class PublishProblems
         ApplyStatus.MessageTooLarge => Problem.TooLarge(
             "a payload exceeds the topic's size limit, so nothing was stored; "
             + "send a smaller message, or raise the topic's messageBytesMax"),
+        ApplyStatus.TooManyAborted => TooManyAborted(),
         ApplyStatus.MissingKey => MissingKey(outcome.Topic),
         ApplyStatus.PartitionsChanged => Problem.NotReady(
             $"the partition count of topic \"{outcome.Topic}\" just changed, so nothing was stored; retry the request"),

@@ -13,6 +13,7 @@ internal sealed partial class PartitionState
     // Each is null until a transaction needs it. A compacted partition needs aborted ranges only for message ids and lag.
     private List<OffsetRanges>? _undecided;
     private OffsetRanges? _aborted;
+    private RangeTally? _tally;
     private Queue<HeldKeys>? _heldKeys;
     private long _firstUndecided = NoOpenTransaction;
     private long _heldKeyCount;
@@ -129,6 +130,7 @@ internal sealed partial class PartitionState
     {
         foreach (OffsetRange range in _aborted?.All ?? [])
         {
+            _tally!.Count--;
             changes.Remove(new AbortedRange(Topic, Partition, range));
         }
 
@@ -139,11 +141,11 @@ internal sealed partial class PartitionState
     }
 
     /// <summary>Restores aborted offsets or held keys, in ascending order.</summary>
-    internal void Restore(TransactionRow row)
+    internal void Restore(TransactionRow row, RangeTally tally)
     {
         if (row.Key.Kind == TransactionRowKind.Aborted)
         {
-            (_aborted ??= new OffsetRanges()).Merge([AbortedRange.Read(row)]);
+            AddAborted([AbortedRange.Read(row)], tally);
         }
         else
         {
@@ -166,20 +168,19 @@ internal sealed partial class PartitionState
     private void Abort(OffsetRanges written, AppliedState state)
     {
         // A client that aborts in a loop keeps extending one range.
-        _aborted ??= new OffsetRanges();
-        bool isAdjacent = written.Count == 1 && _aborted.Count > 0 && _aborted[^1].End == written[0].Start;
+        bool isAdjacent = written.Count == 1 && _aborted is [.., var last] && last.End == written[0].Start;
         if (isAdjacent)
         {
-            _aborted.Extend(written[0]);
+            _aborted!.Extend(written[0]);
         }
         else
         {
-            _aborted.Merge(written.All);
+            AddAborted([.. written.All], state.Transactions.Ranges);
         }
 
         foreach (OffsetRange range in written.All)
         {
-            state.Changes.Transactions.Note(new AbortedRange(Topic, Partition, isAdjacent ? _aborted[^1] : range));
+            state.Changes.Transactions.Note(new AbortedRange(Topic, Partition, isAdjacent ? _aborted![^1] : range));
             if (IsCompacted)
             {
                 RemoveLive(range.Start, range.End, static block => block.Visible, state.Changes);
@@ -187,10 +188,18 @@ internal sealed partial class PartitionState
         }
     }
 
+    private void AddAborted(OffsetRange[] ranges, RangeTally tally)
+    {
+        (_aborted ??= new OffsetRanges()).Merge(ranges);
+        _tally = tally;
+        tally.Count += ranges.Length;
+    }
+
     private void RemoveAbortedBefore(long offset, TransactionChanges changes)
     {
         foreach (OffsetRange range in _aborted?.RemoveBefore(offset) ?? [])
         {
+            _tally!.Count--;
             changes.Remove(new AbortedRange(Topic, Partition, range));
         }
     }

@@ -3,6 +3,12 @@ namespace Wiber.Node.Broker.Transactions;
 /// <summary>Consecutive offsets, without <paramref name="End"/>.</summary>
 internal readonly record struct OffsetRange(long Start, long End);
 
+/// <summary>The number of ranges that count against <see cref="TransactionLimits.RangesOfAllMax"/>.</summary>
+internal sealed class RangeTally
+{
+    public int Count { get; set; }
+}
+
 /// <summary>Ranges of a partition's offsets that do not overlap, in ascending order. Not thread-safe.</summary>
 internal sealed class OffsetRanges
 {

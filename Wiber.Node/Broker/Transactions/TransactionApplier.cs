@@ -44,6 +44,7 @@ internal sealed class TransactionApplier(AppliedState state, LogEntry entry)
         : !mayOpen && !producer.Partitions.ContainsKey(KeyOf(partition)) ? ApplyStatus.NotInTransaction
         : partition.TopicName == PlannedDelivery.WaitingTopic ? ApplyStatus.NotInTransaction
         : producer.RangeCount >= TransactionLimits.RangesMax ? ApplyStatus.TransactionTooLarge
+        : _table.Ranges.Count >= TransactionLimits.RangesOfAllMax ? ApplyStatus.TooManyAborted
         : null;
 
     /// <summary>Adds the offsets of a stored batch to its transaction.</summary>
@@ -57,6 +58,7 @@ internal sealed class TransactionApplier(AppliedState state, LogEntry entry)
             int before = written.Count;
             partition.AddUndecided(written, range);
             producer.RangeCount += written.Count - before;
+            _table.Ranges.Count += written.Count - before;
             Note(producer);
         }
     }
@@ -248,6 +250,7 @@ internal sealed class TransactionApplier(AppliedState state, LogEntry entry)
             _digest = LogHash.Mix(_digest, (ulong)partition.StableOffset);
         }
 
+        _table.Ranges.Count -= producer.RangeCount;
         producer.Clear();
         _table.SetPhase(producer, isCommit ? TransactionPhase.Committed : TransactionPhase.Aborted);
     }

@@ -18,6 +18,12 @@ internal static class TransactionLimits
     /// <summary>The offset ranges of one transaction. Only another writer of the same partition starts a new range.</summary>
     public const int RangesMax = 100_000;
 
+    /// <summary>
+    /// The aborted ranges of all partitions, at 24 bytes each. Those of open transactions count too, because an abort cannot be
+    /// rejected.
+    /// </summary>
+    public const int RangesOfAllMax = 2_000_000;
+
     /// <summary>The encoded size of the group offsets of one transaction.</summary>
     public const int StagedBytesMax = 4 * 1024 * 1024;
 

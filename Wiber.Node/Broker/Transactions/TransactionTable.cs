@@ -23,12 +23,13 @@ internal sealed class TransactionTable
         {
             if (row.Key.Kind != TransactionRowKind.Producer)
             {
-                FindPartition(new TopicPartition(row.Key.Topic, row.Key.Partition)).Restore(row);
+                FindPartition(new TopicPartition(row.Key.Topic, row.Key.Partition)).Restore(row, Ranges);
                 continue;
             }
 
             var producer = TransactionalProducer.Read(row.Value!);
             Add(producer);
+            Ranges.Count += producer.RangeCount;
             foreach ((TopicPartition partition, OffsetRanges written) in producer.Partitions.Where(each => each.Value.Count > 0))
             {
                 FindPartition(partition).Restore(written);
@@ -37,6 +38,8 @@ internal sealed class TransactionTable
     }
 
     public Lock Gate { get; } = new();
+
+    public RangeTally Ranges { get; } = new();
 
     /// <summary>The partitions in which the entry that is being applied has decided messages. Their readers must wake up.</summary>
     public List<PartitionState> Decided { get; } = [];

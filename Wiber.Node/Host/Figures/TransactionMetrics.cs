@@ -15,5 +15,10 @@ internal static class TransactionMetrics
             MetricUnit.Seconds,
             "The age of the oldest open transaction; 0 if there is none.",
             () => watch.OldestAge.TotalSeconds),
+        Metric.Gauge(
+            "wiber.transactions.ranges",
+            MetricUnit.Count,
+            "Offset ranges of aborted and open transactions.",
+            () => broker.Transactions.Ranges.Count),
     ];
 }

@@ -69,6 +69,72 @@ public sealed class TransactionStateTests
         Assert.Equal(["acknowledged", "resent"], Read());
     }
 
+    [Theory]
+    [InlineData(false, false, false)]
+    [InlineData(false, false, true)]
+    [InlineData(false, true, false)]
+    [InlineData(false, true, true)]
+    [InlineData(true, false, false)]
+    [InlineData(true, false, true)]
+    [InlineData(true, true, false)]
+    [InlineData(true, true, true)]
+    public void No_message_is_a_duplicate_of_an_undecided_one(bool isCompacted, bool commitsFirst, bool commitsSecond)
+    {
+        Apply(new CreateTopic("t", TopicConfig.Default with { Compaction = isCompacted ? CompactionConfig.Default : null }));
+        ProducerEpoch second = Apply(new InitTransactions("second", ProducerEpoch.None, 1_000)).Transaction!.Producer;
+        Write(new TestMessage("first", Id: "a", Key: "1"), new TestMessage("first", Id: "b", Key: "2"));
+        _broker.Apply(_log.AppendNumbered(
+            "t",
+            TransactionMark.Add(new RecordNumbers(second.ProducerId, second.Epoch, 0), mayOpen: true),
+            new TestMessage("second", Id: "a", Key: "3"),
+            new TestMessage("second", Id: "b", Key: "4")));
+        Restart();
+
+        // The first transaction ends while the id refers to the undecided copy.
+        End(commitsFirst);
+        Publish(new TestMessage("plain", Id: "b", Key: "5"));
+        Apply(new EndTransaction("second", second, commitsSecond, RaisesEpoch: true));
+        Restart();
+
+        Assert.Equal(
+            [.. Enumerable.Repeat("first", commitsFirst ? 2 : 0), .. Enumerable.Repeat("second", commitsSecond ? 2 : 0), "plain"],
+            Read());
+        Assert.Equal(0, Publish(new TestMessage("resent", Id: "b", Key: "6")).StoredCount);
+        Assert.Equal(commitsSecond ? 0 : 1, Publish(new TestMessage("resent", Id: "a", Key: "7")).StoredCount);
+    }
+
+    [Fact]
+    public void Ranges_count_against_the_limit_until_they_are_committed_or_removed()
+    {
+        void AssertRanges(int expected)
+        {
+            Assert.Equal(expected, _broker.Transactions.Ranges.Count);
+            Restart();
+            Assert.Equal(expected, _broker.Transactions.Ranges.Count);
+        }
+
+        _broker.CreateTopics(_log, "t");
+        Write(new TestMessage("0"));
+        Publish(new TestMessage("1"));
+        Write(new TestMessage("2"));
+        AssertRanges(2);
+        End(isCommit: false);
+        Write(new TestMessage("3, which extends the last range"));
+        End(isCommit: false);
+        AssertRanges(2);
+        Write(new TestMessage("4"));
+        AssertRanges(3);
+        End(isCommit: true);
+        AssertRanges(2);
+
+        Apply(new TrimPartitions([new PartitionBeginning(0, 0, 1)]));
+        AssertRanges(1);
+        Write(new TestMessage("5"));
+        Apply(new DeleteTopic("t"));
+        End(isCommit: false);
+        AssertRanges(0);
+    }
+
     [Fact]
     public void Only_a_readable_message_supersedes_a_value()
     {

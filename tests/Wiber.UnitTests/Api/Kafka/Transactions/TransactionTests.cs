@@ -8,6 +8,7 @@ using Wiber.Client.Api;
 using Wiber.Client.Backups;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Kafka.Protocol;
+using Wiber.Node.Broker.Transactions;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
 
@@ -202,6 +203,26 @@ public sealed class TransactionTests : IAsyncLifetime
         Assert.Equal("producer_fenced", await PostAsync($"init?{second}", HttpStatusCode.Conflict));
         Assert.Equal(["a", "c"], await ReadAsync());
         Assert.Equal(["b"], await ReadAsync("u"));
+    }
+
+    [Fact]
+    public async Task Transactions_are_rejected_at_the_limit_of_aborted_ranges_until_messages_are_deleted()
+    {
+        WireProducer producer = await StartAsync("kafka");
+        _node.Context.Broker.Transactions.Ranges.Count += TransactionLimits.RangesOfAllMax - 1;
+        await WriteAsync(producer, "aborted");
+        Assert.Equal(KafkaError.None, await producer.EndAsync(isCommit: false));
+
+        Assert.Equal(KafkaError.PolicyViolation, await producer.SendAsync("t", "rejected"));
+        string holder = await PostAsync("init", HttpStatusCode.OK);
+        Assert.Equal("too_many_aborted", await PostAsync($"commit?{holder}", HttpStatusCode.Conflict, ("t", "rejected")));
+        await PublishAsync("plain");
+        Assert.Equal(["plain"], await ReadAsync());
+
+        using HttpResponseMessage purge = await _node.Http.DeleteAsync("/v1/topics/t/messages");
+        await WriteAsync(producer, "accepted");
+        Assert.Equal(KafkaError.None, await producer.EndAsync(isCommit: true));
+        Assert.Equal(["accepted"], await ReadAsync());
     }
 
     [Fact]
