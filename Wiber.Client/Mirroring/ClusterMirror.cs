@@ -92,17 +92,9 @@ public sealed class ClusterMirror
             },
             cancellationToken).ConfigureAwait(false);
         await WarnOfDelaysAsync(cancellationToken).ConfigureAwait(false);
-        await MirrorContext.ForEachAsync(Partitions.Select(each => each.Topic).Distinct(), WarnIfOpenAsync, cancellationToken)
-            .ConfigureAwait(false);
-
-        async Task WarnIfOpenAsync(string topic, CancellationToken token)
+        foreach (string topic in Partitions.Where(each => each.HiddenCount > 0).Select(each => each.Topic))
         {
-            if (!await _context.Calls.RunAsync(() => _context.Source.WaitUntilStableAsync(topic, TimeSpan.Zero, token), token)
-                .ConfigureAwait(false))
-            {
-                _context.Warn(
-                    $"topic \"{topic}\" has open transactions on the source; the messages after them are not copied yet");
-            }
+            _context.Warn($"topic \"{topic}\" has open transactions on the source; the messages after them are not copied yet");
         }
     }
 
@@ -210,6 +202,11 @@ public sealed class ClusterMirror
     {
         TopicState source = await _context.Source.FindTopicAsync(topic, cancellationToken).ConfigureAwait(false)
             ?? throw MirrorErrors.Changed(topic);
+        source = source with
+        {
+            Description =
+                await _context.Source.WithHighWatermarksAsync(source.Description, cancellationToken).ConfigureAwait(false),
+        };
         await _topics.RequireAsync(source.Description, mayGrow: _log.Find(topic, 0) is not null, cancellationToken)
             .ConfigureAwait(false);
         if (await _context.Target.FindTopicAsync(topic, cancellationToken).ConfigureAwait(false) is not { } target
@@ -292,28 +289,34 @@ public sealed class ClusterMirror
         }
     }
 
-    /// <summary>Whether topics or partitions were added, deleted or recreated since the state was loaded.</summary>
+    /// <summary>
+    /// Whether topics or partitions were added, deleted or recreated since the state was loaded. Also notes open transactions.
+    /// </summary>
     /// <exception cref="WiberApiException">Another mirror has taken over.</exception>
     private Task<bool> HasChangedAsync(CancellationToken cancellationToken) => _context.Calls.RunAsync(
         async () =>
         {
             await _log.RequireOwnerAsync(cancellationToken).ConfigureAwait(false);
             TopicDescription[] topics = await _context.ListTopicsAsync(cancellationToken).ConfigureAwait(false);
-            Dictionary<string, PartitionPair> pairs =
-                Partitions.Where(each => each.Partition == 0).ToDictionary(each => each.Topic, each => each.Pair);
-            bool hasChanged = topics.Length != pairs.Count;
+            ILookup<string, MirroredPartition> mirrored = Partitions.ToLookup(each => each.Topic);
+            bool hasChanged = topics.Length != mirrored.Count;
             await MirrorContext.ForEachAsync(topics, CompareAsync, cancellationToken).ConfigureAwait(false);
             return hasChanged;
 
             async Task CompareAsync(TopicDescription topic, CancellationToken token)
             {
-                if (pairs.GetValueOrDefault(topic.Topic) is { } pair
+                if (mirrored[topic.Topic].FirstOrDefault()?.Pair is { } pair
                     && topic.Partitions.Count == pair.Source.Description.Partitions.Count
                     && await _context.Target.FindTopicAsync(topic.Topic, token).ConfigureAwait(false) is { } target
                     && target.Identity.MayEqual(pair.Target.Identity))
                 {
                     await pair.RequireSourceAsync(token).ConfigureAwait(false);
                     _topics.Compare(topic, target.Description);
+                    topic = await _context.Source.WithHighWatermarksAsync(topic, token).ConfigureAwait(false);
+                    foreach (MirroredPartition each in mirrored[topic.Topic])
+                    {
+                        each.Described = topic.Partitions.ElementAtOrDefault(each.Partition) ?? each.Described;
+                    }
                 }
                 else
                 {

@@ -13,12 +13,23 @@ public sealed class MirrorProgress(ClusterMirror mirror)
     public string Describe()
     {
         long copied = mirror.Partitions.Sum(each => each.CopiedCount);
-        long left = mirror.Partitions.Sum(each => Math.Max(0, each.End - each.Next));
+        long left = mirror.Partitions.Sum(each => each.LeftCount);
         double perSecond = copied * 1_000.0 / Math.Max(1, Environment.TickCount64 - _start);
-        string time = left == 0 ? "nothing left"
+        string? hidden = DescribeHidden();
+        string time = left == 0 ? hidden ?? "nothing left"
             : perSecond < 1 ? string.Create(CultureInfo.InvariantCulture, $"{left:N0} left")
             : string.Create(
                 CultureInfo.InvariantCulture, $"{left:N0} left, {Quantity.RoughTime((long)(left / perSecond * 1_000))}");
         return string.Create(CultureInfo.InvariantCulture, $"{copied:N0} messages copied, {perSecond:N0}/s, {time}");
+    }
+
+    /// <summary>Describes what open transactions hide on the source, or returns null if there are none.</summary>
+    public string? DescribeHidden()
+    {
+        MirroredPartition[] open = [.. mirror.Partitions.Where(each => each.HiddenCount > 0)];
+        return open.Length == 0 ? null : string.Create(
+            CultureInfo.InvariantCulture,
+            $"{open.Sum(each => each.HiddenCount):N0} hidden by open transactions in {open[0].Pair.Name}"
+            + $"{(open.Length > 1 ? $" and {open.Length - 1} more" : "")}");
     }
 }

@@ -84,17 +84,42 @@ internal sealed class MirroredCluster(MirrorSide side, string name)
             ? (await Client.GetKafkaTopicAsync(topic.Topic, "?configs", cancellationToken).ConfigureAwait(false)).Configs
             : topic.KafkaConfigs ?? new Dictionary<string, string>();
 
+    /// <summary>Returns a description that has the high watermark of each partition with an open transaction.</summary>
+    public async Task<TopicDescription> WithHighWatermarksAsync(TopicDescription topic, CancellationToken cancellationToken)
+    {
+        if (!IsKafka)
+        {
+            return topic;
+        }
+
+        IReadOnlyList<long> written =
+            (await Client.GetKafkaTopicAsync(topic.Topic, "?offsets", cancellationToken).ConfigureAwait(false)).HighWatermarks!;
+        if (topic.Partitions.Zip(written).All(each => each.First.EndOffset >= each.Second))
+        {
+            return topic;
+        }
+
+        // Only end offsets that are read after the high watermarks tell a transaction from new messages.
+        topic = await Client.GetTopicAsync(topic.Topic, cancellationToken).ConfigureAwait(false);
+        return topic with
+        {
+            Partitions =
+            [
+                .. topic.Partitions.Select((each, i) =>
+                    written.ElementAtOrDefault(i) > each.EndOffset ? each with { HighWatermark = written[i] } : each),
+            ],
+        };
+    }
+
     /// <summary>Waits until the transactions that are open now have ended, and returns false if the time runs out.</summary>
     public async Task<bool> WaitUntilStableAsync(string topic, TimeSpan timeout, CancellationToken cancellationToken)
     {
         long deadline = Environment.TickCount64 + (long)timeout.TotalMilliseconds;
-        IReadOnlyList<long>? written = IsKafka
-            ? (await Client.GetKafkaTopicAsync(topic, "?offsets", cancellationToken).ConfigureAwait(false)).HighWatermarks
-            : null;
+        TopicDescription now = await Client.GetTopicAsync(topic, cancellationToken).ConfigureAwait(false);
+        now = await WithHighWatermarksAsync(now, cancellationToken).ConfigureAwait(false);
+        long[] written = [.. now.Partitions.Select(each => each.HighWatermark ?? each.EndOffset)];
         while (true)
         {
-            TopicDescription now = await Client.GetTopicAsync(topic, cancellationToken).ConfigureAwait(false);
-            written ??= [.. now.Partitions.Select(each => each.HighWatermark ?? each.EndOffset)];
             bool isStable = now.Partitions.Zip(written).All(each => each.First.EndOffset >= each.Second);
             if (isStable || Environment.TickCount64 > deadline)
             {
@@ -102,6 +127,7 @@ internal sealed class MirroredCluster(MirrorSide side, string name)
             }
 
             await Task.Delay(PollInterval, cancellationToken).ConfigureAwait(false);
+            now = await Client.GetTopicAsync(topic, cancellationToken).ConfigureAwait(false);
         }
     }
 

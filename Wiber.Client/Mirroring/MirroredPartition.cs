@@ -15,14 +15,12 @@ public sealed class MirroredPartition
     /// <summary>The approximate size of a copy without its payload.</summary>
     private const int OverheadBytes = 96;
 
-    private static readonly TimeSpan FollowWait = TimeSpan.FromSeconds(2);
-
     private volatile MirrorCheckpoint _checkpoint = null!;
     private PartitionWriter _writer = null!;
     private ReturnedCopies _returned = null!;
     private int _batchMessagesMax = MirroredCluster.PageMessages;
 
-    internal MirroredPartition(PartitionPair pair) => Pair = pair;
+    internal MirroredPartition(PartitionPair pair) => (Pair, Described) = (pair, pair.SourceRange);
 
     /// <summary>Gets the topic.</summary>
     public string Topic => Pair.Topic;
@@ -35,6 +33,13 @@ public sealed class MirroredPartition
 
     /// <summary>Gets the last known end offset of the source.</summary>
     public long End { get; private set; }
+
+    /// <summary>Gets the last known number of source offsets that can be read, but are not copied yet.</summary>
+    public long LeftCount => Math.Max(0, (HiddenCount > 0 ? Described.EndOffset : End) - Next);
+
+    /// <summary>Gets the last known number of source offsets that open transactions hide.</summary>
+    public long HiddenCount =>
+        Described is { HighWatermark: { } written } range ? Math.Max(0, written - Math.Max(Next, range.EndOffset)) : 0;
 
     /// <summary>Gets the number of messages copied.</summary>
     public long CopiedCount { get; private set; }
@@ -54,6 +59,9 @@ public sealed class MirroredPartition
 
     internal MirrorCheckpoint Checkpoint => _checkpoint;
 
+    /// <summary>The source's offsets at the last scan. A fetch does not reveal open transactions.</summary>
+    internal PartitionDescription Described { get; set; }
+
     /// <summary>Loads the checkpoint. This must complete before anything else is called.</summary>
     internal async Task ResumeAsync(PartitionPair pair, CheckpointLog log, CancellationToken cancellationToken)
     {
@@ -66,7 +74,7 @@ public sealed class MirroredPartition
         };
         await writer.SaveAsync(checkpoint, cancellationToken).ConfigureAwait(false);
         (Pair, _writer, _returned) = (pair, writer, new ReturnedCopies(pair, checkpoint));
-        (_checkpoint, End) = (checkpoint, pair.SourceRange.EndOffset);
+        (_checkpoint, End, Described) = (checkpoint, pair.SourceRange.EndOffset, pair.SourceRange);
     }
 
     /// <summary>Copies up to the current end of the source, or follows it until canceled.</summary>
@@ -76,14 +84,15 @@ public sealed class MirroredPartition
         long until = isFollowing
             ? long.MaxValue
             : await Pair.FindEndAsync(Pair.Context.Source, cancellationToken).ConfigureAwait(false);
-        Task<FetchAnswer> next = FetchAsync(Next, isFollowing, cancellationToken);
+        var reader = new SourceReader(Pair, _checkpoint, isFollowing);
+        Task<FetchAnswer> next = reader.FetchAsync(Next, cancellationToken);
         while (true)
         {
             FetchAnswer page = await next.ConfigureAwait(false);
             End = Math.Max(End, page.EndOffset);
             Message[] messages = [.. page.Messages.Where(message => message.Offset >= Next)];
             bool isLast = !isFollowing && (page.NextOffset >= until || (messages.Length == 0 && page.Complete is not false));
-            next = isLast ? next : FetchAsync(Math.Max(Next, page.NextOffset), isFollowing, cancellationToken);
+            next = isLast ? next : reader.FetchAsync(Math.Max(Next, page.NextOffset), cancellationToken);
             await CountExpiredAsync(messages.Length > 0 ? messages[0].Offset : page.NextOffset, cancellationToken)
                 .ConfigureAwait(false);
             if (Topic == PlannedDelivery.WaitingTopic)
@@ -111,33 +120,6 @@ public sealed class MirroredPartition
                 return;
             }
         }
-    }
-
-    /// <summary>Fetches a page, and confirms that it belongs to the topic of the checkpoint.</summary>
-    private async Task<FetchAnswer> FetchAsync(long from, bool isFollowing, CancellationToken cancellationToken)
-    {
-        MirroredCluster source = Pair.Context.Source;
-        FetchAnswer page = await Pair.Calls.RunAsync(
-            () => source.Client.FetchAsync(
-                Topic,
-                FetchStart.At(from),
-                MirroredCluster.PageMessages,
-                isFollowing ? FollowWait : null,
-                Partition,
-                consistency: isFollowing ? ReadConsistency.Local : ReadConsistency.Linearizable,
-                cancellationToken: cancellationToken),
-            cancellationToken).ConfigureAwait(false);
-        if (!source.IsKafka && !TopicIdentity.Of(source.Name, page).MayEqual(Pair.Source.Identity))
-        {
-            throw MirrorErrors.Changed(Topic);
-        }
-
-        if (source.IsKafka && (page.NextOffset > from || !isFollowing))
-        {
-            await Pair.RequireSourceAsync(cancellationToken).ConfigureAwait(false);
-        }
-
-        return page;
     }
 
     /// <summary>Counts the offsets before the next readable one that retention removed. Compaction loses nothing.</summary>

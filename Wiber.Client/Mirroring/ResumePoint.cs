@@ -47,16 +47,18 @@ internal static class ResumePoint
         }
 
         stored = stored with { Source = source, TargetTopicId = fresh.TargetTopicId };
+
+        // Offsets without messages are read again, because a source whose data folders were copied back may have reused them.
         if (stored.LastOffset is not { } last)
         {
-            return isSameHistory && stored.Next <= pair.SourceRange.EndOffset ? stored : fresh;
+            return isSameHistory ? stored with { Next = Math.Min(stored.Next, pair.SourceRange.FirstOffset) } : fresh;
         }
 
-        // The last copied message also reveals what ids cannot: a truncated log, or another cluster of the same name.
+        // The last copied message also reveals what ids cannot: reused offsets, or another cluster of the same name.
         bool? isSame = await CompareAsync(pair, last, stored.LastHash, cancellationToken).ConfigureAwait(false);
         if (isSame ?? isSameHistory)
         {
-            return isSameHistory && stored.Next <= pair.SourceRange.EndOffset ? stored : stored with { Next = last + 1 };
+            return stored with { Next = Math.Max(last + 1, Math.Min(stored.Next, pair.SourceRange.FirstOffset)) };
         }
 
         return pair.Context.Options.AcceptNewSource ? fresh : throw new WiberApiException(

@@ -1,12 +1,13 @@
 using System.CommandLine;
 using System.Globalization;
-using System.Runtime.InteropServices;
 using Wiber.Client;
+using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Kafka;
 using Wiber.Client.Mirroring;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
+using Wiber.Tui.Terminal;
 
 namespace Wiber.Tui.Verbs;
 
@@ -15,6 +16,10 @@ internal static class MirrorVerb
 {
     private static readonly TimeSpan TerminalPace = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan LogPace = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan ProbeInterval = TimeSpan.FromSeconds(1);
+
+    /// <summary>How long a stopped mirror waits for the first response of each cluster.</summary>
+    private static readonly TimeSpan FirstProbeTimeout = TimeSpan.FromSeconds(3);
 
     public static Verb Create(CommandRunner runner)
     {
@@ -26,6 +31,7 @@ internal static class MirrorVerb
             and a warning names whatever is not. The checkpoint is stored in the target's topic wiber.mirror, so after any
             interruption you can run the command again to resume. When everything is copied, the command reads both clusters and
             compares them. With --follow, it keeps copying new messages, topics and partitions until you press Ctrl+C.
+            It then compares too, unless a cluster is down or you press Ctrl+C again; the exit code is 130 in that case.
 
             The exit code is 1 if the comparison finds differences, or if messages expired before this run could copy them.
             With --json: {"topics": [{"topic", "partition", "count", "missingCount", "repeatedCount", "differentCount",
@@ -102,22 +108,11 @@ internal static class MirrorVerb
                 };
                 ClusterMirror mirror = await ClusterMirror.OpenAsync(source, target, options, context.CancellationToken);
                 await CopyAsync(context, mirror, isFollowing);
-
-                // Where one Ctrl+C ended the copying, the next one ends the rest.
-                using var ending = CancellationTokenSource.CreateLinkedTokenSource(
-                    isFollowing ? context.KafkaLost : context.CancellationToken);
-                using PosixSignalRegistration interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, _ => ending.Cancel());
-                IReadOnlyList<string> moved = hasGroups ? await mirror.CopyGroupsAsync(ending.Token) : [];
-                IReadOnlyList<MirrorCheck> checks = [];
-                if (!context.Arguments.GetValue(noCheck))
-                {
-                    context.Error.WriteLine("wiber: comparing");
-                    checks = await mirror.CheckAsync(ending.Token);
-                }
-
-                Print(context, mirror, checks, moved);
-                bool isComplete = checks.All(check => check.IsRight) && mirror.Partitions.All(each => each.ExpiredCount == 0);
-                return isComplete ? ExitCode.Done : ExitCode.Failed;
+                bool isCompared = !context.Arguments.GetValue(noCheck);
+                Task<int> Finish(CancellationToken token) => FinishAsync(context, mirror, hasGroups, isCompared, token);
+                return isFollowing
+                    ? await FinishStoppedAsync(context, mirror, source, target, Finish)
+                    : await Finish(context.CancellationToken);
             }
         });
         return verb;
@@ -170,6 +165,78 @@ internal static class MirrorVerb
         }
     }
 
+    /// <summary>Copies the group offsets, compares both clusters, and prints the result.</summary>
+    private static async Task<int> FinishAsync(
+        CommandContext context, ClusterMirror mirror, bool hasGroups, bool isCompared, CancellationToken cancellationToken)
+    {
+        IReadOnlyList<string> moved = hasGroups ? await mirror.CopyGroupsAsync(cancellationToken) : [];
+        IReadOnlyList<MirrorCheck> checks = [];
+        if (isCompared)
+        {
+            context.Error.WriteLine("wiber: comparing");
+            checks = await mirror.CheckAsync(cancellationToken);
+        }
+
+        Print(context, mirror, checks, moved);
+        bool isComplete = checks.All(check => check.IsRight) && mirror.Partitions.All(each => each.ExpiredCount == 0);
+        return isComplete ? ExitCode.Done : ExitCode.Failed;
+    }
+
+    /// <summary>Finishes after a signal has ended --follow, unless another signal arrives or a cluster is down.</summary>
+    private static async Task<int> FinishStoppedAsync(
+        CommandContext context,
+        ClusterMirror mirror,
+        MirrorSide source,
+        MirrorSide target,
+        Func<CancellationToken, Task<int>> finish)
+    {
+        using var interrupt = new Interrupt();
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(interrupt.Token, context.KafkaLost);
+        Task<int> finishing = finish(ending.Token);
+        Task sourceDown = WaitForOutageAsync(source.Client, mirror, ending.Token);
+        Task targetDown = WaitForOutageAsync(target.Client, mirror, ending.Token);
+        Task first = await Task.WhenAny(finishing, sourceDown, targetDown);
+        await ending.CancelAsync();
+        await Task.WhenAll(finishing, sourceDown, targetDown).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (first == finishing || !first.IsCompletedSuccessfully || finishing.IsCompletedSuccessfully)
+        {
+            return await finishing;
+        }
+
+        context.Error.WriteLine(
+            $"wiber: the {(first == sourceDown ? "source" : "target")} does not respond, so the mirror stops without the final "
+            + "comparison and group offsets");
+        Print(context, mirror, [], []);
+        return ExitCode.Interrupted;
+    }
+
+    /// <summary>Returns when a cluster cannot serve a read.</summary>
+    private static async Task WaitForOutageAsync(WiberClient client, ClusterMirror mirror, CancellationToken cancellationToken)
+    {
+        for (TimeSpan timeout = FirstProbeTimeout; ; timeout = Timeout.InfiniteTimeSpan)
+        {
+            Task probe = mirror.Partitions is [var first, ..]
+                ? client.FetchAsync(
+                    first.Topic, FetchStart.Latest, 1, partition: 0, consistency: ReadConsistency.Linearizable,
+                    cancellationToken: cancellationToken)
+                : client.GetTopicsAsync(cancellationToken);
+            try
+            {
+                await probe.WaitAsync(timeout, cancellationToken);
+            }
+            catch (WiberApiException error) when (!error.IsTransient)
+            {
+                // A rejection is a response.
+            }
+            catch (Exception error) when (error is WiberApiException or TimeoutException)
+            {
+                return;
+            }
+
+            await Task.Delay(ProbeInterval, cancellationToken);
+        }
+    }
+
     private static int Print(CommandContext context, CutoverReport report)
     {
         foreach (string line in context.IsJson ? [JsonLine.Of(report)] : MirrorText.Of(report, context.Palette))
@@ -202,9 +269,10 @@ internal static class MirrorVerb
             1 => "; offsets of 1 group copied",
             _ => $"; offsets of {groups.Count} groups copied",
         };
-        long left = mirror.Partitions.Sum(each => Math.Max(0, each.End - each.Next));
+        long left = mirror.Partitions.Sum(each => each.LeftCount);
         string leftPart = left == 0 ? "" : string.Create(CultureInfo.InvariantCulture, $", {left:N0} left");
+        string hiddenPart = new MirrorProgress(mirror).DescribeHidden() is { } hidden ? $", {hidden}" : "";
         context.Output.WriteLine(
-            string.Create(CultureInfo.InvariantCulture, $"{copied:N0} messages copied{leftPart}{groupsPart}"));
+            string.Create(CultureInfo.InvariantCulture, $"{copied:N0} messages copied{leftPart}{hiddenPart}{groupsPart}"));
     }
 }

@@ -14,9 +14,13 @@ public sealed class MirrorClusters : IAsyncLifetime
     private MirrorSide[] _kafka = [];
     private int _topics;
 
-    public WiberClient A => _clusters[0].Client;
+    public TestCluster ClusterA => _clusters[0];
 
-    public WiberClient B => _clusters[1].Client;
+    public TestCluster ClusterB => _clusters[1];
+
+    public WiberClient A => ClusterA.Client;
+
+    public WiberClient B => ClusterB.Client;
 
     public string BrokerA => _clusters[0].Config.Nodes[0].KafkaAddress!.ToString();
 
@@ -30,6 +34,18 @@ public sealed class MirrorClusters : IAsyncLifetime
     /// <summary>Returns the payloads of a partition, separated by spaces.</summary>
     public static async Task<string> TextsAsync(WiberClient client, string topic, long from = 0, int partition = 0) =>
         string.Join(' ', (await ReadAsync(client, topic, from, partition)).Select(each => each.GetText()));
+
+    /// <summary>Sends a message in a transaction, and leaves the transaction open.</summary>
+    public static async Task<Confluent.Kafka.IProducer<string, string>> BeginTransactionAsync(
+        TestCluster cluster, string topic, string text)
+    {
+        Confluent.Kafka.IProducer<string, string> producer = new Confluent.Kafka.ProducerBuilder<string, string>(
+            [new("bootstrap.servers", cluster.Config.Nodes[0].KafkaAddress!.ToString()), new("transactional.id", topic)]).Build();
+        producer.InitTransactions(TimeSpan.FromMinutes(1));
+        producer.BeginTransaction();
+        await producer.ProduceAsync(topic, new() { Value = text });
+        return producer;
+    }
 
     /// <summary>Opens a mirror and copies once.</summary>
     public static async Task<ClusterMirror> CopyAsync(MirrorSide source, MirrorSide target, params string[] topics)

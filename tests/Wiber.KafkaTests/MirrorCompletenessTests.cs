@@ -249,19 +249,43 @@ public sealed class MirrorCompletenessTests(MirrorClusters clusters)
     public async Task An_open_transaction_on_the_source_prevents_the_cutover()
     {
         string topic = await clusters.CreateTopicAsync("1");
-        using var producer = new Confluent.Kafka.ProducerBuilder<string, string>(
-            new Confluent.Kafka.ProducerConfig { BootstrapServers = clusters.BrokerA, TransactionalId = topic }).Build();
-        producer.InitTransactions(TimeSpan.FromMinutes(1));
-        producer.BeginTransaction();
-        await producer.ProduceAsync(topic, new() { Value = "open" });
+        using Confluent.Kafka.IProducer<string, string> open = await BeginTransactionAsync(clusters.ClusterA, topic, "open");
         await SendAsync(A, topic, "hidden");
-        await CopyAsync(clusters.SideA(), clusters.SideB(), topic);
+        ClusterMirror mirror = await CopyAsync(clusters.SideA(), clusters.SideB(), topic);
+        Assert.Contains("open transactions", Assert.Single(mirror.Warnings), StringComparison.Ordinal);
 
         CutoverReport[] reports = await Task.WhenAll(
             CutoverCheck.RunAsync(clusters.SideA(), clusters.SideB(), [topic]),
             CutoverCheck.RunAsync(clusters.SideA(isKafka: true), clusters.SideB(), [topic]));
 
         Assert.All(reports, each => Assert.Contains("open transactions", Assert.Single(each.Reasons), StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task The_progress_names_what_an_open_transaction_hides(bool isKafka)
+    {
+        string topic = await clusters.CreateTopicAsync("1");
+        ClusterMirror mirror = await CopyAsync(clusters.SideA(isKafka), clusters.SideB(), topic);
+        var progress = new MirrorProgress(mirror);
+        using var stop = new CancellationTokenSource();
+        Task following = mirror.FollowAsync(stop.Token);
+        using Confluent.Kafka.IProducer<string, string> open = await BeginTransactionAsync(clusters.ClusterA, topic, "open");
+        await SendAsync(A, topic, "hidden");
+
+        await WaitForAsync($"2 hidden by open transactions in {topic}[0]");
+        open.CommitTransaction();
+        await WaitForAsync("nothing left");
+        await TestCluster.WaitUntilAsync(async () => await TextsAsync(B, topic) == "1 open hidden", "the copies");
+
+        await stop.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => following);
+
+        Task WaitForAsync(string text) => TestCluster.WaitUntilAsync(
+            () => Task.FromResult(progress.Describe().EndsWith(text, StringComparison.Ordinal)),
+            text,
+            () => Task.FromResult(progress.Describe()));
     }
 
     /// <summary>Commits for a group that has the name of its topic.</summary>

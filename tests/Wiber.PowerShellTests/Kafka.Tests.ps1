@@ -64,6 +64,23 @@ Describe 'A cluster of <Kind>' -ForEach $kinds {
         }
     }
 
+    It 'stops following a mirror whose target is down' {
+        $target = Start-WiberCluster -Ephemeral -Nodes 1 -Timeout 60 -PassThru
+        $script = "Sync-WiberMirror -Config '$($connected.Config)' -To '$($target.Config)' -Topic letters -Follow"
+        $mirror = Start-Pipeline $target.Config $script
+        try {
+            Wait-Until { (Get-WiberTopic letters* -Config $target.Config).MessageCount -gt 0 } 'the copies'
+        }
+        finally {
+            Stop-WiberCluster -Config $target.Config -Force
+            $stoppedMs = Stop-Pipeline $mirror
+            $source = if ($Kind -eq 'Wiber') { @{ Config = $connected.Config } } else { @{ Kafka = $connected.Config } }
+            Connect-WiberCluster @source
+        }
+
+        $stoppedMs | Should -BeLessThan 30000
+    }
+
     It 'keeps objects, bytes and null' {
         @{ Total = 12 } | Send-WiberMessage things
         Send-WiberMessage things ([byte[]] (0, 255))

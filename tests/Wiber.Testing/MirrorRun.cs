@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
@@ -9,16 +10,20 @@ public sealed class MirrorRun : IDisposable
 {
     private readonly Process _process;
     private readonly Task<string> _output;
-    private readonly Task<string> _errors;
+    private readonly ConcurrentQueue<string> _errors = new();
+    private readonly Task _readingErrors;
 
     private MirrorRun(Process process)
     {
         _process = process;
         _output = process.StandardOutput.ReadToEndAsync();
-        _errors = process.StandardError.ReadToEndAsync();
+        _readingErrors = ReadErrorsAsync();
     }
 
     public bool HasEnded => _process.HasExited;
+
+    /// <summary>The lines on standard error so far.</summary>
+    public string Errors => string.Join('\n', _errors);
 
     /// <summary>Starts it.</summary>
     /// <param name="from">The source, as the verb takes it.</param>
@@ -49,7 +54,8 @@ public sealed class MirrorRun : IDisposable
     public async Task<(int ExitCode, string Output, string Errors)> WaitAsync()
     {
         await _process.WaitForExitAsync();
-        return (_process.ExitCode, await _output, await _errors);
+        await _readingErrors;
+        return (_process.ExitCode, await _output, Errors);
     }
 
     /// <summary>Kills it, so that it says and finishes nothing.</summary>
@@ -58,6 +64,9 @@ public sealed class MirrorRun : IDisposable
         _process.Kill();
         await _process.WaitForExitAsync();
     }
+
+    /// <summary>Sends a signal, such as <c>TERM</c>.</summary>
+    public void Signal(string name) => SystemCommand.Run("kill", $"-{name}", $"{_process.Id}");
 
     /// <summary>Kills what speaks to Kafka for it.</summary>
     public void KillBridges()
@@ -81,6 +90,14 @@ public sealed class MirrorRun : IDisposable
         }
 
         _process.Dispose();
+    }
+
+    private async Task ReadErrorsAsync()
+    {
+        while (await _process.StandardError.ReadLineAsync() is { } line)
+        {
+            _errors.Enqueue(line);
+        }
     }
 
     /// <summary>The fourth field of the process's status, behind its name in parentheses.</summary>
