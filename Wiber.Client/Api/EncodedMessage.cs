@@ -63,6 +63,8 @@ internal sealed class EncodedMessage(byte[] frame)
 
     public bool HasId => Open().Has(MessageFields.Id);
 
+    public bool IdIsExplicit => HasId && DefaultMessageId.IsMatch(Open().Id);
+
     /// <summary>The payload as it is stored. It is the last part of a message.</summary>
     public ReadOnlyMemory<byte> Payload => frame.AsMemory(frame.Length - Open().Payload.Length);
 
@@ -128,6 +130,7 @@ internal sealed class EncodedMessage(byte[] frame)
         return new MessageFacts
         {
             Id = Id,
+            IdIsExplicit = IdIsExplicit,
             Key = Key,
             KeyBytes = KeyBytes,
             Sender = Sender,
@@ -238,6 +241,8 @@ internal static class EncodedAnswer
 internal sealed record MessageFacts
 {
     public string? Id { get; set; }
+
+    public bool IdIsExplicit { get; set; }
 
     public string? Key { get; set; }
 

@@ -48,6 +48,17 @@ public sealed record Message
         init => Given.Id = value;
     }
 
+    /// <summary>
+    /// Gets a value indicating whether the sender assigned an <see cref="Id"/> that has the form of a
+    /// <see cref="DefaultMessageId"/>, such as <c>4711.1</c>. It is false for IDs of any other form.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IdIsExplicit
+    {
+        get => _encoded?.IdIsExplicit ?? _given?.IdIsExplicit ?? false;
+        init => Given.IdIsExplicit = value;
+    }
+
     /// <summary>Gets the message key, or null.</summary>
     public string? Key
     {
@@ -252,7 +263,7 @@ public sealed record Message
     };
 
     /// <summary>Whether its sender gave it its id, and not the node.</summary>
-    internal bool HasOwnId => _encoded?.HasId ?? Id is not null;
+    internal bool HasOwnId => _encoded?.HasId ?? (Id is not null && (IdIsExplicit || !DefaultMessageId.IsMatch(Id)));
 
     /// <summary>As <see cref="GetHeaders"/>, without decoding the rest.</summary>
     internal IReadOnlyList<MessageHeader> ReadHeaders() => _encoded?.ReadHeaders() ?? GetHeaders();

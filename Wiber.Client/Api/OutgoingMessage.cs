@@ -87,7 +87,10 @@ public sealed record OutgoingMessage
     /// </summary>
     public bool IsCopy { get; init; }
 
-    /// <summary>Creates a copy of a stored message with all the values that its sender set, including the ID.</summary>
+    /// <summary>
+    /// Creates a copy of a stored message with all the values that its sender set, including the ID. An ID that the node derived
+    /// is made unique; see <see cref="DefaultMessageId.ForCopy"/>.
+    /// </summary>
     /// <exception cref="FormatException">The payload is marked as base64 but is not valid base64.</exception>
     public static OutgoingMessage Copy(Message message)
     {
@@ -97,7 +100,9 @@ public sealed record OutgoingMessage
             Payload = message.IsPayloadNull ? default : message.GetBytes(),
             IsPayloadNull = message.IsPayloadNull,
             ContentType = message.ContentType,
-            Id = message.Id,
+            Id = message.HasOwnId || message.Id is null
+                ? message.Id
+                : DefaultMessageId.ForCopy(message.Id, message.Topic, message.Hlc?.ToString(), message.Timestamp),
             Key = message.Key,
             KeyBytes = message.KeyBytes,
             Sender = message.Sender,

@@ -100,6 +100,7 @@ internal sealed class JsonLines(OutgoingMessage template, string binaryRemedy = 
             {
                 "payload" or "encoding" => true,
                 "id" or "key" or "sender" or "recipient" or "contentType" or "timestamp" or "clientTimestamp" => isText,
+                "idIsExplicit" => field.Value.ValueKind is JsonValueKind.True or JsonValueKind.False or JsonValueKind.Null,
                 "headers" => field.Value.ValueKind is JsonValueKind.Object or JsonValueKind.Null,
                 "clockOffsetMs" or "clockBoundMs" => field.Value.ValueKind is JsonValueKind.Number or JsonValueKind.Null,
                 _ => Stored.Contains(field.Name) || JsonLineBytes.IsKnown(field) || JsonLineDelivery.IsKnown(field),
@@ -116,7 +117,7 @@ internal sealed class JsonLines(OutgoingMessage template, string binaryRemedy = 
 
             message = field.Name switch
             {
-                "id" => message with { Id = field.Value.GetString() ?? message.Id },
+                "id" => message with { Id = (isStored ? ReadStoredId(json) : field.Value.GetString()) ?? message.Id },
                 "key" when field.Value.ValueKind == JsonValueKind.String =>
                     message with { Key = field.Value.GetString(), KeyBytes = null },
                 "sender" => message with { Sender = field.Value.GetString() ?? message.Sender },
@@ -143,6 +144,19 @@ internal sealed class JsonLines(OutgoingMessage template, string binaryRemedy = 
         return JsonLineBytes.AddTo(message with { IsCopy = isStored }, json, out fault) is not { } whole ? null
             : isNull ? whole with { IsPayloadNull = true }
             : WithPayload(whole, payload, isBase64, out fault);
+    }
+
+    private static string? ReadStoredId(JsonElement json)
+    {
+        string? id = Text("id");
+        return !DefaultMessageId.IsMatch(id) || Find("idIsExplicit").ValueKind == JsonValueKind.True
+            ? id
+            : DefaultMessageId.ForCopy(
+                id, Text("topic"), Text("hlc"), Instant.TryParse(Text("timestamp"), out DateTimeOffset time) ? time : null);
+
+        JsonElement Find(string name) => json.TryGetProperty(name, out JsonElement value) ? value : default;
+
+        string? Text(string name) => Find(name) is { ValueKind: JsonValueKind.String } text ? text.GetString() : null;
     }
 
     private static OutgoingMessage? WithPayload(OutgoingMessage message, JsonElement payload, bool isBase64, out string? fault)

@@ -1,4 +1,7 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
+using System.Security.Cryptography;
+using System.Text;
 
 namespace Wiber.Client.Messages;
 
@@ -22,5 +25,37 @@ public static class DefaultMessageId
         target[indexBytes] = (byte)'.';
         _ = position.TryFormat(target[(indexBytes + 1)..], out int positionBytes, default, CultureInfo.InvariantCulture);
         return indexBytes + 1 + positionBytes;
+    }
+
+    /// <summary>Determines whether an ID in UTF-8 has this form. A sender can also assign such an ID.</summary>
+    public static bool IsMatch(ReadOnlySpan<byte> id)
+    {
+        int dot = id.IndexOfAnyExceptInRange((byte)'0', (byte)'9');
+        return id.Length <= BytesMax && dot > 0 && dot < id.Length - 1 && id[dot] == '.'
+            && !id[(dot + 1)..].ContainsAnyExceptInRange((byte)'0', (byte)'9');
+    }
+
+    /// <summary>Determines whether an ID has this form. A sender can also assign such an ID.</summary>
+    public static bool IsMatch([NotNullWhen(true)] string? id)
+    {
+        Span<byte> utf8 = stackalloc byte[BytesMax];
+        return id is not null && Encoding.UTF8.TryGetBytes(id, utf8, out int length) && IsMatch(utf8[..length]);
+    }
+
+    /// <summary>
+    /// Returns the ID for copies of a message that has a derived ID. Other clusters derive the same ID for other messages, which
+    /// would be dropped as duplicates of the copy, so a hash of the topic and time is appended. Each copy gets the same ID.
+    /// </summary>
+    /// <param name="id">The derived ID. It is returned unchanged if both times are null.</param>
+    /// <param name="topic">The topic of the original, or null if it is unknown.</param>
+    /// <param name="hybridTime">The hybrid logical clock of the original as text, or null if it is unknown.</param>
+    /// <param name="timestamp">The leader's timestamp. A CSV file may have rounded it, so the hybrid time is preferred.</param>
+    public static string ForCopy(string id, string? topic, string? hybridTime, DateTimeOffset? timestamp)
+    {
+        long? timestampUs = (timestamp - DateTimeOffset.UnixEpoch)?.Ticks / TimeSpan.TicksPerMicrosecond;
+        string? timeUs = hybridTime?.Split('.')[0] ?? timestampUs?.ToString(CultureInfo.InvariantCulture);
+        return timeUs is null
+            ? id
+            : $"{id}-{Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes($"{topic}/{timeUs}")), 0, sizeof(long))}";
     }
 }

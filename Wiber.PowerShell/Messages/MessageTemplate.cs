@@ -2,6 +2,7 @@ using System.Collections;
 using System.Management.Automation;
 using System.Text.Json;
 using Wiber.Client.Api;
+using Wiber.Client.Messages;
 using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Parameters;
 
@@ -150,7 +151,7 @@ internal sealed class MessageTemplate(PayloadWriter payloads, Action<string, str
         var message = new OutgoingMessage
         {
             Payload = default,
-            Id = ReadText(Find(nameof(Message.Id))),
+            Id = given.TryGet(nameof(Message.Id), out object? id) ? ReadText(id) : ReadId(row),
             Key = key.Text,
             KeyBytes = key.Bytes,
             Sender = ReadText(Find(nameof(Message.Sender))),
@@ -200,6 +201,22 @@ internal sealed class MessageTemplate(PayloadWriter payloads, Action<string, str
                 + "nor JSON such as {\"source\":\"web\"}.");
             return null;
         }
+    }
+
+    /// <summary>An object with an offset is a stored message, or an export of one, so its ID may be a generated one.</summary>
+    private static string? ReadId(MessageRow? row)
+    {
+        string? id = row?.HasPayload is true ? ReadText(row[nameof(Message.Id)]) : null;
+        if (!DefaultMessageId.IsMatch(id) || row![nameof(Message.Offset)] is null
+            || bool.TrueString.Equals(ReadText(row[nameof(Message.IdIsExplicit)]), StringComparison.OrdinalIgnoreCase))
+        {
+            return id;
+        }
+
+        string? hybridTime = ReadText(row[nameof(WiberMessage.HybridTime)] ?? row[nameof(Message.Hlc)]);
+        DateTimeOffset? timestamp = hybridTime is null && Argument.Unwrap(row[nameof(Message.Timestamp)]) is { } value
+            && InstantTransformationAttribute.TryRead(value, DateTimeOffset.UtcNow, out DateTimeOffset time) ? time : null;
+        return DefaultMessageId.ForCopy(id, ReadText(row[nameof(Message.Topic)]), hybridTime, timestamp);
     }
 
     private static string? ReadText(object? value) => value is null ? null : LanguagePrimitives.ConvertTo<string>(value);

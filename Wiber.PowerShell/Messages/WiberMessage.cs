@@ -29,6 +29,9 @@ public class WiberMessage
     /// <summary>The message's id: its sender's, or one that the node gave it.</summary>
     public string? Id => Stored.Id;
 
+    /// <summary>True if the sender assigned an ID that has the form of a generated one, such as 4711.1.</summary>
+    public bool IdIsExplicit => Stored.IdIsExplicit;
+
     /// <summary>The key by which its sender sorted it: text as a string, anything else as bytes; null if it has none.</summary>
     public object? Key => (object?)Stored.Key ?? Stored.KeyBytes?.ToArray();
 

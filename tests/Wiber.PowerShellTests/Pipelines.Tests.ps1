@@ -270,6 +270,19 @@ Describe 'Receiving' {
         (Receive-WiberMessage copy).Payload | Should -Be 'a', 'b', 'c'
     }
 
+    It 'copies a generated ID so that it collides with no other, and an assigned ID unchanged' {
+        $generated = Send-WiberMessage ids 'generated' -PassThru
+        Send-WiberMessage ids 'own' -Id '47.1'
+
+        # Another cluster generates the same ID for another message.
+        Send-WiberMessage ids-copy 'other' -Id $generated.Id
+        Receive-WiberMessage ids | Send-WiberMessage ids-copy
+        Receive-WiberMessage ids | ConvertTo-Csv | ConvertFrom-Csv | Send-WiberMessage ids-copy
+        $copies = Receive-WiberMessage ids-copy
+        $copies.Payload | Should -Be 'other', 'generated', 'own'
+        $copies[2].Id | Should -Be '47.1'
+    }
+
     It 'transforms from topic to topic as messages come' {
         $worker = Start-Pipeline $cluster.Config 'Receive-WiberMessage in -Wait | ForEach-Object { $_.Payload.ToUpper() } | Send-WiberMessage out'
         try {

@@ -22,6 +22,11 @@ internal static class MessageJsonWriter
         json.WriteNumber("partition"u8, stored.Partition);
         json.WriteNumber("offset"u8, stored.Offset);
         json.WriteString("id"u8, stored.Id(message, scratch));
+        if (message.Has(MessageFields.Id) && DefaultMessageId.IsMatch(message.Id))
+        {
+            json.WriteBoolean("idIsExplicit"u8, true);
+        }
+
         WriteKey(json, message);
         WriteField(json, "sender"u8, message, MessageFields.Sender, message.Sender);
         WriteField(json, "recipient"u8, message, MessageFields.Recipient, message.Recipient);

@@ -97,6 +97,7 @@ internal sealed class StoredRecord
             Partition = Partition,
             Offset = Offset,
             Id = Text(Id) ?? DefaultId,
+            IdIsExplicit = DefaultMessageId.IsMatch(Id),
             KeyBytes = Key is null ? null : new ReadOnlyMemory<byte>(Key),
             Sender = Text(Sender),
             Recipient = Text(Recipient),

@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.Json;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
 
@@ -114,6 +115,29 @@ public sealed class EveryWayTests(WaySurroundings ways) : IClassFixture<WaySurro
         Assert.EndsWith("] text", found.TrimEnd(), StringComparison.Ordinal);
         Assert.Equal(0, (await ways.RunConsoleAsync(null, "send", Bytes, "--null", "--key", "k", "--id", "5")).ExitCode);
         Assert.Equal(Show(messages[1] with { Id = "5", Key = "k" }), (await ReadAsync(Bytes))[^1]);
+    }
+
+    [Fact]
+    public async Task Every_export_keeps_an_assigned_id_and_gives_a_generated_one_the_same_unique_copy()
+    {
+        await ways.Client.PublishAsync("ids", ["generated", OutgoingMessage.Text("own") with { Id = "47.1" }]);
+        IReadOnlyList<Message> originals = (await ways.Client.FetchAsync("ids", FetchStart.Earliest)).Messages;
+
+        // Another cluster generates the same id for another message, and earlier releases copied that id unchanged.
+        await ways.Client.PublishAsync("ids-copy", OutgoingMessage.Text("other") with { Id = originals[0].Id });
+        string printed = (await ways.RunConsoleAsync(null, "receive", "ids", "--json")).Output;
+        JsonElement page = await ways.GetAsync(ways.Gateway, "/v1/topics/ids/messages?from=earliest");
+        string served = string.Join('\n', page.GetProperty("messages").EnumerateArray());
+        foreach (string lines in (string[])[printed, served])
+        {
+            Assert.Equal(0, (await ways.RunConsoleAsync(lines, "send", "ids-copy", "--ndjson")).ExitCode);
+        }
+
+        await ways.Client.PublishAsync("ids-copy", [.. originals.Select(OutgoingMessage.Copy)]);
+
+        IReadOnlyList<Message> copies = (await ways.Client.FetchAsync("ids-copy", FetchStart.Earliest)).Messages;
+        Assert.Equal(["other", "generated", "own"], copies.Select(each => each.GetText()));
+        Assert.Equal("47.1", copies[2].Id);
     }
 
     private static async Task<string> HearAsync(LineClient chat) =>

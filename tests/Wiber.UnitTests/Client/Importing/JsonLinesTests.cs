@@ -35,6 +35,26 @@ public sealed class JsonLinesTests
     }
 
     [Fact]
+    public void Generated_ids_of_different_messages_stay_different_in_their_copies()
+    {
+        static string? IdOf(string fields) => Read($$"""{"id":"5.0","payload":"x",{{fields}}}""").Id;
+
+        string?[] ids =
+        [
+            IdOf(""" "offset":0,"topic":"a","hlc":"1000000.0000" """),
+            IdOf(""" "offset":0,"topic":"a","hlc":"1000001.0000" """),
+            IdOf(""" "offset":0,"topic":"b","hlc":"1000000.0000" """),
+            IdOf(""" "offset":0,"topic":"a","timestamp":"1970-01-01T00:00:02Z" """),
+        ];
+
+        Assert.Distinct(ids);
+        Assert.All(ids, id => Assert.StartsWith("5.0-", id, StringComparison.Ordinal));
+        Assert.Equal(ids[0], IdOf(""" "offset":0,"topic":"a","timestamp":"1970-01-01T00:00:01Z" """));
+        Assert.Equal("5.0", IdOf(""" "offset":0,"topic":"a","hlc":"1000000.0000","idIsExplicit":true """));
+        Assert.Equal("5.0", IdOf(""" "timestamp":"1970-01-01T00:00:01Z" """));
+    }
+
+    [Fact]
     public void What_a_sender_said_of_its_clock_goes_in_again()
     {
         OutgoingMessage given = Read(
