@@ -46,16 +46,20 @@ internal sealed class AdmissionControl(
     public Problem? Admit(in Operation operation)
     {
         Problem? problem = Authorize(operation) ?? ValidateName(operation);
+        if (problem is null && operation.Caller.Grant is { } grant && RoleOf(operation.Action) == ApiRole.Admin)
+        {
+            Audit.Action(Describe(operation), grant.Name, isRead: operation.Caller.Request?.Method is "GET" or "HEAD");
+        }
+
+        return problem;
+    }
+
+    /// <summary>Logs that an operation is denied, and returns the problem. Every denial of a token passes through here.</summary>
+    public Problem Deny(in Operation operation, Problem problem)
+    {
         if (operation.Caller.Grant is { } grant)
         {
-            if (problem?.Code == ProblemCode.Forbidden)
-            {
-                Audit.Denied(Describe(operation), grant.Name);
-            }
-            else if (problem is null && RoleOf(operation.Action) == ApiRole.Admin)
-            {
-                Audit.Action(Describe(operation), grant.Name, isRead: operation.Caller.Request?.Method is "GET" or "HEAD");
-            }
+            Audit.Denied(Describe(operation), grant.Name);
         }
 
         return problem;
@@ -71,7 +75,12 @@ internal sealed class AdmissionControl(
     {
         Operation operation = _commands.OperationOf(caller, command);
         ThrowIfRejected(Authorize(operation) ?? ValidateName(operation) ?? CommandRules.Validate(command));
-        ThrowIfRejected(caller.Grant is { } grant ? _commands.AuthorizeTopics(grant, command) : null);
+        if (caller.Grant is { } grant && _commands.FindDeniedTopic(grant, command) is var (action, topic))
+        {
+            throw new ProblemException(
+                Deny(new Operation(caller, action, topic), AccessProblems.Denied(grant, action, topic, autoCreate: false)));
+        }
+
         ThrowIfRejected(_commands.ValidateCompaction(command) ?? _commands.ValidateSession(command));
         ThrowIfRejected(_commands.ValidateGroupVersion(command) ?? _commands.ValidateTopicOptions(command));
         if (command is TokenCommand && broker.ClusterVersion < ClusterVersion.Archive)
@@ -143,9 +152,11 @@ internal sealed class AdmissionControl(
     public Problem? TakeDiskSpace(in Caller caller, in EncodedBatch batch) =>
         disk.Take(batch.Proposal.Record.Length, caller.MayUseReserve) is { } full ? DiskFull(full) : null;
 
-    private static string Describe(in Operation operation) => operation.Caller.Request is { } request
-        ? $"{request.Method} {request.Path}"
-        : $"{operation.Action} {operation.Resource}".TrimEnd();
+    /// <summary>Describes an HTTP request by its path, and adds a name that is not in the path.</summary>
+    private static string Describe(in Operation operation) =>
+        operation.Caller.Request is not { } request ? $"{operation.Action} {operation.Resource}".TrimEnd()
+        : operation.Resource is not { } name || request.RouteValues.Values.Contains(name) ? $"{request.Method} {request.Path}"
+        : $"{request.Method} {request.Path} ({operation.Action} {name})";
 
     private static Problem DiskFull(VoterDisk voter) => new(
         StatusCodes.Status507InsufficientStorage,
@@ -176,14 +187,14 @@ internal sealed class AdmissionControl(
 
         if (operation.Action == ClientAction.None)
         {
-            return AccessProblems.NoRule();
+            return Deny(operation, AccessProblems.NoRule());
         }
 
         Caller caller = operation.Caller;
         return !needsTokens || caller.IsCluster ? null
             : caller.Grant is not { } grant ? AccessProblems.NoToken(caller.HowToAuthenticate)
             : Authorization.Admits(grant.Rights, operation.Action, operation.Resource, settings.Topics.AutoCreate) ? null
-            : AccessProblems.Denied(grant, operation.Action, operation.Resource, settings.Topics.AutoCreate);
+            : Deny(operation, AccessProblems.Denied(grant, operation.Action, operation.Resource, settings.Topics.AutoCreate));
     }
 
     private ApiRole? RoleOf(ClientAction action) => ActionRules.RoleOf(action, settings.Topics.AutoCreate);

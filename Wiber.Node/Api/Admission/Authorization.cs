@@ -81,7 +81,7 @@ internal static class Authorization
             && headers.Any(
                 each => each.Value.Length >= CorrelationBytesMin && each.Name.AsSpan().SequenceEqual(CorrelationHeader))
             ? null
-            : throw new ProblemException(AccessProblems.Forbidden(
+            : throw caller.Deny(ClientAction.ReadTopic, topic, AccessProblems.Forbidden(
                 $"token \"{caller.Grant!.Name}\" may read only its own replies in topic \"{topic}\"; "
                 + $"filter by a {ReplyHeaders.CorrelationId} header of at least {CorrelationBytesMin} characters"));
     }

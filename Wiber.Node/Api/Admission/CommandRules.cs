@@ -3,7 +3,6 @@ using Wiber.Client.Api;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Groups;
 using Wiber.Node.Api.Problems;
-using Wiber.Node.Api.Security;
 using Wiber.Node.Api.Topics;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Archiving;
@@ -52,7 +51,8 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
     /// Authorizes what a command does beyond its operation: a group command needs the right to read its topics, and a change of
     /// both settings and partitions needs both rights.
     /// </summary>
-    public Problem? AuthorizeTopics(Grant grant, BrokerCommand command)
+    /// <returns>The first action that the token may not perform, with its topic; or null.</returns>
+    public (ClientAction Action, string Topic)? FindDeniedTopic(Grant grant, BrokerCommand command)
     {
         (ClientAction Action, IEnumerable<string?> Topics) needed = command switch
         {
@@ -68,7 +68,7 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
         return needed.Topics.FirstOrDefault(
             topic => topic is not null && !Authorization.Allows(grant.Rights, needed.Action, topic))
             is { } denied
-            ? AccessProblems.Denied(grant, needed.Action, denied, autoCreate: false)
+            ? (needed.Action, denied)
             : null;
     }
 

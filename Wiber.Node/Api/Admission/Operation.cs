@@ -160,7 +160,11 @@ internal readonly record struct Caller
     {
         if (Grant is { } grant && !Authorization.Admits(grant.Rights, action, resource, autoCreate: false))
         {
-            throw new ProblemException(AccessProblems.Denied(grant, action, resource, autoCreate: false));
+            throw Deny(action, resource, AccessProblems.Denied(grant, action, resource, autoCreate: false));
         }
     }
+
+    /// <summary>Has the admission step log a denial within an admitted HTTP request, and returns the exception to throw.</summary>
+    public ProblemException Deny(ClientAction action, string resource, Problem problem) =>
+        new(Request?.HttpContext.Features.Get<AdmissionControl>()?.Deny(new Operation(this, action, resource), problem) ?? problem);
 }

@@ -117,9 +117,9 @@ internal static class GroupPath
     public static void RequireTopics(HttpRequest request, IReadOnlyList<string> topics)
     {
         var caller = Caller.Of(request);
-        if (caller.Grant is { } grant && !topics.All(topic => caller.May(ClientAction.ReadTopic, topic)))
+        if (caller.Grant is { } grant && topics.FirstOrDefault(topic => !caller.May(ClientAction.ReadTopic, topic)) is { } denied)
         {
-            throw new ProblemException(AccessProblems.Forbidden(
+            throw caller.Deny(ClientAction.ReadTopic, denied, AccessProblems.Forbidden(
                 $"this member consumes a topic that token \"{grant.Name}\" may not read; join under another member name"));
         }
     }

@@ -57,6 +57,7 @@ internal sealed class AccessGate(RequestDelegate next, NodeContext node)
         if (grant is not null)
         {
             context.Features.Set(grant);
+            context.Features.Set(node.Admission);
         }
 
         string? resource = ActionRules.KindOf(action) switch

@@ -43,6 +43,9 @@ public class SingleNode : IAsyncLifetime
     /// <summary>Records requests to stop and restart, which this node does not carry out.</summary>
     internal RecordingLifetime Lifetime { get; } = new();
 
+    /// <summary>What the node's services have logged.</summary>
+    internal RecordedLog Log { get; } = new();
+
     internal NodeContext Context => (_services ?? throw new InvalidOperationException("not started")).Context;
 
     internal OpenApiDocument Document => _document ?? throw new InvalidOperationException("not started");
@@ -130,7 +133,7 @@ public class SingleNode : IAsyncLifetime
             }),
             _security,
             new ShiftedClockSource(new SystemClockSource(), new ClockShift(ClockOffsetMs, DriftPpm: 0)),
-            loggers,
+            Log,
             exception => _failure = exception,
             _stopping.Token);
         var streams = new PeerEndpoint(

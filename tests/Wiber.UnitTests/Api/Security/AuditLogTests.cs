@@ -1,9 +1,8 @@
-using System.Collections.Concurrent;
 using System.Net;
-using Microsoft.Extensions.Logging;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Security;
 using Wiber.Testing;
+using Wiber.UnitTests.Api.OpenApi;
 
 namespace Wiber.UnitTests.Api.Security;
 
@@ -45,20 +44,6 @@ public sealed class AuditLogTests
         new AuditLog(_log, new ManualTimers()).Denied($"ManageGroup a\n\u001b[2J {ApiToken.Create()}", "me");
 
         Assert.Equal([@"denied ManageGroup a\n\x1b[2J wiber_*** to me"], _log.Lines);
-    }
-
-    private sealed class RecordedLog : ILogger
-    {
-        public ConcurrentQueue<string> Lines { get; } = new();
-
-        public IDisposable? BeginScope<TState>(TState state)
-            where TState : notnull => null;
-
-        public bool IsEnabled(LogLevel logLevel) => true;
-
-        public void Log<TState>(
-            LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
-            Lines.Enqueue(formatter(state, exception));
     }
 
     private sealed class ManualTimers : TimeProvider
