@@ -56,6 +56,10 @@ public sealed partial class WiberClient
 
     internal bool HasToken => _exchange.HasToken;
 
+    /// <summary>Whether a node has rejected this client's token. A local file must not be used to work around that.</summary>
+    internal bool IsRejectionOfToken(WiberApiException? error) =>
+        HasToken && error?.Code is WiberErrorCodes.Unauthorized or WiberErrorCodes.Forbidden;
+
     /// <summary>Asks one node about this client's token.</summary>
     /// <returns>The node's error, or null if it accepts the token.</returns>
     internal async Task<WiberApiException?> CheckTokenAsync(Uri node, CancellationToken cancellationToken)

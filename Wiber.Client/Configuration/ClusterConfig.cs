@@ -85,7 +85,11 @@ public sealed class ClusterConfig
         init
         {
             _tls = value?.Below(Folder);
-            Nodes = Nodes.Select(node => node with { UsesTls = value is not null }).ToArray();
+            Nodes = Nodes.Select(node => node with
+            {
+                UsesTls = value is not null,
+                CertificateFile = value is null ? null : CertificateFilesOf(node).Certificate,
+            }).ToArray();
         }
     }
 

@@ -88,6 +88,9 @@ public sealed record NodeConfig
             ? new KafkaAddress(number, host, advertisedPort ?? port)
             : null;
 
+    /// <summary>The path of the node's certificate, or null without TLS. The cluster configuration sets it.</summary>
+    internal string? CertificateFile { get; init; }
+
     private string Scheme => UsesTls ? Uri.UriSchemeHttps : Uri.UriSchemeHttp;
 
     /// <summary>

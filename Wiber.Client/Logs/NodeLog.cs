@@ -7,7 +7,8 @@ namespace Wiber.Client.Logs;
 
 /// <summary>
 /// Reads a node's log: from its file if the node runs on this machine, and otherwise over the API, which requires an admin token
-/// if the cluster uses tokens. If the node does not respond, the file that it left on this machine is read.
+/// if the cluster uses tokens. If the node does not respond, the file that it left in its data directory is read,
+/// unless the node is installed in another directory.
 /// </summary>
 /// <param name="node">The node.</param>
 /// <param name="connect">Returns a client of the cluster, which the caller owns. It is not called for a local process.</param>
@@ -134,15 +135,19 @@ public sealed class NodeLog(NodeConfig node, Func<WiberClient> connect, bool isR
             string query = FormattableString.Invariant($"tail={lineCount}{(isFollowing ? "&follow=true" : "")}");
             return await connect().OpenLogAsync(node, query, cancellationToken).ConfigureAwait(false);
         }
-        catch (WiberApiException) when (File.Exists(FilePath))
+        catch (WiberApiException) when (File.Exists(FilePath) && !LocalCluster.IsInstalledElsewhere(node))
         {
             return null;
         }
-        catch (WiberApiException error) when (IsUnavailable(error) && LocalCluster.IsLocal(node))
+        catch (WiberApiException error) when (IsUnavailable(error) && HasNeverRun(error))
         {
             throw new FileNotFoundException($"{node.Id} has no log yet: {FilePath} does not exist", FilePath, error);
         }
     }
+
+    /// <summary>A listener that does not respond may be the node, running from another directory.</summary>
+    private bool HasNeverRun(WiberApiException error) => LocalCluster.IsLocal(node) && !LocalCluster.IsInstalledElsewhere(node)
+        && (error.Code == WiberErrorCodes.OtherCluster || !LocalCluster.HasListener(node));
 
     private string Show(string line) => isRaw ? line : JsonLogLine.ToText(line);
 }

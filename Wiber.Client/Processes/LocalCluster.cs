@@ -9,15 +9,16 @@ namespace Wiber.Client.Processes;
 public static class LocalCluster
 {
     /// <summary>
-    /// Determines whether every node is local and has no process. A node is local if it has a loopback address, or a data directory
-    /// on this machine.
+    /// Determines whether every node is local and does not run, neither from this configuration nor from another directory. A node
+    /// is local if it has a loopback address, or a data directory on this machine.
     /// </summary>
     public static bool IsStopped(ClusterConfig config)
     {
         ArgumentNullException.ThrowIfNull(config);
         try
         {
-            return config.Nodes.All(node => IsLocalWithoutLookup(node) && NodePidFile.TryReadCurrent(node.DataDirectory) is null);
+            return config.Nodes.All(node => IsLocalWithoutLookup(node) && !IsInstalledElsewhere(node)
+                && NodePidFile.TryReadCurrent(node.DataDirectory) is null && !HasListener(node));
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {
@@ -38,6 +39,32 @@ public static class LocalCluster
         bool hasOwnListenAddress = IPAddress.TryParse(node.Listen, out IPAddress? listen) && !IPAddress.IsLoopback(listen)
             && !listen.Equals(IPAddress.Any) && !listen.Equals(IPAddress.IPv6Any) && FindOwnAddresses(node.Listen).Length > 0;
         return IsLocalWithoutLookup(node) || hasOwnListenAddress || FindOwnAddresses(node.Host).Length > 0;
+    }
+
+    /// <summary>
+    /// Whether a node cannot run from this configuration, even if its host is this machine, because neither its certificate nor its
+    /// data is here. That is so in an admin directory, a client's directory, and the installation of another node.
+    /// </summary>
+    internal static bool IsInstalledElsewhere(NodeConfig node) =>
+        node.CertificateFile is { } certificate && !File.Exists(certificate) && !File.Exists(NodeFiles.Identity(node.DataDirectory));
+
+    /// <summary>
+    /// Whether a process of this machine listens on the node's client port, even a suspended one. Unlike
+    /// <see cref="PortState.IsTaken(string, int)"/>, it does not bind the port, which would disturb a node that is starting.
+    /// </summary>
+    internal static bool HasListener(NodeConfig node)
+    {
+        try
+        {
+            return IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners()
+                .Where(listener => listener.Port == node.Port)
+                .Any(listener => listener.Address.Equals(IPAddress.Any) || listener.Address.Equals(IPAddress.IPv6Any)
+                    || FindOwnAddresses(node.Host).Contains(listener.Address));
+        }
+        catch (NetworkInformationException)
+        {
+            return false;
+        }
     }
 
     /// <summary>Returns the addresses of a host name that belong to this machine; none if the name does not resolve.</summary>

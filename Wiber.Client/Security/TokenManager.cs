@@ -1,14 +1,16 @@
 using System.Diagnostics;
+using System.Text;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
+using Wiber.Client.Files;
 using Wiber.Client.Processes;
 
 namespace Wiber.Client.Security;
 
 /// <summary>
 /// Creates, lists and revokes tokens in the cluster. Where that is impossible, because no majority is running, the caller has no
-/// admin token or not all nodes are upgraded, it uses the token file of the configuration, which affects only the nodes that read
-/// that file.
+/// token or not all nodes are upgraded, it uses the token file of the configuration, which affects only the nodes that read that
+/// file. If the cluster rejects the caller's token, the call fails.
 /// </summary>
 /// <param name="client">A client of the cluster.</param>
 /// <param name="config">The cluster's configuration, or null if the cluster is known only by its addresses.</param>
@@ -70,6 +72,40 @@ public sealed class TokenManager(WiberClient client, ClusterConfig? config)
             Source = TokenDescription.InFile,
             Unconfirmed = unconfirmed,
         };
+    }
+
+    /// <summary>Creates a token, and saves it in a new file that only its owner can read.</summary>
+    /// <param name="token">The token to create.</param>
+    /// <param name="path">The path of the new file.</param>
+    /// <param name="inFile">True to use the nodes' token file even if the cluster is available.</param>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
+    /// <exception cref="WiberApiException">The request is invalid or was rejected, or no leader responded in time.</exception>
+    /// <exception cref="SecurityFileException">The new file cannot be created, or the token file is unusable.</exception>
+    public async Task<TokenChange> CreateAndSaveAsync(
+        NewToken token, string path, bool inFile = false, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(token);
+        token = token with { Token = token.Token ?? ApiToken.Create() };
+        try
+        {
+            // The file comes first, because a token that cannot be saved would be lost.
+            DurableFile.Create(path, Encoding.ASCII.GetBytes(token.Token + "\n"), isSecret: true);
+        }
+        catch (Exception error) when (error is IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            string reason = File.Exists(path) ? "the file already exists" : $"cannot create the file: {error.Message}";
+            throw new SecurityFileException(path, $"{reason}; no token was created. Specify another file", error);
+        }
+
+        try
+        {
+            return await CreateAsync(token, inFile, cancellationToken).ConfigureAwait(false);
+        }
+        catch (Exception error) when (error is SecurityFileException or WiberApiException { MayBeStored: false })
+        {
+            File.Delete(path);
+            throw;
+        }
     }
 
     /// <summary>Lists the tokens.</summary>
@@ -155,7 +191,8 @@ public sealed class TokenManager(WiberClient client, ClusterConfig? config)
     /// <summary>
     /// Whether a node runs from this folder, or will when this machine's cluster is started for the first time.
     /// </summary>
-    private bool ReadsFile(NodeConfig node, Survey survey) => Directory.Exists(node.DataDirectory)
+    private bool ReadsFile(NodeConfig node, Survey survey) =>
+        (Directory.Exists(node.DataDirectory) && !LocalCluster.IsInstalledElsewhere(node))
         || (!survey.RequiresTokens && !config!.Nodes.Any(each => Directory.Exists(each.DataDirectory))
             && LocalCluster.IsLocal(node));
 
@@ -184,6 +221,10 @@ public sealed class TokenManager(WiberClient client, ClusterConfig? config)
             // A token for recovery may be in the file of only one node.
             client.Prefer(accepting);
         }
+        else if (!survey.HasOldNode && survey.Errors.Values.FirstOrDefault(client.IsRejectionOfToken) is { } rejection)
+        {
+            throw rejection;
+        }
         else if (mayUseFile)
         {
             return default;
@@ -193,8 +234,7 @@ public sealed class TokenManager(WiberClient client, ClusterConfig? config)
         {
             return (await call().ConfigureAwait(false), null);
         }
-        catch (WiberApiException error) when (mayUseFile
-            && error.Code is WiberErrorCodes.NoLeader or WiberErrorCodes.NotUpgraded or WiberErrorCodes.Forbidden)
+        catch (WiberApiException error) when (mayUseFile && error.Code is WiberErrorCodes.NoLeader or WiberErrorCodes.NotUpgraded)
         {
             return (null, error);
         }
@@ -211,7 +251,8 @@ public sealed class TokenManager(WiberClient client, ClusterConfig? config)
         }
 
         bool isBootstrap = !survey.RequiresTokens && File.Exists(path) && ApiToken.FromEnvironment() is not null;
-        return !client.HasToken || isBootstrap || config.Nodes.Any(LocalCluster.IsLocal);
+        return !client.HasToken || isBootstrap
+            || config.Nodes.Any(node => LocalCluster.IsLocal(node) && !LocalCluster.IsInstalledElsewhere(node));
     }
 
     /// <summary>Returns the nodes that lack a new token, and whether a node that reads the file rejects it.</summary>

@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using System.Text;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
@@ -82,18 +83,30 @@ public static class ClusterSetup
     /// <param name="node">The node.</param>
     /// <param name="host">The new host name or IP address.</param>
     /// <param name="days">The validity period of the certificate.</param>
+    /// <param name="warn">A callback that receives a warning if the node might still run.</param>
     /// <param name="cancellationToken">The token to cancel the operation.</param>
     /// <exception cref="SetupException">The host is invalid, the node still runs, or the CA key is missing.</exception>
     public static async Task<WrittenBundle> ReplaceHostAsync(
-        ClusterConfig config, WiberClient client, NodeConfig node, string host, int days, CancellationToken cancellationToken = default)
+        ClusterConfig config, WiberClient client, NodeConfig node, string host, int days, Action<string> warn,
+        CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(config);
         ArgumentNullException.ThrowIfNull(node);
+        ArgumentNullException.ThrowIfNull(warn);
         RequireHost(host);
-        if (host != node.Host && await RespondsAsync(client, config, node, cancellationToken).ConfigureAwait(false))
+        bool? isRunning =
+            host == node.Host ? false : await FindRunningAsync(client, config, node, cancellationToken).ConfigureAwait(false);
+        if (isRunning == true)
         {
             throw SetupException.InvalidInput(
                 $"{node.Id} still runs on {node.Host}, and two nodes must not share an ID; stop it with `wiber stop {node.Id}` first");
+        }
+
+        if (isRunning is null)
+        {
+            // Not an error, because a host that has failed is the usual reason to replace it.
+            warn($"{node.Id} does not respond on {node.Host}, so it may still be running, and two nodes must not share an ID; "
+                + "make sure that it is stopped and stays stopped before you install the bundle");
         }
 
         ClusterConfigEdit edit = ClusterConfigEditor.SetHost(config.FilePath, node.Id, host);
@@ -111,6 +124,11 @@ public static class ClusterSetup
 
     /// <summary>Whether a node runs at its address. One that rejects the client's token, or cannot check it yet, runs too.</summary>
     internal static async Task<bool> RespondsAsync(
+        WiberClient client, ClusterConfig config, NodeConfig node, CancellationToken cancellationToken) =>
+        await FindRunningAsync(client, config, node, cancellationToken).ConfigureAwait(false) == true;
+
+    /// <summary>Like <see cref="RespondsAsync"/>, but returns null if nothing proves that the node is up or down.</summary>
+    private static async Task<bool?> FindRunningAsync(
         WiberClient client, ClusterConfig config, NodeConfig node, CancellationToken cancellationToken)
     {
         try
@@ -120,7 +138,10 @@ public static class ClusterSetup
         }
         catch (WiberApiException error)
         {
-            return error.Code is WiberErrorCodes.Unauthorized or WiberErrorCodes.Forbidden or "not_ready";
+            return error.Code is WiberErrorCodes.Unauthorized or WiberErrorCodes.Forbidden or "not_ready" ? true
+                : error.Code == WiberErrorCodes.OtherCluster
+                    || error.GetBaseException() is SocketException { SocketErrorCode: SocketError.ConnectionRefused } ? false
+                : null;
         }
     }
 

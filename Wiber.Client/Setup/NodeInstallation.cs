@@ -12,7 +12,7 @@ namespace Wiber.Client.Setup;
 
 /// <summary>
 /// Installs a bundle on this host and starts its node. Installing again replaces the configuration and the certificate, keeps the
-/// data, and restarts the node.
+/// data, and restarts the node. A bundle that is older than the installed certificate is rejected.
 /// </summary>
 /// <param name="request">The bundle, and how to install it.</param>
 /// <param name="tell">A callback that receives progress messages. It can run on any thread.</param>
@@ -52,6 +52,7 @@ public sealed class NodeInstallation(InstallRequest request, Action<string> tell
             RequireNoOtherInstallation(bundle, config);
         }
 
+        RequireNoOtherNode(config, node);
         _ = NodeExecutable.Locate();
         ServiceManager? services = await FindServicesAsync(config, node, cancellationToken).ConfigureAwait(false);
         services?.RequireInstallable(node);
@@ -114,6 +115,23 @@ public sealed class NodeInstallation(InstallRequest request, Action<string> tell
     private static bool SharesAuthority(HostBundle bundle, ClusterConfig existing) => existing.Tls is { } tls
         && (!File.Exists(tls.Authority) || TrustedAuthority.Load(tls.Authority).SharesCertificateWith(bundle.Authority));
 
+    /// <summary>Every bundle has a new key, so another certificate for the bundle's key is a renewal of it.</summary>
+    private static bool IsSuperseded(X509Certificate2 bundled, string installedPath)
+    {
+        try
+        {
+            using X509Certificate2 installed = X509Certificate2.CreateFromPem(File.ReadAllText(installedPath));
+            return installed.GetPublicKey().AsSpan().SequenceEqual(bundled.GetPublicKey())
+                ? installed.Thumbprint != bundled.Thumbprint
+                : installed.NotBefore.ToUniversalTime() > bundled.NotBefore.ToUniversalTime();
+        }
+        catch (Exception error) when (error is FileNotFoundException or DirectoryNotFoundException or CryptographicException)
+        {
+            // A bundle repairs a missing or corrupt certificate.
+            return false;
+        }
+    }
+
     /// <summary>An earlier installation keeps its data directory, and a system service has a fixed one.</summary>
     private HostBundle WithLocalData(HostBundle bundle, ClusterConfig? existing)
     {
@@ -141,6 +159,14 @@ public sealed class NodeInstallation(InstallRequest request, Action<string> tell
             {
                 throw SetupException.InvalidInput(
                     $"{ConfigPath} belongs to another cluster, with another name or CA; specify another file with --config");
+            }
+
+            string installed = config.CertificateFilesOf(node).Certificate;
+            if (IsSuperseded(certificate, installed))
+            {
+                throw SetupException.InvalidInput(
+                    $"{request.BundlePath} is older than the installed certificate {installed}, and would undo its renewal; "
+                    + $"write a new bundle with `wiber bundle {node.Id}`");
             }
         }
         catch (Exception error) when (error is CryptographicException or ArgumentException)
@@ -182,6 +208,30 @@ public sealed class NodeInstallation(InstallRequest request, Action<string> tell
                     $"{node.Id} is already installed with {path}; to update it, add --config \"{path}\". To relocate it, stop it, "
                     + $"move that file to {ConfigPath}, move {other.DataDirectory}, and set data in the file to the new place");
             }
+        }
+    }
+
+    /// <summary>Rejects a bundle that was copied to the wrong host or directory, before its key is written there.</summary>
+    private void RequireNoOtherNode(ClusterConfig config, NodeConfig node)
+    {
+        if (!LocalCluster.IsInstalledElsewhere(node))
+        {
+            return;
+        }
+
+        if (config.Nodes.FirstOrDefault(other => other.Host != node.Host && File.Exists(config.CertificateFilesOf(other).Key))
+            is { } installed)
+        {
+            throw SetupException.InvalidInput(
+                $"{request.BundlePath} is for {node.Id} on {node.Host}, but {Path.GetDirectoryName(ConfigPath)} is the installation "
+                + $"of {installed.Id}; install the bundle of {installed.Id}, or specify another file with --config");
+        }
+
+        if (LocalCluster.HasListener(node))
+        {
+            throw SetupException.InvalidInput(
+                $"{node.ClientUri.Authority}, the address of {node.Id}, is in use; if {node.Id} is installed in another directory, "
+                + "specify its cluster.toml with --config, and otherwise stop the program that uses the port");
         }
     }
 

@@ -142,7 +142,7 @@ public sealed class NewWiberBundleCommand : ClusterCommand
 
         NodeConfig[] chosen = [.. nodes.Where(node => ShouldProcess($"bundle of {node.Id} for {HostName ?? node.Host}", "Create"))];
         IReadOnlyList<WrittenBundle> bundles = HostName is not null && chosen is [var moved]
-            ? [Await(token => ClusterSetup.ReplaceHostAsync(config, connection.Client, moved, HostName, Days, token))]
+            ? [Await(token => ClusterSetup.ReplaceHostAsync(config, connection.Client, moved, HostName, Days, Warn, token))]
             : ClusterSetup.WriteBundles(config, chosen, Days);
         WriteObject(bundles, enumerateCollection: true);
     }
@@ -151,7 +151,8 @@ public sealed class NewWiberBundleCommand : ClusterCommand
 /// <summary>Installs a bundle on this host and starts its node.</summary>
 /// <remarks>
 /// Installing again replaces the files, keeps the data, and restarts the node. A new cluster elects its first leader when all its nodes
-/// have started. Delete the bundle afterwards, because it contains the node's private key.
+/// have started. Delete the bundle afterwards, because it contains the node's private key. A bundle that is older than the
+/// installed certificate is rejected.
 /// </remarks>
 /// <example>
 /// <code>Install-WiberNode shop/bundles/n1.wiberbundle -Service -WhatIf</code>

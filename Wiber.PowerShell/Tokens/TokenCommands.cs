@@ -30,7 +30,8 @@ public abstract class TokenCommand : ClusterCommand
 /// <summary>Creates an API token.</summary>
 /// <remarks>
 /// The token is returned once and cannot be recovered. With an admin token, it is stored in the cluster, and a node that does not
-/// confirm it causes an error. Without one, or without a majority, it is stored in the token file.
+/// confirm it causes an error. Without any token, or without a majority, it is stored in the token file. The cmdlet fails if the
+/// cluster rejects your token.
 /// </remarks>
 /// <example>
 /// <code>$env:WIBER_TOKEN = (New-WiberToken me -Role Admin -AsPlainText).Token</code>
@@ -90,6 +91,12 @@ public sealed class NewWiberTokenCommand : TokenCommand
     [Parameter]
     public SwitchParameter AsPlainText { get; set; }
 
+    /// <summary>Also saves the token in a new file that only you can read, as WIBER_TOKEN_FILE requires.</summary>
+    [Parameter]
+    [ValidateNotNullOrEmpty]
+    [NoScriptBlock]
+    public string? OutFile { get; set; }
+
     internal override void ProcessInput()
     {
         ClusterConnection connection = Connect();
@@ -107,7 +114,10 @@ public sealed class NewWiberTokenCommand : TokenCommand
             TransactionalIds = TransactionalId,
             ExpiresAt = DateTimeOffset.UtcNow + (TimeSpan?)ExpiresIn,
         };
-        TokenChange change = Await(token => ManagerOf(connection).CreateAsync(wanted, InFile, token));
+        string? path = OutFile is null ? null : ResolvePath(OutFile);
+        TokenChange change = Await(token => path is null
+            ? ManagerOf(connection).CreateAsync(wanted, InFile, token)
+            : ManagerOf(connection).CreateAndSaveAsync(wanted, path, InFile, token));
         WriteObject(new WiberNewToken
         {
             Name = Name,

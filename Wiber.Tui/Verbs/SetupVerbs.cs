@@ -103,7 +103,10 @@ internal static class SetupVerbs
                 ? CommandContext.FindNode(config, id)
                 : throw new CommandException(ExitCode.Usage, "--host requires exactly one node, such as n2");
             using WiberClient client = context.Connect(config);
-            Print(context, [await ClusterSetup.ReplaceHostAsync(config, client, node, newHost, validDays, context.CancellationToken)]);
+            WrittenBundle moved = await ClusterSetup.ReplaceHostAsync(
+                config, client, node, newHost, validDays, text => context.Error.WriteLine($"wiber: {text}"),
+                context.CancellationToken);
+            Print(context, [moved]);
             return ExitCode.Done;
         });
         return verb;
@@ -115,7 +118,7 @@ internal static class SetupVerbs
             Writes the node's files next to the cluster.toml specified by --config. The default is the current directory, and for a
             system service /etc/wiber or C:\ProgramData\Wiber. Installing again replaces the files, keeps the data, and restarts
             the node. A new cluster elects its first leader when all its nodes have started. Delete the bundle afterwards, because
-            it contains the node's private key.
+            it contains the node's private key. A bundle that is older than the installed certificate is rejected.
             With --json: {"id", "config", "dataDirectory", "service", "pid"}. Progress is then written to standard error.
 
             Examples:

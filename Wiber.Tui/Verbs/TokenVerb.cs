@@ -16,13 +16,13 @@ internal static class TokenVerb
     public static Verb Create(CommandRunner runner)
     {
         var verb = new Verb("token", "Create, list and revoke API tokens.", """
-            With an admin token, the commands work from any machine and take effect on every node. Without one, or without a
-            majority, they use the token file of [security] tokens in cluster.toml. The exit code is 3 if a node has not confirmed
-            a change.
+            With an admin token, the commands work from any machine and take effect on every node. Without any token, or
+            without a majority, they use the token file of [security] tokens in cluster.toml. They fail if the cluster rejects
+            your token. The exit code is 3 if a node has not confirmed a change.
 
             Examples:
               export WIBER_TOKEN=$(wiber token create me --role admin)
-              wiber token create sensors --role write > sensors.token
+              wiber token create sensors --role write --out-file sensors.token
               wiber token list
               wiber token revoke sensors
             """);
@@ -62,8 +62,13 @@ internal static class TokenVerb
         };
         var inFile =
             new Option<bool>("--in-file") { Description = "Store the token in the token file, for use without a majority." };
+        var outFile = new Option<string?>("--out-file")
+        {
+            Description = "Save the token in a new file that only you can read, as --token-file requires, instead of printing it.",
+            HelpName = "FILE",
+        };
         verb.Arguments.Add(name);
-        Array.ForEach<Option>([role, topics, groups, transactions, lifetime, inFile], verb.Options.Add);
+        Array.ForEach<Option>([role, topics, groups, transactions, lifetime, inFile, outFile], verb.Options.Add);
         Bind(runner, verb, async (context, tokens) =>
         {
             ParseResult arguments = context.Arguments;
@@ -81,13 +86,20 @@ internal static class TokenVerb
                 TransactionalIds = arguments.GetValue(transactions) is [_, ..] idPatterns ? idPatterns : null,
                 ExpiresAt = arguments.GetValue(lifetime) is { } ms ? DateTimeOffset.UtcNow.AddMilliseconds(ms) : null,
             };
-            TokenChange change = await tokens.CreateAsync(wanted, arguments.GetValue(inFile), context.CancellationToken);
+            string? path = arguments.GetValue(outFile);
+            TokenChange change = path is null
+                ? await tokens.CreateAsync(wanted, arguments.GetValue(inFile), context.CancellationToken)
+                : await tokens.CreateAndSaveAsync(wanted, path, arguments.GetValue(inFile), context.CancellationToken);
             var document = new NewTokenDocument(
                 change.Name, wanted.Role, change.Token!, wanted.ExpiresAt, change.Source, change.Unconfirmed);
-            context.Output.WriteLine(context.IsJson ? JsonLine.Of(document) : change.Token);
+            if (context.IsJson || path is null)
+            {
+                context.Output.WriteLine(context.IsJson ? JsonLine.Of(document) : change.Token);
+            }
+
             context.Error.WriteLine(
                 $"created token {change.Name} with role {wanted.Role} in {PlaceOf(context, change)}; "
-                + "save it now, because it cannot be shown again");
+                + (path is null ? "save it now, because it cannot be shown again" : $"saved it in {path}"));
             return Confirm(context, change, "does not accept the token yet");
         });
         return verb;

@@ -63,10 +63,13 @@ Describe 'A token from a vault' {
 
     It 'creates, lists and revokes other tokens' {
         $global:PSDefaultParameterValues['*-Wiber*:Token'] = Get-Secret wiber
-        $shop = New-WiberToken shop -Role Write -Topic 'shop.*' -ExpiresIn 1h
+        $shop = New-WiberToken shop -Role Write -Topic 'shop.*' -ExpiresIn 1h -OutFile (Join-Path $folder 'shop.token')
         $shop.Source | Should -Be cluster
         Send-WiberMessage shop.orders tea -Token $shop.Token
         (Get-WiberToken 'sh*').Rules | Should -Contain 'allow:write:topic:shop.*'
+        [Wiber.Client.Security.ApiToken]::ReadFile((Join-Path $folder 'shop.token')) |
+            Should -Be (ConvertFrom-SecureString $shop.Token -AsPlainText)
+        { New-WiberToken more -Role Admin -Token $shop.Token } | Should -Throw -ErrorId 'Forbidden,*'
         Get-WiberToken shop | Revoke-WiberToken
         (Get-WiberToken).Name | Should -Be me
         { Send-WiberMessage shop.orders tea -Token $shop.Token } | Should -Throw -ErrorId 'Unauthorized,*'

@@ -116,7 +116,6 @@ public sealed partial class ProductionGuideTests(ITestOutputHelper output)
         await CheckHostCommandsAsync(hosts, shell, language);
 
         await RunAsync("Give each team a token", shell);
-        SystemCommand.Run("chmod", "600", hosts.PathOn(GuideHosts.Admin, "shop.token"));
         await using var traffic = new CliTraffic(
             hosts.RunnerOf(GuideHosts.Admin), ["wiber"], ["--token-file", "shop.token"], Topic, hosts.ReadLogs);
         await traffic.StartAsync();

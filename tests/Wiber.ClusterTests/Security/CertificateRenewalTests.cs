@@ -5,8 +5,10 @@ using System.Net.Http.Json;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
+using System.Text;
 using System.Text.Json;
 using Wiber.Client.Configuration;
+using Wiber.Client.Files;
 using Wiber.Client.Processes;
 using Wiber.Client.Security;
 using Wiber.Client.Setup;
@@ -68,6 +70,11 @@ public sealed class CertificateRenewalTests : IAsyncLifetime
             using HttpResponseMessage response = await http.PutAsJsonAsync("/v1/certificate", new { pem });
             Assert.Equal(HttpStatusCode.BadRequest, response.StatusCode);
         }
+
+        // A rejected token must not lead to a renewal of that local file instead.
+        string unknown = Path.Combine(_folder, "unknown.token");
+        DurableFile.Create(unknown, Encoding.ASCII.GetBytes(ApiToken.Create()), isSecret: true);
+        Assert.Equal(1, (await RunAsync("cert", "renew", "--token-file", unknown)).ExitCode);
 
         JsonElement renewed = JsonDocument.Parse((await RunAsync("cert", "renew", "--days", "90", "--json")).Output).RootElement;
         Assert.Equal(JsonValueKind.Null, renewed.GetProperty("file").ValueKind);

@@ -83,7 +83,7 @@ public sealed class SystemdServicesTests
         using var system = new FakeSystem();
         string root = system.Root;
         CreatedCluster created = ClusterSetup.Create(
-            $"{root}/admin/cluster.toml", ["127.0.0.1"], new ClusterSetupOptions { Name = "shop" });
+            $"{root}/admin/cluster.toml", ["127.0.0.1"], new ClusterSetupOptions { Name = "shop", Port = FreePorts.Pick(1)[0] });
         var request = new InstallRequest(created.Bundles[0].Path) { ConfigPath = $"{root}/etc/wiber/cluster.toml", AsService = true };
         Task<InstalledNode> InstallAsync(InstallRequest wanted) =>
             new NodeInstallation(wanted, _ => { }) { OpenServices = (config, _) => new SystemdServices(config, system.SystemPlace) }
@@ -115,7 +115,8 @@ public sealed class SystemdServicesTests
         using var system = new FakeSystem();
         string home = Directory.CreateDirectory($"{system.Root}/operator").FullName;
         string etc = $"{system.Root}/etc/wiber";
-        CreatedCluster created = ClusterSetup.Create($"{system.Root}/admin/cluster.toml", ["127.0.0.1"], new ClusterSetupOptions());
+        CreatedCluster created = ClusterSetup.Create(
+            $"{system.Root}/admin/cluster.toml", ["127.0.0.1"], new ClusterSetupOptions { Port = FreePorts.Pick(1)[0] });
         Task<InstalledNode> InstallAsync(bool isSystem) => new NodeInstallation(
             new InstallRequest(created.Bundles[0].Path) { WorkingDirectory = home, AsService = true, ForUser = !isSystem }, _ => { })
         {

@@ -1,0 +1,58 @@
+using Wiber.Client;
+using Wiber.Client.Api;
+using Wiber.Client.Security;
+using Wiber.UnitTests.Api.Security;
+
+namespace Wiber.UnitTests.Client.Security;
+
+/// <summary>
+/// Goal: a rejection by the cluster is not worked around with the token file, and a saved token is usable. Method: a node whose
+/// token file the caller could edit.
+/// </summary>
+public sealed class RejectedTokenTests(GuardedNode node) : IClassFixture<GuardedNode>
+{
+    private static readonly NewToken Wanted = new() { Name = "new", Role = "admin" };
+
+    [Theory]
+    [InlineData(WiberErrorCodes.Forbidden)]
+    [InlineData(WiberErrorCodes.Unauthorized)]
+    public async Task A_rejected_token_neither_reads_nor_changes_the_token_file(string code)
+    {
+        using WiberClient client = Connect(code == WiberErrorCodes.Forbidden ? node.TokenOf(ApiRole.Write) : ApiToken.Create());
+        var tokens = new TokenManager(client, node.Context.Cluster);
+        string file = node.Context.Cluster.Security.Tokens!;
+        string before = await File.ReadAllTextAsync(file);
+        string saved = $"{file}.{code}";
+
+        Func<Task>[] calls =
+        [
+            () => tokens.CreateAsync(Wanted), () => tokens.CreateAndSaveAsync(Wanted, saved), () => tokens.ListAsync(),
+            () => tokens.RevokeAsync("read"),
+        ];
+        foreach (Func<Task> call in calls)
+        {
+            Assert.Equal(code, (await Assert.ThrowsAsync<WiberApiException>(call)).Code);
+        }
+
+        Assert.Equal(before, await File.ReadAllTextAsync(file));
+        Assert.False(File.Exists(saved));
+    }
+
+    [Fact]
+    public async Task A_token_for_recovery_is_saved_in_a_private_file_that_is_never_overwritten()
+    {
+        using WiberClient client = Connect(ApiToken.Create());
+        var tokens = new TokenManager(client, node.Context.Cluster);
+        string file = node.Context.Cluster.Security.Tokens!;
+        string saved = $"{file}.rescue";
+
+        TokenChange change = await tokens.CreateAndSaveAsync(Wanted with { Name = "rescue" }, saved, inFile: true);
+        await Assert.ThrowsAsync<SecurityFileException>(() => tokens.CreateAndSaveAsync(Wanted, saved, inFile: true));
+
+        Assert.Equal(change.Token, ApiToken.ReadFile(saved));
+        Assert.Equal(["rescue"], TokenFile.Read(file).Select(token => token.Name).Where(name => name is "rescue" or "new"));
+    }
+
+    private WiberClient Connect(string token) => new(
+        [node.Http.BaseAddress!], new WiberClientOptions { Token = token, StatusTimeout = TimeSpan.FromSeconds(60) });
+}
