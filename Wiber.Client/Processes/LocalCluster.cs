@@ -9,8 +9,8 @@ namespace Wiber.Client.Processes;
 public static class LocalCluster
 {
     /// <summary>
-    /// Determines whether every node is local and does not run, neither from this configuration nor from another directory. A node
-    /// is local if it has a loopback address, or a data directory on this machine.
+    /// Determines whether every node is local and does not run, neither from this configuration nor from another directory.
+    /// A node is local if it has a loopback address, or a data directory on this machine.
     /// </summary>
     public static bool IsStopped(ClusterConfig config)
     {
@@ -42,11 +42,11 @@ public static class LocalCluster
     }
 
     /// <summary>
-    /// Whether a node cannot run from this configuration, even if its host is this machine, because neither its certificate nor its
-    /// data is here. That is so in an admin directory, a client's directory, and the installation of another node.
+    /// Whether a node cannot run from this configuration, even if its host is this machine, because neither its certificate
+    /// nor its data is here. That is so in an admin directory, a client's directory, and the installation of another node.
     /// </summary>
-    internal static bool IsInstalledElsewhere(NodeConfig node) =>
-        node.CertificateFile is { } certificate && !File.Exists(certificate) && !File.Exists(NodeFiles.Identity(node.DataDirectory));
+    internal static bool IsInstalledElsewhere(NodeConfig node) => node.CertificateFile is { } certificate
+        && !File.Exists(certificate) && !File.Exists(NodeFiles.Identity(node.DataDirectory));
 
     /// <summary>
     /// Whether a process of this machine listens on the node's client port, even a suspended one. Unlike

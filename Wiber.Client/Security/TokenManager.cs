@@ -223,7 +223,11 @@ public sealed class TokenManager(WiberClient client, ClusterConfig? config)
         }
         else if (!survey.HasOldNode && survey.Errors.Values.FirstOrDefault(client.IsRejectionOfToken) is { } rejection)
         {
-            throw rejection;
+            throw new WiberApiException(
+                rejection.Code,
+                rejection.Status,
+                $"{rejection.Detail}. Without an admin token, add one to a node's token file with --in-file or -InFile",
+                rejection);
         }
         else if (mayUseFile)
         {

@@ -31,7 +31,7 @@ public sealed class CertificateRenewal : IDisposable
         _maker = CertificateIssuer.OpenAuthority(config);
     }
 
-    /// <summary>Renews the certificate of a node over the API or, if that is unavailable and the node is local, in its file.</summary>
+    /// <summary>Renews a node's certificate over the API or, if that is unavailable and the node is local, in its file.</summary>
     /// <param name="node">The node.</param>
     /// <param name="days">The new validity period, which never extends past that of the CA.</param>
     /// <param name="cancellationToken">The token to cancel the operation. The certificate might still be renewed.</param>
@@ -46,7 +46,8 @@ public sealed class CertificateRenewal : IDisposable
                 .ConfigureAwait(false);
             return new RenewedCertificate(node.Id, renewed.ExpiresAt, null);
         }
-        catch (WiberApiException error) when (!_client.IsRejectionOfToken(error) && File.Exists(file) && LocalCluster.IsLocal(node))
+        catch (WiberApiException error)
+            when (!_client.IsRejectionOfToken(error) && File.Exists(file) && LocalCluster.IsLocal(node))
         {
             string pem = Sign(node, await File.ReadAllTextAsync(file, cancellationToken).ConfigureAwait(false), days);
             DurableFile.Replace(file, Encoding.ASCII.GetBytes(pem));

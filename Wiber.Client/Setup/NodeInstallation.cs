@@ -223,15 +223,15 @@ public sealed class NodeInstallation(InstallRequest request, Action<string> tell
             is { } installed)
         {
             throw SetupException.InvalidInput(
-                $"{request.BundlePath} is for {node.Id} on {node.Host}, but {Path.GetDirectoryName(ConfigPath)} is the installation "
-                + $"of {installed.Id}; install the bundle of {installed.Id}, or specify another file with --config");
+                $"{request.BundlePath} is for {node.Id} on {node.Host}, but {Path.GetDirectoryName(ConfigPath)} is the "
+                + $"installation of {installed.Id}; install the bundle of {installed.Id}, or specify another file with --config");
         }
 
         if (LocalCluster.HasListener(node))
         {
             throw SetupException.InvalidInput(
-                $"{node.ClientUri.Authority}, the address of {node.Id}, is in use; if {node.Id} is installed in another directory, "
-                + "specify its cluster.toml with --config, and otherwise stop the program that uses the port");
+                $"{node.ClientUri.Authority}, the address of {node.Id}, is in use; if {node.Id} is installed in another "
+                + "directory, specify its cluster.toml with --config, and otherwise stop the program that uses the port");
         }
     }
 

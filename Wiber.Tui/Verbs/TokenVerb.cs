@@ -64,7 +64,8 @@ internal static class TokenVerb
             new Option<bool>("--in-file") { Description = "Store the token in the token file, for use without a majority." };
         var outFile = new Option<string?>("--out-file")
         {
-            Description = "Save the token in a new file that only you can read, as --token-file requires, instead of printing it.",
+            Description =
+                "Save the token in a new file that only you can read, as --token-file requires, instead of printing it.",
             HelpName = "FILE",
         };
         verb.Arguments.Add(name);

@@ -164,7 +164,7 @@ internal readonly record struct Caller
         }
     }
 
-    /// <summary>Has the admission step log a denial within an admitted HTTP request, and returns the exception to throw.</summary>
-    public ProblemException Deny(ClientAction action, string resource, Problem problem) =>
-        new(Request?.HttpContext.Features.Get<AdmissionControl>()?.Deny(new Operation(this, action, resource), problem) ?? problem);
+    /// <summary>Has the admission step log a denial within an HTTP request, and returns the exception to throw.</summary>
+    public ProblemException Deny(ClientAction action, string resource, Problem problem) => new(
+        Request?.HttpContext.Features.Get<AdmissionControl>()?.Deny(new Operation(this, action, resource), problem) ?? problem);
 }
