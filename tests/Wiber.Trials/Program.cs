@@ -1,5 +1,6 @@
 using Wiber.Trials;
-using Wiber.Trials.Soak;
+using Wiber.Trials.Endurance;
+using Wiber.Trials.Endurance.Clients;
 using Wiber.Trials.Transactions;
 using Wiber.Trials.Workers;
 
@@ -21,7 +22,9 @@ return args switch
     ["mirror-speed", var before, var after, .. var rest] => await MirrorSpeedTrial.RunAsync(before, after, Number(rest, 1_000_000)),
     ["sample", var folder] => await SampleFolder.MakeAsync(folder),
     ["histories", .. var rest] when HistoriesOptions.Parse(rest) is { } options => await HistoriesTrial.RunAsync(options),
-    ["soak", .. var rest] when SoakOptions.Parse(rest) is { } options => await SoakTrial.RunAsync(options),
+    ["endurance", "--check", var folder] => EnduranceReport.Write(folder),
+    ["endurance", .. var rest] when EnduranceOptions.Parse(rest) is { } options => await EnduranceTrial.RunAsync(options),
+    [ClientProgram.Command, var name, var folder, .. var rest] => await ClientProgram.RunAsync(name, folder, rest),
     ["partitions", .. var rest] when PartitionsOptions.Parse(rest) is { } options => await PartitionsTrial.RunAsync(options),
     ["requests", .. var rest] when RequestsTrial.Parse(rest) is var (options, profile) => await RequestsTrial.RunAsync(options, profile),
     ["workers", .. var rest] when WorkersOptions.Parse(rest) is { } options => await WorkersTrial.RunAsync(options),
@@ -74,8 +77,11 @@ static int Usage()
                                  MESSAGES (1,000,000) mirrored by the programs OLD and NEW in turns, to a Wiber cluster and to its
                                  Kafka port: NEW is not slower
           sample FOLDER          makes a node's folder and a backup with the sample data, for tests/Wiber.ClusterTests/Samples
-          soak [--minutes N] [--seed N]
-                                 load, consumers and every kind of fault for N (60) minutes, checked all the time (tests/soak)
+          endurance [--minutes N] [--seed N] [--upgrade-from FOLDER] [--out FOLDER] [--lose-job]
+                                 three hosts with TLS and tokens under every load and event for N (120) minutes: nothing is lost,
+                                 no client pauses for 5 s, nothing grows (tests/endurance; root and iproute2)
+          endurance --check FOLDER
+                                 checks and plots the records of an earlier run
           partitions [--seconds N] [--seed N]
                                  three nodes in network namespaces, cut, cut one way, flapping and lossy for N (60) seconds
                                  (root and iproute2)

@@ -77,7 +77,7 @@ public sealed class SmallDisk : IDisposable
     public void Fill()
     {
         byte[] piece = new byte[64 * 1024];
-        using FileStream file = File.Create(Path.Combine(_folder, Filler));
+        using FileStream file = File.Open(Path.Combine(_folder, Filler), FileMode.Append);
         try
         {
             while (true)

@@ -96,9 +96,6 @@ public sealed class FaultInjector(TestCluster cluster, int seed, Func<string, Ca
             case FaultKind.MoveLeader:
                 await MoveLeaderAsync();
                 break;
-            case FaultKind.WipeFollower:
-                await WipeAsync(follower);
-                break;
             default:
                 throw new ArgumentOutOfRangeException(nameof(kind), kind, "unknown fault");
         }
@@ -165,19 +162,6 @@ public sealed class FaultInjector(TestCluster cluster, int seed, Func<string, Ca
         {
             // No other node was up to it in time. Then it stays where it is: nothing was promised.
         }
-    }
-
-    /// <summary>
-    /// A lost disk is all that a cluster of three bears, so the others must have everything first, and this one again before the
-    /// next fault.
-    /// </summary>
-    private async Task WipeAsync(string node)
-    {
-        await cluster.WaitForCatchUpAsync();
-        await cluster.WipeAsync(node);
-        await cluster.Node(node).StartAsync();
-        await cluster.WaitForCatchUpAsync();
-        await cluster.WaitForRoleAsync(node, "voter");
     }
 
     private async Task<string> LookForLeaderAsync()

@@ -38,7 +38,4 @@ public enum FaultKind
 
     /// <summary>The leader is asked to hand over.</summary>
     MoveLeader,
-
-    /// <summary>SIGKILL of a follower that loses its folder and comes back with an empty one.</summary>
-    WipeFollower,
 }

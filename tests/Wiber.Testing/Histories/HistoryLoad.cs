@@ -38,9 +38,6 @@ public sealed class HistoryLoad : IAsyncDisposable
         _clients = Task.WhenAll(_lanes.SelectMany(lane => StartClients(lane, new Random(options.Seed + lane.Number))));
     }
 
-    /// <summary>The topics that were worked on.</summary>
-    public IReadOnlyList<string> Topics => [.. _lanes.SelectMany(lane => lane.Topics)];
-
     /// <summary>What was recorded.</summary>
     public HistoryRecorder Recorder => _recorder;
 

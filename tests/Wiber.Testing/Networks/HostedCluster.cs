@@ -1,10 +1,7 @@
-using System.Net.Http.Headers;
 using System.Net.Http.Json;
-using System.Net.Sockets;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
-using Wiber.Client.Security;
 
 namespace Wiber.Testing.Networks;
 
@@ -18,7 +15,6 @@ public sealed class HostedCluster : IAsyncDisposable
     private const int Nodes = 3;
 
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(60);
-    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(10);
 
     private readonly ClusterFolders _folders = new(Directory.CreateTempSubdirectory("wiber-hosts-").FullName, TestProfile.Production);
     private readonly Dictionary<string, NodeProcess> _processes;
@@ -40,19 +36,7 @@ public sealed class HostedCluster : IAsyncDisposable
         _folders.Distribute();
         _folders.WriteClientToken(security.AdminToken);
         _processes = _folders.LoadForClient().Nodes.ToDictionary(node => node.Id, node => CreateProcess(node.Id));
-
-        // No pooling: a host may move between two requests.
-        _http = new HttpClient(new SocketsHttpHandler
-        {
-            SslOptions = TrustedAuthority.Load(_folders.LoadForClient().Tls!.Authority).CreateClientOptions(),
-            ConnectCallback = ConnectAsync,
-            PooledConnectionLifetime = TimeSpan.Zero,
-            UseProxy = false,
-        })
-        {
-            Timeout = RequestTimeout,
-        };
-        _http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", security.AdminToken);
+        _http = network.CreateHttpClient(_folders.LoadForClient().Tls!.Authority, security.AdminToken!);
     }
 
     public NodeNetwork Network { get; }
@@ -129,21 +113,5 @@ public sealed class HostedCluster : IAsyncDisposable
         ClusterConfig config = _folders.LoadFor(id);
         var options = new NodeProcessOptions { StartTimeout = StartTimeout, ExecutablePath = Network.ProgramOn(id, NodeExecutable.Locate()) };
         return new NodeProcess(config, config.FindNode(id)!, options);
-    }
-
-    private async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken)
-    {
-        string id = NodeIds.Single(each => NodeNetwork.NameOf(each) == context.DnsEndPoint.Host);
-        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
-        try
-        {
-            await socket.ConnectAsync(Network.AddressOf(id), context.DnsEndPoint.Port, cancellationToken);
-            return new NetworkStream(socket, ownsSocket: true);
-        }
-        catch
-        {
-            socket.Dispose();
-            throw;
-        }
     }
 }

@@ -27,6 +27,9 @@ public sealed class NameServer : IDisposable
 
     public void Set(string name, IPAddress address) => _records[name] = address;
 
+    /// <summary>Returns the address of a name that has a record.</summary>
+    public IPAddress Resolve(string name) => _records[name];
+
     public void Remove(string name) => _records.TryRemove(name, out _);
 
     public void Dispose() => _socket.Dispose();

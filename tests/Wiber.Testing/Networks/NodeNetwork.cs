@@ -1,6 +1,9 @@
 using System.Net;
+using System.Net.Http.Headers;
+using System.Net.Sockets;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
+using Wiber.Client.Security;
 
 namespace Wiber.Testing.Networks;
 
@@ -20,11 +23,13 @@ public sealed class NodeNetwork : IDisposable
     private const int ClientPort = 4000;
     private const int PeerPort = 5000;
     private const int BridgePlace = 254;
+    private const int Subnets = 250;
     private const int DelayMs = 20;
     private const int LossPercent = 10;
     private const string Nowhere = "02:00:00:00:00:01";
 
     private static readonly string[] ResolverFiles = ["resolv.conf", "nsswitch.conf"];
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(10);
 
     private readonly string _prefix;
     private readonly string _subnet;
@@ -35,9 +40,8 @@ public sealed class NodeNetwork : IDisposable
     private NameServer? _names;
     private int _lastPlace;
 
-    private NodeNetwork(int nodes)
+    private NodeNetwork(int nodes, int number)
     {
-        int number = Environment.ProcessId % 250;
         _prefix = $"wb{number}";
         _subnet = $"10.213.{number}";
         _nodes = [.. Enumerable.Range(1, nodes).Select(place => $"n{place}")];
@@ -78,7 +82,7 @@ public sealed class NodeNetwork : IDisposable
     /// <exception cref="InvalidOperationException">The system refused; nothing is left behind.</exception>
     public static NodeNetwork Create(int nodes)
     {
-        var network = new NodeNetwork(nodes);
+        var network = new NodeNetwork(nodes, CreateBridge());
         try
         {
             network.Build();
@@ -104,6 +108,21 @@ public sealed class NodeNetwork : IDisposable
         SystemCommand.Run("chmod", "700", path);
         return path;
     }
+
+    /// <summary>Creates a client that resolves <see cref="Names"/>. It pools no connections, because hosts may move.</summary>
+    /// <param name="authority">The file of the CA certificate to trust.</param>
+    /// <param name="token">The token to send.</param>
+    public HttpClient CreateHttpClient(string authority, string token) => new(new SocketsHttpHandler
+    {
+        SslOptions = TrustedAuthority.Load(authority).CreateClientOptions(),
+        ConnectCallback = ConnectAsync,
+        PooledConnectionLifetime = TimeSpan.Zero,
+        UseProxy = false,
+    })
+    {
+        Timeout = RequestTimeout,
+        DefaultRequestHeaders = { Authorization = new AuthenticationHeaderValue("Bearer", token) },
+    };
 
     /// <summary>Drops all packets from one host to another; the other direction is not affected.</summary>
     public void CutOneWay(string from, string to) => SystemCommand.Run(
@@ -180,6 +199,30 @@ public sealed class NodeNetwork : IDisposable
         Directory.Delete(_folder, recursive: true);
     }
 
+    /// <summary>Creating the bridge reserves its number, so that concurrent test processes never share a network.</summary>
+    private static int CreateBridge()
+    {
+        int number = Enumerable.Range(Environment.ProcessId, Subnets).Select(each => each % Subnets)
+            .First(each => !Directory.Exists($"/sys/class/net/wb{each}"));
+        SystemCommand.Run("ip", "link", "add", $"wb{number}", "type", "bridge");
+        return number;
+    }
+
+    private async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken)
+    {
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        try
+        {
+            await socket.ConnectAsync(Names.Resolve(context.DnsEndPoint.Host), context.DnsEndPoint.Port, cancellationToken);
+            return new NetworkStream(socket, ownsSocket: true);
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
+
     private string? TryMakeLossy(string node) => SystemCommand.TryRun(
         "tc", "-n", NamespaceOf(node), "qdisc", "replace", "dev", "eth0", "root", "netem",
         "delay", $"{DelayMs}ms", $"{DelayMs / 2}ms", "loss", $"{LossPercent}%");
@@ -202,7 +245,6 @@ public sealed class NodeNetwork : IDisposable
     private void Build()
     {
         IPAddress bridge = _addresses[TestProcess] = IPAddress.Parse($"{_subnet}.{BridgePlace}");
-        SystemCommand.Run("ip", "link", "add", _prefix, "type", "bridge");
         SystemCommand.Run("ip", "address", "add", $"{bridge}/24", "dev", _prefix);
         SystemCommand.Run("ip", "link", "set", _prefix, "up");
         _names = new NameServer(bridge);

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Globalization;
 using Confluent.Kafka;
 using Wiber.Testing.Transfers;
@@ -9,12 +8,11 @@ namespace Wiber.Trials.Transactions;
 /// Executes transfers with librdkafka. Each transaction writes a debit and a credit and advances the worker's offset. The worker
 /// aborts some, and abandons some as if it had crashed. After any error it starts as a new instance, from its committed offset.
 /// </summary>
-/// <param name="bootstrap">The brokers.</param>
+/// <param name="configure">Returns new settings for a connection to the brokers.</param>
 /// <param name="worker">Its number, and its partition of the orders.</param>
-/// <param name="attempts">Receives the outcome of each attempt.</param>
+/// <param name="record">Receives the outcome of each attempt, whenever it changes.</param>
 /// <param name="commitsHalfway">A deliberate bug: it sometimes commits after the debit.</param>
-internal sealed class TransferWorker(
-    string bootstrap, int worker, ConcurrentDictionary<long, TransferOutcome> attempts, bool commitsHalfway)
+internal sealed class TransferWorker(Func<ClientConfig> configure, int worker, Action<long, TransferOutcome> record, bool commitsHalfway)
 {
     public const string Orders = "orders";
     public const string Ledger = "ledger";
@@ -35,11 +33,11 @@ internal sealed class TransferWorker(
         var random = new Random(seed + worker);
         var input = new TopicPartition(Orders, worker);
         using IConsumer<Ignore, Ignore> consumer =
-            new ConsumerBuilder<Ignore, Ignore>(new ConsumerConfig(Configure(bootstrap)) { GroupId = "bank", EnableAutoCommit = false })
+            new ConsumerBuilder<Ignore, Ignore>(new ConsumerConfig(configure()) { GroupId = "bank", EnableAutoCommit = false })
                 .SetLogHandler((_, _) => { }).Build();
         while (true)
         {
-            var config = new ProducerConfig(Configure(bootstrap))
+            var config = new ProducerConfig(configure())
             {
                 TransactionalId = $"teller-{worker}", TransactionTimeoutMs = 5_000, LingerMs = 0,
             };
@@ -85,7 +83,7 @@ internal sealed class TransferWorker(
     private long? Attempt(IProducer<string, string> producer, IConsumer<Ignore, Ignore> consumer, long order, Random random)
     {
         long attempt = Interlocked.Increment(ref s_attempts);
-        attempts[attempt] = TransferOutcome.Aborted;
+        record(attempt, TransferOutcome.Aborted);
         int amount = random.Next(1, 100);
         int fate = random.Next(100);
         producer.BeginTransaction();
@@ -115,9 +113,9 @@ internal sealed class TransferWorker(
             return order;
         }
 
-        attempts[attempt] = TransferOutcome.Unknown;
+        record(attempt, TransferOutcome.Unknown);
         producer.CommitTransaction(Timeout);
-        attempts[attempt] = TransferOutcome.Committed;
+        record(attempt, TransferOutcome.Committed);
         return order + 1;
     }
 }

@@ -42,8 +42,10 @@ internal static class TransfersTrial
         ];
         Task<long>[] workers =
         [
-            .. Enumerable.Range(0, Workers).Select(worker =>
-                OnThread(() => new TransferWorker(bootstrap, worker, attempts, commitsHalfway).Run(seed, stopWriting.Token))),
+            .. Enumerable.Range(0, Workers)
+                .Select(worker => new TransferWorker(
+                    () => TransferWorker.Configure(bootstrap), worker, (attempt, outcome) => attempts[attempt] = outcome, commitsHalfway))
+                .Select(worker => OnThread(() => worker.Run(seed, stopWriting.Token))),
         ];
         var faults = new FaultInjector(cluster, seed, (_, _) => Task.CompletedTask);
         await faults.RunAsync(TimeSpan.FromSeconds(seconds), Faults);

@@ -97,6 +97,10 @@ internal sealed class WorkerPool(TestCluster cluster, string mode, string folder
 
     public static string KindOf(JobAttempt attempt) => attempt.Worker.Split('-')[0];
 
+    /// <summary>Returns a path that the project file provides.</summary>
+    public static string BuildPath(string name) =>
+        typeof(WorkerPool).Assembly.GetCustomAttributes<AssemblyMetadataAttribute>().Single(each => each.Key == name).Value!;
+
     public void Dispose()
     {
         foreach (Worker worker in _all)
@@ -139,9 +143,6 @@ internal sealed class WorkerPool(TestCluster cluster, string mode, string folder
 
         return start;
     }
-
-    private static string BuildPath(string name) =>
-        typeof(WorkerPool).Assembly.GetCustomAttributes<AssemblyMetadataAttribute>().Single(each => each.Key == name).Value!;
 
     private sealed record Worker(string Name, string Kind, Process Process);
 }

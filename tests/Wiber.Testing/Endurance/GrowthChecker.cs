@@ -1,0 +1,51 @@
+namespace Wiber.Testing.Endurance;
+
+/// <summary>Checks that memory, open files and disk use are bounded, and no higher in the last third than in the first.</summary>
+public sealed class GrowthChecker(EnduranceHistory history)
+{
+    /// <summary>The topic without retention, which may make the disk grow.</summary>
+    public const string KeptTopic = "shop.kept";
+
+    /// <summary>In a shorter run, retention has not reached a steady state within the first third.</summary>
+    public static readonly TimeSpan ShortestRun = TimeSpan.FromMinutes(12);
+
+    private const long MiB = 1 << 20;
+    private const long BytesPerKeptMessage = 400;
+    private const double GrowthMax = 1.25;
+
+    public bool JudgesGrowth => history.EndedMs - history.BeganMs >= ShortestRun.TotalMilliseconds;
+
+    public IEnumerable<string> FindInMemory() => Find(Observed.Memory, ceiling: 1024 * MiB, noise: 32 * MiB);
+
+    public IEnumerable<string> FindInFiles() => Find(Observed.Files, ceiling: 1_000, noise: 20);
+
+    public IEnumerable<string> FindOnDisk()
+    {
+        long kept = history.AckedIn(KeptTopic).Count * BytesPerKeptMessage;
+        return Find(Observed.Disk, ceiling: (64 * MiB) + kept, noise: (4 * MiB) + kept);
+    }
+
+    private IEnumerable<string> Find(Observed kind, long ceiling, long noise)
+    {
+        if (!history[kind].Any())
+        {
+            yield return $"there is no sample of {kind}";
+        }
+
+        long third = (history.EndedMs - history.BeganMs) / 3;
+        foreach (IGrouping<string, Observation> series in history[kind].GroupBy(sample => sample.Client))
+        {
+            Observation peak = series.MaxBy(sample => sample.Number);
+            long? first = series.Where(sample => sample.Ms < history.BeganMs + third).Max(sample => (long?)sample.Number);
+            long? last = series.Where(sample => sample.Ms > history.EndedMs - third).Max(sample => (long?)sample.Number);
+            if (peak.Number > ceiling)
+            {
+                yield return $"{series.Key} reached {peak.Number:N0} {history.At(peak.Ms)}; the limit is {ceiling:N0}";
+            }
+            else if (JudgesGrowth && last > (first * GrowthMax) + noise)
+            {
+                yield return $"{series.Key} grew from at most {first:N0} in the first third to {last:N0} in the last";
+            }
+        }
+    }
+}

@@ -1,0 +1,83 @@
+namespace Wiber.Testing.Endurance;
+
+/// <summary>A wait of a client that ended at <paramref name="EndMs"/>.</summary>
+/// <param name="Client">The producer, reader or group.</param>
+/// <param name="EndMs">When the client made progress again.</param>
+/// <param name="Ms">The length of the wait, without the time of outages.</param>
+public readonly record struct ClientPause(string Client, long EndMs, long Ms)
+{
+    /// <summary>The prefix of the names of Kafka clients, whose timeouts Wiber does not control.</summary>
+    public const string KafkaPrefix = "kafka-";
+
+    public bool IsOfKafkaClient => Client.StartsWith(KafkaPrefix, StringComparison.Ordinal);
+}
+
+/// <summary>Measures how long producers waited for an acknowledgement, and consumers for a message that was available.</summary>
+public sealed class PauseChecker(EnduranceHistory history)
+{
+    public const long LimitMs = 5_000;
+
+    private const long ShortestMs = 300;
+
+    public IEnumerable<string> FindLong() => Measure()
+        .Where(pause => pause is { Ms: > LimitMs, IsOfKafkaClient: false })
+        .OrderBy(pause => pause.EndMs)
+        .Select(pause => $"{pause.Client} paused for {pause.Ms} ms, and resumed {history.At(pause.EndMs)}, after "
+            + history[Observed.Event].LastOrDefault(each => each.Ms < pause.EndMs - LimitMs).Text);
+
+    public IEnumerable<ClientPause> Measure() => history[Observed.Expected].SelectMany(Measure);
+
+    private static long Overlap(Observation[] outages, long from, long to)
+    {
+        long total = 0;
+        foreach (Observation outage in outages)
+        {
+            (long start, long end) = (Math.Max(from, outage.Ms), Math.Min(to, outage.Number));
+            if (end > start)
+            {
+                total += end - start;
+                from = end;
+            }
+        }
+
+        return total;
+    }
+
+    private IEnumerable<ClientPause> Measure(Observation client)
+    {
+        Observation[] outages =
+        [
+            .. history[Observed.Outage].Where(each => each.Client == Observation.Any || each.Client == client.Client)
+                .OrderBy(each => each.Ms),
+        ];
+        Dictionary<long, long> available = FindAvailability(client);
+        Observed kind = client.Text switch
+        {
+            Roles.Producer => Observed.Acked,
+            Roles.Workers => Observed.Done,
+            _ => Observed.Read,
+        };
+        Observation[] progress = [.. history.Of(kind, client).OrderBy(each => each.Ms)];
+
+        // The consumer waited from when the oldest message that it has yet to receive became available.
+        long oldest = long.MaxValue;
+        for (int i = progress.Length - 1; i > 0; i--)
+        {
+            oldest = kind == Observed.Acked ? 0 : Math.Min(oldest, available.GetValueOrDefault(progress[i].Number, oldest));
+            (long from, long to) = (Math.Max(progress[i - 1].Ms, oldest), progress[i].Ms);
+            if (from < to - ShortestMs)
+            {
+                yield return new ClientPause(client.Client, to, to - from - Overlap(outages, from, to));
+            }
+        }
+    }
+
+    private Dictionary<long, long> FindAvailability(Observation client)
+    {
+        IEnumerable<Observation> steps = client.Text == Roles.LedgerReader
+            ? history[Observed.Transaction].GroupBy(each => each.Number).Select(attempt => attempt.Last())
+                .Where(each => each.Text == "Committed")
+            : history.AckedIn(client.Topic).Values.Concat(history[Observed.Due].Where(each => each.Topic == client.Topic));
+        return steps.AggregateBy(each => each.Number, 0L, (latest, each) => Math.Max(latest, each.Ms)).ToDictionary();
+    }
+}

@@ -1,0 +1,149 @@
+using System.Diagnostics;
+using System.Runtime.InteropServices;
+using Wiber.Testing.Disks;
+using Wiber.Testing.Endurance;
+using Wiber.Testing.Networks;
+
+namespace Wiber.Trials.Endurance;
+
+/// <summary>Runs all features together on three hosts, under a month's events. See docs/internals/faults.md.</summary>
+internal sealed class EnduranceTrial(EnduranceOptions options, Hosts hosts, Recorder recorder)
+{
+    /// <summary>The part of the duration that is left for the clients to finish, and for the checks.</summary>
+    private static readonly TimeSpan Ending = TimeSpan.FromSeconds(10);
+
+    private readonly long _began = Stopwatch.GetTimestamp();
+
+    private TimeSpan Elapsed => Stopwatch.GetElapsedTime(_began);
+
+    public static async Task<int> RunAsync(EnduranceOptions options)
+    {
+        if (FindObstacle(options) is { } obstacle)
+        {
+            Console.WriteLine($"cannot run: {obstacle}\n0 passed, 1 failed");
+            return 1;
+        }
+
+        string folder = options.Output ?? Directory.CreateTempSubdirectory("wiber-endurance-").FullName;
+        Directory.CreateDirectory(Recorder.FolderIn(folder));
+        Console.WriteLine($"{options.Minutes} minutes, seed {options.Seed}, in {folder}");
+        using var interrupted = new CancellationTokenSource();
+        using PosixSignalRegistration interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Interrupt);
+        using PosixSignalRegistration terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Interrupt);
+        using (var recorder = new Recorder(folder, "trial"))
+        {
+            try
+            {
+                using var hosts = new Hosts(folder, interrupted.Token);
+                await new EnduranceTrial(options, hosts, recorder).RunAsync();
+            }
+            catch (Exception error)
+            {
+                // The records until now are still worth a check and a plot.
+                Console.WriteLine(error);
+                recorder.WriteProblem($"the trial ended early, so the last messages may not have been read: {error.Message}");
+            }
+        }
+
+        return EnduranceReport.Write(folder);
+
+        void Interrupt(PosixSignalContext signal)
+        {
+            signal.Cancel = true;
+            interrupted.Cancel();
+        }
+    }
+
+    private static string? FindObstacle(EnduranceOptions options) => options switch
+    {
+        { Output: { } output } when Directory.Exists(output) && Directory.EnumerateFileSystemEntries(output).Any() =>
+            $"{output} is not empty",
+        { Release: { } release } when !File.Exists(Path.Combine(release, "wiber-node")) => $"{release} contains no wiber-node",
+        _ => NodeNetwork.FindObstacle() ?? SmallDisk.FindObstacle(),
+    };
+
+    private async Task RunAsync()
+    {
+        await using var cluster = new EnduranceCluster(hosts, recorder);
+        await using var clients = new ClientFleet(hosts, cluster, recorder, options.LosesJob);
+        using var sampler = new Sampler(hosts.Folder, cluster, clients);
+        var random = new Random(options.Seed);
+        var events = new Events(hosts, cluster, clients, recorder, random);
+        await StartAsync(cluster, clients, events);
+
+        var certificates = new Certificates(hosts, cluster);
+        TimeSpan start = Elapsed, end = TimeSpan.FromMinutes(options.Minutes) - Ending;
+        foreach (PlannedEvent planned in PlannedEvent.Plan(end - start, random))
+        {
+            if (certificates.AreDue)
+            {
+                Announce("RenewCertificates");
+                await certificates.RenewAsync();
+            }
+
+            await WaitUntilAsync(start + planned.At);
+            Announce($"{planned.Kind}");
+            await events.RunAsync(planned.Kind);
+            await cluster.WaitUntilHealthyAsync();
+            await clients.WaitForProducersAsync();
+        }
+
+        await WaitUntilAsync(end);
+        Announce("Finish");
+        await FinishAsync(cluster, clients);
+    }
+
+    private async Task StartAsync(EnduranceCluster cluster, ClientFleet clients, Events events)
+    {
+        Announce("Start");
+        if (options.Release is null)
+        {
+            Console.WriteLine("skipped: the upgrade, which needs --upgrade-from FOLDER with the wiber-node of release 0.2.0");
+            await cluster.StartAsync(null);
+            await cluster.CreateTeamTokenAsync();
+            await clients.StartEarlyAsync();
+        }
+        else
+        {
+            await cluster.StartAsync(Path.Combine(options.Release, "wiber-node"));
+            await clients.StartEarlyAsync();
+            Announce($"Upgrade from {(await cluster.GetStatusesAsync())[0]?.Version}");
+            await events.UpgradeAsync();
+            await cluster.CreateTeamTokenAsync();
+        }
+
+        await clients.StartLateAsync();
+    }
+
+    private async Task FinishAsync(EnduranceCluster cluster, ClientFleet clients)
+    {
+        await clients.StopProducersAsync();
+        long stopped = Recorder.Now;
+        await cluster.WaitUntilHealthyAsync();
+        await Task.WhenAll(cluster.Members.Select(member => cluster.ScanAsync($"{member.Id}-at-end", member.Url, stopped)));
+        try
+        {
+            await hosts.WaitAsync(async () =>
+            {
+                await hosts.DelayAsync(TimeSpan.FromSeconds(2));
+                var checker = new DeliveryChecker(new EnduranceHistory(Observation.Load(Recorder.FolderIn(hosts.Folder))));
+                return checker.FindLost().Concat(checker.FindSkippedJobs()).Concat(checker.FindBrokenTransactions())
+                    .FirstOrDefault();
+            });
+        }
+        catch (TimeoutException)
+        {
+            // The report lists what the consumers still lack.
+        }
+
+        clients.EnsureRunning();
+    }
+
+    private Task WaitUntilAsync(TimeSpan time) => hosts.DelayAsync(TimeSpan.FromTicks(Math.Max(0, (time - Elapsed).Ticks)));
+
+    private void Announce(string text)
+    {
+        Console.WriteLine($"{Elapsed.TotalSeconds,7:0.0} s  {text}");
+        recorder.Write(Observed.Event, Observation.Any, 0, text: text);
+    }
+}

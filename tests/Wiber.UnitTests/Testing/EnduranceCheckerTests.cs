@@ -1,0 +1,141 @@
+using Wiber.Testing.Endurance;
+
+namespace Wiber.UnitTests.Testing;
+
+/// <summary>Each test spoils the records of a correct run in one way, and expects exactly one check to fail.</summary>
+public sealed class EnduranceCheckerTests
+{
+    private const long MiB = 1 << 20;
+
+    private readonly List<string> _lines =
+    [
+        "0 Expected producer t 0 -1 -1 producer",
+        "0 Expected reader t 0 -1 -1 reader",
+        "0 Expected group t 0 -1 -1 workers",
+        "1000 Acked producer t 0 0 0 a=00",
+        "1100 Acked producer t 1 0 1 a=11",
+        "1200 Acked producer t 2 0 2 b=22",
+        "1001 Read reader t 0 0 0 a=00",
+        "1101 Read reader t 1 0 1 a=11",
+        "1201 Read reader t 2 0 2 b=22",
+        "1002 Done group t 0 0 0 a=00",
+        "1102 Done group t 1 0 1 a=11",
+        "1202 Done group t 2 0 2 b=22",
+        "0 Expected auditor ledger 0 -1 -1 ledger-reader",
+        "1000 Transaction teller ledger 1 -1 -1 Aborted",
+        "1100 Transaction teller ledger 2 -1 -1 Aborted",
+        "1101 Transaction teller ledger 2 -1 -1 Committed",
+        "1102 Read auditor ledger 2 0 2 2 0 0 -5",
+        "1102 Read auditor ledger 2 0 3 2 0 0 5",
+        "1200 Committed teller orders 1 -1 -1 ",
+        $"0 Memory host1 * {100 * MiB} -1 -1 ",
+        "0 Files host1 * 100 -1 -1 ",
+        $"0 Disk host1 * {10 * MiB} -1 -1 ",
+    ];
+
+    [Fact]
+    public void A_correct_run_passes() => AssertFailed();
+
+    [Theory]
+    [InlineData("1102 Done", "no job skipped")]
+    [InlineData(" Done ", "no job skipped")]
+    [InlineData("1101 Read", "no message lost")]
+    [InlineData("1201 Read", "no message lost")]
+    [InlineData("Read reader", "no message lost")]
+    [InlineData("1200 Acked", "no message changed")]
+    [InlineData("Read auditor", "no aborted read or lost commit")]
+    [InlineData("0 0 -5", "no aborted read or lost commit")]
+    [InlineData("Committed teller", "no aborted read or lost commit")]
+    [InlineData("Memory", "memory bounded")]
+    public void Missing_records_fail(string part, string check)
+    {
+        _lines.RemoveAll(line => line.Contains(part, StringComparison.Ordinal));
+
+        AssertFailed(check);
+    }
+
+    [Theory]
+    [InlineData("1300 Read reader t 2 0 2 b=22", "no message duplicated")]
+    [InlineData("1300 Read reader t 3 0 3 b=33", "no message changed")]
+    [InlineData("1300 Done group t 2 0 2 b=99", "no message changed")]
+    [InlineData("1300 Done group t 2 0 3 b=22", "no message changed")]
+    [InlineData("1001 Done group t 1 0 1 a=11", "no message reordered")]
+    [InlineData("1400 Due producer t 2 -1 -1 ", "no message early")]
+    [InlineData("1300 Read auditor ledger 1 1 0 1 0 0 -5", "no aborted read or lost commit")]
+    [InlineData("1050 Scanned backup t 0 -1 -1 ", "no message lost")]
+    [InlineData("0 Expected idle u 0 -1 -1 producer", "every event and process ran")]
+    [InlineData("1300 Problem trial * 0 -1 -1 n2 stopped by itself", "every event and process ran")]
+    [InlineData("1300 Files host1 * 1001 -1 -1 ", "open files bounded")]
+    [InlineData("1300 Done group t 0 0 0 a=00", null)]
+    [InlineData("900 Scanned backup t 0 -1 -1 ", null)]
+    public void An_additional_record_fails_unless_it_is_allowed(string line, string? check)
+    {
+        _lines.Add(line);
+
+        AssertFailed(check);
+    }
+
+    [Fact]
+    public void A_reader_must_get_a_partition_in_order()
+    {
+        _lines.Reverse(_lines.IndexOf("1001 Read reader t 0 0 0 a=00"), 2);
+
+        AssertFailed("no message reordered");
+    }
+
+    [Theory]
+    [InlineData("1001 Read", "a=11", null)]
+    [InlineData("1101 Read", "a=11", "no message lost")]
+    [InlineData("Read reader t 0|1101 Read", "a=11", "no message lost")]
+    [InlineData("Read reader t 0|1101 Read", "a=", null)]
+    [InlineData("1101 Read", "a=", "no message lost")]
+    public void Compaction_may_remove_only_superseded_and_deleted_keys(string removed, string latest, string? check)
+    {
+        _lines.Add("0 Compacted trial t 0 -1 -1 ");
+        _lines.RemoveAll(line => removed.Split('|').Any(part => line.Contains(part, StringComparison.Ordinal)));
+        Replace("a=11", latest);
+
+        AssertFailed(check);
+    }
+
+    [Theory]
+    [InlineData("1200 Acked", "", "no pause over 5 s")]
+    [InlineData("1201 Read", "", "no pause over 5 s")]
+    [InlineData("1202 Done", "", "no pause over 5 s")]
+    [InlineData("1201 Read", "2000 Outage * * 5000", null)]
+    [InlineData("1201 Read", "2000 Outage reader * 5000", null)]
+    [InlineData("1201 Read", "2000 Outage producer * 5000", "no pause over 5 s")]
+    [InlineData("1201 Read", "2000 Outage * * 4000|2000 Outage * * 4000", "no pause over 5 s")]
+    public void A_pause_counts_without_the_time_of_outages(string late, string outages, string? check)
+    {
+        Replace(late, $"9000{late[4..]}");
+        _lines.AddRange(outages.Split('|', StringSplitOptions.RemoveEmptyEntries).Select(outage => $"{outage} -1 -1 "));
+
+        AssertFailed(check);
+    }
+
+    [Theory]
+    [InlineData("Memory", 120 * MiB, null)]
+    [InlineData("Memory", 200 * MiB, "memory flat")]
+    [InlineData("Files", 200, "open files flat")]
+    [InlineData("Disk", 20 * MiB, "disk use flat")]
+    public void A_long_run_must_not_grow(string kind, long last, string? check)
+    {
+        _lines.Add($"7200000 {kind} host1 * {last} -1 -1 ");
+
+        AssertFailed(check);
+    }
+
+    private void Replace(string part, string replacement)
+    {
+        for (int i = 0; i < _lines.Count; i++)
+        {
+            _lines[i] = _lines[i].Replace(part, replacement, StringComparison.Ordinal);
+        }
+    }
+
+    private void AssertFailed(string? check = null) => Assert.Equal(
+        check is null ? [] : [check],
+        EnduranceChecker.Check(new EnduranceHistory([.. _lines.Select(Observation.Parse)]))
+            .Where(verdict => verdict.Findings.Count > 0).Select(verdict => verdict.Check));
+}
