@@ -115,6 +115,12 @@ public sealed class NodeInstallation(InstallRequest request, Action<string> tell
     private static bool SharesAuthority(HostBundle bundle, ClusterConfig existing) => existing.Tls is { } tls
         && (!File.Exists(tls.Authority) || TrustedAuthority.Load(tls.Authority).SharesCertificateWith(bundle.Authority));
 
+    /// <summary>A cluster that is enabling TLS has no CA yet, so its nodes identify it.</summary>
+    private static bool IsSameCluster(HostBundle bundle, ClusterConfig config, ClusterConfig existing) =>
+        existing.Name == config.Name && (existing.Tls is null
+            ? existing.Nodes.All(old => config.FindNode(old.Id) is { } node && (node.Host, node.Port) == (old.Host, old.Port))
+            : SharesAuthority(bundle, existing));
+
     /// <summary>Every bundle has a new key, so another certificate for the bundle's key is a renewal of it.</summary>
     private static bool IsSuperseded(X509Certificate2 bundled, string installedPath)
     {
@@ -155,10 +161,10 @@ public sealed class NodeInstallation(InstallRequest request, Action<string> tell
                     $"the certificate in {request.BundlePath} has expired; write a new bundle with `wiber bundle {node.Id}`");
             }
 
-            if (existing is not null && (existing.Name != config.Name || !SharesAuthority(bundle, existing)))
+            if (existing is not null && !IsSameCluster(bundle, config, existing))
             {
                 throw SetupException.InvalidInput(
-                    $"{ConfigPath} belongs to another cluster, with another name or CA; specify another file with --config");
+                    $"{ConfigPath} belongs to another cluster, with another name, CA or nodes; specify another file with --config");
             }
 
             string installed = config.CertificateFilesOf(node).Certificate;

@@ -82,6 +82,23 @@ public sealed class ClusterSetupTests : IDisposable
         Assert.False(Directory.Exists(ClusterConfig.Load(other).DataDirectory));
     }
 
+    [Theory]
+    [InlineData(0, "only the first node")]
+    [InlineData(1, "another cluster")]
+    public async Task A_bundle_replaces_only_the_plaintext_configuration_of_its_own_nodes(int portOffset, string expected)
+    {
+        string bundle = (await SetUpAsync(Admin, "127.0.0.1", "127.0.0.2")).Replace("n1.", "n2.", StringComparison.Ordinal);
+        ClusterConfig secured = ClusterConfig.Load(Admin);
+        Directory.CreateDirectory(Path.GetDirectoryName(Host)!);
+        File.WriteAllLines(Host, [
+            $"[cluster]\nname = \"{secured.Name}\"",
+            .. secured.Nodes.Select(node => $"[[node]]\nid = \"{node.Id}\"\nhost = \"{node.Host}\"\nport = {node.Port + portOffset}"),
+        ]);
+
+        // The restore is rejected by a later check, so that no node starts.
+        await AssertRejectedAsync(expected, ["install", bundle, "--restore", "x", "-c", Host]);
+    }
+
     private static async Task<string> SetUpAsync(string config, params string[] hosts)
     {
         Assert.Equal(ExitCode.Done, (await ConsoleRun.OfAsync(["setup", .. hosts, "-c", config])).ExitCode);
