@@ -11,6 +11,10 @@ public sealed partial class WiberClient
     [ThreadStatic]
     private static MessageBatchWriter? s_single;
 
+    /// <summary>The first attempt of a single message precedes the failover loop, which enforces the deadline of the others.</summary>
+    private TimeSpan FirstAttemptTimeout =>
+        _options.CallTimeout < _options.AttemptTimeout ? _options.CallTimeout : _options.AttemptTimeout;
+
     /// <summary>
     /// Publishes a message, and completes when it is acknowledged. Retries within the call never create duplicates. A second
     /// call publishes a second message, unless the message has its own <see cref="OutgoingMessage.Id"/> or comes from
@@ -63,7 +67,7 @@ public sealed partial class WiberClient
             return published;
         }
 
-        if (first.Error is { Status: null } && Environment.TickCount64 - begun.Start >= _options.AttemptTimeout.TotalMilliseconds / 2)
+        if (first.Error is { Status: null } && Environment.TickCount64 - begun.Start >= FirstAttemptTimeout.TotalMilliseconds / 2)
         {
             // The connection did not break at once, as it does when a process ends.
             _exchange.Health[begun.Node].NoteSilence(begun.Start);
@@ -100,8 +104,7 @@ public sealed partial class WiberClient
         PublishIdentity identity = opened with { Partition = partition };
         s_single ??= new MessageBatchWriter();
         if (SingleMessage.TryEncode(topic, message, identity, s_single)
-            && connection.TryPublish(s_single, topic, acks, partition is not null, _options.AttemptTimeout, cancellationToken)
-                is { } trying)
+            && connection.TryPublish(s_single, topic, acks, partition is not null, FirstAttemptTimeout, cancellationToken) is { } trying)
         {
             return new BegunPublish(trying, node, window, identity, Environment.TickCount64);
         }

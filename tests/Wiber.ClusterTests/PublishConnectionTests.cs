@@ -4,6 +4,7 @@ using System.Text;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
+using Wiber.Client.Processes;
 using Wiber.Testing;
 
 namespace Wiber.ClusterTests;
@@ -98,6 +99,31 @@ public sealed class PublishConnectionTests(ThreeLocalNodes nodes) : IClassFixtur
         await PublishAndBlockAsync(Cluster.Client, times: 20);
 
         Assert.Equal(40, (await Cluster.Client.GetTopicAsync("blocked")).Partitions.Sum(partition => partition.MessageCount));
+    }
+
+    [Fact]
+    public async Task The_call_timeout_ends_an_attempt_that_may_take_longer()
+    {
+        NodeProcess leader = Cluster.Node(await Cluster.WaitForLeaderAsync());
+        var options = new WiberClientOptions { CallTimeout = TimeSpan.FromSeconds(3), AttemptTimeout = TimeSpan.FromHours(1) };
+        using var client = new WiberClient([leader.Node.ClientUri], options);
+        for (int i = 0; i < 50; i++)
+        {
+            await client.PublishAsync("silent", OutgoingMessage.Text("connects"));
+        }
+
+        await leader.SuspendAsync();
+        try
+        {
+            WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(
+                () => client.PublishAsync("silent", OutgoingMessage.Text("waits")).WaitAsync(TimeSpan.FromMinutes(1)));
+
+            Assert.True(error.MayBeStored);
+        }
+        finally
+        {
+            await leader.ResumeAsync();
+        }
     }
 
     /// <summary>Who goes on behind an answer does so on the thread that reads them, and blocks it for what only it could read.</summary>
