@@ -1,6 +1,8 @@
 using System.ComponentModel;
 using System.Diagnostics;
 using System.Globalization;
+using System.Text;
+using Microsoft.Win32.SafeHandles;
 
 namespace Wiber.PowerShell.Handlers;
 
@@ -8,24 +10,28 @@ namespace Wiber.PowerShell.Handlers;
 /// The processes that one thread starts, on Linux. When a pipeline is stopped there, PowerShell kills a native command but not its
 /// descendants. On Windows it kills the whole tree itself.
 /// </summary>
-internal sealed class ChildProcesses
+internal sealed class ChildProcesses : IDisposable
 {
-    private readonly string _path;
-    private readonly string[] _earlier;
+    private const string ListPath = "/proc/thread-self/children";
 
-    private ChildProcesses(string path)
+    /// <summary>Stays open, because it is read for every message. It lists the children of the thread that opened it.</summary>
+    private readonly SafeFileHandle _list = File.OpenHandle(ListPath);
+
+    private string[] _earlier = [];
+
+    private ChildProcesses()
     {
-        _path = path;
-        _earlier = Read();
     }
 
     /// <summary>Starts tracking the calling thread. Returns null on systems without /proc.</summary>
-    public static ChildProcesses? OfCurrentThread() =>
-        OperatingSystem.IsLinux() && new DirectoryInfo("/proc/thread-self").LinkTarget is { } thread
-            ? new ChildProcesses($"/proc/{thread}/children")
-            : null;
+    public static ChildProcesses? OfCurrentThread() => OperatingSystem.IsLinux() && File.Exists(ListPath) ? new ChildProcesses() : null;
 
-    /// <summary>Kills the process trees that the thread has started since tracking began. Any thread may call it.</summary>
+    /// <summary>Exempts the current children from <see cref="KillNew"/>.</summary>
+    public void KeepExisting() => _earlier = Read();
+
+    public void Dispose() => _list.Dispose();
+
+    /// <summary>Kills the process trees that the thread has started since <see cref="KeepExisting"/>. Any thread may call it.</summary>
     public void KillNew()
     {
         foreach (string pid in Read().Except(_earlier))
@@ -44,14 +50,13 @@ internal sealed class ChildProcesses
 
     private string[] Read()
     {
-        try
+        Span<byte> chunk = stackalloc byte[256];
+        string text = "";
+        for (int count; (count = RandomAccess.Read(_list, chunk, text.Length)) > 0;)
         {
-            return File.Exists(_path) ? File.ReadAllText(_path).Split(' ', StringSplitOptions.RemoveEmptyEntries) : [];
+            text += Encoding.ASCII.GetString(chunk[..count]);
         }
-        catch (IOException)
-        {
-            // The thread has exited.
-            return [];
-        }
+
+        return text.Split(' ', StringSplitOptions.RemoveEmptyEntries);
     }
 }

@@ -26,7 +26,7 @@ internal sealed class HandlerScript : IDisposable
     private readonly Func<Runspace> _open;
     private readonly ScriptBlock _block;
     private readonly List<Task> _abandoned = [];
-    private readonly ConcurrentStack<Runspace> _idle = new();
+    private readonly ConcurrentStack<ScriptRunner> _idle = new();
 
     private HandlerScript(Func<Runspace> open, ScriptBlock block)
     {
@@ -66,7 +66,7 @@ internal sealed class HandlerScript : IDisposable
     }
 
     /// <summary>Opens a runspace in advance, so that opening it does not count toward an attempt's time limit.</summary>
-    public void AddRunspace() => _idle.Push(_open());
+    public void AddRunspace() => _idle.Push(OpenRunner());
 
     /// <summary>Runs the block for a message, which is <c>$_</c> and the first argument. Returns only if it succeeded.</summary>
     /// <param name="message">The message.</param>
@@ -76,9 +76,10 @@ internal sealed class HandlerScript : IDisposable
     /// <exception cref="OperationCanceledException">The block was stopped.</exception>
     public async Task RunAsync(WiberMessage message, ClusterTarget cluster, CancellationToken cancellationToken)
     {
-        Runspace runspace = TakeRunspace();
-        var attempt = new ScriptAttempt(_block, message, cluster, Output, Warnings, cancellationToken);
-        Task<string?> running = attempt.RunAsync(runspace);
+        ScriptRunner runner = TakeRunner();
+        var attempt = new ScriptAttempt(_block, message, cluster, Output, cancellationToken);
+        runner.Start(attempt);
+        Task<string?> running = attempt.Outcome;
         await ((Task)running).WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!running.IsCompleted)
         {
@@ -87,11 +88,11 @@ internal sealed class HandlerScript : IDisposable
 
         if (!running.IsCompleted)
         {
-            await AbandonAsync(runspace, running).ConfigureAwait(false);
+            await AbandonAsync(runner, running).ConfigureAwait(false);
             throw new OperationCanceledException(cancellationToken);
         }
 
-        _idle.Push(runspace);
+        _idle.Push(runner);
         if (await running.ConfigureAwait(false) is { } reason)
         {
             cancellationToken.ThrowIfCancellationRequested();
@@ -101,31 +102,34 @@ internal sealed class HandlerScript : IDisposable
 
     public void Dispose()
     {
-        while (_idle.TryPop(out Runspace? runspace))
+        while (_idle.TryPop(out ScriptRunner? runner))
         {
-            runspace.Dispose();
+            runner.Dispose();
         }
     }
 
     /// <summary>Returns an idle runspace, or a replacement for one that was abandoned or closed.</summary>
-    private Runspace TakeRunspace()
+    private ScriptRunner TakeRunner()
     {
-        if (_idle.TryPop(out Runspace? runspace) && runspace.RunspaceStateInfo.State == RunspaceState.Opened)
+        if (_idle.TryPop(out ScriptRunner? runner) && runner.IsOpen)
         {
-            return runspace;
+            return runner;
         }
 
-        runspace?.Dispose();
-        return _open();
+        runner?.Dispose();
+        return OpenRunner();
     }
 
+    private ScriptRunner OpenRunner() => new(_open(), Output, Warnings);
+
     /// <summary>Leaves a stuck runspace behind. Its stop is pending, so the block ends as soon as the call returns.</summary>
-    private Task AbandonAsync(Runspace runspace, Task running)
+    private Task AbandonAsync(ScriptRunner runner, Task running)
     {
+        runner.Dispose();
         lock (_abandoned)
         {
             _abandoned.RemoveAll(each => each.IsCompleted);
-            _abandoned.Add(running.ContinueWith(_ => runspace.Dispose(), TaskScheduler.Default));
+            _abandoned.Add(running);
             return _abandoned.Count >= AbandonedMax ? Task.WhenAny(_abandoned) : Task.CompletedTask;
         }
     }
@@ -134,7 +138,7 @@ internal sealed class HandlerScript : IDisposable
     {
         Runspace runspace = RunspaceFactory.CreateRunspace(initial);
 
-        // By default each message would have a new thread.
+        // By default each pipeline would have a new thread.
         runspace.ThreadOptions = PSThreadOptions.ReuseThread;
         runspace.Open();
         runspace.SessionStateProxy.Path.SetLocation(WildcardPattern.Escape(folder));

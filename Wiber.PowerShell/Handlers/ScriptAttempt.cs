@@ -1,7 +1,6 @@
 using System.Collections.ObjectModel;
 using System.Management.Automation;
 using System.Management.Automation.Language;
-using System.Management.Automation.Runspaces;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Messages;
 
@@ -16,7 +15,6 @@ internal sealed class ScriptAttempt(
     WiberMessage message,
     ClusterTarget cluster,
     HandlerLog output,
-    HandlerLog warnings,
     CancellationToken cancellationToken)
 {
     private const string Stopped = "the script block was stopped before it finished";
@@ -35,6 +33,7 @@ internal sealed class ScriptAttempt(
     [ThreadStatic]
     private static int _lastExit;
 
+    private readonly TaskCompletionSource<string?> _outcome = new();
     private string? _failure = Stopped;
 
     static ScriptAttempt() => AppDomain.CurrentDomain.FirstChanceException += (_, thrown) =>
@@ -45,32 +44,41 @@ internal sealed class ScriptAttempt(
         }
     };
 
-    /// <summary>Runs the block on the runspace's thread. Blocking pool threads would delay heartbeats.</summary>
-    /// <returns>Null if it succeeded, otherwise the reason.</returns>
-    public async Task<string?> RunAsync(Runspace runspace)
+    public WiberMessage Message => message;
+
+    /// <summary>Completes with null if the attempt succeeded, otherwise with the reason.</summary>
+    public Task<string?> Outcome => _outcome.Task;
+
+    /// <summary>Runs the block on the pipeline's thread. Blocking pool threads would delay heartbeats.</summary>
+    /// <returns>Whether it succeeded.</returns>
+    public bool Invoke(System.Management.Automation.PowerShell shell, EngineIntrinsics engine, ChildProcesses? children)
     {
-        using var shell = System.Management.Automation.PowerShell.Create();
-        shell.Runspace = runspace;
-        shell.AddScript("$args[0].Invoke($ExecutionContext)").AddArgument((Action<EngineIntrinsics>)(engine => Invoke(shell, engine)));
-        Forward(shell.Streams.Warning, warnings);
-        Forward(shell.Streams.Information, output);
-        Forward(shell.Streams.Error, output);
-        LastReceived.Note(message, runspace);
-        try
+        Session.Inherit(cluster);
+        children?.KeepExisting();
+        using CancellationTokenRegistration stopping = cancellationToken.Register(() =>
         {
-            await Task.Factory.FromAsync(shell.BeginInvoke(), shell.EndInvoke).ConfigureAwait(false);
-        }
-        catch (PipelineStoppedException)
+            children?.KillNew();
+            shell.BeginStop(null, null);
+        });
+        if (!cancellationToken.IsCancellationRequested)
         {
-            // The outcome is Stopped, unless the block had already finished.
-        }
-        catch (RuntimeException error)
-        {
-            return Describe(error);
+            string? failure = InvokeBlock(engine.SessionState.PSVariable);
+
+            // A command that was interrupted can return as if it had finished.
+            _failure = cancellationToken.IsCancellationRequested ? Stopped : failure;
         }
 
-        return _failure;
+        return _failure is null;
     }
+
+    /// <summary>Reports the outcome, unless that has happened. Its continuations run on the calling thread.</summary>
+    /// <param name="error">The exception that ended the pipeline, or null.</param>
+    public void End(Exception? error) => _ = error switch
+    {
+        null or PipelineStoppedException => _outcome.TrySetResult(_failure),
+        RuntimeException failure => _outcome.TrySetResult(Describe(failure)),
+        _ => _outcome.TrySetException(error),
+    };
 
     private static string Describe(RuntimeException error) => error.ErrorRecord is { } record ? $"{record}" : error.Message;
 
@@ -85,15 +93,6 @@ internal sealed class ScriptAttempt(
             || name.EndsWith(".ps1", StringComparison.OrdinalIgnoreCase)
             || name.AsSpan().ContainsAny('/', '\\'));
 
-    /// <summary>Moves each record of a stream to a log as it is written.</summary>
-    private void Forward<T>(PSDataCollection<T> stream, HandlerLog log) => stream.DataAdded += (_, _) =>
-    {
-        foreach (T record in stream.ReadAll())
-        {
-            log.Add(message, record);
-        }
-    };
-
     /// <summary>Whether the last statement reads the exit status after its last call of a script.</summary>
     private bool ChecksLastStatus()
     {
@@ -105,25 +104,6 @@ internal sealed class ScriptAttempt(
         int callsEnd = last.FindAll(MayCallScript, searchNestedScriptBlocks: true)
             .Select(call => call.Extent.EndOffset).DefaultIfEmpty().Max();
         return last.FindAll(IsExitStatus, searchNestedScriptBlocks: true).Any(read => read.Extent.StartOffset >= callsEnd);
-    }
-
-    /// <summary>Runs on the pipeline's thread.</summary>
-    private void Invoke(System.Management.Automation.PowerShell shell, EngineIntrinsics engine)
-    {
-        Session.Inherit(cluster);
-        var children = ChildProcesses.OfCurrentThread();
-        using CancellationTokenRegistration stopping = cancellationToken.Register(() =>
-        {
-            children?.KillNew();
-            shell.BeginStop(null, null);
-        });
-        if (!cancellationToken.IsCancellationRequested)
-        {
-            string? failure = InvokeBlock(engine.SessionState.PSVariable);
-
-            // A command that was interrupted can return as if it had finished.
-            _failure = cancellationToken.IsCancellationRequested ? Stopped : failure;
-        }
     }
 
     private string? InvokeBlock(PSVariableIntrinsics variables)

@@ -104,6 +104,35 @@ Describe 'A handler' {
         $letters | ForEach-Object { $_.Reason | Should -BeLike $reasons[$_.Payload] }
     }
 
+    It 'gives each message a new scope, and runs the one after a stopped script block once' {
+        $seen = [Collections.Concurrent.ConcurrentQueue[string]]::new()
+        1..60 | Send-WiberMessage scoped
+        Register-WiberHandler scoped {
+            ($using:seen).Enqueue("$_$leftOver")
+            $leftOver = '!'
+            if ($_.Payload % 20 -eq 10) { throw [Management.Automation.PipelineStoppedException]::new() }
+        } -Group scoped -Attempts 1 | Out-Null
+        Wait-Until { (Get-WiberHandler scoped).Lag -eq 0 } -For 'all messages'
+        Unregister-WiberHandler scoped
+
+        $seen | Should -Be (1..60)
+        (Get-WiberDeadLetter scoped.dead).Payload | Should -Be 10, 30, 50
+    }
+
+    It 'closes its runspace when it is unregistered between two messages' {
+        $state = [hashtable]::Synchronized(@{})
+        1..2000 | Send-WiberMessage busy
+        Register-WiberHandler busy {
+            ($using:state).Runspace = [runspace]::DefaultRunspace
+            [Threading.Thread]::Sleep(5)
+        } -Group busy | Out-Null
+        Wait-Until { $state.Runspace } -For 'the first message'
+        Unregister-WiberHandler busy
+
+        Wait-Until { $state.Runspace.RunspaceStateInfo.State -eq 'Closed' } -For 'the runspace to close'
+        $state.Runspace.RunspaceAvailability | Should -Be None
+    }
+
     It 'accepts the exit code of the last script only if the block checks it afterwards' {
         $failing = Join-Path $TestDrive 'charge.ps1'
         Set-Content $failing 'exit 4'
