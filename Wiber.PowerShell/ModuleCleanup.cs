@@ -15,6 +15,7 @@ public sealed class ModuleCleanup : IModuleAssemblyCleanup
     {
         HandlerList.RemoveAll(Session.Id);
         Session.Current = null;
+        ConnectionPool.Clear();
         EphemeralClusters.RemoveAll(Session.Id);
     }
 }

@@ -37,8 +37,17 @@ public sealed class WatchedFile(string path)
         return hasChanged;
     }
 
+    /// <summary>Returns true if <see cref="HasChangedAsync"/> has no change to report. It does not wait.</summary>
+    public bool IsUnchanged() => Read(path) == _reported;
+
     private static Fingerprint? Read(string path)
     {
+        // An optional file is often missing, and an exception would cost more than the whole check.
+        if (!File.Exists(path))
+        {
+            return null;
+        }
+
         try
         {
             using FileStream file = SharedFile.OpenRead(path);

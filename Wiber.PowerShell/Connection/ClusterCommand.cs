@@ -24,6 +24,7 @@ public abstract class ClusterCommand : WiberCommand
     internal const string TokenDefault = "*-Wiber*:Token";
 
     private readonly Dictionary<string, ClusterConnection> _connections = new(StringComparer.Ordinal);
+    private readonly List<PooledConnection> _rented = [];
     private ClusterTarget? _target;
     private string? _targetConfig;
 
@@ -70,13 +71,26 @@ public abstract class ClusterCommand : WiberCommand
         }
     }
 
+    /// <summary>Whether the cmdlet uses the <see cref="ConnectionPool"/>. Then nothing may use its client after it has ended.</summary>
+    internal virtual bool PoolsConnections => false;
+
+    private bool IsVerbose => MyInvocation.BoundParameters.ContainsKey("Verbose")
+        || GetVariableValue("VerbosePreference") is not ActionPreference.SilentlyContinue;
+
     /// <summary>The connection to the cluster that is meant, kept until the cmdlet ends.</summary>
     internal ClusterConnection Connect()
     {
         ClusterTarget target = Target;
         if (!_connections.TryGetValue(target.ToString(), out ClusterConnection? connection))
         {
-            connection = ClusterConnection.Open(target, ClientOptions);
+            // The bridge to a Kafka cluster can end, and its successor has another address.
+            if (PoolsConnections && target.Kafka is null)
+            {
+                _rented.Add(ConnectionPool.Rent(target, IsVerbose ? ClientOptions : ClientOptions with { Report = null }));
+                connection = _rented[^1].Connection;
+            }
+
+            connection ??= ClusterConnection.Open(target, ClientOptions);
             _connections.Add(target.ToString(), connection);
             Detail($"cluster: {target}");
         }
@@ -141,7 +155,17 @@ public abstract class ClusterCommand : WiberCommand
     internal static string? Reveal(SecureString? token) => token is null ? null : new NetworkCredential("", token).Password;
 
     /// <summary>The folder in which the session is.</summary>
-    internal string CurrentFolder => SessionState.Path.CurrentFileSystemLocation.ProviderPath;
+    internal string CurrentFolder
+    {
+        get
+        {
+            // ProviderPath validates the drive, which on Linux reads the mount table. A drive such as / or C: needs no translation.
+            PathInfo location = SessionState.Path.CurrentFileSystemLocation;
+            return location.Drive is { } drive && drive.Root.TrimEnd(':', '\\') == drive.Name && Path.IsPathFullyQualified(location.Path)
+                ? location.Path
+                : location.ProviderPath;
+        }
+    }
 
     /// <summary>Chooses the cluster where -Config names none.</summary>
     /// <param name="connected">The one that the session is connected to; null for none.</param>
@@ -163,6 +187,13 @@ public abstract class ClusterCommand : WiberCommand
 
     internal override void DisposeConnections()
     {
+        foreach (PooledConnection rented in _rented)
+        {
+            _connections.Remove(rented.Target.ToString());
+            ConnectionPool.Return(rented);
+        }
+
+        _rented.Clear();
         foreach (ClusterConnection connection in _connections.Values)
         {
             connection.Dispose();

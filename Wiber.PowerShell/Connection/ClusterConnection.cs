@@ -41,11 +41,21 @@ internal sealed class ClusterConnection : IDisposable
     /// </summary>
     public string ConfigOrAddresses => _target.ToString();
 
+    /// <param name="target">The cluster.</param>
+    /// <param name="options">The options of its client.</param>
+    /// <param name="loaded">Called with the configuration, before the client reads the files that it refers to.</param>
     /// <exception cref="ClusterConfigException">The configuration cannot be used.</exception>
-    public static ClusterConnection Open(ClusterTarget target, WiberClientOptions options) => new(
-        target,
-        target.ConfigPath is { } path ? ClusterConfig.LoadWithEnvironment(ClusterConfig.Locate(path)) : null,
-        options);
+    public static ClusterConnection Open(ClusterTarget target, WiberClientOptions options, Action<ClusterConfig>? loaded = null)
+    {
+        ClusterConfig? config = null;
+        if (target.ConfigPath is { } path)
+        {
+            config = ClusterConfig.LoadWithEnvironment(ClusterConfig.Locate(path));
+            loaded?.Invoke(config);
+        }
+
+        return new ClusterConnection(target, config, options);
+    }
 
     /// <summary>The configuration, for what can only be done on the machine where the nodes are.</summary>
     /// <exception cref="CommandException">There is none.</exception>

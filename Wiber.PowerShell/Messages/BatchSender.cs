@@ -29,9 +29,12 @@ internal sealed class BatchSender : IAsyncDisposable
     {
         _publish = publish;
         _options = options;
-        _items = Channel.CreateBounded<Item>(new BoundedChannelOptions(options.QueuedMax) { SingleReader = true });
+
+        // The thread that adds to an idle sender starts the request, and the one that gets the response completes the flush.
+        _items = Channel.CreateBounded<Item>(
+            new BoundedChannelOptions(options.QueuedMax) { SingleReader = true, AllowSynchronousContinuations = true });
         _stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        _sending = Task.Run(SendAllAsync, CancellationToken.None);
+        _sending = SendAllAsync();
     }
 
     /// <summary>Publishes messages and gives an answer for each.</summary>
@@ -62,7 +65,7 @@ internal sealed class BatchSender : IAsyncDisposable
     /// <exception cref="WiberApiException">Sending has ended; what was not acknowledged may be stored or not.</exception>
     public async Task FlushAsync(CancellationToken cancellationToken)
     {
-        var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var done = new TaskCompletionSource();
         try
         {
             await _items.Writer.WriteAsync(new Item(default, done), cancellationToken).ConfigureAwait(false);
@@ -103,8 +106,12 @@ internal sealed class BatchSender : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _items.Writer.TryComplete();
-        await _stop.CancelAsync().ConfigureAwait(false);
-        await _sending.ConfigureAwait(false);
+        if (!_sending.IsCompleted)
+        {
+            await _stop.CancelAsync().ConfigureAwait(false);
+            await _sending.ConfigureAwait(false);
+        }
+
         _stop.Dispose();
     }
 
@@ -112,10 +119,14 @@ internal sealed class BatchSender : IAsyncDisposable
     {
         var batch = new List<PendingMessage>();
         TaskCompletionSource? flushed = null;
+
+        // A channel never continues a cancelable wait synchronously.
+        using CancellationTokenRegistration stopping = _stop.Token.Register(() => _items.Writer.TryComplete());
         try
         {
-            while (await _items.Reader.WaitToReadAsync(_stop.Token).ConfigureAwait(false))
+            while (await _items.Reader.WaitToReadAsync(CancellationToken.None).ConfigureAwait(false))
             {
+                _stop.Token.ThrowIfCancellationRequested();
                 flushed = Collect(batch);
                 await SendAsync(batch).ConfigureAwait(false);
                 flushed?.TrySetResult();

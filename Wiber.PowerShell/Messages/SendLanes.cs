@@ -48,7 +48,9 @@ internal sealed class SendLanes(Guid session, Acks? acks, CancellationToken canc
         }
 
         var sender = new BatchSender(
-            (messages, token) => connection.Client.PublishAsync(topic, messages, acks, partition, token),
+            async (messages, token) => messages is [var only]
+                ? [await connection.Client.PublishAsync(topic, only, acks, partition, token).ConfigureAwait(false)]
+                : await connection.Client.PublishAsync(topic, messages, acks, partition, token).ConfigureAwait(false),
             new BatchSenderOptions(),
             cancellationToken);
         OpenSenders.Add(session, sender);

@@ -223,6 +223,8 @@ public sealed class SendWiberMessageCommand : ClusterCommand
     [ArgumentCompleter(typeof(ConfigCompleter))]
     public new object? Config { get; set; }
 
+    internal override bool PoolsConnections => true;
+
     internal override void Begin()
     {
         Dictionary<string, object> bound = MyInvocation.BoundParameters;
@@ -376,7 +378,7 @@ public sealed class SendWiberMessageCommand : ClusterCommand
     {
         try
         {
-            Await(wait);
+            AwaitStarted(wait(StopToken));
         }
         catch (WiberApiException error)
         {

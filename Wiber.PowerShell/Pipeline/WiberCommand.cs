@@ -109,6 +109,9 @@ public abstract class WiberCommand : PSCmdlet, IDisposable
     /// <inheritdoc cref="Await{T}"/>
     internal void Await(Func<CancellationToken, Task> work) => _pump.Await(Task.Run(() => work(StopToken)));
 
+    /// <summary>Waits for work that started on this thread, without a thread switch. It must not need this thread again.</summary>
+    internal void AwaitStarted(Task work) => _pump.Await(work);
+
     /// <summary>Waits for the next of a sequence; one that is there already costs no wait.</summary>
     internal bool AwaitNext<T>(IAsyncEnumerator<T> items) => _pump.Await(items.MoveNextAsync());
 

@@ -9,6 +9,37 @@ AfterAll {
     Stop-ScenarioCluster $cluster
 }
 
+Describe 'Sending in a loop' {
+    It 'is one producer, so messages without a key go round-robin' {
+        New-WiberTopic looped -Partitions 2 | Out-Null
+        $stored = foreach ($number in 1..20) { Send-WiberMessage looped $number -PassThru }
+        $stored.Partition | Sort-Object -Unique | Should -Be 0, 1
+    }
+
+    It 'notices a changed cluster.toml, login or environment variable between two calls' {
+        $file = Join-Path $TestDrive 'cluster.toml'
+        Copy-Item $cluster.Config $file
+        1..3 | ForEach-Object { Send-WiberMessage reread $_ -Config $file }
+        try {
+            $env:WIBER_TOKEN_FILE = Join-Path $TestDrive 'missing.token'
+            { Send-WiberMessage reread 4 -Config $file -ErrorAction Stop } | Should -Throw '*missing.token*'
+        }
+        finally {
+            $env:WIBER_TOKEN_FILE = $null
+        }
+
+        Send-WiberMessage reread 5 -Config $file
+        $login = New-Item (Join-Path $TestDrive 'login.token')
+        { Send-WiberMessage reread 6 -Config $file -ErrorAction Stop } | Should -Throw '*login.token*'
+        Remove-Item $login
+
+        Send-WiberMessage reread 7 -Config $file
+        Add-Content $file '[unclosed'
+        { Send-WiberMessage reread 8 -Config $file -ErrorAction Stop } | Should -Throw '*cluster.toml*'
+        (Receive-WiberMessage reread).Payload | Should -Be 1, 2, 3, 5, 7
+    }
+}
+
 Describe 'Killing the leader' {
     AfterEach {
         Start-WiberCluster -Config $cluster.Config -Timeout 60
@@ -35,6 +66,18 @@ Describe 'Killing the leader' {
         } | Send-WiberMessage survives -RequestTimeout 60
         $killed | Should -BeTrue
         (Receive-WiberMessage survives).Payload | Should -Be (1..2000)
+    }
+
+    It 'loses nothing of a loop that sends meanwhile' {
+        foreach ($number in 1..40) {
+            if ($number -eq 20) {
+                Get-WiberNode | Where-Object Role -EQ Leader | Stop-WiberNode -Force
+            }
+
+            Send-WiberMessage repeated $number -RequestTimeout 60
+        }
+
+        (Receive-WiberMessage repeated).Payload | Should -Be (1..40)
     }
 
     It 'is told with -Verbose: which node failed, where it went on' {
