@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using System.Net;
+using System.Text.Json;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Client.Publishing;
@@ -210,24 +211,16 @@ public sealed partial class WiberClient
         return query.Length == 0 ? "" : "?" + query;
     }
 
-    /// <summary>Answers come as an array or, like the messages they are for, one a line.</summary>
-    private static IReadOnlyList<PublishAnswer> ReadAnswers(ReadOnlySpan<byte> body)
+    private static List<PublishAnswer> ReadAnswers(ReadOnlySpan<byte> body)
     {
-        ReadOnlySpan<byte> rest = body.Trim("\r\n\t "u8);
-        if (rest.StartsWith("["u8))
+        try
         {
-            return Read(rest, WiberJsonContext.Default.PublishAnswerArray);
+            return PublishAnswerReader.Read(body);
         }
-
-        var answers = new List<PublishAnswer>();
-        while (rest.Length > 0)
+        catch (JsonException error)
         {
-            int end = rest.IndexOf((byte)'\n');
-            answers.Add(Read(end < 0 ? rest : rest[..end], WiberJsonContext.Default.PublishAnswer));
-            rest = end < 0 ? [] : rest[(end + 1)..];
+            throw NotOfThisApi(error);
         }
-
-        return answers;
     }
 }
 

@@ -20,6 +20,9 @@ internal sealed record PublishBody(ReadOnlyMemory<byte> Bytes, string ContentTyp
     /// <summary>More than an hour: as good as not known.</summary>
     private const double ClockBoundMsMax = 4_000_000;
 
+    /// <summary>Space for a message's field names, id and key, so that a typical batch is not copied as it grows.</summary>
+    private const int FieldBytesExpected = 96;
+
     private static readonly MessageHeaderConverter HeaderConverter = new();
 
     private static readonly JsonWriterOptions WriterOptions = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
@@ -39,7 +42,8 @@ internal sealed record PublishBody(ReadOnlyMemory<byte> Bytes, string ContentTyp
     /// <exception cref="ArgumentException">A payload is not what its content type says, or a field is not valid Unicode.</exception>
     public static PublishBody Of(IReadOnlyList<OutgoingMessage> messages)
     {
-        var buffer = new ArrayBufferWriter<byte>();
+        long expectedBytes = messages.Sum(message => (long)message.Payload.Length + FieldBytesExpected);
+        var buffer = new ArrayBufferWriter<byte>((int)Math.Min(expectedBytes, MessageBatchLimits.BatchBytesMax) + FieldBytesExpected);
         using var writer = new Utf8JsonWriter(buffer, WriterOptions);
         bool isNdjson = messages.Count >= NdjsonCountMin;
         if (!isNdjson)

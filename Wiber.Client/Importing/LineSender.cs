@@ -3,8 +3,8 @@ using Wiber.Client.Api;
 namespace Wiber.Client.Importing;
 
 /// <summary>
-/// Publishes a stream, a message a line, in order: a batch is sent when the one before it is acknowledged. The first line that
-/// is not acknowledged ends it.
+/// Publishes a stream, a message a line, in order: a batch is sent when the one before it is acknowledged, and is read and parsed
+/// while it waits. The first line that is not acknowledged ends it.
 /// </summary>
 /// <param name="publisher">Where the messages go.</param>
 /// <param name="format">What a line is.</param>
@@ -21,21 +21,57 @@ internal sealed class LineSender(
     public async Task SendAsync(Stream input, LineBatchOptions options, CancellationToken cancellationToken)
     {
         LineBatchOptions bounds = options with { LineBytesMax = format.LineBytesMax, Kind = format.Kind };
+        using var reading = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        Task publishing = Task.CompletedTask;
         try
         {
             var batcher = new LineBatcher(input, bounds);
-            await foreach (IReadOnlyList<InputLine> batch in batcher.ReadAsync(cancellationToken).ConfigureAwait(false))
+            await foreach (IReadOnlyList<InputLine> lines in batcher.ReadAsync(reading.Token).ConfigureAwait(false))
             {
-                await SendAsync(batch, cancellationToken).ConfigureAwait(false);
+                ParsedLines batch = Parse(lines);
+                await publishing.ConfigureAwait(false);
+                publishing = PublishOrStopReadingAsync(batch);
+                if (batch.Fault is not null)
+                {
+                    throw batch.Fault;
+                }
+
+                // Such a caller reads the rest of the input after a failure, so no read may be pending.
+                if (options.Linger == Timeout.InfiniteTimeSpan)
+                {
+                    await publishing.ConfigureAwait(false);
+                }
             }
         }
-        catch (LineInputException error)
+        catch (Exception error)
         {
-            throw Stopped(error.Line, error.Message);
+            // The batch in flight has the earlier lines, so its failure takes precedence.
+            await publishing.ConfigureAwait(false);
+            if (error is LineInputException fault)
+            {
+                throw new MessageImportException(Describe(fault.Line, fault.Message));
+            }
+
+            throw;
+        }
+
+        await publishing.ConfigureAwait(false);
+
+        async Task PublishOrStopReadingAsync(ParsedLines batch)
+        {
+            try
+            {
+                await PublishAsync(batch, cancellationToken).ConfigureAwait(false);
+            }
+            catch
+            {
+                await reading.CancelAsync().ConfigureAwait(false);
+                throw;
+            }
         }
     }
 
-    private async Task SendAsync(IReadOnlyList<InputLine> lines, CancellationToken cancellationToken)
+    private ParsedLines Parse(IReadOnlyList<InputLine> lines)
     {
         var messages = new List<OutgoingMessage>(lines.Count);
         (long firstLine, long lastLine) = (0, 0);
@@ -51,20 +87,18 @@ internal sealed class LineSender(
             }
         }
 
-        if (messages.Count > 0)
-        {
-            await PublishAsync(messages, firstLine, lastLine, cancellationToken).ConfigureAwait(false);
-        }
-
-        if (fault is not null)
-        {
-            throw Stopped(lines[read - 1].Number, $"the line is {fault}");
-        }
+        return new ParsedLines(
+            messages, firstLine, lastLine, fault is null ? null : new LineInputException(lines[read - 1].Number, $"the line is {fault}"));
     }
 
-    private async Task PublishAsync(
-        List<OutgoingMessage> messages, long firstLine, long lastLine, CancellationToken cancellationToken)
+    private async Task PublishAsync(ParsedLines batch, CancellationToken cancellationToken)
     {
+        (List<OutgoingMessage> messages, long firstLine, long lastLine, _) = batch;
+        if (messages.Count == 0)
+        {
+            return;
+        }
+
         try
         {
             IReadOnlyList<PublishAnswer> answers =
@@ -82,8 +116,6 @@ internal sealed class LineSender(
         }
     }
 
-    private MessageImportException Stopped(long line, string cause) => new(Describe(line, cause));
-
     private string Describe(long line, string cause)
     {
         string stored = AcknowledgedCount switch
@@ -94,6 +126,9 @@ internal sealed class LineSender(
         };
         return $"line {line} and all later lines were not acknowledged: {cause}{stored}";
     }
+
+    /// <summary>The messages of a batch up to its first invalid line, and the error of that line.</summary>
+    private sealed record ParsedLines(List<OutgoingMessage> Messages, long FirstLine, long LastLine, LineInputException? Fault);
 }
 
 /// <summary>Publishes messages to one topic: the cluster, or a test.</summary>

@@ -1,3 +1,4 @@
+using System.IO.Pipelines;
 using System.Text;
 using Wiber.Client.Api;
 using Wiber.Client.Importing;
@@ -51,6 +52,35 @@ public sealed class LineSenderTests
         Assert.Equal(maybeStored, error.Message.Contains("may have been stored"));
         Assert.Equal(3, publisher.BatchSizes.Count);
         Assert.Equal(20, sender.AcknowledgedCount);
+    }
+
+    [Fact]
+    public async Task A_failed_batch_ends_the_import_while_the_input_is_idle()
+    {
+        var publisher = new FakePublisher { FailAtBatch = 1, Error = new WiberApiException("overloaded", 503, "no room") };
+        var sender = new LineSender(publisher, new PayloadLines(Template()), _ => Task.CompletedTask);
+        var input = new Pipe();
+        await input.Writer.WriteAsync(Lines(10).ToArray());
+
+        MessageImportException error = await Assert.ThrowsAsync<MessageImportException>(
+            () => sender.SendAsync(input.Reader.AsStream(), TenLines, CancellationToken.None).WaitAsync(TenLines.Linger));
+
+        Assert.Contains("line 1 and all later lines", error.Message);
+    }
+
+    [Theory]
+    [InlineData(0, "line 11 and all later lines", "the 10 messages before it were stored")]
+    [InlineData(1, "line 1 and all later lines", "no room")]
+    public async Task An_invalid_line_is_reported_after_the_outcome_of_the_batch_in_flight(int failAtBatch, string line, string cause)
+    {
+        var publisher = new FakePublisher { FailAtBatch = failAtBatch, Error = new WiberApiException("overloaded", 503, "no room") };
+        var sender = new LineSender(publisher, new PayloadLines(Template()), _ => Task.CompletedTask);
+
+        MessageImportException error = await Assert.ThrowsAsync<MessageImportException>(
+            () => sender.SendAsync(new MemoryStream([.. Lines(10).ToArray(), 0xff]), TenLines, CancellationToken.None));
+
+        Assert.Contains(line, error.Message);
+        Assert.Contains(cause, error.Message);
     }
 
     [Fact]

@@ -1,0 +1,135 @@
+using System.Text.Json;
+using Wiber.Client.Text;
+
+namespace Wiber.Client.Api;
+
+/// <summary>
+/// Parses the response to a publish of several messages: a JSON array, or one object per line. The next batch waits for this, and the
+/// serializer is slow for a type with required members. The topic and the timestamp repeat, so they are decoded only when they change.
+/// </summary>
+internal sealed class PublishAnswerReader
+{
+    private string? _topic;
+    private string? _timeText;
+    private DateTimeOffset _time;
+
+    /// <exception cref="JsonException">The response is not a list of results.</exception>
+    public static List<PublishAnswer> Read(ReadOnlySpan<byte> body)
+    {
+        try
+        {
+            return new PublishAnswerReader().ReadAll(body.Trim("\r\n\t "u8));
+        }
+        catch (Exception error) when (error is InvalidOperationException or FormatException)
+        {
+            throw new JsonException(error.Message, error);
+        }
+    }
+
+    private List<PublishAnswer> ReadAll(ReadOnlySpan<byte> rest)
+    {
+        var answers = new List<PublishAnswer>();
+        bool isArray = rest.StartsWith("["u8);
+        while (rest.Length > 0)
+        {
+            int end = isArray ? -1 : rest.IndexOf((byte)'\n');
+            var json = new Utf8JsonReader(end < 0 ? rest : rest[..end]);
+            if (isArray)
+            {
+                json.Read();
+            }
+
+            // The reader throws if anything follows the array or the object.
+            while (json.Read())
+            {
+                if (json.TokenType != JsonTokenType.EndArray)
+                {
+                    answers.Add(ReadOne(ref json));
+                }
+            }
+
+            rest = end < 0 ? [] : rest[(end + 1)..];
+        }
+
+        return answers;
+    }
+
+    private PublishAnswer ReadOne(ref Utf8JsonReader json)
+    {
+        if (json.TokenType != JsonTokenType.StartObject)
+        {
+            throw new JsonException("a result must be a JSON object");
+        }
+
+        (string? topic, int? partition, long? offset, string? id, bool isDuplicate) = (null, null, null, null, false);
+        (DateTimeOffset? timestamp, DateTimeOffset? deliverAt) = (null, null);
+        while (json.Read() && json.TokenType == JsonTokenType.PropertyName)
+        {
+            if (TryEnter(ref json, "topic"u8))
+            {
+                topic = _topic = _topic is not null && json.ValueTextEquals(_topic) ? _topic : json.GetString();
+            }
+            else if (TryEnter(ref json, "partition"u8))
+            {
+                partition = json.GetInt32();
+            }
+            else if (TryEnter(ref json, "offset"u8))
+            {
+                offset = json.TokenType == JsonTokenType.Null ? null : json.GetInt64();
+            }
+            else if (TryEnter(ref json, "id"u8))
+            {
+                id = json.GetString();
+            }
+            else if (TryEnter(ref json, "duplicate"u8))
+            {
+                isDuplicate = json.GetBoolean();
+            }
+            else if (TryEnter(ref json, "timestamp"u8))
+            {
+                timestamp = ReadTime(ref json);
+            }
+            else if (TryEnter(ref json, "deliverAt"u8))
+            {
+                deliverAt = ReadTime(ref json);
+            }
+            else
+            {
+                json.Skip();
+            }
+        }
+
+        return new PublishAnswer
+        {
+            Topic = topic ?? throw new JsonException("a result has no topic"),
+            Partition = partition ?? throw new JsonException("a result has no partition"),
+            Offset = offset,
+            Id = id,
+            Duplicate = isDuplicate,
+            Timestamp = timestamp,
+            DeliverAt = deliverAt,
+        };
+    }
+
+    /// <summary>Moves to the value if the current property has this name.</summary>
+    private static bool TryEnter(ref Utf8JsonReader json, ReadOnlySpan<byte> name) => json.ValueTextEquals(name) && json.Read();
+
+    private DateTimeOffset? ReadTime(ref Utf8JsonReader json)
+    {
+        if (json.TokenType == JsonTokenType.Null)
+        {
+            return null;
+        }
+
+        if (_timeText is null || !json.ValueTextEquals(_timeText))
+        {
+            _timeText = json.GetString();
+            if (!Instant.TryParse(_timeText, out _time))
+            {
+                throw new JsonException($"\"{_timeText}\" is not an RFC 3339 timestamp");
+            }
+        }
+
+        return _time;
+    }
+}
