@@ -36,7 +36,10 @@ public sealed class GrowthChecker(EnduranceHistory history)
         foreach (IGrouping<string, Observation> series in history[kind].GroupBy(sample => sample.Client))
         {
             Observation peak = series.MaxBy(sample => sample.Number);
-            long? first = series.Where(sample => sample.Ms < history.BeganMs + third).Max(sample => (long?)sample.Number);
+
+            // All nodes store the same data, but a host that was just wiped or added has not yet reached its steady size.
+            long? first = (kind == Observed.Disk ? history[kind] : series)
+                .Where(sample => sample.Ms < history.BeganMs + third).Max(sample => (long?)sample.Number);
             long? last = series.Where(sample => sample.Ms > history.EndedMs - third).Max(sample => (long?)sample.Number);
             if (peak.Number > ceiling)
             {

@@ -107,7 +107,7 @@ internal sealed class EnduranceTrial(EnduranceOptions options, Hosts hosts, Reco
         {
             await cluster.StartAsync(Path.Combine(options.Release, "wiber-node"));
             await clients.StartEarlyAsync();
-            Announce($"Upgrade from {(await cluster.GetStatusesAsync())[0]?.Version}");
+            Announce($"Upgrade from cluster version {(await cluster.GetStatusesAsync())[0]?.ClusterVersion}");
             await events.UpgradeAsync();
             await cluster.CreateTeamTokenAsync();
         }

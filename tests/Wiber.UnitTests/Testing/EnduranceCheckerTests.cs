@@ -126,6 +126,16 @@ public sealed class EnduranceCheckerTests
         AssertFailed(check);
     }
 
+    [Theory]
+    [InlineData(10 * MiB, null)]
+    [InlineData(20 * MiB, "disk use flat")]
+    public void A_new_disk_may_grow_to_the_size_of_the_others(long last, string? check)
+    {
+        _lines.AddRange([$"0 Disk host4 * {MiB} -1 -1 ", $"7200000 Disk host4 * {last} -1 -1 "]);
+
+        AssertFailed(check);
+    }
+
     private void Replace(string part, string replacement)
     {
         for (int i = 0; i < _lines.Count; i++)
