@@ -45,7 +45,16 @@ public sealed record Message
     public string? Id
     {
         get => _encoded is null ? _given?.Id : _encoded.Id;
-        init => Given.Id = value;
+        init
+        {
+            // An ID that replaces another, in a `with` expression, is not a generated one.
+            if (Given.Id is { } replaced && replaced != value)
+            {
+                Given.IdIsExplicit = DefaultMessageId.IsMatch(value);
+            }
+
+            Given.Id = value;
+        }
     }
 
     /// <summary>

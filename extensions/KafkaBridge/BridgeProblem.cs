@@ -87,6 +87,7 @@ internal sealed class BridgeProblem(int status, string code, string detail) : Ex
                 or ErrorCode.Local_WaitCoord or ErrorCode.Local_MsgTimedOut or ErrorCode.LeaderNotAvailable
                 or ErrorCode.NotLeaderForPartition or ErrorCode.GroupCoordinatorNotAvailable or ErrorCode.NotCoordinatorForGroup
                 or ErrorCode.GroupLoadInProgress or ErrorCode.RequestTimedOut or ErrorCode.NotController
+                or ErrorCode.OffsetNotAvailable or ErrorCode.FencedLeaderEpoch or ErrorCode.UnknownLeaderEpoch
                 or ErrorCode.NotEnoughReplicas or ErrorCode.Local_Fatal or ErrorCode.Local_PurgeQueue or ErrorCode.Local_PurgeInflight
                 or ErrorCode.Local_GaplessGuarantee => (StatusCodes.Status503ServiceUnavailable, WiberErrorCodes.KafkaUnreachable),
             _ => (StatusCodes.Status409Conflict, "kafka_error"),

@@ -15,6 +15,9 @@ internal sealed class FeedPool : IDisposable
     /// <summary>Readers who are at different places of the same partition at the same time.</summary>
     private const int ConsumersMax = 32;
 
+    /// <summary>After a longer pause the cluster may have been restored, which would make the read-ahead of a feed stale.</summary>
+    private const long ReuseMsMax = 5_000;
+
     private static readonly TimeSpan IdleMax = TimeSpan.FromSeconds(30);
 
     private readonly KafkaConnection _kafka;
@@ -35,7 +38,9 @@ internal sealed class FeedPool : IDisposable
     {
         lock (_gate)
         {
-            int found = _idle.FindIndex(each => each.Feed.Partition == partition && each.Feed.Next == offset);
+            long oldest = Environment.TickCount64 - ReuseMsMax;
+            int found = _idle.FindIndex(
+                each => each.Feed.Partition == partition && each.Feed.Next == offset && each.Since >= oldest);
             return found >= 0 ? TakeIdle(found) : FindConsumer(partition).Add(partition, offset);
         }
     }

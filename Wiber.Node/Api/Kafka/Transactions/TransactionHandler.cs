@@ -108,7 +108,7 @@ internal sealed class TransactionHandler(NodeContext node, GroupCoordinator coor
 
     public async ValueTask<EndTxnResponse> EndAsync(EndTxnRequest request, KafkaCall call)
     {
-        _commits.Cancel(request.TransactionalId);
+        CancelWatch(request.TransactionalId, call);
         var end = new EndTransaction(
             request.TransactionalId,
             new ProducerEpoch(request.ProducerId, request.ProducerEpoch),
@@ -121,7 +121,7 @@ internal sealed class TransactionHandler(NodeContext node, GroupCoordinator coor
     /// <summary>Validates the offsets as those of a plain commit, and stages them instead of committing them.</summary>
     public async ValueTask<TxnOffsetCommitResponse> CommitOffsetsAsync(TxnOffsetCommitRequest request, KafkaCall call)
     {
-        _commits.Cancel(request.TransactionalId);
+        CancelWatch(request.TransactionalId, call);
         var producer = new ProducerEpoch(request.ProducerId, request.ProducerEpoch);
         KafkaError denied = call.Admit(ClientAction.Transact, request.TransactionalId);
         OffsetCommitResponse response = await offsets.CommitAsync(ToPlainCommit(request), call, async commit =>
@@ -195,6 +195,14 @@ internal sealed class TransactionHandler(NodeContext node, GroupCoordinator coor
         TransactionStatus.GroupRejected => GroupErrors.Of(outcome.GroupProblem, KafkaError.UnknownMemberId),
         _ => KafkaError.PolicyViolation,
     };
+
+    private void CancelWatch(string id, KafkaCall call)
+    {
+        if (call.May(ClientAction.Transact, id))
+        {
+            _commits.Cancel(id);
+        }
+    }
 
     private async ValueTask<KafkaError> EnterAsync(string id, KafkaCall call)
     {

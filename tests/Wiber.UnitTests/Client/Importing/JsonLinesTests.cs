@@ -55,6 +55,15 @@ public sealed class JsonLinesTests
     }
 
     [Fact]
+    public void An_id_that_replaces_a_generated_one_is_copied_unchanged()
+    {
+        var stored = new Message { Topic = "a", Partition = 0, Offset = 0, Id = "5.0", Timestamp = DateTimeOffset.UnixEpoch };
+
+        Assert.StartsWith("5.0-", OutgoingMessage.Copy(stored with { Id = "5.0" }).Id, StringComparison.Ordinal);
+        Assert.Equal("12.3", OutgoingMessage.Copy(stored with { Id = "12.3" }).Id);
+    }
+
+    [Fact]
     public void What_a_sender_said_of_its_clock_goes_in_again()
     {
         OutgoingMessage given = Read(
