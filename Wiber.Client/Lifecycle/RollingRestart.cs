@@ -19,9 +19,6 @@ public sealed class RollingRestart(
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>Long enough for a busy node to miss one status request.</summary>
-    private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(2);
-
     private readonly RollingRestartOptions _options = options ?? new RollingRestartOptions();
 
     /// <summary>Runs the rolling restart.</summary>
@@ -32,7 +29,6 @@ public sealed class RollingRestart(
     {
         List<NodeConfig> left = [.. config.Nodes.Where(node => _options.Nodes?.Contains(node.Id) != false)];
         var done = new List<RestartedNode>();
-        await RequireResponsesAsync(cancellationToken).ConfigureAwait(false);
         ClusterStatus status = await WaitForAllAsync("nothing was restarted", cancellationToken).ConfigureAwait(false);
         await RequireRestartableAsync(left, cancellationToken).ConfigureAwait(false);
         while (left.Count > 0)
@@ -65,29 +61,6 @@ public sealed class RollingRestart(
         }
 
         return done;
-    }
-
-    /// <summary>An election or a lagging node is worth waiting for, but a node that is down needs the operator.</summary>
-    private async Task RequireResponsesAsync(CancellationToken cancellationToken)
-    {
-        long start = Stopwatch.GetTimestamp();
-        while (true)
-        {
-            ClusterStatus status = await client.GetClusterStatusAsync(cancellationToken).ConfigureAwait(false);
-            ClusterNodeStatus[] silent = [.. status.Nodes.Where(node => node.Member != false && node.Role is null)];
-            if (silent.Length == 0)
-            {
-                return;
-            }
-
-            if (Stopwatch.GetElapsedTime(start) >= ResponseTimeout)
-            {
-                string missing = string.Join(", ", silent.Select(node => $"{node.Id ?? node.Url} does not respond"));
-                throw new RollingRestartException($"{missing}; nothing was restarted. Start or reconnect all nodes first");
-            }
-
-            await Task.Delay(PollInterval, cancellationToken).ConfigureAwait(false);
-        }
     }
 
     private async Task<ClusterStatus> WaitForAllAsync(string stand, CancellationToken cancellationToken)

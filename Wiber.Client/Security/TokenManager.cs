@@ -9,8 +9,8 @@ namespace Wiber.Client.Security;
 
 /// <summary>
 /// Creates, lists and revokes tokens in the cluster. Where that is impossible, because no majority is running, the caller has no
-/// token or not all nodes are upgraded, it uses the token file of the configuration, which affects only the nodes that read that
-/// file. If the cluster rejects the caller's token, the call fails.
+/// admin token or not all nodes are upgraded, it uses the token file of the configuration, which affects only the nodes that read
+/// that file.
 /// </summary>
 /// <param name="client">A client of the cluster.</param>
 /// <param name="config">The cluster's configuration, or null if the cluster is known only by its addresses.</param>
@@ -221,14 +221,6 @@ public sealed class TokenManager(WiberClient client, ClusterConfig? config)
             // A token for recovery may be in the file of only one node.
             client.Prefer(accepting);
         }
-        else if (!survey.HasOldNode && survey.Errors.Values.FirstOrDefault(client.IsRejectionOfToken) is { } rejection)
-        {
-            throw new WiberApiException(
-                rejection.Code,
-                rejection.Status,
-                $"{rejection.Detail}. Without an admin token, add one to a node's token file with --in-file or -InFile",
-                rejection);
-        }
         else if (mayUseFile)
         {
             return default;
@@ -238,7 +230,8 @@ public sealed class TokenManager(WiberClient client, ClusterConfig? config)
         {
             return (await call().ConfigureAwait(false), null);
         }
-        catch (WiberApiException error) when (mayUseFile && error.Code is WiberErrorCodes.NoLeader or WiberErrorCodes.NotUpgraded)
+        catch (WiberApiException error) when (mayUseFile
+            && error.Code is WiberErrorCodes.NoLeader or WiberErrorCodes.NotUpgraded or WiberErrorCodes.Forbidden)
         {
             return (null, error);
         }

@@ -30,8 +30,7 @@ public abstract class TokenCommand : ClusterCommand
 /// <summary>Creates an API token.</summary>
 /// <remarks>
 /// The token is returned once and cannot be recovered. With an admin token, it is stored in the cluster, and a node that does not
-/// confirm it causes an error. Without any token, or without a majority, it is stored in the token file. The cmdlet fails if the
-/// cluster rejects your token.
+/// confirm it causes an error. Without one, or without a majority, it is stored in the token file.
 /// </remarks>
 /// <example>
 /// <code>$env:WIBER_TOKEN = (New-WiberToken me -Role Admin -AsPlainText).Token</code>

@@ -16,9 +16,9 @@ internal static class TokenVerb
     public static Verb Create(CommandRunner runner)
     {
         var verb = new Verb("token", "Create, list and revoke API tokens.", """
-            With an admin token, the commands work from any machine and take effect on every node. Without any token, or
-            without a majority, they use the token file of [security] tokens in cluster.toml. They fail if the cluster rejects
-            your token. The exit code is 3 if a node has not confirmed a change.
+            With an admin token, the commands work from any machine and take effect on every node. Without one, or without a
+            majority, they use the token file of [security] tokens in cluster.toml. The exit code is 3 if a node has not confirmed
+            a change.
 
             Examples:
               export WIBER_TOKEN=$(wiber token create me --role admin)
@@ -65,7 +65,7 @@ internal static class TokenVerb
         var outFile = new Option<string?>("--out-file")
         {
             Description =
-                "Save the token in a new file that only you can read, as --token-file requires, instead of printing it.",
+                "Save the token in a new file that only you can read, as --token-file requires. Only --json then prints it.",
             HelpName = "FILE",
         };
         verb.Arguments.Add(name);

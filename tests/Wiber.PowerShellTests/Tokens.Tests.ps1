@@ -69,7 +69,6 @@ Describe 'A token from a vault' {
         (Get-WiberToken 'sh*').Rules | Should -Contain 'allow:write:topic:shop.*'
         [Wiber.Client.Security.ApiToken]::ReadFile((Join-Path $folder 'shop.token')) |
             Should -Be (ConvertFrom-SecureString $shop.Token -AsPlainText)
-        { New-WiberToken more -Role Admin -Token $shop.Token -ErrorAction Stop } | Should -Throw -ErrorId 'Forbidden,*'
         Get-WiberToken shop | Revoke-WiberToken
         (Get-WiberToken).Name | Should -Be me
         { Send-WiberMessage shop.orders tea -Token $shop.Token } | Should -Throw -ErrorId 'Unauthorized,*'

@@ -6,8 +6,8 @@ using Wiber.UnitTests.Api.Security;
 namespace Wiber.UnitTests.Client.Security;
 
 /// <summary>
-/// Goal: a rejection by the cluster is not worked around with the token file, and a saved token is usable. Method: a node whose
-/// token file the caller could edit.
+/// Goal: as in release 0.2.0, a node's token file can be edited whatever token the caller has, and a saved token is usable.
+/// Method: a node whose token file the caller can edit.
 /// </summary>
 public sealed class RejectedTokenTests(GuardedNode node) : IClassFixture<GuardedNode>
 {
@@ -16,10 +16,10 @@ public sealed class RejectedTokenTests(GuardedNode node) : IClassFixture<Guarded
     [Theory]
     [InlineData(WiberErrorCodes.Forbidden)]
     [InlineData(WiberErrorCodes.Unauthorized)]
-    public async Task A_rejected_token_neither_reads_nor_changes_the_token_file(string code)
+    public async Task A_rejected_token_needs_access_to_the_token_file(string code)
     {
         using WiberClient client = Connect(code == WiberErrorCodes.Forbidden ? node.TokenOf(ApiRole.Write) : ApiToken.Create());
-        var tokens = new TokenManager(client, node.Context.Cluster);
+        var tokens = new TokenManager(client, config: null);
         string file = node.Context.Cluster.Security.Tokens!;
         string before = await File.ReadAllTextAsync(file);
         string saved = $"{file}.{code}";
@@ -36,6 +36,9 @@ public sealed class RejectedTokenTests(GuardedNode node) : IClassFixture<Guarded
 
         Assert.Equal(before, await File.ReadAllTextAsync(file));
         Assert.False(File.Exists(saved));
+
+        TokenChange created = await new TokenManager(client, node.Context.Cluster).CreateAsync(Wanted with { Name = code });
+        Assert.Equal(TokenDescription.InFile, created.Source);
     }
 
     [Fact]

@@ -43,7 +43,7 @@ public sealed class AdminDirectoryTests : IDisposable
     [InlineData("logs n1", "(unreachable)")]
     [InlineData("stop n1", "may be running")]
     [InlineData("token create shop --role read", "wiber: ")]
-    [InlineData("restart --rolling --node-timeout 3600", "does not respond; nothing was restarted")]
+    [InlineData("restart --rolling --node-timeout 1", "nothing was restarted")]
     public async Task A_silent_node_is_not_reported_as_stopped(string command, string expected)
     {
         // Left by an attempt to start the node here.
