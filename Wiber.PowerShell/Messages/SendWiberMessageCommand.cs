@@ -22,8 +22,8 @@ namespace Wiber.PowerShell.Messages;
 /// If an object has a Payload property, its value is the payload, and the properties Key, Id, Sender, Recipient, ContentType, Headers,
 /// ClientTimestamp and Topic are applied to the message. This lets you send the rows of a CSV file, including messages that Export-Csv
 /// saved. A warning lists the properties that are not sent.
-/// A message received from another topic is copied with its ID, so copying it again creates no duplicate. The Config property
-/// selects the cluster only for objects from this module.
+/// A message received from another topic is copied with its ID, so copying it again creates no duplicate. A generated ID gets
+/// a suffix that makes it unique. The Config property selects the cluster only for objects from this module.
 ///
 /// To set a different key, ID, payload or other field for each message, pass a script block, in which $_ is the pipeline object.
 /// If it returns no value, the field is omitted, with a warning.
