@@ -18,6 +18,9 @@ internal sealed class LeaderExchange : IDisposable
     /// <summary>A leader says itself after five seconds that it does not know the outcome; some requests change two things.</summary>
     private static readonly TimeSpan AnswerTime = TimeSpan.FromSeconds(15);
 
+    /// <summary>A former leader that is still reachable responds within this time. A silent one must not hold the client.</summary>
+    private static readonly TimeSpan ReplacedTime = TimeSpan.FromSeconds(1);
+
     /// <summary>Headers of a connection, and not of the request or answer (RFC 9110 §7.6.1), and those that are written anew.</summary>
     private static readonly HashSet<string> NotPassed = new(StringComparer.OrdinalIgnoreCase)
     {
@@ -39,9 +42,12 @@ internal sealed class LeaderExchange : IDisposable
     }
 
     /// <summary>Asks a node and passes its answer on.</summary>
+    /// <param name="context">The client's request.</param>
+    /// <param name="leader">The node to ask.</param>
+    /// <param name="replaced">Canceled when this node no longer regards it as the leader.</param>
     /// <returns>False if it did nothing because it does not lead, and another one can be asked.</returns>
     /// <exception cref="ProblemException">It did nothing and nobody else can be asked, or it is not known what it did.</exception>
-    public async Task<bool> TryAskAsync(HttpContext context, Uri leader)
+    public async Task<bool> TryAskAsync(HttpContext context, Uri leader, CancellationToken replaced = default)
     {
         HttpRequest request = context.Request;
         TimeSpan answerTime = AnswerTime + TimeSpan.FromMilliseconds(WaitMs(request));
@@ -51,7 +57,9 @@ internal sealed class LeaderExchange : IDisposable
         try
         {
             using HttpRequestMessage message = Describe(request, leader, body);
-            using HttpResponseMessage answer = await _http.SendAsync(message, patience.Token);
+            using var waiting = CancellationTokenSource.CreateLinkedTokenSource(patience.Token);
+            using CancellationTokenRegistration shortening = replaced.Register(() => waiting.CancelAfter(ReplacedTime));
+            using HttpResponseMessage answer = await _http.SendAsync(message, waiting.Token);
             if (answer.StatusCode == HttpStatusCode.TemporaryRedirect)
             {
                 return body is { IsKept: false } ? throw new ProblemException(LeaderChanged) : false;

@@ -72,7 +72,9 @@ internal sealed class LeaderForwarder(NodeContext node) : IDisposable
         {
             NodeId leader = await FindLeaderAsync(asked, context.RequestAborted);
             Uri address = node.Leadership.ClientUri(leader) ?? throw new ProblemException(Problem.NoLeader());
-            if (await _exchange.Value.TryAskAsync(context, address))
+            CancellationToken changed = node.Loop.LeaderChanged;
+            CancellationToken replaced = node.Loop.Status.Leader == leader ? changed : new CancellationToken(canceled: true);
+            if (await _exchange.Value.TryAskAsync(context, address, replaced))
             {
                 return;
             }

@@ -74,6 +74,23 @@ public sealed class LeaderExchangeTests : IDisposable
     }
 
     [Fact]
+    public async Task A_silent_leader_does_not_hold_a_request_after_it_is_replaced()
+    {
+        using var replaced = new CancellationTokenSource();
+        await using FakeApiNode leader = await FakeApiNode.StartAsync(async (context, _) =>
+        {
+            await replaced.CancelAsync();
+            await Task.Delay(Timeout.Infinite, context.RequestAborted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        });
+
+        // Without the replacement, the request would wait for waitMs and 15 s more.
+        Task<bool> asking = _exchange.TryAskAsync(Ask("POST", "/v1/topics/t?waitMs=30000", "{}"), leader.Uri, replaced.Token);
+        ProblemException error = await Assert.ThrowsAsync<ProblemException>(() => asking.WaitAsync(TimeSpan.FromSeconds(40)));
+
+        Assert.Equal("outcome_unknown", error.Problem.Code);
+    }
+
+    [Fact]
     public async Task What_never_reached_a_leader_was_not_done()
     {
         var nobody = new Uri($"http://127.0.0.1:{FreePorts.Pick(1)[0]}");
