@@ -11,9 +11,9 @@ public sealed partial class WiberClient
     [ThreadStatic]
     private static MessageBatchWriter? s_single;
 
-    /// <summary>The first attempt of a single message precedes the failover loop, which enforces the deadline of the others.</summary>
+    /// <summary>The first attempt of a single message precedes the failover loop, and must leave it time for another node.</summary>
     private TimeSpan FirstAttemptTimeout =>
-        _options.CallTimeout < _options.AttemptTimeout ? _options.CallTimeout : _options.AttemptTimeout;
+        _options.CallTimeout / 2 < _options.AttemptTimeout ? _options.CallTimeout / 2 : _options.AttemptTimeout;
 
     /// <summary>
     /// Publishes a message, and completes when it is acknowledged. Retries within the call never create duplicates. A second

@@ -103,6 +103,9 @@ public sealed partial class WiberClient : IDisposable
     /// </summary>
     public ulong ProducerId => _window.ProducerId;
 
+    /// <summary>Uses a new <see cref="ProducerId"/> for later publishes. Publishes in flight keep theirs.</summary>
+    public void RenewProducerId() => Interlocked.Exchange(ref _window, new PublishWindow()).Retire();
+
     /// <summary>Closes the connections.</summary>
     public void Dispose()
     {

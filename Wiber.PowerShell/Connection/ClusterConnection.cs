@@ -5,6 +5,7 @@ using Wiber.Client.Configuration;
 using Wiber.Client.Kafka;
 using Wiber.Client.Lifecycle;
 using Wiber.PowerShell.Errors;
+using Wiber.PowerShell.Messages;
 using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell.Connection;
@@ -21,6 +22,7 @@ internal sealed class ClusterConnection : IDisposable
         Config = config;
         Options = options;
         Client = CreateClient(options);
+        LoopRouter = new LoopRouter(Client);
     }
 
     public static Failure NoConfig { get; } = new(
@@ -34,6 +36,8 @@ internal sealed class ClusterConnection : IDisposable
     public WiberClientOptions Options { get; }
 
     public WiberClient Client { get; }
+
+    public LoopRouter LoopRouter { get; }
 
     /// <summary>
     /// The configuration's path, or the nodes' addresses: as -Config takes them, and as the objects of this cluster carry them

@@ -47,10 +47,15 @@ internal sealed class SendLanes(Guid session, Acks? acks, CancellationToken canc
             throw TooMany();
         }
 
+        long requests = 0;
         var sender = new BatchSender(
-            async (messages, token) => messages is [var only]
-                ? [await connection.Client.PublishAsync(topic, only, acks, partition, token).ConfigureAwait(false)]
-                : await connection.Client.PublishAsync(topic, messages, acks, partition, token).ConfigureAwait(false),
+            async (messages, token) => (++requests, partition, messages) switch
+            {
+                (1, null, [{ Key: null, KeyBytes: null } first]) =>
+                    [await connection.LoopRouter.PublishAsync(topic, first, acks, token).ConfigureAwait(false)],
+                (_, _, [var only]) => [await connection.Client.PublishAsync(topic, only, acks, partition, token).ConfigureAwait(false)],
+                _ => await connection.Client.PublishAsync(topic, messages, acks, partition, token).ConfigureAwait(false),
+            },
             new BatchSenderOptions(),
             cancellationToken);
         OpenSenders.Add(session, sender);

@@ -10,10 +10,16 @@ AfterAll {
 }
 
 Describe 'Sending in a loop' {
-    It 'is one producer, so messages without a key go round-robin' {
-        New-WiberTopic looped -Partitions 2 | Out-Null
-        $stored = foreach ($number in 1..20) { Send-WiberMessage looped $number -PassThru }
-        $stored.Partition | Sort-Object -Unique | Should -Be 0, 1
+    It 'keeps messages without a key in one partition, also in a recreated topic' {
+        'looped', 'beside' | ForEach-Object { New-WiberTopic $_ -Partitions 3 } | Out-Null
+        $stored = foreach ($number in 1..20) { 'looped', 'beside' | ForEach-Object { Send-WiberMessage $_ $number -PassThru } }
+        $stored.Partition | Sort-Object -Unique | Should -Be 1
+
+        Remove-WiberTopic looped -Confirm:$false
+        New-WiberTopic looped -Partitions 1 | Out-Null
+        (Send-WiberMessage looped again -PassThru).Partition | Should -Be 0
+        Remove-WiberTopic beside -Confirm:$false
+        (Send-WiberMessage beside again -PassThru).Partition | Should -Be 0
     }
 
     It 'notices a changed cluster.toml, login or environment variable between two calls' {

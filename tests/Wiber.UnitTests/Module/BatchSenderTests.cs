@@ -61,15 +61,10 @@ public sealed class BatchSenderTests
     public async Task A_batch_is_no_larger_than_its_limits()
     {
         var limits = new BatchSenderOptions { BatchMessagesMax = 3, BatchBytesMax = 10, QueuedMax = 100 };
-        await using BatchSender sender = Open(limits);
-        foreach (string text in Enumerable.Repeat("x", 20).Concat(Enumerable.Repeat("0123456789", 5)))
-        {
-            await sender.AddAsync(Message(text), CancellationToken.None);
-        }
+        await using BatchSender sender =
+            await SendTogetherAsync(PublishAsync, limits, [.. Enumerable.Repeat("x", 22), .. Enumerable.Repeat("0123456789", 5)]);
 
-        await sender.FlushAsync(CancellationToken.None).WaitAsync(Patience);
-
-        Assert.All(_batches, batch => Assert.InRange(batch.Length, 1, 3));
+        Assert.Equal(3, _batches.Max(batch => batch.Length));
         Assert.All(_batches.Where(batch => batch[0].Length == 10), batch => Assert.Single(batch));
     }
 
@@ -77,13 +72,7 @@ public sealed class BatchSenderTests
     public async Task One_that_is_refused_is_told_and_the_others_are_sent()
     {
         _refuse = text => text == "bad" ? new WiberApiException("too_large", 413, "too large") : null;
-        await using BatchSender sender = Open();
-        foreach (string text in (string[])["a", "bad", "b", "c"])
-        {
-            sender.TryAdd(Message(text));
-        }
-
-        await sender.FlushAsync(CancellationToken.None).WaitAsync(Patience);
+        await using BatchSender sender = await SendTogetherAsync(PublishAsync, new BatchSenderOptions(), ["a", "bad", "b", "c"]);
 
         SendOutcome[] outcomes = Take(sender);
         Assert.Equal(["a", "bad", "b", "c"], outcomes.Select(outcome => outcome.Input));
@@ -95,20 +84,17 @@ public sealed class BatchSenderTests
     public async Task What_is_refused_for_where_it_goes_is_refused_as_a_whole_and_asked_once()
     {
         int asked = 0;
-        await using var sender = new BatchSender(
+        await using BatchSender sender = await SendTogetherAsync(
             (_, _) =>
             {
                 asked++;
                 throw new WiberApiException("unknown_topic", 404, "no such topic");
             },
             new BatchSenderOptions(),
-            CancellationToken.None);
-        sender.TryAdd(Message("a"));
-        sender.TryAdd(Message("b"));
-        await sender.FlushAsync(CancellationToken.None).WaitAsync(Patience);
+            ["a", "b", "c"]);
 
         SendOutcome[] outcomes = Take(sender);
-        Assert.Equal(["a", "b"], outcomes.Select(outcome => outcome.Input));
+        Assert.Equal(["a", "b", "c"], outcomes.Select(outcome => outcome.Input));
         Assert.All(outcomes, outcome => Assert.IsType<WiberApiException>(outcome.Error));
         Assert.InRange(asked, 1, 2);
     }
@@ -282,8 +268,28 @@ public sealed class BatchSenderTests
         }
     }
 
-    private BatchSender Open(BatchSenderOptions? options = null) =>
-        new(PublishAsync, options ?? new BatchSenderOptions(), CancellationToken.None);
+    /// <summary>Holds the first request until all messages are queued, so that the others form batches.</summary>
+    private static async Task<BatchSender> SendTogetherAsync(
+        Func<IReadOnlyList<OutgoingMessage>, CancellationToken, Task<IReadOnlyList<PublishAnswer>>> publish,
+        BatchSenderOptions options,
+        string[] texts)
+    {
+        var gate = new TaskCompletionSource();
+        var sender = new BatchSender(
+            async (messages, token) =>
+            {
+                await gate.Task.WaitAsync(token);
+                return await publish(messages, token);
+            },
+            options,
+            CancellationToken.None);
+        Assert.All(texts, text => Assert.True(sender.TryAdd(Message(text))));
+        gate.SetResult();
+        await sender.FlushAsync(CancellationToken.None).WaitAsync(Patience);
+        return sender;
+    }
+
+    private BatchSender Open() => new(PublishAsync, new BatchSenderOptions(), CancellationToken.None);
 
     private Task<IReadOnlyList<PublishAnswer>> PublishAsync(
         IReadOnlyList<OutgoingMessage> messages, CancellationToken cancellationToken)

@@ -87,7 +87,8 @@ public sealed class CmdletTests
     {
         string[] kinds = ["String", "String[]", "Object", "Uri[]", "TimeSpan", "DateTimeOffset", "IDictionary"];
         Assert.Empty(Find(name).Parameters
-            .Where(each => kinds.Contains(each.TypeName) && each.Name is not ("Path" or "InputObject") && !Has(name, each, "ArgumentCompleter"))
+            .Where(each => kinds.Contains(each.TypeName) && each.Name is not ("Path" or "OutFile" or "InputObject"))
+            .Where(each => !Has(name, each, "ArgumentCompleter"))
             .Select(each => each.Name));
     }
 

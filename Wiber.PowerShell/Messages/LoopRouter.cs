@@ -1,0 +1,42 @@
+using System.Collections.Concurrent;
+using Wiber.Client;
+using Wiber.Client.Api;
+
+namespace Wiber.PowerShell.Messages;
+
+/// <summary>
+/// Sends the first message of each call to the same partition if it has no key, so that a loop keeps its order. That is the
+/// partition of a producer's first request. A new producer for every call would select it too, but a fast loop would then evict
+/// other producers from the partition's deduplication state.
+/// </summary>
+internal sealed class LoopRouter(WiberClient client)
+{
+    private readonly ConcurrentDictionary<string, int> _partitions = new(StringComparer.Ordinal);
+
+    public async Task<PublishAnswer> PublishAsync(string topic, OutgoingMessage message, Acks? acks, CancellationToken token)
+    {
+        if (_partitions.TryGetValue(topic, out int partition))
+        {
+            try
+            {
+                return await client.PublishAsync(topic, message, acks, partition, token).ConfigureAwait(false);
+            }
+            catch (WiberApiException error) when (error is { Code: "unknown_partition", MayBeStored: false })
+            {
+                // The topic was recreated with fewer partitions.
+                _partitions.TryRemove(topic, out _);
+            }
+        }
+
+        client.RenewProducerId();
+        PublishAnswer result = await client.PublishAsync(topic, message, acks, null, token).ConfigureAwait(false);
+
+        // The result of a delayed message or a duplicate does not name the partition that the node selected.
+        if (message is { Delay: null, DeliverAt: null } && !result.Duplicate)
+        {
+            _partitions[topic] = result.Partition;
+        }
+
+        return result;
+    }
+}
