@@ -24,6 +24,10 @@ internal sealed class SqliteSession : IDisposable
 
     private const int CacheKiB = 16 * 1024;
 
+    // Enough for the interior pages of ten million keys. SQLite frees this cache at every commit, and the threads that refill it
+    // each keep that much memory in their allocator arenas.
+    private const int LookupCacheKiB = 4 * 1024;
+
     // Copies and checks read each page once, so a larger cache would only raise the peak memory.
     private const int ScanCacheKiB = 1024;
 
@@ -67,7 +71,7 @@ internal sealed class SqliteSession : IDisposable
             }
 
             _writer = new SqliteDeltaWriter(_connection);
-            _lookup = new SqliteApplierLookup(Connect(path, SqliteOpenMode.ReadOnly, CacheKiB));
+            _lookup = new SqliteApplierLookup(Connect(path, SqliteOpenMode.ReadOnly, LookupCacheKiB));
             _blocks = new SqliteBlockLookup(Connect(path, SqliteOpenMode.ReadOnly, CacheKiB));
         }
         catch
