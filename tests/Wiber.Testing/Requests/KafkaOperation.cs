@@ -37,9 +37,9 @@ internal sealed class KafkaOperation(KafkaSchema schema, short version) : Operat
         return new GeneratedRequest(generator.Description, async cancellationToken =>
         {
             byte[] response = await node.ExchangeKafkaAsync(request, generator.HasResponse, cancellationToken);
-            if (!generator.HasResponse || Api == "SaslAuthenticate" || Name == "SaslHandshake v0")
+            if (!generator.HasResponse || Api is "SaslAuthenticate" or "AddOffsetsToTxn" || Name == "SaslHandshake v0")
             {
-                // A broker may close the connection after the first two, and expects a bare SASL message after the third.
+                // A node may close the connection after the first three, and expects a bare SASL message after the last.
                 node.CloseKafka();
             }
 
