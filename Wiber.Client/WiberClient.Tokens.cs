@@ -56,7 +56,7 @@ public sealed partial class WiberClient
 
     internal bool HasToken => _exchange.HasToken;
 
-    /// <summary>Whether a node has rejected this client's token. A local file must not be used to work around that.</summary>
+    /// <summary>Whether a node has rejected this client's token.</summary>
     internal bool IsRejectionOfToken(WiberApiException? error) =>
         HasToken && error?.Code is WiberErrorCodes.Unauthorized or WiberErrorCodes.Forbidden;
 
