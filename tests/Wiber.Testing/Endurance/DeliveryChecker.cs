@@ -47,8 +47,8 @@ public sealed class DeliveryChecker(EnduranceHistory history)
             select partition;
         IEnumerable<IEnumerable<Observation>> keys =
             from workers in history.Expected(Roles.Workers)
-            from key in history.Of(Observed.Done, workers).OrderBy(job => job.Ms).ThenBy(job => job.Number)
-                .DistinctBy(job => job.Number).GroupBy(job => job.Key)
+            from key in history.Of(Observed.Done, workers).OrderBy(job => job.Ms).DistinctBy(job => job.Number)
+                .GroupBy(job => job.Key)
             where key.Key.Length > 0
             select key;
         return

@@ -17,15 +17,18 @@ public sealed class PauseChecker(EnduranceHistory history)
 {
     public const long LimitMs = 5_000;
 
+    /// <summary>Kafka clients have their own timeouts, so this limit only shows that they resume.</summary>
+    private const long KafkaLimitMs = 60_000;
+
     private const long ShortestMs = 300;
 
     public IEnumerable<string> FindLong() => Measure()
-        .Where(pause => pause is { Ms: > LimitMs, IsOfKafkaClient: false })
+        .Where(pause => pause is { Ms: > LimitMs, IsOfKafkaClient: false } or { Ms: > KafkaLimitMs })
         .OrderBy(pause => pause.EndMs)
         .Select(pause => $"{pause.Client} paused for {pause.Ms} ms, and resumed {history.At(pause.EndMs)}, after "
             + history[Observed.Event].LastOrDefault(each => each.Ms < pause.EndMs - LimitMs).Text);
 
-    public IEnumerable<ClientPause> Measure() => history[Observed.Expected].SelectMany(Measure);
+    public IEnumerable<ClientPause> Measure() => history[Observed.Expected].SelectMany(Measure).Concat(MeasureTransactions());
 
     private static long Overlap(Observation[] outages, long from, long to)
     {
@@ -43,13 +46,28 @@ public sealed class PauseChecker(EnduranceHistory history)
         return total;
     }
 
+    /// <param name="progress">The steps of one client, in order.</param>
+    /// <param name="outages">The times that do not count.</param>
+    /// <param name="available">When each message became available; null for a producer, which always has one.</param>
+    private static IEnumerable<ClientPause> FindGaps(
+        Observation[] progress, Observation[] outages, Dictionary<long, long>? available)
+    {
+        // A consumer waited from when the oldest message that it has yet to receive became available.
+        long oldest = long.MaxValue;
+        for (int i = progress.Length - 1; i > 0; i--)
+        {
+            oldest = Math.Min(oldest, available?.GetValueOrDefault(progress[i].Number, oldest) ?? 0);
+            (long from, long to) = (Math.Max(progress[i - 1].Ms, oldest), progress[i].Ms);
+            if (from < to - ShortestMs)
+            {
+                yield return new ClientPause(progress[i].Client, to, to - from - Overlap(outages, from, to));
+            }
+        }
+    }
+
     private IEnumerable<ClientPause> Measure(Observation client)
     {
-        Observation[] outages =
-        [
-            .. history[Observed.Outage].Where(each => each.Client == Observation.Any || each.Client == client.Client)
-                .OrderBy(each => each.Ms),
-        ];
+        Observation[] outages = FindOutages(client.Client);
         Dictionary<long, long> available = FindAvailability(client);
         Observed kind = client.Text switch
         {
@@ -57,20 +75,20 @@ public sealed class PauseChecker(EnduranceHistory history)
             Roles.Workers => Observed.Done,
             _ => Observed.Read,
         };
-        Observation[] progress = [.. history.Of(kind, client).OrderBy(each => each.Ms)];
 
-        // The consumer waited from when the oldest message that it has yet to receive became available.
-        long oldest = long.MaxValue;
-        for (int i = progress.Length - 1; i > 0; i--)
-        {
-            oldest = kind == Observed.Acked ? 0 : Math.Min(oldest, available.GetValueOrDefault(progress[i].Number, oldest));
-            (long from, long to) = (Math.Max(progress[i - 1].Ms, oldest), progress[i].Ms);
-            if (from < to - ShortestMs)
-            {
-                yield return new ClientPause(client.Client, to, to - from - Overlap(outages, from, to));
-            }
-        }
+        // A consumer must make progress in every partition, and a repeated job is no progress.
+        return history.Of(kind, client).OrderBy(each => each.Ms)
+            .DistinctBy(each => (each.Number, each.Partition, each.Offset))
+            .GroupBy(each => kind == Observed.Acked ? 0 : each.Partition)
+            .SelectMany(progress => FindGaps([.. progress], outages, kind == Observed.Acked ? null : available));
     }
+
+    private IEnumerable<ClientPause> MeasureTransactions() => history[Observed.Transaction]
+        .Where(each => each.Text == "Committed").GroupBy(each => each.Client)
+        .SelectMany(commits => FindGaps([.. commits], FindOutages(commits.Key), available: null));
+
+    private Observation[] FindOutages(string client) =>
+        [.. history[Observed.Outage].Where(each => each.Client == Observation.Any || each.Client == client).OrderBy(each => each.Ms)];
 
     private Dictionary<long, long> FindAvailability(Observation client)
     {

@@ -18,6 +18,9 @@ internal sealed class ClientFleet(Hosts hosts, EnduranceCluster cluster, Recorde
     private const string Dotnet = "dotnet";
     private const string Kafka = "kafka";
 
+    /// <summary>The default session timeout, after which the partitions of a killed member are reassigned.</summary>
+    private const long RestartMs = 10_000;
+
     private readonly ConcurrentDictionary<string, Process> _processes = [];
     private readonly List<(string Client, string Role)> _expected = [];
     private readonly ClientProgram _signals = new(hosts.Folder);
@@ -59,21 +62,24 @@ internal sealed class ClientFleet(Hosts hosts, EnduranceCluster cluster, Recorde
         await WaitForAllAsync();
     }
 
-    /// <summary>Kills a process and starts it again. Clients that depend on it alone may pause until it has resumed.</summary>
+    /// <summary>
+    /// Kills a process and starts it again. Clients that depend on it alone, and its partitions in a group, may pause for
+    /// <see cref="RestartMs"/>.
+    /// </summary>
     public async Task RestartAsync(string name)
     {
         string[] affected = name switch
         {
-            PowerShell => [Load.Scripts.Producer],
+            PowerShell => [Load.Scripts.Producer, Load.Orders.Group],
             Mirror => [.. Load.Mirrored.Select(load => load.MirrorReader)],
-            _ => [],
+            _ => [Load.Orders.Group],
         };
         long from = Recorder.Now;
         await KillAsync(name);
         Start(name);
         await hosts.DelayAsync(Load.Interval);
         await WaitForProgressAsync(affected, ProgressOf);
-        Array.ForEach(affected, client => recorder.WriteOutage(client, from));
+        Array.ForEach(affected, client => recorder.Write(new Observation(from, Observed.Outage, client, Number: from + RestartMs)));
     }
 
     /// <summary>Waits until every one of Wiber's producers has a new acknowledgement.</summary>

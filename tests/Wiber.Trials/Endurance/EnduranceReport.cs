@@ -21,10 +21,13 @@ internal static class EnduranceReport
                 ? $"{longest.Ms:N0} ms, {longest.Client} until {(longest.EndMs - history.BeganMs) / 1000} s"
                 : "none";
         int transactions = history[Observed.Transaction].DistinctBy(each => each.Number).Count();
+        long[] outages =
+            [.. history[Observed.Outage].Where(each => each.Client == Observation.Any).Select(each => each.Number - each.Ms)];
         Console.WriteLine($"""
             {Count(Observed.Event)} events; {Count(Observed.Acked):N0} messages acknowledged, {Count(Observed.Read):N0} read
             {Count(Observed.Done):N0} jobs run; {transactions:N0} transactions
-            longest pause: {Longest(ofKafka: false)}; of Kafka clients, which have no limit: {Longest(ofKafka: true)}
+            longest pause: {Longest(ofKafka: false)}; of Kafka clients: {Longest(ofKafka: true)}
+            excused for all clients: {outages.Sum() / 1000:N0} s in {outages.Length} outages and stalls of the machine
             plot: {plot}
             """);
         if (!new GrowthChecker(history).JudgesGrowth)

@@ -75,13 +75,13 @@ internal sealed class EnduranceTrial(EnduranceOptions options, Hosts hosts, Reco
         TimeSpan start = Elapsed, end = TimeSpan.FromMinutes(options.Minutes) - Ending;
         foreach (PlannedEvent planned in PlannedEvent.Plan(end - start, random))
         {
+            await WaitUntilAsync(start + planned.At);
             if (certificates.AreDue)
             {
                 Announce("RenewCertificates");
                 await certificates.RenewAsync();
             }
 
-            await WaitUntilAsync(start + planned.At);
             Announce($"{planned.Kind}");
             await events.RunAsync(planned.Kind);
             await cluster.WaitUntilHealthyAsync();

@@ -86,7 +86,7 @@ internal sealed class Events(Hosts hosts, EnduranceCluster cluster, ClientFleet 
         await Task.WhenAll(cluster.Members.Select(member => member.Process.KillAsync()));
         await hosts.DelayAsync(TimeSpan.FromSeconds(2));
         await Task.WhenAll(cluster.Members.Select(member => member.Process.StartAsync()));
-        recorder.WriteOutage(Observation.Any, from);
+        recorder.WriteOutage(from);
     }
 
     private async Task PauseAsync(Member member)
@@ -159,7 +159,7 @@ internal sealed class Events(Hosts hosts, EnduranceCluster cluster, ClientFleet 
 
         if (members.Count > 1)
         {
-            recorder.WriteOutage(Observation.Any, from);
+            recorder.WriteOutage(from);
         }
 
         Task FillAllAsync() => Task.WhenAll(members.Select(member => Task.Run(member.FillDisk)));
@@ -202,7 +202,7 @@ internal sealed class Events(Hosts hosts, EnduranceCluster cluster, ClientFleet 
         File.Delete(backup);
     }
 
-    /// <summary>One of the two workers always survives, so their group and queue must not pause.</summary>
+    /// <summary>One of the two workers always survives, so their queue must not pause.</summary>
     private Task KillClientsAsync() => Task.WhenAll(
         clients.RestartAsync(random.Next(2) == 0 ? ClientFleet.Worker : ClientFleet.PowerShell),
         clients.RestartAsync(ClientFleet.Mirror));

@@ -31,8 +31,8 @@ internal sealed class Recorder(string folder, string client) : IDisposable
         }
     }
 
-    /// <summary>Records that a client, or <see cref="Observation.Any"/>, could not make progress from a time until now.</summary>
-    public void WriteOutage(string affected, long from) => Write(new Observation(from, Observed.Outage, affected, Number: Now));
+    /// <summary>Records that no client could make progress from a time until now.</summary>
+    public void WriteOutage(long from) => Write(new Observation(from, Observed.Outage, Observation.Any, Number: Now));
 
     public void WriteProblem(string text) => Write(Observed.Problem, Observation.Any, 0, text: text);
 

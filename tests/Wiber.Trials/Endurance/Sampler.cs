@@ -38,7 +38,7 @@ internal sealed class Sampler : IDisposable
         {
             if (Recorder.Now - asleep > TickMs + StallMs)
             {
-                _recorder.WriteOutage(Observation.Any, asleep + TickMs);
+                _recorder.WriteOutage(asleep + TickMs);
             }
 
             if (tick % TicksPerSample != 0)

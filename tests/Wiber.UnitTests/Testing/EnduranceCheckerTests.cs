@@ -115,6 +115,37 @@ public sealed class EnduranceCheckerTests
     }
 
     [Theory]
+    [InlineData("5000 Done group t 0 0 0 a=00")]
+    [InlineData("1300 Acked producer t 3 1 0 c=33|1301 Read reader t 3 1 0 c=33|5000 Done group t 3 1 0 c=33")]
+    public void A_repeated_job_or_another_partition_does_not_end_a_pause(string lines)
+    {
+        Replace("1202 Done", "9000 Done");
+        _lines.AddRange(lines.Split('|'));
+
+        AssertFailed("no pause over 5 s");
+    }
+
+    [Fact]
+    public void Jobs_of_a_key_that_finish_in_one_millisecond_must_be_in_order()
+    {
+        Replace("1002 Done", "1102 Done");
+        _lines.Reverse(_lines.IndexOf("1102 Done group t 0 0 0 a=00"), 2);
+
+        AssertFailed("no message reordered");
+    }
+
+    [Theory]
+    [InlineData(30_000, null)]
+    [InlineData(90_000, "no pause over 5 s")]
+    public void Transactions_must_resume_within_a_minute(long ms, string? check)
+    {
+        _lines.AddRange([$"{ms} Transaction teller ledger 2 -1 -1 Committed"]);
+        Replace(" teller ", " kafka-teller ");
+
+        AssertFailed(check);
+    }
+
+    [Theory]
     [InlineData("Memory", 120 * MiB, null)]
     [InlineData("Memory", 200 * MiB, "memory flat")]
     [InlineData("Files", 200, "open files flat")]

@@ -66,8 +66,17 @@ internal sealed record Load(string Name, int Partitions, int Batch, int Keys)
             Describe(message.Key, payload));
     }
 
-    /// <summary>Every other job has no key, so that a dead worker's keys do not block the queue.</summary>
-    public string? KeyOf(long number) => this == Jobs && number % 2 == 0 ? null : $"k{number % Keys}";
+    /// <summary>
+    /// Every other job has no key, so that a dead worker's keys do not block the queue. Some compacted keys are written once, and
+    /// some stay deleted, so that no later value hides a lost or resurrected one.
+    /// </summary>
+    public string? KeyOf(long number) => (number % 100) switch
+    {
+        _ when this == Jobs && number % 2 == 0 => null,
+        1 when this == Compacted => $"once{number / 100}",
+        2 or 90 when this == Compacted => $"deleted{number / 100}",
+        _ => $"k{number % Keys}",
+    };
 
     public string? PayloadOf(long number) =>
         this == Compacted && number % 10 == 0 ? null : $"{number} {RandomNumberGenerator.GetHexString(FillerBytes)}";
