@@ -91,7 +91,7 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
     /// <summary>The reason why the key hash or Kafka configs of a topic cannot be in the log yet, or null.</summary>
     public Problem? ValidateTopicOptions(BrokerCommand command) =>
         command is TopicConfigCommand { Config.HasOptions: true } && broker.ClusterVersion < ClusterVersion.Archive
-            ? Problem.InvalidArgument(
+            ? Problem.NotReady(
                 "key hashes and LogAppendTime are not available until all nodes are upgraded; upgrade the remaining nodes")
             : null;
 

@@ -3,6 +3,8 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
+using Wiber.Node.Broker;
+using Wiber.Node.Jobs;
 using Wiber.Node.Jobs.Archiving;
 using Wiber.Node.Metrics;
 using Wiber.Node.Peers;
@@ -31,9 +33,10 @@ internal sealed class MetricsEndpoint(MetricRegistry metrics)
 
 /// <summary>
 /// <c>/healthz</c>: the process works. <c>/readyz</c>: it leads or has a working link to the leader, has applied nearly all
-/// that it knows to be committed, and lacks no range of the archive.
+/// that it knows to be committed, and lacks no range of the archive. A leader has also raised the cluster version if it can.
 /// </summary>
-internal sealed class HealthEndpoints(ReplicaLoop loop, Applier applier, PeerNetwork peers, Archiver archiver)
+internal sealed class HealthEndpoints(
+    ReplicaLoop loop, Applier applier, PeerNetwork peers, Archiver archiver, MessageBroker broker)
 {
     public static Task HandleHealthAsync(HttpContext context) => context.Response.WriteAsync("ok\n", context.RequestAborted);
 
@@ -61,6 +64,11 @@ internal sealed class HealthEndpoints(ReplicaLoop loop, Applier applier, PeerNet
         if (status.Role != Role.Leader && !peers.IsConnected(leader))
         {
             return ProblemWriter.WriteAsync(context, Problem.NotReady("this node has no working connection to the leader"));
+        }
+
+        if (status.Role == Role.Leader && broker.ClusterVersion < VersionRaiser.AllowedBy(peers.CommonVersion))
+        {
+            return ProblemWriter.WriteAsync(context, Problem.NotReady("this node is raising the cluster version; retry shortly"));
         }
 
         ulong applied = applier.AppliedIndex.Value;

@@ -1,0 +1,18 @@
+using Wiber.Node.Broker;
+using Wiber.UnitTests.Api.OpenApi;
+
+namespace Wiber.UnitTests.Api;
+
+public sealed class ReadinessTests(SingleNode node) : IClassFixture<SingleNode>
+{
+    [Fact]
+    public async Task A_new_cluster_has_all_features_as_soon_as_its_leader_is_ready()
+    {
+        for (int start = 0; start < 3; start++)
+        {
+            await node.RestartAsync(keepsData: false);
+
+            Assert.Equal(ClusterVersion.Newest, node.Context.Broker.ClusterVersion);
+        }
+    }
+}
