@@ -9,6 +9,9 @@ public sealed partial class RaftCore
     private int _ticksSinceQuorumCheck;
     private bool _isFirstPeriod;
     private long _uncommittedBytes;
+
+    /// <summary>Counts how often the commit index advanced, and is halved at every tick, so it peaks at twice the rate.</summary>
+    private int _recentCommits;
     private LogIndex _releasedIndex;
 
     /// <summary>On a leader, the bytes of the entries that it has appended and that cannot be applied yet.</summary>
@@ -90,15 +93,25 @@ public sealed partial class RaftCore
         _followers = [];
         _transferTarget = null;
         _uncommittedBytes = 0;
+        _recentCommits = 0;
         FailPendingReads();
     }
 
-    /// <summary>Sends what is new to every follower that has room for it.</summary>
+    /// <summary>
+    /// Sends new entries to every follower that has capacity. Under light load, it also sends a new commit index immediately, so
+    /// that the follower's readers need not wait for the next tick. Under heavy load, the next entries carry it soon enough.
+    /// </summary>
     private void Replicate()
     {
         foreach (Progress follower in _followers)
         {
             SendEntries(follower);
+            if (_recentCommits < 2 * _options.LightLoadCommitsPerTick
+                && follower.IsReplicating
+                && follower.CommitSent < LogIndex.Min(CommitIndex, follower.Next.Previous))
+            {
+                SendAppend(follower, []);
+            }
         }
     }
 
@@ -112,6 +125,7 @@ public sealed partial class RaftCore
 
     private void TickLeader()
     {
+        _recentCommits /= 2;
         TickTransfer();
         TickJoiners();
         TickSnapshots();
@@ -134,8 +148,7 @@ public sealed partial class RaftCore
             return;
         }
 
-        // An idle follower would learn of the last commit only with the next heartbeat; a tick is soon enough and costs nothing
-        // under load.
+        // After a burst, the followers would otherwise learn of its last commit only with the next heartbeat.
         foreach (Progress follower in _followers)
         {
             if (follower.InflightCount == 0 && AwaitsCommit(follower))
@@ -275,6 +288,7 @@ public sealed partial class RaftCore
         }
 
         CommitIndex = reached;
+        _recentCommits++;
         StartDeferredReads();
         ResignIfRemoved();
     }

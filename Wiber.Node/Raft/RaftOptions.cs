@@ -36,6 +36,9 @@ public sealed record RaftOptions
     /// <summary>AppendEntries with entries under way to one follower before the leader waits for an answer.</summary>
     public int InflightMax { get; init; } = 16;
 
+    /// <summary>Below about this many commits per tick, the leader sends each commit index immediately. With 0, it never does.</summary>
+    public int LightLoadCommitsPerTick { get; init; } = 4;
+
     /// <summary>Bytes under way to one follower before the leader waits for an answer.</summary>
     public long InflightBytesMax { get; init; } = 8 * 1024 * 1024;
 

@@ -131,14 +131,34 @@ public sealed class ReplicationTests
     }
 
     [Fact]
-    public void Followers_hear_of_a_commit_within_a_tick()
+    public void Followers_learn_of_a_commit_immediately_under_light_load()
     {
-        RaftGroup group = RaftGroup.Of(3).Elect(1).Tick(RaftGroup.HeartbeatTicks);
-        LogIndex index = group.Propose(1);
+        RaftGroup group = RaftGroup.Of(3, options => options with { LightLoadCommitsPerTick = 4 }).Elect(1)
+            .Tick(RaftGroup.HeartbeatTicks);
+        for (int tick = 0; tick < 20; tick++)
+        {
+            LogIndex index = group.Propose(1);
+            group.Settle();
 
-        group.Settle().Tick();
+            Assert.All(group.Members, member => Assert.Equal(index, member.Core.CommitIndex));
+            group.Tick();
+        }
+    }
 
-        Assert.All(group.Members, member => Assert.Equal(index, member.Core.CommitIndex));
+    [Fact]
+    public void Followers_learn_of_the_last_commit_of_a_burst_with_the_next_tick()
+    {
+        RaftGroup group = RaftGroup.Of(3, options => options with { LightLoadCommitsPerTick = 4 }).Elect(1)
+            .Tick(RaftGroup.HeartbeatTicks);
+        LogIndex index = default;
+        for (int i = 0; i < 20; i++)
+        {
+            index = group.Propose(1);
+            group.Settle();
+        }
+
+        Assert.Equal(index.Previous, group[2].Core.CommitIndex);
+        Assert.All(group.Tick().Members, member => Assert.Equal(index, member.Core.CommitIndex));
     }
 
     [Fact]

@@ -238,6 +238,9 @@ internal sealed class RaftGroup
             ElectionTimeoutTicksMax = ElectionTimeoutTicksMax,
             HeartbeatTicks = HeartbeatTicks,
             Random = new Random(seed),
+
+            // Many scenarios need a follower that does not yet know of a commit.
+            LightLoadCommitsPerTick = 0,
         };
         var member = new RaftMember(_change?.Invoke(options) ?? options, Network, Observe);
         _members.Add(member);

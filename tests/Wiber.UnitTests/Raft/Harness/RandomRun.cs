@@ -66,6 +66,7 @@ internal sealed class RandomRun
     {
         AppendBytesMax = 300,
         InflightMax = 3,
+        LightLoadCommitsPerTick = 1,
         InflightBytesMax = 700,
         TailBytesMax = 400,
         UncommittedBytesMax = 3_000,
