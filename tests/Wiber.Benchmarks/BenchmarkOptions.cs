@@ -1,6 +1,7 @@
 using System.Globalization;
 using Wiber.Benchmarks.Everyday;
 using Wiber.Benchmarks.Load;
+using Wiber.Benchmarks.Machine;
 using Wiber.Benchmarks.Systems;
 using Wiber.Client.Messages;
 
@@ -82,6 +83,9 @@ internal sealed record BenchmarkOptions
     public int Kills { get; init; } = 5;
 
     public string? MarkdownFile { get; init; }
+
+    /// <summary>The machine as it was before the run, whose own load would otherwise be part of the load average.</summary>
+    public string Machine { get; } = MachineDescription.Describe();
 
     /// <summary>Reads a command line.</summary>
     /// <exception cref="ArgumentException">It cannot be used; the message says why.</exception>

@@ -19,24 +19,30 @@ internal sealed class CliLoad(int payloadBytes, TimeSpan duration)
     private const int Keys = 5_000;
     private const int KeyedPartitions = 100;
 
-    /// <summary>Times <c>wiber send --ndjson</c> from its start to its exit, with a file as its input.</summary>
+    /// <summary>Times <c>wiber send --ndjson</c> with a file as its input, less the time that it takes for one line.</summary>
     public async Task<double> SendAsync(WiberCluster cluster, long count, LineField field, CancellationToken cancellationToken)
     {
         using var client = new WiberClient(cluster.Config);
         await client.CreateTopicAsync(
             new NewTopic { Topic = CaseSide.Topic, Partitions = field == LineField.Key ? KeyedPartitions : 1 }, cancellationToken);
         string input = Path.Combine(Path.GetDirectoryName(cluster.Config.FilePath)!, "input.ndjson");
-        WriteLines(input, count, field, cancellationToken);
-
-        long start = Stopwatch.GetTimestamp();
-        await RunAsync(cluster, input, ["send", CaseSide.Topic, "--ndjson"], cancellationToken);
-        TimeSpan elapsed = Stopwatch.GetElapsedTime(start);
+        await TimeAsync(1);
+        TimeSpan startup = await TimeAsync(1);
+        TimeSpan elapsed = await TimeAsync(count) - startup;
 
         await client.PreferLeaderAsync(cancellationToken);
         long stored = (await client.GetTopicAsync(CaseSide.Topic, cancellationToken)).Partitions.Sum(each => each.EndOffset);
-        return stored == count
+        return stored == count + 2
             ? count / elapsed.TotalSeconds
-            : throw new InvalidOperationException($"{count} lines were acknowledged, but the topic has {stored} messages");
+            : throw new InvalidOperationException($"{count + 2} lines were acknowledged, but the topic has {stored} messages");
+
+        async Task<TimeSpan> TimeAsync(long lines)
+        {
+            WriteLines(input, lines, field, cancellationToken);
+            long start = Stopwatch.GetTimestamp();
+            await RunAsync(cluster, input, ["send", CaseSide.Topic, "--ndjson"], cancellationToken);
+            return Stopwatch.GetElapsedTime(start);
+        }
     }
 
     public async Task<double> BenchAsync(WiberCluster cluster, CancellationToken cancellationToken)
@@ -66,7 +72,7 @@ internal sealed class CliLoad(int payloadBytes, TimeSpan duration)
     private void WriteLines(string path, long count, LineField field, CancellationToken cancellationToken)
     {
         string payload = Encoding.ASCII.GetString(Payload.Create(payloadBytes));
-        using var file = new FileStream(path, FileMode.CreateNew);
+        using var file = new FileStream(path, FileMode.Create);
         using var writer = new StreamWriter(file, bufferSize: 1 << 20);
         for (long line = 0; line < count; line++)
         {

@@ -1,5 +1,4 @@
 using System.Text.RegularExpressions;
-using Wiber.Benchmarks.Machine;
 using Wiber.Benchmarks.Reports;
 
 namespace Wiber.Benchmarks.Everyday;
@@ -9,31 +8,35 @@ internal static partial class EverydayReport
 {
     private const string Heading = "### Everyday use";
     private const double Megabyte = 1e6;
+    private const int GoalColumns = 2;
 
     /// <summary>Creates a row for each case from the rounds in which both of its sides were measured.</summary>
-    public static IEnumerable<string> Table(IEnumerable<EverydayCase> cases, IReadOnlyList<Dictionary<CaseSide, SideResult>> rounds) =>
-        TextTable.Align(
-            [
-                ["case", "baseline", "measured", "baseline's", "ratio", "spread", "goal", "met", "RSS MB"],
-                .. cases
-                    .Select(each => Row(each, [.. rounds.Where(one => one.ContainsKey(each.Measured) && one.ContainsKey(each.Baseline))]))
-                    .OfType<string[]>(),
-            ],
-            textColumns: 2);
+    public static IEnumerable<string> Table(
+        IEnumerable<EverydayCase> cases, IReadOnlyList<Dictionary<CaseSide, SideResult>> rounds, bool hasGoals)
+    {
+        string[][] rows =
+        [
+            ["case", "baseline", "measured", "baseline's", "ratio", "spread", "peak MB", "goal", "met"],
+            .. cases
+                .Select(each => Row(each, [.. rounds.Where(one => one.ContainsKey(each.Measured) && one.ContainsKey(each.Baseline))]))
+                .OfType<string[]>(),
+        ];
+        return TextTable.Align([.. rows.Select(row => hasGoals ? row : row[..^GoalColumns])], textColumns: 2);
+    }
 
     public static string Section(BenchmarkOptions options, string commandLine, bool isNative, IEnumerable<string> table) => $"""
         {Heading}
 
         Each case is compared with a baseline, on new clusters of {(isNative ? "native" : "portable")} nodes. `ratio` is the median over the rounds, `spread` has the
-        lowest and the highest ratio, and `RSS MB` is the memory of the three nodes after the case. A, B and C are the workloads above.
+        lowest and the highest ratio, and `peak MB` is the sum of the three nodes' peak memory. A, B and C are the workloads above.
 
         {string.Join('\n', table)}
 
         Rounds: {options.Rounds}. Timed measurements: {options.Duration.TotalSeconds:0.#} s each. Payloads: {options.PayloadBytes[0]:N0} bytes.
-        Machine: {MachineDescription.Describe()}.
+        Machine: {options.Machine}.
 
         ```sh
-        {(isNative ? "export WIBER_NODE=$PWD/out/native/wiber-node WIBER_CONSOLE=$PWD/out/native/wiber\n" : "")}dotnet run -c Release --project tests/Wiber.Benchmarks -- {commandLine}
+        {ExportPrograms(isNative)}dotnet run -c Release --project tests/Wiber.Benchmarks -- {commandLine}
         ```
 
         """.ReplaceLineEndings("\n");
@@ -46,6 +49,11 @@ internal static partial class EverydayReport
             ? page[..old.Index] + section + page[(old.Index + old.Length)..]
             : $"{page}\n{section}";
     }
+
+    private static string ExportPrograms(bool isNative) =>
+        !isNative ? ""
+        : string.IsNullOrEmpty(Environment.GetEnvironmentVariable("WIBER_CONSOLE")) ? "export WIBER_NODE=$PWD/out/native/wiber-node\n"
+        : "export WIBER_NODE=$PWD/out/native/wiber-node WIBER_CONSOLE=$PWD/out/native/wiber\n";
 
     private static string[]? Row(EverydayCase each, Dictionary<CaseSide, SideResult>[] rounds)
     {
@@ -62,10 +70,10 @@ internal static partial class EverydayReport
             Value(each.Measured),
             Value(each.Baseline),
             TextTable.Number(Median(ratios)),
-            $"{TextTable.Number(ratios.Min())} to {TextTable.Number(ratios.Max())}",
+            TextTable.Spread(ratios),
+            TextTable.Number(Median(rounds.Select(round => round[each.Measured].PeakBytes / Megabyte))),
             $"{(each.Measured.IsLatency ? "at most" : "at least")} {each.Goal:0.##}",
             each.IsMetBy(Median(ratios)) ? "yes" : "**no**",
-            TextTable.Number(Median(rounds.Select(round => round[each.Measured].ResidentBytes / Megabyte))),
         ];
 
         string Value(CaseSide side) => $"{TextTable.Number(Median(rounds.Select(round => round[side].Value)))} {side.Unit}";

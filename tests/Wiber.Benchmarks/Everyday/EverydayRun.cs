@@ -48,12 +48,14 @@ internal static class EverydayRun
             }
         }
 
-        string[] table = [.. EverydayReport.Table(cases, rounds), .. notes.SelectMany(note => (string[])["", note])];
-        Console.WriteLine($"\n{string.Join('\n', table)}");
+        string[] Table(bool hasGoals) =>
+            [.. EverydayReport.Table(cases, rounds, hasGoals), .. notes.SelectMany(note => (string[])["", note])];
+        Console.WriteLine($"\n{string.Join('\n', Table(hasGoals: true))}");
         if (options.MarkdownFile is { } file)
         {
             string page = File.Exists(file) ? File.ReadAllText(file) : "";
-            File.WriteAllText(file, EverydayReport.ReplaceSection(page, EverydayReport.Section(options, commandLine, isNative, table)));
+            string section = EverydayReport.Section(options, commandLine, isNative, Table(hasGoals: false));
+            File.WriteAllText(file, EverydayReport.ReplaceSection(page, section));
         }
 
         return hasFailed ? 1 : 0;
@@ -66,7 +68,8 @@ internal static class EverydayRun
         {
             await using IBenchmarkCluster cluster = await side.System.StartAsync(folder.FullName, cancellationToken);
             await cluster.ReviveAsync(cancellationToken);
-            return new SideResult(await side.MeasureAsync(cluster, cancellationToken), ProcessUsage.ResidentBytes(cluster.ServerPids));
+            double value = await side.MeasureAsync(cluster, cancellationToken);
+            return new SideResult(value, ProcessUsage.PeakResidentBytes(cluster.ServerPids));
         }
         finally
         {
@@ -75,5 +78,5 @@ internal static class EverydayRun
     }
 }
 
-/// <summary>One measurement of a side, in its unit, and the resident memory of the three servers afterwards.</summary>
-internal sealed record SideResult(double Value, long ResidentBytes);
+/// <summary>One measurement of a side, in its unit, and the peak resident memory of the three servers.</summary>
+internal sealed record SideResult(double Value, long PeakBytes);

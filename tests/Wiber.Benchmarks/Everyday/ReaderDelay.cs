@@ -13,6 +13,9 @@ namespace Wiber.Benchmarks.Everyday;
 /// <param name="duration">How long messages are published.</param>
 internal sealed class ReaderDelay(int payloadBytes, TimeSpan duration)
 {
+    /// <summary>A reader can get a message before its producer gets the acknowledgement, and a ratio needs a denominator.</summary>
+    private const double ShortestMs = 0.05;
+
     /// <summary>The next message would tell the followers that the previous one is committed, so the cluster idles between them.</summary>
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(20);
 
@@ -54,6 +57,6 @@ internal sealed class ReaderDelay(int payloadBytes, TimeSpan duration)
 
         // An enumerator cannot be disposed while it waits, as it does after a failure. The reader's disposal ends it then.
         await messages.DisposeAsync();
-        return delays.Percentile(0.5).TotalMilliseconds;
+        return Math.Max(delays.Percentile(0.5).TotalMilliseconds, ShortestMs);
     }
 }

@@ -20,7 +20,7 @@ internal static class MachineDescription
     }
 
     /// <summary>What others ask of the machine says how much the figures mean.</summary>
-    private static string Load() => File.Exists(LoadFile) && File.ReadAllText(LoadFile).Split(' ') is [_, _, var ofQuarterHour, ..]
-        ? $"; load average of the last 15 minutes {ofQuarterHour}"
+    private static string Load() => File.Exists(LoadFile) && File.ReadAllText(LoadFile).Split(' ') is [var ofMinute, ..]
+        ? $"; load average in the minute before the run {ofMinute}"
         : "";
 }

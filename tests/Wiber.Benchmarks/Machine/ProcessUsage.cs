@@ -21,9 +21,14 @@ internal static class ProcessUsage
     });
 
     /// <summary>Bytes of memory of processes together (resident set size).</summary>
-    public static long ResidentBytes(IEnumerable<int> pids) => pids.Sum(pid =>
+    public static long ResidentBytes(IEnumerable<int> pids) => SumBytes(pids, "VmRSS:");
+
+    /// <summary>The sum of each process's highest resident set size.</summary>
+    public static long PeakResidentBytes(IEnumerable<int> pids) => SumBytes(pids, "VmHWM:");
+
+    private static long SumBytes(IEnumerable<int> pids, string field) => pids.Sum(pid =>
     {
-        string? line = ReadLines($"/proc/{pid}/status").FirstOrDefault(line => line.StartsWith("VmRSS:", StringComparison.Ordinal));
+        string? line = ReadLines($"/proc/{pid}/status").FirstOrDefault(line => line.StartsWith(field, StringComparison.Ordinal));
         return line is null ? 0 : 1024 * long.Parse(line.Split(' ')[^2], CultureInfo.InvariantCulture);
     });
 

@@ -53,6 +53,9 @@ internal sealed class Figures
 
     public long? LostCount => SumOrNull(each => each.LostCount);
 
+    /// <summary>The rounds, each by itself.</summary>
+    public IEnumerable<Figures> Rounds => _rounds.Select(round => new Figures([round]));
+
     private double Median(Func<Measurement, double> figure)
     {
         double[] sorted = [.. _rounds.Select(figure).Order()];

@@ -1,5 +1,4 @@
 using Wiber.Benchmarks.Floor;
-using Wiber.Benchmarks.Machine;
 using Wiber.Benchmarks.Systems;
 using Wiber.Benchmarks.Workloads;
 
@@ -50,7 +49,7 @@ internal static class MarkdownReport
             "",
             "| Parameter | Value |",
             "|---|---|",
-            $"| machine | {MachineDescription.Describe()} |",
+            $"| machine | {options.Machine} |",
             $"| rounds | {options.Rounds}; tables show medians, and latency percentiles over all rounds |",
             $"| A, B, C | {options.Duration.TotalSeconds:0.#} s each, after {2 * options.WarmUp.TotalSeconds:0.#} s of warm-up |",
             $"| D | {options.ReadBackMessages:N0} messages, or as many as a system stores in {ReadBackWorkload.FillMax.TotalSeconds:0} s |",
@@ -64,6 +63,7 @@ internal static class MarkdownReport
             "",
             "| Column | Meaning |",
             "|---|---|",
+            "| `spread` | the lowest and the highest round of the preceding column |",
             "| `cpu s/M` | CPU seconds (user and system) of the three servers per million messages |",
             "| `flushes/msg` | disk flushes per message, by any process |",
             "| `idle MB`, `RSS MB` | resident memory of the three servers: before any load, and after the workload |",

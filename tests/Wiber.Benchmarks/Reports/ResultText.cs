@@ -40,14 +40,14 @@ internal static class ResultText
         return rows.Any(row => row.Figures.Times.Count > 0)
             ? TextTable.Align(
             [
-                ["system", "bytes", "median ms", "worst ms", "count", "idle MB", "lost", $"{Reference} is"],
+                ["system", "bytes", "median ms", "spread", "worst ms", "count", "idle MB", "lost", $"{Reference} is"],
                 .. rows.Select(TimesRow),
             ])
             : TextTable.Align(
             [
                 [
-                    "system", "bytes", "messages", "msg/s", "MB/s", "p50 ms", "p99 ms", "p999 ms", "cpu s/M", "flushes/msg", "RSS MB",
-                    "counting MB/s", "failed", "lost", $"{Reference} is",
+                    "system", "bytes", "messages", "msg/s", "spread", "MB/s", "p50 ms", "p50 spread", "p99 ms", "p99 spread", "p999 ms",
+                    "cpu s/M", "flushes/msg", "RSS MB", "counting MB/s", "failed", "lost", $"{Reference} is",
                 ],
                 .. rows.Select(RateRow),
             ]);
@@ -58,6 +58,7 @@ internal static class ResultText
         row.System,
         row.Size,
         TextTable.Number(row.Figures.MedianTime.TotalMilliseconds),
+        TextTable.Spread(row.Figures.Rounds.Select(round => round.MedianTime.TotalMilliseconds)),
         TextTable.Number(row.Figures.Times[^1].TotalMilliseconds),
         TextTable.Count(row.Figures.Times.Count),
         TextTable.Number(row.Figures.IdleBytes / Megabyte),
@@ -71,9 +72,12 @@ internal static class ResultText
         row.Size,
         TextTable.Number(row.Figures.StoredCount),
         TextTable.Number(row.Figures.MessagesPerSecond),
+        row.Figures.HasFixedRate ? TextTable.NotMeasured : TextTable.Spread(row.Figures.Rounds.Select(round => round.MessagesPerSecond)),
         TextTable.Number(row.Figures.MessagesPerSecond * row.PayloadBytes / Megabyte),
         Percentile(row.Figures, 0.5),
+        LatencySpread(row.Figures, 0.5),
         Percentile(row.Figures, 0.99),
+        LatencySpread(row.Figures, 0.99),
         Percentile(row.Figures, 0.999),
         TextTable.Number(row.Figures.CpuPerMillion),
         TextTable.Number(row.Figures.FlushesPerMessage),
@@ -88,6 +92,10 @@ internal static class ResultText
 
     private static string Percentile(Figures figures, double part) =>
         TextTable.Number(figures.Latencies?.Percentile(part).TotalMilliseconds);
+
+    private static string LatencySpread(Figures figures, double part) => figures.HasFixedRate
+        ? TextTable.Spread(figures.Rounds.Select(round => round.Latencies!.Percentile(part).TotalMilliseconds))
+        : TextTable.NotMeasured;
 
     private sealed record Row(string System, int PayloadBytes, Figures Figures, Figures? Reference)
     {

@@ -37,4 +37,8 @@ internal static class TextTable
             : new string('-', column.Width + 1) + ":"))}|";
         return [Line(rows[0]), rule, .. rows.Skip(1).Select(Line)];
     }
+
+    /// <summary>Formats the lowest and the highest value.</summary>
+    public static string Spread(IEnumerable<double> values) =>
+        values.Order().ToArray() is [var low, .., var high] ? $"{Number(low)} to {Number(high)}" : NotMeasured;
 }
