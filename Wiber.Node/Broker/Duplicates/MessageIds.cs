@@ -86,6 +86,8 @@ internal sealed class MessageIdIndex(IBrokerStore store, Dictionary<MessageIdKey
     /// <summary>The ids so far are about to be written; goes on with those of the changes that come next.</summary>
     public void Freeze(Dictionary<MessageIdKey, MessagePlace> next)
     {
+        // Growing by doubling would hash every id again, and leave as much garbage as the dictionary needs.
+        next.EnsureCapacity(_current.Count + (_current.Count / 8));
         _writing = _current;
         _current = next;
     }

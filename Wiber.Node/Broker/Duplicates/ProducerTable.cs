@@ -67,7 +67,7 @@ internal sealed class ProducerState(PartitionState partition, ulong producerId)
     public List<ProducedBatch> Unwritten { get; } = [];
 
     /// <summary>The changes that this producer was noted in.</summary>
-    public BrokerChanges? NotedIn { get; set; }
+    public ChangesId? NotedIn { get; set; }
 }
 
 /// <summary>

@@ -79,7 +79,7 @@ internal sealed class RecordProducer(ProducerKey key)
     public bool IsForgotten { get; set; }
 
     /// <summary>The changes that this producer was noted in.</summary>
-    public BrokerChanges? NotedIn { get; set; }
+    public ChangesId? NotedIn { get; set; }
 
     /// <summary>Decides about a batch.</summary>
     /// <param name="sent">How the producer numbered it.</param>

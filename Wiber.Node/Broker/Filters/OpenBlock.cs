@@ -41,7 +41,7 @@ internal sealed class OpenBlock
     public ReadOnlySpan<uint> Writing => _writing;
 
     /// <summary>The changes that this block was noted in.</summary>
-    public BrokerChanges? NotedIn { get; set; }
+    public ChangesId? NotedIn { get; set; }
 
     /// <summary>No message has come since the last checkpoint took it.</summary>
     public bool IsEmpty { get; private set; } = true;

@@ -14,6 +14,7 @@ internal sealed class BrokerChanges
     /// <summary>Filters are larger than other rows and count for several.</summary>
     private const int FilterBytesPerRow = 128;
 
+    private readonly ChangesId _id = new();
     private readonly List<TopicState> _topics = [];
     private readonly HashSet<int> _deletedTopics = [];
     private readonly List<PartitionState> _partitions = [];
@@ -68,9 +69,9 @@ internal sealed class BrokerChanges
 
     public void Note(TopicState topic)
     {
-        if (topic.NotedIn != this)
+        if (topic.NotedIn != _id)
         {
-            topic.NotedIn = this;
+            topic.NotedIn = _id;
             _topics.Add(topic);
         }
     }
@@ -82,36 +83,36 @@ internal sealed class BrokerChanges
     public void NoteTrim(PartitionState partition)
     {
         Note(partition);
-        if (partition.TrimNotedIn != this)
+        if (partition.TrimNotedIn != _id)
         {
-            partition.TrimNotedIn = this;
+            partition.TrimNotedIn = _id;
             _trimmed.Add(partition);
         }
     }
 
     public void Note(PartitionState partition)
     {
-        if (partition.NotedIn != this)
+        if (partition.NotedIn != _id)
         {
-            partition.NotedIn = this;
+            partition.NotedIn = _id;
             _partitions.Add(partition);
         }
     }
 
     public void Note(OpenBlock block)
     {
-        if (block.NotedIn != this)
+        if (block.NotedIn != _id)
         {
-            block.NotedIn = this;
+            block.NotedIn = _id;
             _openBlocks.Add(block);
         }
     }
 
     public void Note(ProducerState producer)
     {
-        if (producer.NotedIn != this)
+        if (producer.NotedIn != _id)
         {
-            producer.NotedIn = this;
+            producer.NotedIn = _id;
             _producers.Add(producer);
         }
     }
@@ -128,9 +129,9 @@ internal sealed class BrokerChanges
 
     public void Note(RecordProducer producer)
     {
-        if (producer.NotedIn != this)
+        if (producer.NotedIn != _id)
         {
-            producer.NotedIn = this;
+            producer.NotedIn = _id;
             _recordProducers.Add(producer);
         }
     }
@@ -217,3 +218,9 @@ internal sealed class BrokerChanges
         return new ProducerRow(key, producer.LastUsed, floor, added);
     }
 }
+
+/// <summary>
+/// Identifies a <see cref="BrokerChanges"/>. A reference to the changes themselves would keep megabytes of written rows in memory
+/// for every idle partition and producer.
+/// </summary>
+internal sealed class ChangesId;

@@ -1,3 +1,4 @@
+using System.Buffers;
 using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Raft;
 
@@ -26,7 +27,7 @@ internal sealed class CompactionChanges
     public IEnumerable<LiveBlockRow> Blocks => _removals
         .SelectMany(removal => Enumerable.Range(0, removal.Blocks.Count)
             .Select(position => new LiveBlockRow(removal.Topic, removal.Partition, removal.Blocks[position])))
-        .Concat(_blocks.Keys.Order().Select(key => new LiveBlockRow(key.Topic, key.Partition, _blocks[key])));
+        .Concat(SortBlocks());
 
     public IReadOnlyList<EmptySpanRow> EmptySpans => _emptySpans;
 
@@ -68,6 +69,31 @@ internal sealed class CompactionChanges
         _emptySpans.RemoveAll(span => topics.Contains(span.Topic));
         Keys.Keys.Where(key => topics.Contains(key.Topic)).ToList().ForEach(key => Keys.Remove(key));
         _blocks.Keys.Where(key => topics.Contains(key.Topic)).ToList().ForEach(key => _blocks.Remove(key));
+    }
+
+    /// <summary>
+    /// Only the locality of the writes depends on this order, so it compares the low bits of the key as one number, which is much
+    /// faster than comparing tuples.
+    /// </summary>
+    private IEnumerable<LiveBlockRow> SortBlocks()
+    {
+        ulong[] order = ArrayPool<ulong>.Shared.Rent(_blocks.Count);
+        LiveBlockRow[] rows = ArrayPool<LiveBlockRow>.Shared.Rent(_blocks.Count);
+        int count = 0;
+        foreach (((int topic, int partition, long number), LiveBlock block) in _blocks)
+        {
+            order[count] = ((ulong)topic << 48) | ((ulong)(ushort)partition << 32) | (uint)number;
+            rows[count++] = new LiveBlockRow(topic, partition, block);
+        }
+
+        Array.Sort(order, rows, 0, count);
+        ArrayPool<ulong>.Shared.Return(order);
+        for (int i = 0; i < count; i++)
+        {
+            yield return rows[i];
+        }
+
+        ArrayPool<LiveBlockRow>.Shared.Return(rows);
     }
 }
 

@@ -84,7 +84,9 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
     {
         try
         {
-            return Session.TryFindMessageId(topic, id, out place);
+            MessagePlace? found = Session.FindMessageId(topic, id);
+            place = found.GetValueOrDefault();
+            return found is not null;
         }
         catch (SqliteException exception)
         {

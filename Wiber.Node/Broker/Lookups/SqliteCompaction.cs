@@ -20,7 +20,6 @@ internal static class SqliteCompactionTables
             visible INTEGER NOT NULL, latest INTEGER NOT NULL, tombstones INTEGER NOT NULL,
             latest_bytes INTEGER NOT NULL, superseded_bytes INTEGER NOT NULL,
             PRIMARY KEY (topic, partition, block)) WITHOUT ROWID;
-        CREATE TABLE IF NOT EXISTS key_bucket (id INTEGER PRIMARY KEY, has_children INTEGER NOT NULL, entries BLOB NOT NULL);
         CREATE TABLE IF NOT EXISTS reclaim (only_row INTEGER PRIMARY KEY CHECK (only_row = 1), requested_at INTEGER NOT NULL);
         """;
 
@@ -126,11 +125,13 @@ internal sealed class SqliteCompactionWriter(SqliteConnection connection) : IDis
 
     private void WriteBlocks(CompactionChanges changes)
     {
+        HashSet<(int Topic, int Partition, long Block)> filters = [];
         foreach ((int topic, int partition, LiveBlock block) in changes.Blocks)
         {
             if (block.Visible == 0)
             {
                 _deleteBlock.Bind(topic).Bind(partition).Bind(block.Number).Run();
+                filters.Add((topic, partition, block.Number / BlocksPerFilter));
             }
             else
             {
@@ -140,9 +141,9 @@ internal sealed class SqliteCompactionWriter(SqliteConnection connection) : IDis
         }
 
         // A filter is deleted only if none of its blocks is left, so all blocks are written first.
-        foreach ((int topic, int partition, LiveBlock block) in changes.Blocks.Where(row => row.Block.Visible == 0))
+        foreach ((int topic, int partition, long block) in filters)
         {
-            _deleteFilter.Bind(topic).Bind(partition).Bind(block.Number / BlocksPerFilter).Bind(BlocksPerFilter).Run();
+            _deleteFilter.Bind(topic).Bind(partition).Bind(block).Bind(BlocksPerFilter).Run();
         }
     }
 }

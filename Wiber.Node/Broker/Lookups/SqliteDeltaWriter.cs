@@ -1,6 +1,7 @@
 using Microsoft.Data.Sqlite;
 using SQLitePCL;
 using Wiber.Node.Broker.Duplicates;
+using Wiber.Node.Broker.Lookups.Tries;
 using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Broker.Topics;
 
@@ -24,7 +25,6 @@ internal sealed class SqliteDeltaWriter : IDisposable
     private readonly SqliteStatement _trimOffsetIndex;
     private readonly SqliteStatement _trimSkipped;
     private readonly SqliteStatement _trimHoles;
-    private readonly SqliteStatement _messageId;
     private readonly SqliteStatement _forgetProducer;
     private readonly SqliteStatement _forgetBatches;
     private readonly SqliteStatement _producer;
@@ -36,7 +36,7 @@ internal sealed class SqliteDeltaWriter : IDisposable
     private readonly SqliteBlockWriter _blocks;
     private readonly SqliteCompactionWriter _compaction;
     private readonly SqliteTopicOptions _options;
-    private readonly SqliteIdSweep _idSweep;
+    private readonly SqliteIdWriter _ids;
     private readonly SqliteKeyWriter _keys;
     private readonly SqliteTopicSweep _topicSweep;
 
@@ -57,7 +57,6 @@ internal sealed class SqliteDeltaWriter : IDisposable
         _trimOffsetIndex = new SqliteStatement(connection, $"DELETE FROM offset_index {OfPartition} AND log_index <= ?");
         _trimSkipped = new SqliteStatement(connection, $"DELETE FROM skipped {OfPartition} AND log_index <= ?");
         _trimHoles = new SqliteStatement(connection, $"DELETE FROM deleted {OfPartition} AND offset < ?");
-        _messageId = new SqliteStatement(connection, "INSERT OR REPLACE INTO message_id VALUES (?, ?, ?, ?)");
         _forgetProducer = new SqliteStatement(connection, $"DELETE FROM producer {OfProducer}");
         _forgetBatches = new SqliteStatement(connection, $"DELETE FROM produced_batch {OfProducer}");
         _producer = new SqliteStatement(connection, "INSERT OR REPLACE INTO producer VALUES (?, ?, ?, ?)");
@@ -69,13 +68,16 @@ internal sealed class SqliteDeltaWriter : IDisposable
         _blocks = new SqliteBlockWriter(connection);
         _compaction = new SqliteCompactionWriter(connection);
         _options = new SqliteTopicOptions(connection);
-        _idSweep = new SqliteIdSweep(connection);
+        _ids = new SqliteIdWriter(connection);
         _keys = new SqliteKeyWriter(connection);
         _topicSweep = new SqliteTopicSweep(connection);
     }
 
-    /// <inheritdoc cref="SqliteKeyWriter.Written"/>
-    public IReadOnlyList<BucketSummary> WrittenBuckets => _keys.Written;
+    /// <inheritdoc cref="TrieWriter.Written"/>
+    public IReadOnlyList<BucketSummary> WrittenKeys => _keys.Trie.Written;
+
+    /// <inheritdoc cref="TrieWriter.Written"/>
+    public IReadOnlyList<BucketSummary> WrittenIds => _ids.Trie.Written;
 
     public void Write(BrokerDelta delta)
     {
@@ -97,8 +99,8 @@ internal sealed class SqliteDeltaWriter : IDisposable
             throw;
         }
 
-        _idSweep.Committed();
-        _keys.Committed();
+        _ids.Committed();
+        _keys.Trie.Committed();
         _topicSweep.Committed();
     }
 
@@ -107,7 +109,7 @@ internal sealed class SqliteDeltaWriter : IDisposable
         SqliteStatement[] all =
         [
             _meta, _topic, _deleteTopic, _deletedTopic, _partition, _offsetIndex, _skipped, _hole, _trimOffsetIndex, _trimSkipped,
-            _trimHoles, _messageId, _forgetProducer, _forgetBatches, _producer, _batch, _trimBatches,
+            _trimHoles, _forgetProducer, _forgetBatches, _producer, _batch, _trimBatches,
         ];
         foreach (SqliteStatement statement in all)
         {
@@ -120,7 +122,7 @@ internal sealed class SqliteDeltaWriter : IDisposable
         _blocks.Dispose();
         _compaction.Dispose();
         _options.Dispose();
-        _idSweep.Dispose();
+        _ids.Dispose();
         _keys.Dispose();
         _topicSweep.Dispose();
     }
@@ -164,7 +166,6 @@ internal sealed class SqliteDeltaWriter : IDisposable
         }
 
         SqliteTokens.Write(_connection, delta.Tokens);
-        WriteMessageIds(delta);
         WriteProducers(delta);
         _recordProducers.Write(delta);
         _transactions.Write(delta.Transactions);
@@ -172,7 +173,7 @@ internal sealed class SqliteDeltaWriter : IDisposable
         _blocks.Write(delta);
         _compaction.Write(delta);
         _options.Write(delta);
-        _idSweep.Step(delta.Trims.Count > 0, delta.MessageIds.Count);
+        _ids.Write(delta);
         _keys.Write(delta);
         _topicSweep.Step(delta);
     }
@@ -192,18 +193,6 @@ internal sealed class SqliteDeltaWriter : IDisposable
             _topic.Bind(row.Topic).Bind(row.Name).Bind(config.Partitions)
                 .Bind(config.RetentionMs).Bind(config.RetentionBytes).Bind(config.RetentionMessages)
                 .Bind(config.MessageBytesMax).Bind((long)config.Acks).Bind(row.PartitionsAddedAt.Value).Run();
-        }
-    }
-
-    private void WriteMessageIds(BrokerDelta delta)
-    {
-        // Sorted by the primary key, so that the rows of one page are written one after the other.
-        KeyValuePair<MessageIdKey, MessagePlace>[] rows = [.. delta.MessageIds];
-        Array.Sort(rows, static (x, y) =>
-            x.Key.Topic != y.Key.Topic ? x.Key.Topic.CompareTo(y.Key.Topic) : x.Key.Id.AsSpan().SequenceCompareTo(y.Key.Id));
-        foreach ((MessageIdKey key, MessagePlace place) in rows)
-        {
-            _messageId.Bind(key.Topic).Bind(key.Id).Bind(place.Partition).Bind(place.Offset).Run();
         }
     }
 

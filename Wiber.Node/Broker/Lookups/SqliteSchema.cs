@@ -1,5 +1,6 @@
 using Microsoft.Data.Sqlite;
 using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.Lookups.Tries;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Lookups;
@@ -98,8 +99,11 @@ internal static class SqliteSchema
         connection.Execute(SqliteClassicGroups.Tables);
         connection.Execute(SqliteTokens.Tables);
         connection.Execute(SqliteCompactionTables.Tables);
+        connection.Execute(TrieTables.Schema(TrieTables.Keys));
+        connection.Execute(SqliteIds.Tables);
         connection.Execute(SqliteTopicOptions.Tables);
         connection.Execute(SqliteQueues.Tables);
+        SqliteKeyWriter.Migrate(connection);
     }
 }
 

@@ -106,8 +106,7 @@ internal sealed class SqliteSession : IDisposable
 
     public BrokerState Load() => SqliteStateLoader.Load(_connection);
 
-    public bool TryFindMessageId(int topic, ReadOnlySpan<byte> id, out MessagePlace place) =>
-        _lookup.TryFind(topic, id, out place);
+    public MessagePlace? FindMessageId(int topic, ReadOnlySpan<byte> id) => _lookup.FindId(topic, id);
 
     public KeyPlace? FindKey(KeyHash key) => _lookup.FindKey(key);
 
@@ -147,13 +146,9 @@ internal sealed class SqliteSession : IDisposable
 
     public void Write(BrokerDelta delta)
     {
-        if (delta.Compaction.Keys.Count > 0)
-        {
-            _lookup.Pin();
-        }
-
+        _lookup.Pin();
         _writer.Write(delta);
-        _lookup.Refresh(_writer.WrittenBuckets);
+        _lookup.Refresh(_writer.WrittenKeys, _writer.WrittenIds);
     }
 
     /// <summary>

@@ -3,9 +3,9 @@ using Microsoft.Data.Sqlite;
 namespace Wiber.Node.Broker.Lookups;
 
 /// <summary>
-/// Deletes the ids that <see cref="Partitions.PartitionState.RemembersId"/> excludes. Lookups already ignore those rows, so after
-/// a trim the sweep scans the table once, a few rows per transaction. An index by offset would find them faster, but would cost a
-/// write for every published id.
+/// Deletes the rows of <c>message_id</c> that <see cref="Partitions.PartitionState.RemembersId"/> excludes. Lookups already ignore
+/// them, so after a trim the sweep scans the table once, a few rows per transaction. An index by offset would find them faster, but
+/// would cost a write for every published id.
 /// </summary>
 internal sealed class SqliteIdSweep : IDisposable
 {
@@ -26,7 +26,9 @@ internal sealed class SqliteIdSweep : IDisposable
     private Cursor _position;
     private Cursor _nextPosition;
 
-    public SqliteIdSweep(SqliteConnection connection)
+    /// <param name="connection">The file.</param>
+    /// <param name="wasTrimmed">Whether to start with a sweep, because an earlier process may not have completed its own.</param>
+    public SqliteIdSweep(SqliteConnection connection, bool wasTrimmed)
     {
         const string stale = $"{Trimmed} OR ({Expired} AND NOT {Visible})";
         const string delete = "DELETE FROM message_id AS swept WHERE (topic, id) > (?, ?)";
@@ -34,11 +36,6 @@ internal sealed class SqliteIdSweep : IDisposable
             connection, "SELECT topic, id FROM message_id WHERE (topic, id) > (?, ?) ORDER BY topic, id LIMIT 1 OFFSET ?");
         _deleteTo = new SqliteStatement(connection, $"{delete} AND (topic, id) <= (?, ?) AND ({stale})");
         _deleteRest = new SqliteStatement(connection, $"{delete} AND ({stale})");
-
-        // Whether an earlier process came to the end is not known.
-        bool wasTrimmed = connection.ExecuteScalar(
-            "SELECT EXISTS (SELECT 1 FROM partition WHERE first_offset > 0) "
-                + "OR EXISTS (SELECT 1 FROM compacted_partition WHERE expired_before > 0)") is not 0L;
         _position = wasTrimmed ? Cursor.Start : Cursor.End;
     }
 

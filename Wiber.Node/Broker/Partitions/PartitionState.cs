@@ -66,13 +66,13 @@ internal sealed partial class PartitionState
     }
 
     /// <summary>The changes that this partition was noted in. For the applying thread only.</summary>
-    public BrokerChanges? NotedIn { get; set; }
+    public ChangesId? NotedIn { get; set; }
 
     /// <summary>What the store does not have yet of the block being filled, if anything. For the applying thread only.</summary>
     public OpenBlock? OpenBlock { get; set; }
 
     /// <summary>The changes that a trim of this partition was noted in. For the applying thread only.</summary>
-    public BrokerChanges? TrimNotedIn { get; set; }
+    public ChangesId? TrimNotedIn { get; set; }
 
     /// <summary>The offset that the next message gets. Readers stop at <see cref="StableOffset"/>.</summary>
     public long EndOffset => Bounds.HighWatermark;

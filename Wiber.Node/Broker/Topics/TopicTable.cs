@@ -148,7 +148,7 @@ internal sealed class TopicState
     public LogIndex PartitionsAddedAt { get; private set; }
 
     /// <summary>The changes that this topic was noted in. For the applying thread.</summary>
-    public BrokerChanges? NotedIn { get; set; }
+    public ChangesId? NotedIn { get; set; }
 
     public IReadOnlyList<PartitionState> Partitions => _partitions;
 

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using System.Text;
 using Microsoft.Data.Sqlite;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -159,8 +158,8 @@ public sealed class CompactionModelTests : IDisposable
             _broker.Checkpoint(_store);
         }
 
-        Assert.Equal(12 * Unsafe.SizeOf<KeyEntry>(), Query("SELECT sum(length(entries)) FROM key_bucket"));
-        Assert.Equal(11, CountRows("message_id"));
+        Assert.Equal(12, Query("SELECT sum(length(fingerprints)) / 2 FROM key_head"));
+        Assert.Equal(11, Query("SELECT sum(length(fingerprints)) / 2 FROM id_head"));
         Assert.InRange(CountRows("skipped"), 0, 40);
         Assert.All(["offset_index", "field_filter", "live_block"], table => Assert.InRange(CountRows(table), 1, 4));
         Assert.Equal([true], Apply(_log.AppendMessages("t", new TestMessage("retry", "kept id", "kept"))).Duplicates());

@@ -57,6 +57,48 @@ public sealed class SqliteBrokerStoreTests : IDisposable
     }
 
     [Fact]
+    public void Ids_from_before_and_after_an_upgrade_are_known_on_a_node_that_installs_a_snapshot()
+    {
+        Fill();
+        using SqliteBrokerStore store = Open();
+        var broker = new MessageBroker(store, _log);
+        broker.Apply(_log.AppendCommand(new RaiseVersion(ClusterVersion.Archive, LogIndex.Zero)));
+        broker.Apply(_log.AppendMessages("t", new TestMessage("a", "5"), new TestMessage("a", "new")));
+        broker.Checkpoint(store);
+
+        using SqliteBrokerStore other = Open(Path.Combine(_folder.CreateSubdirectory("other").FullName, "broker.db"));
+        var follower = new MessageBroker(other, _log);
+        Assert.True(follower.Install(new MemoryStream(store.TakeSnapshot())));
+
+        TestMessage[] retried = [new("a", "7"), new("a", "new"), new("a", "newer")];
+        Assert.Equal([true, true, false], follower.Apply(_log.AppendMessages("t", retried)).Duplicates());
+        using SqliteConnection file = SqliteSession.Connect(DatabasePath, SqliteOpenMode.ReadOnly);
+        Assert.Equal(2000L, file.ExecuteScalar("SELECT count(*) FROM message_id"));
+    }
+
+    [Fact]
+    public void Idle_topics_do_not_keep_written_changes_in_memory()
+    {
+        using SqliteBrokerStore store = Open();
+        var broker = new MessageBroker(store, _log);
+        broker.CreateTopics(_log, "idle", "t");
+        broker.Apply(_log.AppendMessages("idle", new TestMessage("a", "id", "key")));
+
+        WeakReference[] written = [.. Enumerable.Range(0, 3).Select(_ =>
+        {
+            broker.Apply(_log.AppendMessages("t", new TestMessage("a")));
+            BrokerDelta delta = broker.TryFreeze()!;
+            store.Write(delta);
+            broker.Written();
+            return new WeakReference(delta.MessageIds);
+        })];
+        GC.Collect();
+
+        Assert.False(written[0].IsAlive);
+        GC.KeepAlive(broker);
+    }
+
+    [Fact]
     public void Ids_and_sequences_are_known_after_reopening()
     {
         ulong producer = ulong.MaxValue;

@@ -1,9 +1,11 @@
 using System.IO.Pipelines;
+using System.Runtime.InteropServices;
 using Microsoft.Data.Sqlite;
 using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Lookups;
+using Wiber.Node.Broker.Lookups.Tries;
 using Wiber.Node.Broker.Snapshots;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
@@ -45,12 +47,12 @@ public sealed class SqliteKeyTests : IDisposable
     {
         KeyHash[] keys =
         [
-            .. Enumerable.Range(0, 12_000).Select(
-                each => new KeyHash(each % 2, (ulong)_random.NextInt64() >> (8 * (each % 5)), LogHash.Mix(0, (ulong)each))),
+            .. Enumerable.Range(0, 40_000).Select(
+                each => new KeyHash(each % 2, (ulong)_random.NextInt64() >> (5 * (each % 7)), LogHash.Mix(0, (ulong)each))),
         ];
         for (int round = 0; round < 30; round++)
         {
-            Write(_random.GetItems(keys, _random.Next(1, 2_000)));
+            Write(_random.GetItems(keys, _random.Next(1, 8_000)));
             Assert.DoesNotContain(_random.GetItems(keys, 200), key => _store.FindKey(key) != FindExpected(key));
         }
 
@@ -66,10 +68,10 @@ public sealed class SqliteKeyTests : IDisposable
     [Fact]
     public void A_key_that_moves_down_is_found_between_the_commit_and_the_update_of_the_summaries()
     {
-        KeyHash[] keys = [.. Enumerable.Range(0, 200).Select(each => new KeyHash(0, (ulong)each << 47, (ulong)each))];
+        KeyHash[] keys = [.. Enumerable.Range(0, 3_000).Select(each => new KeyHash(0, (ulong)each << 45, (ulong)each))];
         Write(keys[..1]);
         using var lookup = new SqliteApplierLookup(SqliteSession.Connect(StorePath, SqliteOpenMode.ReadOnly));
-        lookup.Refresh(new BucketSummary(KeyBucket.Of(0, KeyBucket.TopBits, 0).Id, false, [KeyEntry.Of(keys[0], default)]));
+        lookup.Refresh([new BucketSummary(TrieBucket.Of(0, TrieBucket.TopBits, 0).Id, false, [(ushort)keys[0].Low])], []);
 
         lookup.Pin();
         Write(keys[1..]);
@@ -82,7 +84,7 @@ public sealed class SqliteKeyTests : IDisposable
     {
         KeyHash[] keys = [.. Enumerable.Range(0, 30_000).Select(each => KeyHash.Of(0, 0, BitConverter.GetBytes(each)))];
         Write(keys);
-        var writer = new Thread(() => Enumerable.Range(0, 50).ToList().ForEach(_ => Write(_random.GetItems(keys, 2_000))));
+        var writer = new Thread(() => Enumerable.Range(0, 150).ToList().ForEach(_ => Write(_random.GetItems(keys, 2_000))));
 
         // A copy is too quick to catch. A reader has the same effect on the log, and an installation holds the same lock.
         var snapshot = new Pipe(new PipeOptions(pauseWriterThreshold: 1, resumeWriterThreshold: 1));
@@ -105,6 +107,27 @@ public sealed class SqliteKeyTests : IDisposable
         Assert.True(writer.Join(TimeSpan.FromMinutes(2)) && hasStopped);
         Assert.InRange(walBytes, 32 * Megabyte, 36 * Megabyte);
         Assert.InRange(WalBytes, 1, 20 * Megabyte);
+    }
+
+    [Fact]
+    public void The_table_key_bucket_is_converted_and_its_upper_rows_win()
+    {
+        KeyHash updated = KeyHash.Of(0, 0, "updated"u8), old = KeyHash.Of(0, 0, "old"u8);
+        _store.Dispose();
+        using (SqliteConnection file = SqliteSession.Connect(StorePath, SqliteOpenMode.ReadWrite))
+        {
+            file.Execute("CREATE TABLE key_bucket (id INTEGER PRIMARY KEY, has_children INTEGER NOT NULL, entries BLOB NOT NULL)");
+            using var insert = new SqliteStatement(file, "INSERT INTO key_bucket VALUES (?, 0, ?)");
+            TrieEntry[] entries = [TrieEntry.Of(updated, new(0, 3, 9)), TrieEntry.Of(updated, new(0, 1, 9)), TrieEntry.Of(old, new(0, 2, 9))];
+            insert.Bind(1L << 9).Bind(MemoryMarshal.AsBytes(entries.AsSpan(..1))).Run();
+            insert.Bind(1L << 11).Bind(MemoryMarshal.AsBytes(entries.AsSpan(1..))).Run();
+        }
+
+        for (int start = 0; start < 2; start++)
+        {
+            using var store = SqliteBrokerStore.Open(StorePath, new("wiber", "n1"), new LogIndex(100), NullLogger.Instance);
+            Assert.Equal((3, 2), (store.FindKey(updated)?.Offset, store.FindKey(old)?.Offset));
+        }
     }
 
     private KeyPlace? FindExpected(KeyHash key) => _expected.TryGetValue(key, out KeyPlace place) ? place : null;

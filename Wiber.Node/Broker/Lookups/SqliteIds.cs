@@ -1,0 +1,168 @@
+using Microsoft.Data.Sqlite;
+using Wiber.Node.Broker.Compaction;
+using Wiber.Node.Broker.Duplicates;
+using Wiber.Node.Broker.Lookups.Tries;
+
+namespace Wiber.Node.Broker.Lookups;
+
+/// <summary>
+/// Message ids are stored as hashes in a trie. Below <see cref="ClusterVersion.Archive"/>, they go into the B-tree
+/// <c>message_id</c>, which older builds read. Those rows stay there until their messages are removed.
+/// </summary>
+internal static class SqliteIds
+{
+    /// <summary>The key is part of the file, so it moves with every snapshot and backup.</summary>
+    public static readonly string Tables = $"""
+        {TrieTables.Schema(TrieTables.Ids)}
+        CREATE TABLE IF NOT EXISTS id_hash (only_row INTEGER PRIMARY KEY CHECK (only_row = 1), key BLOB NOT NULL);
+        INSERT OR IGNORE INTO id_hash VALUES (1, randomblob(16));
+        """;
+
+    public static SipHash LoadHash(SqliteConnection connection) => new((byte[])connection.ExecuteScalar("SELECT key FROM id_hash")!);
+
+    public static KeyHash HashOf(this SipHash hash, int topic, ReadOnlySpan<byte> id)
+    {
+        (ulong high, ulong low) = hash.Compute(id);
+        return new KeyHash(topic, high, low);
+    }
+}
+
+/// <summary>Looks up message ids, within the read transaction of <see cref="SqliteApplierLookup"/>.</summary>
+internal sealed class SqliteIdReader(SqliteConnection connection) : IDisposable
+{
+    private readonly SipHash _hash = SqliteIds.LoadHash(connection);
+    private readonly SqliteStatement _select = new(connection, "SELECT partition, offset FROM message_id WHERE topic = ? AND id = ?");
+    private readonly SqliteStatement _selectAny = new(connection, "SELECT 1 FROM message_id WHERE topic = ? LIMIT 1");
+    private readonly TrieReader _trie = new(connection, TrieTables.Ids);
+    private readonly Dictionary<int, bool> _hasRows = [];
+
+    public MessagePlace? Find(int topic, ReadOnlySpan<byte> id)
+    {
+        if (_trie.Find(_hash.HashOf(topic, id)) is { } found)
+        {
+            return new MessagePlace(found.Partition, found.Offset);
+        }
+
+        if (!HasRows(topic))
+        {
+            return null;
+        }
+
+        MessagePlace? place =
+            _select.Bind(topic).Bind(id).TryRead() ? new MessagePlace((int)_select.GetInt64(0), _select.GetInt64(1)) : null;
+        _select.Reset();
+        return place;
+    }
+
+    /// <summary>Call it when the read transaction ends.</summary>
+    public void Update(IReadOnlyList<BucketSummary> written)
+    {
+        _trie.Update(written);
+        _hasRows.Clear();
+    }
+
+    public void Dispose() => Array.ForEach<IDisposable>([_trie, _select, _selectAny], each => each.Dispose());
+
+    private bool HasRows(int topic)
+    {
+        if (!_hasRows.TryGetValue(topic, out bool hasRows))
+        {
+            _hasRows[topic] = hasRows = _selectAny.Bind(topic).TryRead();
+            _selectAny.Reset();
+        }
+
+        return hasRows;
+    }
+}
+
+/// <summary>Writes message ids, within the transaction of <see cref="SqliteDeltaWriter"/>.</summary>
+internal sealed class SqliteIdWriter : IDisposable
+{
+    private readonly SipHash _hash;
+    private readonly SqliteStatement _insert;
+    private readonly SqliteStatement _bounds;
+    private readonly SqliteStatement _visible;
+    private readonly SqliteIdSweep _rowSweep;
+    private readonly TrieBatch _batch = new();
+    private readonly Dictionary<(int Topic, int Partition), (long First, long ExpiredBefore)> _partitions = [];
+
+    public SqliteIdWriter(SqliteConnection connection)
+    {
+        _hash = SqliteIds.LoadHash(connection);
+        _insert = new SqliteStatement(connection, "INSERT OR REPLACE INTO message_id VALUES (?, ?, ?, ?)");
+        _bounds = new SqliteStatement(
+            connection,
+            "SELECT first_offset, ifnull(expired_before, 0) FROM partition LEFT JOIN compacted_partition USING (topic, partition) "
+                + "WHERE topic = ? AND partition = ?");
+        _visible = new SqliteStatement(connection, "SELECT visible FROM live_block WHERE topic = ? AND partition = ? AND block = ?");
+        bool wasTrimmed = connection.ExecuteScalar(
+            "SELECT EXISTS (SELECT 1 FROM partition WHERE first_offset > 0) "
+                + "OR EXISTS (SELECT 1 FROM compacted_partition WHERE expired_before > 0)") is not 0L;
+        _rowSweep = new SqliteIdSweep(connection, wasTrimmed);
+        Trie = new TrieWriter(connection, TrieTables.Ids, IsStale, wasTrimmed);
+    }
+
+    public TrieWriter Trie { get; }
+
+    /// <summary>Call it after the partitions and live blocks of the change are written.</summary>
+    public void Write(BrokerDelta delta)
+    {
+        _batch.Reset(delta.MessageIds.Count);
+        if (delta.ClusterVersion < ClusterVersion.Archive)
+        {
+            WriteRows(delta);
+        }
+        else
+        {
+            foreach ((MessageIdKey key, MessagePlace place) in delta.MessageIds)
+            {
+                _batch.Add(key.Topic, TrieEntry.Of(_hash.HashOf(key.Topic, key.Id), new KeyPlace(place.Partition, place.Offset, 0)));
+            }
+        }
+
+        _partitions.Clear();
+        _rowSweep.Step(delta.Trims.Count > 0, delta.MessageIds.Count - _batch.Count);
+        Trie.Write(delta.DeletedTopics, _batch, delta.Trims.Count > 0);
+    }
+
+    public void Committed()
+    {
+        _rowSweep.Committed();
+        Trie.Committed();
+    }
+
+    public void Dispose() => Array.ForEach<IDisposable>([Trie, _rowSweep, _insert, _bounds, _visible], each => each.Dispose());
+
+    private void WriteRows(BrokerDelta delta)
+    {
+        // Sorted by the primary key, so that the rows of one page are written one after the other.
+        KeyValuePair<MessageIdKey, MessagePlace>[] rows = [.. delta.MessageIds];
+        Array.Sort(rows, static (x, y) =>
+            x.Key.Topic != y.Key.Topic ? x.Key.Topic.CompareTo(y.Key.Topic) : x.Key.Id.AsSpan().SequenceCompareTo(y.Key.Id));
+        foreach ((MessageIdKey key, MessagePlace place) in rows)
+        {
+            _insert.Bind(key.Topic).Bind(key.Id).Bind(place.Partition).Bind(place.Offset).Run();
+        }
+    }
+
+    /// <summary>The permanent cases of <see cref="Partitions.PartitionState.RemembersId"/>.</summary>
+    private bool IsStale(int topic, TrieEntry entry)
+    {
+        if (!_partitions.TryGetValue((topic, entry.Partition), out (long First, long ExpiredBefore) bounds))
+        {
+            Invariant.Require(_bounds.Bind(topic).Bind((long)entry.Partition).TryRead());
+            _partitions[(topic, entry.Partition)] = bounds = (_bounds.GetInt64(0), _bounds.GetInt64(1));
+            _bounds.Reset();
+        }
+
+        return entry.Offset < bounds.First || (entry.Offset < bounds.ExpiredBefore && !IsVisible(topic, entry));
+    }
+
+    private bool IsVisible(int topic, TrieEntry entry)
+    {
+        _visible.Bind(topic).Bind((long)entry.Partition).Bind(entry.Offset / LiveBlock.Offsets);
+        bool isVisible = _visible.TryRead() && (unchecked((ulong)_visible.GetInt64(0)) & LiveBlock.BitOf(entry.Offset)) != 0;
+        _visible.Reset();
+        return isVisible;
+    }
+}
