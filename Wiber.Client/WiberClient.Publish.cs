@@ -11,6 +11,11 @@ namespace Wiber.Client;
 
 public sealed partial class WiberClient
 {
+    /// <summary>How long only JSON is sent after a node of an earlier release has rejected encoded messages.</summary>
+    private const int JsonOnlyMs = 60_000;
+
+    private long _jsonOnlyUntil;
+
     /// <summary>
     /// Publishes messages atomically and in order, in one request, and completes when all are acknowledged. Retries within the
     /// call never create duplicates; across calls, the rules for a single message apply.
@@ -43,16 +48,28 @@ public sealed partial class WiberClient
         }
 
         messages = await CorrectAsync(messages, cancellationToken).ConfigureAwait(false);
-
-        PublishBody body = _options.Kafka is not null ? EncodedBody.Of(topic, messages) : PublishBody.Of(messages);
-        return await SendNumberedAsync(
+        MessageBatchWriter batch = TakeBatchWriter();
+        bool isEncoded = _options.Kafka is null
+            && Environment.TickCount64 >= Volatile.Read(ref _jsonOnlyUntil)
+            && EncodedBody.TryEncode(topic, messages, batch);
+        PublishBody body = isEncoded ? new PublishBody(batch.Frame(), BatchFrame.MediaType)
+            : _options.Kafka is not null ? EncodedBody.Of(topic, messages)
+            : PublishBody.Of(messages);
+        IReadOnlyList<PublishAnswer> answers = await SendNumberedAsync(
             messages,
             partition,
-            identity => ToMessages(topic, acks, identity, body),
-            answer => ReadAnswers(answer.Answer) is var answers && answers.Count == messages.Count
-                ? answers
-                : throw NotOfThisApi(null),
+            identity => ToMessages(topic, acks, identity, body) with { Fallback = isEncoded ? UseJson : null },
+            answer => ReadAnswers(answer.Answer, topic, messages, isEncoded ? body : null),
             cancellationToken).ConfigureAwait(false);
+        ReturnBatchWriter(batch);
+        return answers;
+
+        PublishBody UseJson()
+        {
+            Volatile.Write(ref _jsonOnlyUntil, Environment.TickCount64 + JsonOnlyMs);
+            isEncoded = false;
+            return PublishBody.Of(messages);
+        }
     }
 
     private ApiRequest ToMessages(string topic, Acks? acks, PublishIdentity identity, PublishBody body) => new()
@@ -211,11 +228,15 @@ public sealed partial class WiberClient
         return query.Length == 0 ? "" : "?" + query;
     }
 
-    private static List<PublishAnswer> ReadAnswers(ReadOnlySpan<byte> body)
+    private static IReadOnlyList<PublishAnswer> ReadAnswers(
+        ReadOnlySpan<byte> body, string topic, IReadOnlyList<OutgoingMessage> messages, PublishBody? encoded)
     {
         try
         {
-            return PublishAnswerReader.Read(body);
+            IReadOnlyList<PublishAnswer> answers = encoded is not null && body.StartsWith("{"u8)
+                ? PublishSummary.Read(body, topic, messages, encoded.Bytes.Length)
+                : PublishAnswerReader.Read(body);
+            return answers.Count == messages.Count ? answers : throw NotOfThisApi(null);
         }
         catch (JsonException error)
         {

@@ -5,61 +5,50 @@ using Wiber.Client.Messages;
 namespace Wiber.Client.Importing;
 
 /// <summary>
-/// What a line has that is no text: a key of bytes, headers that repeat or are null or bytes, and a payload that is null.
+/// Decodes the fields of a line that are not text: a binary key, and headers that repeat or are null or binary.
 /// </summary>
 internal static class JsonLineBytes
 {
-    private const string KeyField = "keyBase64";
-    private const string HeadersField = "headerList";
-    private const string NullField = "payloadIsNull";
-
-    /// <summary>Whether a field is one of these, and of the kind that it must be.</summary>
-    public static bool IsKnown(JsonProperty field) => field.Name switch
-    {
-        KeyField => field.Value.ValueKind is JsonValueKind.String or JsonValueKind.Null,
-        HeadersField => field.Value.ValueKind is JsonValueKind.Array or JsonValueKind.Null,
-        NullField => field.Value.ValueKind is JsonValueKind.True or JsonValueKind.False or JsonValueKind.Null,
-        _ => false,
-    };
-
-    public static bool IsPayloadNull(JsonElement json) =>
-        json.TryGetProperty(NullField, out JsonElement isNull) && isNull.ValueKind == JsonValueKind.True;
-
     /// <summary>Adds the key and the headers to a message, if the line has them; or says what is wrong with them.</summary>
-    public static OutgoingMessage? AddTo(OutgoingMessage message, JsonElement json, out string? fault)
+    public static OutgoingMessage? AddTo(OutgoingMessage message, in JsonLineFields fields, out string? fault)
     {
         fault = null;
-        if (json.TryGetProperty(KeyField, out JsonElement key) && key.ValueKind == JsonValueKind.String)
+        if (fields.Has(LineField.KeyBase64))
         {
-            if (json.TryGetProperty("key", out JsonElement text) && text.ValueKind != JsonValueKind.Null)
+            if (fields.Has(LineField.Key))
             {
-                fault = $"a message with both \"key\" and \"{KeyField}\"; specify only one";
+                fault = "a message with both \"key\" and \"keyBase64\"; specify only one";
                 return null;
             }
 
-            if (!key.TryGetBytesFromBase64(out byte[]? bytes))
+            if (!fields.Open(LineField.KeyBase64).TryGetBytesFromBase64(out byte[]? bytes))
             {
-                fault = $"a message whose \"{KeyField}\" is not valid base64";
+                fault = "a message whose \"keyBase64\" is not valid base64";
                 return null;
             }
 
             message = message with { Key = null, KeyBytes = bytes };
         }
 
-        if (!json.TryGetProperty(HeadersField, out JsonElement headers) || headers.ValueKind != JsonValueKind.Array)
+        if (!fields.Has(LineField.HeaderList))
         {
             return message;
         }
 
         try
         {
-            MessageHeader[] list =
-                [.. headers.EnumerateArray().Select(each => each.Deserialize(WiberJsonContext.Default.MessageHeader))];
-            return message with { Headers = null, HeaderList = list };
+            var headers = new List<MessageHeader>();
+            Utf8JsonReader json = fields.Open(LineField.HeaderList);
+            while (json.Read() && json.TokenType != JsonTokenType.EndArray)
+            {
+                headers.Add(JsonSerializer.Deserialize(ref json, WiberJsonContext.Default.MessageHeader));
+            }
+
+            return message with { Headers = null, HeaderList = headers };
         }
         catch (JsonException error)
         {
-            fault = $"a message whose \"{HeadersField}\" is invalid: {error.Message}";
+            fault = $"a message whose \"headerList\" is invalid: {error.Message}";
             return null;
         }
     }

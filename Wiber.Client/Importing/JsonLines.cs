@@ -1,9 +1,7 @@
-using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
-using Wiber.Client.Text;
 
 namespace Wiber.Client.Importing;
 
@@ -20,11 +18,6 @@ internal sealed class JsonLines(OutgoingMessage template, string binaryRemedy = 
 
     /// <summary>The other fields are within a batch, and grow less: bytes are base64 there.</summary>
     private const int OtherFieldsBytesMax = 2 * MessageBatchLimits.BatchBytesMax;
-
-    private static readonly JsonDocumentOptions Options = new() { MaxDepth = PayloadForm.JsonDepthMax + 1 };
-
-    private static readonly string[] Stored =
-        ["topic", "partition", "offset", "hlc", "term", "timestampBoundMs", "correctedTimestamp", "correctedBoundMs", "late"];
 
     public int LineBytesMax => (EscapedByteChars * MessageBatchLimits.PayloadBytesMax) + OtherFieldsBytesMax;
 
@@ -45,13 +38,8 @@ internal sealed class JsonLines(OutgoingMessage template, string binaryRemedy = 
 
         try
         {
-            using JsonDocument document = JsonDocument.Parse(line, Options);
-            OutgoingMessage? message = document.RootElement.ValueKind == JsonValueKind.Object
-                ? Read(document.RootElement, out fault)
-                : Refuse("not a JSON object", out fault);
-            fault ??= message is null or { IsCopy: true }
-                ? null
-                : PayloadCheck.Find(message.Payload.Span, message.ContentType, binaryRemedy);
+            var fields = new JsonLineFields(line, stackalloc LineValue[JsonLineFields.Count]);
+            OutgoingMessage? message = FindFault(fields) is { } found ? Refuse(found, out fault) : Read(fields, out fault);
             fault ??= message?.Payload.Length > MessageBatchLimits.PayloadBytesMax
                 ? $"a message whose payload exceeds the limit of {MessageBatchLimits.PayloadBytesMax} bytes"
                 : null;
@@ -76,170 +64,117 @@ internal sealed class JsonLines(OutgoingMessage template, string binaryRemedy = 
         return null;
     }
 
-    private OutgoingMessage? Read(JsonElement json, out string? fault)
+    private static string? FindFault(in JsonLineFields fields) =>
+        !fields.IsObject ? "not a JSON object"
+        : fields.Has(LineField.Encoding) && fields.Text(LineField.Encoding) != "base64"
+            ? "a message whose \"encoding\" is not \"base64\""
+        : fields.KindOf(LineField.Payload) == JsonTokenType.None && fields.KindOf(LineField.PayloadIsNull) != JsonTokenType.True
+            ? "a message without the required field \"payload\""
+        : fields.InvalidName is { } name ? $"a message whose field \"{name}\" is unknown or has the wrong type"
+        : null;
+
+    private static string? ReadStoredId(in JsonLineFields fields)
     {
-        fault = null;
-        OutgoingMessage message = template;
-        bool isStored = json.TryGetProperty("offset", out _);
-        bool isBase64 = json.TryGetProperty("encoding", out JsonElement encoding) && encoding.ValueKind != JsonValueKind.Null;
-        if (isBase64 && !(encoding.ValueKind == JsonValueKind.String && encoding.ValueEquals("base64")))
-        {
-            return Refuse("a message whose \"encoding\" is not \"base64\"", out fault);
-        }
-
-        bool isNull = JsonLineBytes.IsPayloadNull(json);
-        if (!json.TryGetProperty("payload", out JsonElement payload) && !isNull)
-        {
-            return Refuse("a message without the required field \"payload\"", out fault);
-        }
-
-        foreach (JsonProperty field in json.EnumerateObject())
-        {
-            bool isText = field.Value.ValueKind is JsonValueKind.String or JsonValueKind.Null;
-            bool isKnown = field.Name switch
-            {
-                "payload" or "encoding" => true,
-                "id" or "key" or "sender" or "recipient" or "contentType" or "timestamp" or "clientTimestamp" => isText,
-                "idIsExplicit" => field.Value.ValueKind is JsonValueKind.True or JsonValueKind.False or JsonValueKind.Null,
-                "headers" => field.Value.ValueKind is JsonValueKind.Object or JsonValueKind.Null,
-                "clockOffsetMs" or "clockBoundMs" => field.Value.ValueKind is JsonValueKind.Number or JsonValueKind.Null,
-                _ => Stored.Contains(field.Name) || JsonLineBytes.IsKnown(field) || JsonLineDelivery.IsKnown(field),
-            };
-            if (!isKnown)
-            {
-                return Refuse($"a message whose field \"{field.Name}\" is unknown or has the wrong type", out fault);
-            }
-
-            if (field.Name == "headers" && FindHeaderFault(field.Value) is { } headerFault)
-            {
-                return Refuse(headerFault, out fault);
-            }
-
-            message = field.Name switch
-            {
-                "id" => message with { Id = (isStored ? ReadStoredId(json) : field.Value.GetString()) ?? message.Id },
-                "key" when field.Value.ValueKind == JsonValueKind.String =>
-                    message with { Key = field.Value.GetString(), KeyBytes = null },
-                "sender" => message with { Sender = field.Value.GetString() ?? message.Sender },
-                "recipient" => message with { Recipient = field.Value.GetString() ?? message.Recipient },
-                "contentType" => message with { ContentType = field.Value.GetString() ?? message.ContentType },
-                "headers" => message with { Headers = ReadHeaders(field.Value) ?? message.Headers },
-                _ => message,
-            };
-        }
-
-        // What a stored message calls its timestamp is the leader's; its sender's is clientTimestamp.
-        string timeField = isStored ? "clientTimestamp" : "timestamp";
-        if (json.TryGetProperty(timeField, out JsonElement time) && time.ValueKind == JsonValueKind.String)
-        {
-            if (!Instant.TryParse(time.GetString(), out DateTimeOffset timestamp))
-            {
-                return Refuse($"a message whose \"{timeField}\" is not a timestamp such as 2026-01-31T12:00:00Z", out fault);
-            }
-
-            message = message with { Timestamp = timestamp, Clock = JsonLineClock.Read(json, timestamp, isStored) };
-        }
-
-        message = JsonLineDelivery.AddTo(message, json);
-        return JsonLineBytes.AddTo(message with { IsCopy = isStored }, json, out fault) is not { } whole ? null
-            : isNull ? whole with { IsPayloadNull = true }
-            : WithPayload(whole, payload, isBase64, out fault);
-    }
-
-    private static string? ReadStoredId(JsonElement json)
-    {
-        string? id = Text("id");
-        return !DefaultMessageId.IsMatch(id) || Find("idIsExplicit").ValueKind == JsonValueKind.True
+        string? id = fields.Text(LineField.Id);
+        return !DefaultMessageId.IsMatch(id) || fields.KindOf(LineField.IdIsExplicit) == JsonTokenType.True
             ? id
             : DefaultMessageId.ForCopy(
-                id, Text("topic"), Text("hlc"), Instant.TryParse(Text("timestamp"), out DateTimeOffset time) ? time : null);
-
-        JsonElement Find(string name) => json.TryGetProperty(name, out JsonElement value) ? value : default;
-
-        string? Text(string name) => Find(name) is { ValueKind: JsonValueKind.String } text ? text.GetString() : null;
+                id, fields.Text(LineField.Topic), fields.Text(LineField.Hlc), JsonLineTimes.Read(fields, LineField.Timestamp));
     }
 
-    private static OutgoingMessage? WithPayload(OutgoingMessage message, JsonElement payload, bool isBase64, out string? fault)
+    private static Dictionary<string, string>? ReadHeaders(in JsonLineFields fields, out string? fault)
     {
         fault = null;
-        if (isBase64)
+        var headers = new Dictionary<string, string>(StringComparer.Ordinal);
+        Utf8JsonReader json = fields.Open(LineField.Headers);
+        while (fault is null && json.Read() && json.TokenType == JsonTokenType.PropertyName)
         {
-            return payload.ValueKind == JsonValueKind.String && payload.TryGetBytesFromBase64(out byte[]? bytes)
-                ? message with
-                {
-                    Payload = bytes,
-                    ContentType = message.ContentType ?? (message.IsCopy ? null : "application/octet-stream"),
-                }
-                : Refuse("a message whose payload is not valid base64", out fault);
+            string name = json.GetString()!;
+            json.Read();
+            fault = json.TokenType != JsonTokenType.String ? $"a message whose header \"{name}\" is not a string"
+                : headers.TryAdd(name, json.GetString()!) ? null
+                : $"a message with two headers named \"{name}\"";
         }
 
-        bool isJson = payload.ValueKind != JsonValueKind.String || PayloadForm.IsJson(message.ContentType);
-        return isJson
+        return fault is null ? headers : null;
+    }
+
+    private OutgoingMessage? Read(in JsonLineFields fields, out string? fault)
+    {
+        fault = null;
+        IReadOnlyDictionary<string, string>? headers = fields.Has(LineField.Headers)
+            ? ReadHeaders(fields, out fault)
+            : template.Headers;
+        if (fault is not null)
+        {
+            return null;
+        }
+
+        bool isStored = fields.KindOf(LineField.Offset) != JsonTokenType.None;
+        bool isNull = fields.KindOf(LineField.PayloadIsNull) == JsonTokenType.True;
+        bool isBase64 = fields.Has(LineField.Encoding);
+        bool isString = fields.KindOf(LineField.Payload) == JsonTokenType.String;
+        string? contentType = fields.Text(LineField.ContentType) ?? template.ContentType;
+        bool isJson = !isString || PayloadForm.IsJson(contentType);
+        byte[]? decoded = null;
+        bool isDecoded = !isNull && isBase64 && isString && fields.Open(LineField.Payload).TryGetBytesFromBase64(out decoded);
+        OutgoingMessage message = template with
+        {
+            Id = (isStored ? ReadStoredId(fields) : fields.Text(LineField.Id)) ?? template.Id,
+            Key = fields.Text(LineField.Key) ?? template.Key,
+            KeyBytes = fields.Has(LineField.Key) ? null : template.KeyBytes,
+            Sender = fields.Text(LineField.Sender) ?? template.Sender,
+            Recipient = fields.Text(LineField.Recipient) ?? template.Recipient,
+            Headers = headers,
+            IsCopy = isStored,
+            IsPayloadNull = isNull || template.IsPayloadNull,
+            Payload = isNull ? template.Payload
+                : isBase64 ? decoded
+                : isJson ? fields.Raw(LineField.Payload)
+                : fields.Utf8(LineField.Payload),
+            ContentType = contentType ?? (isNull ? null
+                : isBase64 ? (isStored ? null : "application/octet-stream")
+                : isJson ? "application/json"
+                : null),
+        };
+        if (AddTimes(message, fields, out fault) is not { } timed
+            || JsonLineBytes.AddTo(timed, fields, out fault) is not { } whole)
+        {
+            return null;
+        }
+
+        // Any other payload was validated as a part of the line.
+        fault = isBase64 && !isNull && !isDecoded ? "a message whose payload is not valid base64"
+            : (isBase64 || isNull) && !isStored ? PayloadCheck.Find(whole.Payload.Span, whole.ContentType, binaryRemedy)
+            : null;
+        return fault is null ? whole : null;
+    }
+
+    private static OutgoingMessage? AddTimes(OutgoingMessage message, in JsonLineFields fields, out string? fault)
+    {
+        fault = null;
+
+        // The timestamp of a stored message is the leader's; its sender's is clientTimestamp.
+        LineField field = message.IsCopy ? LineField.ClientTimestamp : LineField.Timestamp;
+        if (fields.Has(field))
+        {
+            if (JsonLineTimes.Read(fields, field) is not { } timestamp)
+            {
+                string name = message.IsCopy ? "clientTimestamp" : "timestamp";
+                return Refuse($"a message whose \"{name}\" is not a timestamp such as 2026-01-31T12:00:00Z", out fault);
+            }
+
+            message = message with { Timestamp = timestamp, Clock = JsonLineTimes.ReadClock(fields, timestamp, message.IsCopy) };
+        }
+
+        return fields.Has(LineField.DelayMs) || fields.Has(LineField.DeliverAt)
             ? message with
             {
-                Payload = Encoding.UTF8.GetBytes(payload.GetRawText()),
-                ContentType = message.ContentType ?? "application/json",
+                Delay = JsonLineTimes.ReadDelay(fields),
+                DeliverAt = JsonLineTimes.Read(fields, LineField.DeliverAt),
             }
-            : message with { Payload = Encoding.UTF8.GetBytes(payload.GetString()!) };
+            : message;
     }
-
-    private static string? FindHeaderFault(JsonElement headers)
-    {
-        var names = new HashSet<string>(StringComparer.Ordinal);
-        foreach (JsonProperty header in headers.ValueKind == JsonValueKind.Object ? headers.EnumerateObject() : default)
-        {
-            if (header.Value.ValueKind != JsonValueKind.String)
-            {
-                return $"a message whose header \"{header.Name}\" is not a string";
-            }
-
-            if (!names.Add(header.Name))
-            {
-                return $"a message with two headers named \"{header.Name}\"";
-            }
-        }
-
-        return null;
-    }
-
-    private static Dictionary<string, string>? ReadHeaders(JsonElement headers) => headers.ValueKind == JsonValueKind.Object
-        ? headers.EnumerateObject().ToDictionary(each => each.Name, each => each.Value.GetString()!, StringComparer.Ordinal)
-        : null;
-}
-
-/// <summary>
-/// What a line says of its sender's clock: the offset itself, as the API takes it, or the corrected time of a stored message.
-/// </summary>
-internal static class JsonLineClock
-{
-    /// <summary>Reads it; nothing if the line says nothing.</summary>
-    /// <param name="json">The line.</param>
-    /// <param name="timestamp">The sender's time; without one there is nothing to correct.</param>
-    /// <param name="isStored">Whether it is of a stored message.</param>
-    public static ClockOffset? Read(JsonElement json, DateTimeOffset? timestamp, bool isStored)
-    {
-        TimeSpan? bound = Milliseconds(json, isStored ? "correctedBoundMs" : "clockBoundMs");
-        TimeSpan? offset = isStored ? FindCorrection(json, timestamp) : Milliseconds(json, "clockOffsetMs");
-
-        // A stored message without a correction has its sender's time as it is.
-        bool isSaid = offset is not null && (!isStored || bound is not null || offset != TimeSpan.Zero);
-        return isSaid ? new ClockOffset { Offset = offset!.Value, Bound = bound } : null;
-    }
-
-    private static TimeSpan? FindCorrection(JsonElement json, DateTimeOffset? timestamp) =>
-        json.TryGetProperty("correctedTimestamp", out JsonElement corrected)
-        && corrected.ValueKind == JsonValueKind.String
-        && Instant.TryParse(corrected.GetString(), out DateTimeOffset time)
-            ? time - timestamp
-            : null;
-
-    private static TimeSpan? Milliseconds(JsonElement json, string name) =>
-        json.TryGetProperty(name, out JsonElement value)
-        && value.ValueKind == JsonValueKind.Number
-        && value.TryGetDouble(out double milliseconds)
-        && Math.Abs(milliseconds) <= TimeSpan.MaxValue.TotalMilliseconds / 2
-            ? TimeSpan.FromMilliseconds(milliseconds)
-            : null;
 }
 
 /// <summary>What lines are made of.</summary>

@@ -1,52 +1,68 @@
+using System.Diagnostics;
 using Wiber.Client.Api;
+using Wiber.Client.Publishing;
 
 namespace Wiber.Client.Importing;
 
 /// <summary>
-/// Publishes a stream, a message a line, in order: a batch is sent when the one before it is acknowledged, and is read and parsed
-/// while it waits. The first line that is not acknowledged ends it.
+/// Parses a stream into one message per line and queues them in a <see cref="MessageBatcher{TState}"/>. A chunk of lines is
+/// stored or rejected as a whole. The first line that is invalid or is not acknowledged ends the import.
 /// </summary>
-/// <param name="publisher">Where the messages go.</param>
+/// <param name="publish">Sends one request.</param>
 /// <param name="format">What a line is.</param>
-/// <param name="acknowledged">Called with the answers of each batch, in order.</param>
+/// <param name="acknowledged">Called with the results of each request, in order.</param>
 internal sealed class LineSender(
-    IMessagePublisher publisher, ILineFormat format, Func<IReadOnlyList<PublishAnswer>, Task> acknowledged)
+    Func<IReadOnlyList<OutgoingMessage>, CancellationToken, Task<IReadOnlyList<PublishAnswer>>> publish,
+    ILineFormat format,
+    Func<IReadOnlyList<PublishAnswer>, Task> acknowledged)
 {
-    /// <summary>How many messages were acknowledged so far.</summary>
+    /// <summary>The number of messages that were acknowledged so far.</summary>
     public long AcknowledgedCount { get; private set; }
+
+    /// <summary>Decides which chunks share a request.</summary>
+    public ChunkJoiner Joiner { get; init; } = new(hasPartition: false);
 
     /// <summary>Sends to the end of the input.</summary>
     /// <exception cref="MessageImportException">A line was not acknowledged; the message says which.</exception>
-    /// <exception cref="OperationCanceledException">The caller gave up; a batch may have been stored.</exception>
-    public async Task SendAsync(Stream input, LineBatchOptions options, CancellationToken cancellationToken)
+    /// <exception cref="OperationCanceledException">
+    /// The import was canceled; the request in flight may have been stored.
+    /// </exception>
+    public async Task SendAsync(Stream input, LineChunkOptions options, CancellationToken cancellationToken)
     {
-        LineBatchOptions bounds = options with { LineBytesMax = format.LineBytesMax, Kind = format.Kind };
+        var chunker = new LineChunker(input, options with { LineBytesMax = format.LineBytesMax, Kind = format.Kind });
         using var reading = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        Task publishing = Task.CompletedTask;
+        var batcher = new MessageBatcher<LineChunk>(PublishAsync, ReportOrStopReadingAsync, ChunkJoiner.Limits, cancellationToken)
+        {
+            TryJoin = Joiner.TryJoin,
+        };
         try
         {
-            var batcher = new LineBatcher(input, bounds);
-            await foreach (IReadOnlyList<InputLine> lines in batcher.ReadAsync(reading.Token).ConfigureAwait(false))
+            await foreach (IReadOnlyList<InputLine> lines in chunker.ReadAsync(reading.Token).ConfigureAwait(false))
             {
-                ParsedLines batch = Parse(lines);
-                await publishing.ConfigureAwait(false);
-                publishing = PublishOrStopReadingAsync(batch);
-                if (batch.Fault is not null)
+                LineChunk chunk = Parse(lines, out LineInputException? fault);
+                if (chunk.Messages.Count > 0)
                 {
-                    throw batch.Fault;
+                    await batcher.AddAsync(chunk.Messages, chunk.Bytes, chunk, cancellationToken).ConfigureAwait(false);
+                }
+
+                if (fault is not null)
+                {
+                    throw fault;
                 }
 
                 // Such a caller reads the rest of the input after a failure, so no read may be pending.
                 if (options.Linger == Timeout.InfiniteTimeSpan)
                 {
-                    await publishing.ConfigureAwait(false);
+                    await batcher.FlushAsync(cancellationToken).ConfigureAwait(false);
                 }
             }
+
+            await batcher.FlushAsync(cancellationToken).ConfigureAwait(false);
         }
         catch (Exception error)
         {
-            // The batch in flight has the earlier lines, so its failure takes precedence.
-            await publishing.ConfigureAwait(false);
+            // The queued chunks have the earlier lines, so their failure takes precedence.
+            await batcher.FlushAsync(CancellationToken.None).ConfigureAwait(false);
             if (error is LineInputException fault)
             {
                 throw new MessageImportException(Describe(fault.Line, fault.Message));
@@ -54,14 +70,17 @@ internal sealed class LineSender(
 
             throw;
         }
+        finally
+        {
+            await batcher.DisposeAsync().ConfigureAwait(false);
+        }
 
-        await publishing.ConfigureAwait(false);
-
-        async Task PublishOrStopReadingAsync(ParsedLines batch)
+        async ValueTask ReportOrStopReadingAsync(BatchResult<LineChunk> result)
         {
             try
             {
-                await PublishAsync(batch, cancellationToken).ConfigureAwait(false);
+                AcknowledgedCount += result.Error is null ? result.Answers.Count : throw Explain(result.Error, result.States);
+                await acknowledged(result.Answers).ConfigureAwait(false);
             }
             catch
             {
@@ -71,49 +90,46 @@ internal sealed class LineSender(
         }
     }
 
-    private ParsedLines Parse(IReadOnlyList<InputLine> lines)
+    private LineChunk Parse(IReadOnlyList<InputLine> lines, out LineInputException? fault)
     {
-        var messages = new List<OutgoingMessage>(lines.Count);
-        (long firstLine, long lastLine) = (0, 0);
-        string? fault = null;
-        int read = 0;
-        while (fault is null && read < lines.Count)
+        var chunk = new LineChunk(lines.Count);
+        fault = null;
+        for (int i = 0; i < lines.Count && fault is null; i++)
         {
-            InputLine line = lines[read++];
-            if (format.Read(line.Text, out fault) is { } message)
+            InputLine line = lines[i];
+            if (format.Read(line.Text, out string? problem) is { } message)
             {
-                (firstLine, lastLine) = (messages.Count == 0 ? line.Number : firstLine, line.Number);
-                messages.Add(message);
+                chunk.Add(line, message);
             }
+
+            fault = problem is null ? null : new LineInputException(line.Number, $"the line is {problem}");
         }
 
-        return new ParsedLines(
-            messages, firstLine, lastLine, fault is null ? null : new LineInputException(lines[read - 1].Number, $"the line is {fault}"));
+        return chunk;
     }
 
-    private async Task PublishAsync(ParsedLines batch, CancellationToken cancellationToken)
+    private async Task<IReadOnlyList<PublishAnswer>> PublishAsync(
+        IReadOnlyList<OutgoingMessage> messages, CancellationToken token)
     {
-        (List<OutgoingMessage> messages, long firstLine, long lastLine, _) = batch;
-        if (messages.Count == 0)
+        long start = Stopwatch.GetTimestamp();
+        IReadOnlyList<PublishAnswer> answers = await publish(messages, token).ConfigureAwait(false);
+        Joiner.NoteResponse(answers as PublishSummary, Stopwatch.GetElapsedTime(start));
+        return answers;
+    }
+
+    private Exception Explain(Exception failure, IReadOnlyList<LineChunk> request)
+    {
+        if (failure is not WiberApiException error)
         {
-            return;
+            return failure;
         }
 
-        try
+        (long first, long last) = (request[0].FirstLine, request[^1].LastLine);
+        string outcome = error.Code == WiberErrorCodes.OutcomeUnknown ? $" Lines {first} to {last} may have been stored." : "";
+        return new MessageImportException(Describe(first, $"{error.Message}.{outcome}"), error)
         {
-            IReadOnlyList<PublishAnswer> answers =
-                await publisher.PublishAsync(messages, cancellationToken).ConfigureAwait(false);
-            AcknowledgedCount += answers.Count;
-            await acknowledged(answers).ConfigureAwait(false);
-        }
-        catch (WiberApiException error)
-        {
-            string outcome = error.Code == WiberErrorCodes.OutcomeUnknown ? $" Lines {firstLine} to {lastLine} may have been stored." : "";
-            throw new MessageImportException(Describe(firstLine, $"{error.Message}.{outcome}"), error)
-            {
-                LocalMessage = Describe(firstLine, $"{error.LocalMessage}.{outcome}"),
-            };
-        }
+            LocalMessage = Describe(first, $"{error.LocalMessage}.{outcome}"),
+        };
     }
 
     private string Describe(long line, string cause)
@@ -126,28 +142,4 @@ internal sealed class LineSender(
         };
         return $"line {line} and all later lines were not acknowledged: {cause}{stored}";
     }
-
-    /// <summary>The messages of a batch up to its first invalid line, and the error of that line.</summary>
-    private sealed record ParsedLines(List<OutgoingMessage> Messages, long FirstLine, long LastLine, LineInputException? Fault);
-}
-
-/// <summary>Publishes messages to one topic: the cluster, or a test.</summary>
-internal interface IMessagePublisher
-{
-    /// <summary>Publishes in order and returns, when all are acknowledged, an answer for each.</summary>
-    public Task<IReadOnlyList<PublishAnswer>> PublishAsync(
-        IReadOnlyList<OutgoingMessage> messages, CancellationToken cancellationToken);
-}
-
-/// <summary>Publishes to a topic of the cluster.</summary>
-/// <param name="client">The cluster.</param>
-/// <param name="topic">The topic.</param>
-/// <param name="acks">When messages count as sent.</param>
-/// <param name="partition">The partition; null lets the node choose.</param>
-internal sealed class ClusterPublisher(WiberClient client, string topic, Acks? acks = null, int? partition = null)
-    : IMessagePublisher
-{
-    public Task<IReadOnlyList<PublishAnswer>> PublishAsync(
-        IReadOnlyList<OutgoingMessage> messages, CancellationToken cancellationToken) =>
-        client.PublishAsync(topic, messages, acks, partition, cancellationToken);
 }

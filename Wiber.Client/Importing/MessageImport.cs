@@ -21,7 +21,7 @@ public sealed class MessageImport(string topic)
     /// Gets how long a line waits for more input to fill its batch. The default is 20 ms. With an infinite time, no read of the
     /// input is pending when the import stops at a line.
     /// </summary>
-    public TimeSpan Linger { get; init; } = new LineBatchOptions().Linger;
+    public TimeSpan Linger { get; init; } = new LineChunkOptions().Linger;
 
     /// <summary>Gets the advice that follows "if it is binary," in the error about invalid text.</summary>
     public string BinaryRemedy { get; init; } = PayloadCheck.BinaryRemedy;
@@ -70,8 +70,12 @@ public sealed class MessageImport(string topic)
         CancellationToken cancellationToken = default)
     {
         ILineFormat format = isJson ? new JsonLines(Template, BinaryRemedy) : new PayloadLines(Template, BinaryRemedy);
-        var sender = new LineSender(new ClusterPublisher(client, topic, Acks, Partition), format, acknowledged);
-        return sender.SendAsync(input, new LineBatchOptions { Linger = Linger }, cancellationToken);
+        var sender = new LineSender(
+            (messages, token) => client.PublishAsync(topic, messages, Acks, Partition, token), format, acknowledged)
+        {
+            Joiner = new ChunkJoiner(hasPartition: Partition is not null),
+        };
+        return sender.SendAsync(input, new LineChunkOptions { Linger = Linger }, cancellationToken);
     }
 }
 

@@ -78,6 +78,8 @@ public ref struct MessageBatchReader
     /// </summary>
     public Range CurrentRange { get; private set; }
 
+    internal readonly ReadOnlySpan<byte> CurrentBytes => _body[CurrentRange];
+
     /// <summary>
     /// Gets the error that stopped <see cref="MoveNext"/> or <see cref="Skip"/>, or <c>None</c> at the regular end of the
     /// batch.

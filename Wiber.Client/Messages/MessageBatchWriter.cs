@@ -147,47 +147,41 @@ public sealed class MessageBatchWriter
     /// <exception cref="InvalidOperationException">No batch has been started.</exception>
     public bool TryAdd(in MessageContent message, out MessageBatchError error)
     {
-        if (_end == 0)
-        {
-            throw new InvalidOperationException("call Begin before adding messages");
-        }
-
+        RequireBegun();
         int messageBytes;
         bool isPlain = IsPlain(message);
         bool isWide = !isPlain && message.TakesBytes && WideMessage.IsNeeded(message);
         error = isPlain ? MeasurePlain(message, out messageBytes) : Measure(message, isWide, out messageBytes);
-        int encodedBytes = Varint.Measure(messageBytes) + messageBytes;
-        if (error == MessageBatchError.None && Count == MessageBatchLimits.MessagesMax)
-        {
-            error = MessageBatchError.TooManyMessages;
-        }
-        else if (error == MessageBatchError.None && BodyBytes + encodedBytes > MessageBatchLimits.BatchBytesMax)
-        {
-            error = MessageBatchError.BatchTooLarge;
-        }
-
-        if (error != MessageBatchError.None)
+        if (error != MessageBatchError.None || !TryReserveMessage(messageBytes, out Span<byte> target, out error))
         {
             return false;
         }
 
-        Reserve(encodedBytes);
-        Span<byte> target = _buffer.AsSpan(_end, encodedBytes);
-        target = target[Varint.Write(target, messageBytes)..];
         error = isPlain ? WritePlain(message, target) : Write(message, isWide, target);
         if (error != MessageBatchError.None)
         {
             return false;
         }
 
-        if (isWide)
+        CommitMessage(messageBytes, isWide);
+        return true;
+    }
+
+    /// <summary>Tries to add the current message of a reader by copying its bytes, without validating it again.</summary>
+    /// <param name="source">A reader whose last call of <see cref="MessageBatchReader.MoveNext"/> returned true.</param>
+    /// <param name="error">The reason if the batch is full.</param>
+    /// <exception cref="InvalidOperationException">No batch has been started.</exception>
+    public bool TryAddCurrent(in MessageBatchReader source, out MessageBatchError error)
+    {
+        RequireBegun();
+        ReadOnlySpan<byte> message = source.CurrentBytes;
+        if (!TryReserveMessage(message.Length, out Span<byte> target, out error))
         {
-            _buffer[_headroomBytes] = MessageBatchFormat.SecondVersion;
+            return false;
         }
 
-        _end += encodedBytes;
-        Count++;
-        BinaryPrimitives.WriteUInt32LittleEndian(_buffer.AsSpan(_headroomBytes + MessageBatchFormat.CountOffset), (uint)Count);
+        message.CopyTo(target);
+        CommitMessage(message.Length, isWide: message[0] == (byte)WideMessage.Mark);
         return true;
     }
 
@@ -395,6 +389,45 @@ public sealed class MessageBatchWriter
         bool valid = field.TryWrite(rest[..bytes]);
         rest = rest[bytes..];
         return valid;
+    }
+
+    private void RequireBegun()
+    {
+        if (_end == 0)
+        {
+            throw new InvalidOperationException("call Begin before adding messages");
+        }
+    }
+
+    /// <summary>Writes the length of a message past the end of the batch, and returns the space for the message.</summary>
+    private bool TryReserveMessage(int messageBytes, out Span<byte> target, out MessageBatchError error)
+    {
+        int encodedBytes = Varint.Measure(messageBytes) + messageBytes;
+        target = default;
+        error = Count == MessageBatchLimits.MessagesMax ? MessageBatchError.TooManyMessages
+            : BodyBytes + encodedBytes > MessageBatchLimits.BatchBytesMax ? MessageBatchError.BatchTooLarge
+            : MessageBatchError.None;
+        if (error != MessageBatchError.None)
+        {
+            return false;
+        }
+
+        Reserve(encodedBytes);
+        target = _buffer.AsSpan(_end, encodedBytes);
+        target = target[Varint.Write(target, messageBytes)..];
+        return true;
+    }
+
+    private void CommitMessage(int messageBytes, bool isWide)
+    {
+        if (isWide)
+        {
+            _buffer[_headroomBytes] = MessageBatchFormat.SecondVersion;
+        }
+
+        _end += Varint.Measure(messageBytes) + messageBytes;
+        Count++;
+        BinaryPrimitives.WriteUInt32LittleEndian(_buffer.AsSpan(_headroomBytes + MessageBatchFormat.CountOffset), (uint)Count);
     }
 
     private void Reserve(int bytes)

@@ -4,10 +4,50 @@ using Wiber.Client.Messages;
 
 namespace Wiber.Client.Publishing;
 
-/// <summary>The messages of a publish as one encoded batch, for who takes no JSON.</summary>
+/// <summary>
+/// Encodes the messages of a publish as one batch. A node stores the same bytes as for their JSON form, so a retry may use
+/// either.
+/// </summary>
 internal static class EncodedBody
 {
-    /// <summary>Encodes them; the partition in the batch has no meaning.</summary>
+    /// <summary>Smaller requests gain too little to risk a second attempt at a node that accepts only JSON.</summary>
+    private const int MessagesMin = 64;
+
+    private const int PayloadBytesMin = 64 * 1024;
+
+    /// <summary>Encodes a large request for a node. Returns false if the request is to be sent as JSON.</summary>
+    public static bool TryEncode(string topic, IReadOnlyList<OutgoingMessage> messages, MessageBatchWriter batch)
+    {
+        if ((messages.Count < MessagesMin && messages.Sum(message => (long)message.Payload.Length) < PayloadBytesMin)
+            || !TopicName.TryValidate(topic, out _))
+        {
+            return false;
+        }
+
+        batch.Begin(topic);
+        for (int i = 0; i < messages.Count; i++)
+        {
+            if (!TryAdd(batch, messages[i]))
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
+    /// <summary>
+    /// Adds a message to a batch. Returns false if it needs JSON: it is delayed, its time would be rounded differently, or it is
+    /// invalid, which nodes explain.
+    /// </summary>
+    public static bool TryAdd(MessageBatchWriter batch, OutgoingMessage message) =>
+        message is { Clock: null, IsDelayed: false }
+        && message.FindContradiction() is null
+        && !(message.Timestamp < DateTimeOffset.UnixEpoch)
+        && TryReadPayload(message, out OutgoingMessage stored)
+        && batch.TryAdd(stored.ToContent(), out _);
+
+    /// <summary>Encodes a request for the Kafka bridge, which does not accept JSON.</summary>
     /// <exception cref="ArgumentException">A payload is not what its content type says.</exception>
     /// <exception cref="WiberApiException">
     /// What a node would say: the topic's name or a message breaks a limit, or all together are too much. And a message is to be delivered
@@ -30,7 +70,7 @@ internal static class EncodedBody
                     WiberErrorCodes.NeedsWiber, null, "delayed delivery requires a Wiber cluster; Kafka does not support it");
             }
 
-            if (!SingleMessage.TryReadPayload(messages[i], out OutgoingMessage message))
+            if (!TryReadPayload(messages[i], out OutgoingMessage message))
             {
                 // It says what is wrong with the payload.
                 PublishBody.Of(messages[i]);
@@ -43,6 +83,22 @@ internal static class EncodedBody
         }
 
         return new PublishBody(batch.Frame(), BatchFrame.MediaType);
+    }
+
+    /// <summary>Returns the message with its payload as it is stored, and whether the payload matches its content type.</summary>
+    private static bool TryReadPayload(OutgoingMessage message, out OutgoingMessage stored)
+    {
+        stored = message;
+        ReadOnlySpan<byte> payload = message.Payload.Span;
+        bool fits = message.IsPayloadNull || PayloadForm.Fits(message.ContentType, payload);
+        if (fits && !message.IsPayloadNull && PayloadForm.IsJson(message.ContentType)
+            && (payload.ContainsAny("\r\n"u8) || payload.Trim(" \t"u8).Length < payload.Length))
+        {
+            // In a JSON body, the value would be on one line and without the white space around it.
+            stored = message with { Payload = PublishBody.OneLine(payload).AsMemory().Trim(" \t"u8) };
+        }
+
+        return fits || message.IsCopy;
     }
 
     private static WiberApiException Refused(MessageBatchProblem problem) => problem.Error

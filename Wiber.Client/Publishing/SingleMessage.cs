@@ -20,34 +20,12 @@ internal static class SingleMessage
     /// <param name="batch">Where to encode it.</param>
     public static bool TryEncode(string topic, OutgoingMessage message, PublishIdentity identity, MessageBatchWriter batch)
     {
-        if (!TopicName.TryValidate(topic, out _)
-            || identity.Partition < 0
-            || message.Clock is not null
-            || message.FindContradiction() is not null
-            || message.IsDelayed
-            || message.Timestamp < DateTimeOffset.UnixEpoch
-            || Activity.Current is not null
-            || !TryReadPayload(message, out OutgoingMessage stored))
+        if (!TopicName.TryValidate(topic, out _) || identity.Partition < 0 || Activity.Current is not null)
         {
             return false;
         }
 
         batch.Begin(topic, identity.Partition ?? 0, identity.Producer, identity.Sequence);
-        return batch.TryAdd(stored.ToContent(), out _);
-    }
-
-    /// <summary>The message with its payload as it is stored. False if that is not what its content type says.</summary>
-    public static bool TryReadPayload(OutgoingMessage message, out OutgoingMessage stored)
-    {
-        stored = message;
-        bool fits = message.IsPayloadNull || PayloadForm.Fits(message.ContentType, message.Payload.Span);
-        if (fits && !message.IsPayloadNull && PayloadForm.IsJson(message.ContentType))
-        {
-            // As it comes out of a body of JSON: without what is around it, and on one line.
-            byte[] line = PublishBody.OneLine(message.Payload.Span);
-            stored = message with { Payload = line.AsMemory().Trim(" \t"u8) };
-        }
-
-        return fits || message.IsCopy;
+        return EncodedBody.TryAdd(batch, message);
     }
 }

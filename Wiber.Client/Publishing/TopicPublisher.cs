@@ -1,5 +1,3 @@
-using System.Diagnostics;
-using System.Threading.Channels;
 using Wiber.Client.Api;
 
 namespace Wiber.Client.Publishing;
@@ -11,11 +9,8 @@ namespace Wiber.Client.Publishing;
 /// </summary>
 public sealed class TopicPublisher : IAsyncDisposable
 {
-    private readonly Channel<PendingPublish> _waiting;
-    private readonly Func<IReadOnlyList<OutgoingMessage>, CancellationToken, Task<IReadOnlyList<PublishAnswer>>> _publish;
-    private readonly TopicPublisherOptions _options;
-    private readonly CancellationTokenSource _stop = new();
-    private readonly Task _run;
+    private readonly MessageBatcher<TaskCompletionSource<PublishAnswer>> _batcher;
+    private readonly TimeSpan _closeTimeout;
 
     /// <summary>Initializes a new instance for a topic.</summary>
     /// <param name="client">The client that sends the requests. It must outlive the publisher.</param>
@@ -35,11 +30,9 @@ public sealed class TopicPublisher : IAsyncDisposable
         ArgumentOutOfRangeException.ThrowIfLessThan(options.WaitingMax, 1);
         ArgumentOutOfRangeException.ThrowIfLessThan(options.RequestMessagesMax, 1);
         ArgumentOutOfRangeException.ThrowIfLessThan(options.RequestBytesMax, 1);
-        _publish = publish;
-        _options = options;
-        _waiting = Channel.CreateBounded<PendingPublish>(
-            new BoundedChannelOptions(options.WaitingMax) { SingleReader = true });
-        _run = Task.Run(RunAsync);
+        _closeTimeout = options.ClosePatience;
+        var limits = new MessageBatcherOptions(options.WaitingMax, options.RequestMessagesMax, options.RequestBytesMax);
+        _batcher = new MessageBatcher<TaskCompletionSource<PublishAnswer>>(publish, Complete, limits);
     }
 
     /// <summary>
@@ -62,17 +55,17 @@ public sealed class TopicPublisher : IAsyncDisposable
     public async Task<PublishAnswer> PublishAsync(OutgoingMessage message, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(message);
-        var pending = new PendingPublish(message);
+        var pending = new TaskCompletionSource<PublishAnswer>(TaskCreationOptions.RunContinuationsAsynchronously);
         try
         {
-            await _waiting.Writer.WriteAsync(pending, cancellationToken).ConfigureAwait(false);
+            await _batcher.AddAsync(message, pending, cancellationToken).ConfigureAwait(false);
         }
-        catch (ChannelClosedException)
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
             throw new ObjectDisposedException(nameof(TopicPublisher));
         }
 
-        return await pending.Answer.WaitAsync(cancellationToken).ConfigureAwait(false);
+        return await pending.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -82,73 +75,34 @@ public sealed class TopicPublisher : IAsyncDisposable
     /// </summary>
     public async ValueTask DisposeAsync()
     {
-        if (_waiting.Writer.TryComplete())
-        {
-            _stop.CancelAfter(_options.ClosePatience);
-        }
-
-        await _run.ConfigureAwait(false);
-        _stop.Dispose();
+        await _batcher.CompleteAsync(_closeTimeout).ConfigureAwait(false);
+        await _batcher.DisposeAsync().ConfigureAwait(false);
     }
 
-    private async Task RunAsync()
+    /// <summary>Each caller decides what its failure means, so the publisher always continues.</summary>
+    private static ValueTask Complete(BatchResult<TaskCompletionSource<PublishAnswer>> result)
     {
-        var request = new List<PendingPublish>();
-        while (await _waiting.Reader.WaitToReadAsync(CancellationToken.None).ConfigureAwait(false))
+        for (int i = 0; i < result.States.Count; i++)
         {
-            Gather(request);
-            await SendAsync(request).ConfigureAwait(false);
-            request.Clear();
-        }
-    }
+            TaskCompletionSource<PublishAnswer> pending = result.States[i];
+            if (result.Error is null)
+            {
+                pending.SetResult(result.Answers[i]);
+            }
+            else if (result.Error is OperationCanceledException)
+            {
+                pending.SetCanceled();
+            }
+            else
+            {
+                pending.SetException(result.Error);
 
-    /// <summary>Takes what waits, as much as a request may have, and at least one.</summary>
-    private void Gather(List<PendingPublish> request)
-    {
-        long bytes = 0;
-        while (request.Count < _options.RequestMessagesMax && _waiting.Reader.TryPeek(out PendingPublish? next))
-        {
-            bytes += next.Message.Payload.Length;
-            if (request.Count > 0
-                && (bytes > _options.RequestBytesMax || next.Message.FirstTry != request[0].Message.FirstTry))
-            {
-                return;
+                // A caller that stopped waiting never observes the exception.
+                _ = pending.Task.Exception;
             }
+        }
 
-            bool isTaken = _waiting.Reader.TryRead(out PendingPublish? taken);
-            Debug.Assert(isTaken && ReferenceEquals(next, taken), "there is one reader");
-            request.Add(next);
-        }
-    }
-
-    private async Task SendAsync(IReadOnlyList<PendingPublish> request)
-    {
-        try
-        {
-            IReadOnlyList<PublishAnswer> answers =
-                await _publish([.. request.Select(pending => pending.Message)], _stop.Token).ConfigureAwait(false);
-            for (int i = 0; i < request.Count; i++)
-            {
-                request[i].Acknowledge(answers[i]);
-            }
-        }
-        catch (Exception error)
-            when (request.Count > 1 && error is (ArgumentException or WiberApiException { IsOfRequestItself: true }))
-        {
-            // A request is refused as a whole. Each message on its own hears what is wrong with it, and the others are stored.
-            foreach (PendingPublish pending in request)
-            {
-                await SendAsync([pending]).ConfigureAwait(false);
-            }
-        }
-        catch (Exception error)
-        {
-            // Whoever waits for a message decides what its failure means; the publisher goes on with the next.
-            foreach (PendingPublish pending in request)
-            {
-                pending.Fail(error);
-            }
-        }
+        return ValueTask.CompletedTask;
     }
 }
 
@@ -172,30 +126,4 @@ public sealed record TopicPublisherOptions
 
     /// <summary>Gets how long disposal waits for queued messages to be acknowledged. The default is 10 seconds.</summary>
     public TimeSpan ClosePatience { get; init; } = TimeSpan.FromSeconds(10);
-}
-
-/// <summary>A message that waits for its acknowledgement, and for whom it does.</summary>
-internal sealed class PendingPublish(OutgoingMessage message)
-{
-    private readonly TaskCompletionSource<PublishAnswer> _answer = new(TaskCreationOptions.RunContinuationsAsynchronously);
-
-    public OutgoingMessage Message => message;
-
-    public Task<PublishAnswer> Answer => _answer.Task;
-
-    public void Acknowledge(PublishAnswer answer) => _answer.TrySetResult(answer);
-
-    public void Fail(Exception error)
-    {
-        if (error is OperationCanceledException)
-        {
-            _answer.TrySetCanceled();
-            return;
-        }
-
-        _answer.TrySetException(error);
-
-        // Who stopped waiting before has no use for it.
-        _ = _answer.Task.Exception;
-    }
 }

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Net;
 using Wiber.Client.Api;
 
 namespace Wiber.Client.Transport;
@@ -44,6 +45,7 @@ internal sealed class FailoverSender(
         WiberApiException? last = null;
         WiberApiException? other = null;
         bool mayBeDone = false;
+        bool mayBeDoneInOtherForm = false;
         HashSet<Uri> shut = [];
         ApiRequest asked = request;
         try
@@ -69,6 +71,15 @@ internal sealed class FailoverSender(
                 cancellationToken.ThrowIfCancellationRequested();
                 switch (attempt.Outcome)
                 {
+                    case AttemptOutcome.Refused when attempt.Error!.Status == (int)HttpStatusCode.UnsupportedMediaType
+                        && request.Fallback?.Invoke() is { } body:
+                        mayBeDoneInOtherForm = mayBeDone || request.IsResend;
+                        request = request with { Body = body.Bytes, ContentType = body.ContentType, Fallback = null };
+                        asked = request with { IsToForward = asked.IsToForward };
+                        continue;
+                    case AttemptOutcome.Refused when mayBeDoneInOtherForm:
+                        // The fallback is larger, so even its rejection says nothing about the earlier attempt.
+                        throw GaveUp(start, attempt.Error, mayBeDone: true);
                     case AttemptOutcome.Refused when mayBeDone && attempt.Error!.Code == request.DoneCode:
                         return attempt;
                     case AttemptOutcome.Refused:

@@ -346,6 +346,11 @@ internal sealed record ApiRequest
 
     public string? ContentType { get; init; }
 
+    /// <summary>
+    /// Creates the body for a node that does not support <see cref="ContentType"/>; null if there is no other form.
+    /// </summary>
+    public Func<PublishBody>? Fallback { get; init; }
+
     /// <summary>What came of it already at a node, without a request of its own; null if nothing was tried.</summary>
     public (Uri Node, Attempt Attempt)? First { get; init; }
 

@@ -37,15 +37,21 @@ internal sealed partial class MessageBroker
     /// <summary>
     /// Finds the original of a duplicate, to report its time; null if it is gone or corrupt. The publish succeeds either way.
     /// </summary>
-    public StoredMessage? FindOriginal(string topic, int partition, long offset)
+    public StoredMessage? FindOriginal(string topic, int partition, long offset) =>
+        FindOriginals(topic, partition, offset, count: 1) is [var found] && found.Offset == offset ? found : null;
+
+    /// <summary>Like <see cref="FindOriginal"/>, for up to <paramref name="count"/> messages at or after an offset.</summary>
+    public IReadOnlyList<StoredMessage> FindOriginals(string topic, int partition, long offset, int count)
     {
+        int bytesMax = count == 1 ? 1 : 1 << 20;
+        var read = new TopicRead { Topic = topic, Partition = partition, MessagesMax = count, BytesMax = bytesMax };
         try
         {
-            return FindMessage(topic, partition, offset);
+            return Find(read, TopicCursor.At(partition, offset)).Messages;
         }
         catch (ArchiveCorruptException)
         {
-            return null;
+            return [];
         }
     }
 

@@ -25,7 +25,7 @@ internal sealed class SendLanes(Guid session, Acks? acks, CancellationToken canc
     public IReadOnlyCollection<SendLane> All => _lanes.Values;
 
     /// <summary>How many messages were acknowledged.</summary>
-    public long AcknowledgedCount => _lanes.Values.Sum(lane => lane.Sender.AcknowledgedCount);
+    public long AcknowledgedCount => _lanes.Values.Sum(lane => lane.AcknowledgedCount);
 
     /// <summary>A pipeline has too many places to send to.</summary>
     public static CommandException TooMany() => new(
@@ -48,7 +48,8 @@ internal sealed class SendLanes(Guid session, Acks? acks, CancellationToken canc
         }
 
         long requests = 0;
-        var sender = new BatchSender(
+        lane = new SendLane(
+            connection.ConfigOrAddresses,
             async (messages, token) => (++requests, partition, messages) switch
             {
                 (1, null, [{ Key: null, KeyBytes: null } first]) =>
@@ -56,10 +57,8 @@ internal sealed class SendLanes(Guid session, Acks? acks, CancellationToken canc
                 (_, _, [var only]) => [await connection.Client.PublishAsync(topic, only, acks, partition, token).ConfigureAwait(false)],
                 _ => await connection.Client.PublishAsync(topic, messages, acks, partition, token).ConfigureAwait(false),
             },
-            new BatchSenderOptions(),
             cancellationToken);
-        OpenSenders.Add(session, sender);
-        lane = new SendLane(sender, connection.ConfigOrAddresses);
+        OpenSenders.Add(session, lane);
         _lanes.Add(key, lane);
         return lane;
     }
@@ -72,20 +71,15 @@ internal sealed class SendLanes(Guid session, Acks? acks, CancellationToken canc
     {
         if (!cancellationToken.IsCancellationRequested)
         {
-            Task.WhenAll(_lanes.Values.Select(lane => lane.Sender.CompleteAsync(DrainPatience))).GetAwaiter().GetResult();
+            Task.WhenAll(_lanes.Values.Select(lane => lane.Batcher.CompleteAsync(DrainPatience))).GetAwaiter().GetResult();
         }
 
         foreach (SendLane lane in _lanes.Values)
         {
-            OpenSenders.Remove(lane.Sender);
-            lane.Sender.DisposeAsync().AsTask().GetAwaiter().GetResult();
+            OpenSenders.Remove(lane);
+            lane.DisposeAsync().AsTask().GetAwaiter().GetResult();
         }
 
         _lanes.Clear();
     }
 }
-
-/// <summary>Sends to one place in order.</summary>
-/// <param name="Sender">Sends.</param>
-/// <param name="Cluster">The cluster, as -Config takes it.</param>
-internal sealed record SendLane(BatchSender Sender, string Cluster);

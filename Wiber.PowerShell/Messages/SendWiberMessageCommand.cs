@@ -253,16 +253,15 @@ public sealed class SendWiberMessageCommand : ClusterCommand
             return;
         }
 
-        var pending = new PendingMessage(message, Subject);
         bool isSlow = _count++ > 0 && Stopwatch.GetElapsedTime(_lastInput) > SlowPace;
-        if (!lane.Sender.TryAdd(pending))
+        if (!lane.Batcher.TryAdd(message, Subject))
         {
-            Finish(lane, token => lane.Sender.AddAsync(pending, token));
+            Finish(lane, token => lane.Batcher.AddAsync(message, Subject, token).AsTask());
         }
 
         if (isSlow)
         {
-            Finish(lane, lane.Sender.FlushAsync);
+            Finish(lane, lane.Batcher.FlushAsync);
         }
 
         Deliver(lane);
@@ -273,7 +272,7 @@ public sealed class SendWiberMessageCommand : ClusterCommand
     {
         foreach (SendLane lane in _lanes!.All)
         {
-            Finish(lane, lane.Sender.FlushAsync);
+            Finish(lane, lane.Batcher.FlushAsync);
             Deliver(lane);
         }
 
@@ -317,7 +316,7 @@ public sealed class SendWiberMessageCommand : ClusterCommand
         }
         catch (CommandException refusal)
         {
-            FindLane(null).Sender.NoteRefusal(refusal);
+            FindLane(null).NoteRefusal(refusal);
             throw;
         }
     }
@@ -394,7 +393,7 @@ public sealed class SendWiberMessageCommand : ClusterCommand
 
     private void Deliver(SendLane lane)
     {
-        while (lane.Sender.TryTake(out SendOutcome outcome))
+        while (lane.TryTake(out SendOutcome outcome))
         {
             if (outcome.Error is { } error)
             {

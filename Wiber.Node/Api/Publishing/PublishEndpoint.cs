@@ -16,8 +16,8 @@ using TopicDescription = Wiber.Node.Broker.Topics.TopicDescription;
 namespace Wiber.Node.Api.Publishing;
 
 /// <summary>
-/// <c>POST /v1/topics/{topic}/messages</c>: stores one message, an array of them, or NDJSON. Answers when they are as safe as
-/// <c>acks</c> asks: <c>quorum</c>, <c>leader</c> or <c>none</c>, by default what the topic has.
+/// <c>POST /v1/topics/{topic}/messages</c>: stores one message, an array of them, NDJSON, or an <see cref="EncodedPublish"/>.
+/// Answers when they are as safe as <c>acks</c> asks: <c>quorum</c>, <c>leader</c> or <c>none</c>, by default what the topic has.
 /// </summary>
 /// <remarks>
 /// Without <c>partition</c> messages go by their key, and those without one from request to request to the next partition. Headers
@@ -40,10 +40,11 @@ internal sealed class PublishEndpoint(
         (ulong, ulong)? identity = ReadIdentity(request);
         await leadership.RequireAsync(request);
         using RequestBody body = await RequestBody.ReadAsync(request, limits.RequestBytes, context.RequestAborted);
-        bool isLines = RequestContentType.IsLines(request.ContentType);
+        bool isEncoded = RequestContentType.Is(request.ContentType, BatchFrame.MediaType);
+        bool isLines = !isEncoded && RequestContentType.IsLines(request.ContentType);
         TopicDescription topic = await publisher.FindTopicAsync(name, Caller.Of(request));
         RoutedBatch batch = publisher.Begin(topic, partition, identity);
-        AnswerShape shape = ReadMessages(body.Span, isLines, batch);
+        AnswerShape shape = ReadMessages(body.Span, isEncoded, isLines, batch);
         if (batch.Count == 0)
         {
             await PublishAnswer.WriteEmptyAsync(context.Response, shape);
@@ -55,13 +56,17 @@ internal sealed class PublishEndpoint(
         if (result.Status == ProposalStatus.Accepted)
         {
             context.Response.StatusCode = StatusCodes.Status202Accepted;
-            await PublishAnswer.WriteAcceptedAsync(context.Response, batch, shape);
+            await (isEncoded
+                ? JsonAnswer.WriteAsync(context.Response, json => EncodedPublish.WriteSummary(json, batch, outcomes: null))
+                : PublishAnswer.WriteAcceptedAsync(context.Response, batch, shape));
             return;
         }
 
         IReadOnlyList<ApplyOutcome> outcomes = PublishProblems.RequireApplied(leadership, result, request);
         PublishProblems.RequireStored(outcomes);
-        await PublishAnswer.WriteAsync(context.Response, broker, outcomes, batch.Places, shape);
+        await (isEncoded && EncodedPublish.CanSummarize(outcomes)
+            ? JsonAnswer.WriteAsync(context.Response, json => EncodedPublish.WriteSummary(json, batch, outcomes))
+            : PublishAnswer.WriteAsync(context.Response, broker, outcomes, batch.Places, shape));
     }
 
     private static ProposalAcks? ReadAcks(HttpRequest request) =>
@@ -88,8 +93,14 @@ internal sealed class PublishEndpoint(
         };
     }
 
-    private static AnswerShape ReadMessages(ReadOnlySpan<byte> body, bool isLines, RoutedBatch batch)
+    private static AnswerShape ReadMessages(ReadOnlySpan<byte> body, bool isEncoded, bool isLines, RoutedBatch batch)
     {
+        if (isEncoded)
+        {
+            EncodedPublish.Read(body, batch);
+            return AnswerShape.Array;
+        }
+
         if (isLines)
         {
             MessageJsonReader.ReadLines(body, batch);
@@ -120,6 +131,8 @@ internal static class RequestContentType
             _ => throw Unsupported(mediaType, $"{JsonAnswer.ContentType} or {Lines}"),
         };
     }
+
+    public static bool Is(string? contentType, string mediaType) => MediaType(contentType) == mediaType;
 
     /// <exception cref="ProblemException">The body calls itself something else.</exception>
     public static void Require(string? contentType, string wanted)
@@ -158,12 +171,13 @@ internal static class PublishAnswer
         IReadOnlyList<MessagePart> places,
         AnswerShape shape)
     {
-        string[][] ids = [.. outcomes.Select(outcome => ReadIds(outcome, broker))];
+        var times = new OriginalTimes(broker, outcomes);
+        string[][] ids = [.. outcomes.Select(outcome => ReadIds(outcome, (broker, times)))];
         return WriteAllAsync(response, shape, places, (json, place) =>
         {
             ApplyOutcome outcome = outcomes[place.Part];
             MessageOutcome message = outcome[place.Position];
-            WriteFields(json, outcome, message, ids[place.Part][place.Position], FindTimestamp(broker, outcome, message));
+            WriteFields(json, outcome, message, ids[place.Part][place.Position], times.Of(outcome, message));
             if (place.DeliverAt is { } deliverAt)
             {
                 json.WriteString("deliverAt"u8, TimestampConverter.ToText(deliverAt));
@@ -175,7 +189,7 @@ internal static class PublishAnswer
     public static void WriteOne(Utf8JsonWriter json, ApplyOutcome outcome)
     {
         json.WriteStartObject();
-        WriteFields(json, outcome, outcome[0], ReadIds(outcome, broker: null)[0], outcome.Entry.Header.TimestampUs);
+        WriteFields(json, outcome, outcome[0], ReadIds(outcome, delays: null)[0], outcome.Entry.Header.TimestampUs);
         json.WriteEndObject();
     }
 
@@ -234,14 +248,14 @@ internal static class PublishAnswer
             },
             ContentTypeOf(shape));
 
-    /// <summary>The broker is needed only if the messages may be delayed.</summary>
-    private static string[] ReadIds(ApplyOutcome outcome, MessageBroker? broker)
+    /// <summary><paramref name="delays"/> is needed only if the messages may be delayed.</summary>
+    private static string[] ReadIds(ApplyOutcome outcome, (MessageBroker Broker, OriginalTimes Times)? delays)
     {
         string[] ids = new string[outcome.Count];
         MessageBatchReader batch = outcome.OpenBatch();
         while (batch.MoveNext())
         {
-            ids[batch.Position] = FindPlannedId(broker, outcome, batch.Current, batch.Position)
+            ids[batch.Position] = FindPlannedId(delays, outcome, batch.Current, batch.Position)
                 ?? MessageId.ToString(batch.Current, outcome.IdIndex, batch.Position);
         }
 
@@ -249,11 +263,12 @@ internal static class PublishAnswer
     }
 
     /// <summary>The id with which a delayed message will be delivered. Its sender's id is in a header.</summary>
-    private static string? FindPlannedId(MessageBroker? broker, ApplyOutcome outcome, in MessageView message, int position) =>
+    private static string? FindPlannedId(
+        (MessageBroker Broker, OriginalTimes Times)? delays, ApplyOutcome outcome, in MessageView message, int position) =>
         outcome.Topic == PlannedDelivery.WaitingTopic
             ? PlannedDelivery.Find(message.Headers.ToArray(), out _)?.Id
-                ?? broker?.GenerateDelayedId(
-                    message, outcome.IdIndex, position, FindTimestamp(broker, outcome, outcome[position]))
+                ?? delays?.Broker.GenerateDelayedId(
+                    message, outcome.IdIndex, position, delays.Value.Times.Of(outcome, outcome[position]))
             : null;
 
     private static void WriteFields(
@@ -266,11 +281,6 @@ internal static class PublishAnswer
         json.WriteBoolean("duplicate"u8, message.Duplicate);
         JsonText.WriteTime(json, "timestamp"u8, timestampUs);
     }
-
-    /// <summary>A duplicate has the time of its original, if that is still there.</summary>
-    private static long? FindTimestamp(MessageBroker broker, ApplyOutcome outcome, MessageOutcome message) => message.Duplicate
-        ? broker.FindOriginal(outcome.Topic, message.Partition, message.Offset)?.TimestampUs
-        : outcome.Entry.Header.TimestampUs;
 }
 
 /// <summary>An answer has the shape of its request.</summary>

@@ -248,6 +248,7 @@ internal sealed class RoutedBatch(
     private readonly List<MessageBatchWriter> _parts = [];
     private readonly List<int> _partitions = [];
     private readonly List<MessagePart> _places = [];
+    private int _expectedBytes;
     private int _largestPayloadBytes;
     private int _largestDelayedPayloadBytes;
 
@@ -270,6 +271,9 @@ internal sealed class RoutedBatch(
 
     public string Topic => topic;
 
+    /// <summary>The number of partitions of the topic.</summary>
+    public int PartitionCount => route.Partitions;
+
     /// <summary>The partition of each batch.</summary>
     public IReadOnlyList<int> Partitions => _partitions;
 
@@ -286,6 +290,31 @@ internal sealed class RoutedBatch(
     /// <summary>Adds a message, or says why it cannot be; then nothing changed.</summary>
     public bool TryAdd(in MessageContent message, out MessageBatchError error) =>
         TryAdd(message, route.Of(message.Key), null, out error);
+
+    /// <summary>Announces the size of the request, so that the batches are rarely copied as they grow.</summary>
+    public void Expect(int messages, int bytes)
+    {
+        _places.EnsureCapacity(messages);
+        _expectedBytes = bytes;
+    }
+
+    /// <summary>Adds the current message of a validated batch, or returns why it cannot be added.</summary>
+    public bool TryAddCurrent(in MessageBatchReader source, out MessageBatchError error)
+    {
+        MessageView message = source.Current;
+        bool hasKey = message.Has(MessageFields.Key);
+        int part = FindPart(route.Of(hasKey ? message.Key : default(MessageField)), isSpread: hasKey && route.Chosen is null);
+        int payloadBytes = message.Payload.Length;
+        error = MessageBatchError.PayloadTooLarge;
+        if (payloadBytes > payloadBytesMax || !_parts[part].TryAddCurrent(source, out error))
+        {
+            return false;
+        }
+
+        _places.Add(new MessagePart(part, _parts[part].Count - 1));
+        _largestPayloadBytes = Math.Max(_largestPayloadBytes, payloadBytes);
+        return true;
+    }
 
     /// <summary>Adds a message that is to come later: until then it waits in another topic.</summary>
     /// <param name="message">The message.</param>
@@ -340,14 +369,17 @@ internal sealed class RoutedBatch(
         return error == MessageBatchError.None;
     }
 
-    private int FindPart(int partition)
+    private int FindPart(int partition, bool isSpread = false)
     {
         if (_partOf.TryGetValue(partition, out int part))
         {
             return part;
         }
 
-        var batch = new MessageBatchWriter(LogRecordHeader.Bytes);
+        // The slack covers the partition count in the header and the padding of the record.
+        const int SlackBytes = 16;
+        int shareBytes = isSpread && route.Partitions > 1 ? _expectedBytes / route.Partitions * 5 / 4 : _expectedBytes;
+        var batch = new MessageBatchWriter(LogRecordHeader.Bytes, shareBytes + SlackBytes);
         (ulong producer, ulong sequence) = identity ?? default;
         if (partition == Waiting)
         {

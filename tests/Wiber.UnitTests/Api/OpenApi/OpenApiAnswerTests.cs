@@ -36,6 +36,20 @@ public sealed class OpenApiAnswerTests(SingleNode node) : IClassFixture<SingleNo
         await CheckAsync("GET " + Route, "/v1/topics/one/messages?order=timestamp&windowMs=60000", 200);
     }
 
+    [Theory]
+    [InlineData("quorum", 200)]
+    [InlineData("leader", 202)]
+    public async Task The_summary_of_an_encoded_publish_matches_the_document(string acks, int status)
+    {
+        var batch = new MessageBatchWriter(BatchFrame.HeaderBytes);
+        batch.Begin("encoded");
+        Assert.True(batch.TryAdd(new MessageContent { Payload = "a" }, out _));
+        using var content = new ReadOnlyMemoryContent(batch.Frame());
+        content.Headers.ContentType = new MediaTypeHeaderValue(BatchFrame.MediaType);
+        await CheckAsync(
+            "POST /v1/topics/{topic}/messages", $"/v1/topics/encoded/messages?acks={acks}", status, content: content);
+    }
+
     [Fact]
     public async Task Messages_that_are_no_text_answer_as_the_document_says()
     {

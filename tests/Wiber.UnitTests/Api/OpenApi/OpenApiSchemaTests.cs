@@ -19,10 +19,10 @@ public sealed partial class OpenApiSchemaTests(SingleNode node) : IClassFixture<
     // Made by the client from the answers of several nodes.
     private static readonly Type[] ClientOnly = [typeof(ClusterStatus), typeof(ClusterNodeStatus)];
 
-    // What the client library has no property for: it reads the first as raw JSON, ignores the second, and writes the others by
-    // hand.
+    // What the client library has no property for: it reads the first as raw JSON, ignores the second, and reads or writes the
+    // others by hand.
     private static readonly string[] WithoutType =
-        ["PeerStatus", "ProducerEpoch", "ControlResponse", nameof(OutgoingMessage), nameof(MessageHeader)];
+        ["PeerStatus", "ProducerEpoch", "ControlResponse", nameof(OutgoingMessage), nameof(MessageHeader), nameof(PublishSummary)];
 
     // What nodes send and the client library does not read.
     private static readonly Dictionary<string, string[]> NodeOnly = new()

@@ -309,6 +309,8 @@ public sealed class PublishTests
         using var client = new WiberClient([node.Uri]);
         OutgoingMessage json = OutgoingMessage.Json(Encoding.UTF8.GetBytes("{\"a\":\r\n [1.0,\"x\\ny\"]}"));
 
+        // A delay requires JSON, whatever the size of the request.
+        json = json with { Delay = TimeSpan.Zero };
         IReadOnlyList<PublishAnswer> answers = await client.PublishAsync("t", Enumerable.Repeat(json, count).ToArray());
 
         Assert.Equal(Enumerable.Range(0, count).Select(i => (long?)i), answers.Select(answer => answer.Offset));

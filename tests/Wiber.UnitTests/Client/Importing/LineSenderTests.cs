@@ -11,7 +11,7 @@ namespace Wiber.UnitTests.Client.Importing;
 /// </summary>
 public sealed class LineSenderTests
 {
-    private static readonly LineBatchOptions TenLines = new() { LinesMax = 10, Linger = TimeSpan.FromSeconds(30) };
+    private static readonly LineChunkOptions TenLines = new() { LinesMax = 10, Linger = TimeSpan.FromSeconds(30) };
 
     [Fact]
     public async Task Lines_are_published_in_order_with_everything_the_template_says()
@@ -19,7 +19,7 @@ public sealed class LineSenderTests
         var publisher = new FakePublisher();
         var answered = new List<long>();
         var template = new OutgoingMessage { Payload = default, Sender = "alice", Key = "k" };
-        var sender = new LineSender(publisher, new PayloadLines(template), answers =>
+        var sender = new LineSender(publisher.PublishAsync, new PayloadLines(template), answers =>
         {
             answered.AddRange(answers.Select(answer => answer.Offset!.Value));
             return Task.CompletedTask;
@@ -42,7 +42,7 @@ public sealed class LineSenderTests
         string code, string expected, string alsoExpected, bool maybeStored)
     {
         var publisher = new FakePublisher { FailAtBatch = 3, Error = new WiberApiException(code, 503, "no room") };
-        var sender = new LineSender(publisher, new PayloadLines(Template()), _ => Task.CompletedTask);
+        var sender = new LineSender(publisher.PublishAsync, new PayloadLines(Template()), _ => Task.CompletedTask);
 
         MessageImportException error = await Assert.ThrowsAsync<MessageImportException>(
             () => sender.SendAsync(Lines(50), TenLines, CancellationToken.None));
@@ -58,7 +58,7 @@ public sealed class LineSenderTests
     public async Task A_failed_batch_ends_the_import_while_the_input_is_idle()
     {
         var publisher = new FakePublisher { FailAtBatch = 1, Error = new WiberApiException("overloaded", 503, "no room") };
-        var sender = new LineSender(publisher, new PayloadLines(Template()), _ => Task.CompletedTask);
+        var sender = new LineSender(publisher.PublishAsync, new PayloadLines(Template()), _ => Task.CompletedTask);
         var input = new Pipe();
         await input.Writer.WriteAsync(Lines(10).ToArray());
 
@@ -74,7 +74,7 @@ public sealed class LineSenderTests
     public async Task An_invalid_line_is_reported_after_the_outcome_of_the_batch_in_flight(int failAtBatch, string line, string cause)
     {
         var publisher = new FakePublisher { FailAtBatch = failAtBatch, Error = new WiberApiException("overloaded", 503, "no room") };
-        var sender = new LineSender(publisher, new PayloadLines(Template()), _ => Task.CompletedTask);
+        var sender = new LineSender(publisher.PublishAsync, new PayloadLines(Template()), _ => Task.CompletedTask);
 
         MessageImportException error = await Assert.ThrowsAsync<MessageImportException>(
             () => sender.SendAsync(new MemoryStream([.. Lines(10).ToArray(), 0xff]), TenLines, CancellationToken.None));
@@ -87,7 +87,7 @@ public sealed class LineSenderTests
     public async Task A_line_that_is_no_text_is_named_and_the_lines_before_it_are_sent()
     {
         var publisher = new FakePublisher();
-        var sender = new LineSender(publisher, new PayloadLines(Template()), _ => Task.CompletedTask);
+        var sender = new LineSender(publisher.PublishAsync, new PayloadLines(Template()), _ => Task.CompletedTask);
         byte[] input = [.. "one\ntwo\n"u8, 0xff, 0xfe, .. "\nfour\n"u8];
 
         MessageImportException error = await Assert.ThrowsAsync<MessageImportException>(
@@ -122,7 +122,7 @@ public sealed class LineSenderTests
     private static MemoryStream Lines(int count) =>
         new(Encoding.UTF8.GetBytes(string.Concat(Enumerable.Range(1, count).Select(i => $"line {i}\n"))));
 
-    private sealed class FakePublisher : IMessagePublisher
+    private sealed class FakePublisher
     {
         private int _atOnce;
 

@@ -59,8 +59,8 @@ public sealed class SavedInputTests
         var publisher = new RecordingPublisher();
         var format = new PayloadLines(new OutgoingMessage { Payload = default, ContentType = "application/octet-stream" });
 
-        await new LineSender(publisher, format, _ => Task.CompletedTask).SendAsync(
-            new MemoryStream(bytes), new LineBatchOptions(), CancellationToken.None);
+        await new LineSender(publisher.PublishAsync, format, _ => Task.CompletedTask).SendAsync(
+            new MemoryStream(bytes), new LineChunkOptions(), CancellationToken.None);
 
         Assert.Equal(bytes, Assert.Single(publisher.Payloads));
     }
@@ -69,12 +69,13 @@ public sealed class SavedInputTests
     public async Task Text_that_breaks_off_is_named_behind_the_lines_that_were_sent()
     {
         var publisher = new RecordingPublisher();
-        var sender = new LineSender(publisher, new PayloadLines(new OutgoingMessage { Payload = default }), _ => Task.CompletedTask);
+        var sender = new LineSender(
+            publisher.PublishAsync, new PayloadLines(new OutgoingMessage { Payload = default }), _ => Task.CompletedTask);
         byte[] halfACharacter = [0x3d, 0xd8, .. "x\0"u8];
         byte[] input = [.. Encoding.Unicode.GetPreamble(), .. Encoding.Unicode.GetBytes("a\nb"), .. halfACharacter];
 
         MessageImportException error = await Assert.ThrowsAsync<MessageImportException>(
-            () => sender.SendAsync(new PieceStream(input, 2), new LineBatchOptions(), CancellationToken.None));
+            () => sender.SendAsync(new PieceStream(input, 2), new LineChunkOptions(), CancellationToken.None));
 
         Assert.StartsWith("line 2 and all later lines were not acknowledged: the input is not valid UTF-16", error.Message);
         Assert.Equal("a"u8.ToArray(), Assert.Single(publisher.Payloads));
@@ -90,10 +91,10 @@ public sealed class SavedInputTests
     {
         var publisher = new RecordingPublisher();
         var sender = new LineSender(
-            publisher, new JsonLines(new OutgoingMessage { Payload = default }), _ => Task.CompletedTask);
+            publisher.PublishAsync, new JsonLines(new OutgoingMessage { Payload = default }), _ => Task.CompletedTask);
 
         MessageImportException error = await Assert.ThrowsAsync<MessageImportException>(() => sender.SendAsync(
-            new MemoryStream(Encoding.Latin1.GetBytes(latin1)), new LineBatchOptions(), CancellationToken.None));
+            new MemoryStream(Encoding.Latin1.GetBytes(latin1)), new LineChunkOptions(), CancellationToken.None));
 
         Assert.StartsWith(line, error.Message);
         Assert.Contains(reason, error.Message);
@@ -104,12 +105,12 @@ public sealed class SavedInputTests
     private static async Task<List<string>> SendAsync(byte[] input, int pieceBytes, ILineFormat format)
     {
         var publisher = new RecordingPublisher();
-        var sender = new LineSender(publisher, format, _ => Task.CompletedTask);
-        await sender.SendAsync(new PieceStream(input, pieceBytes), new LineBatchOptions(), CancellationToken.None);
+        var sender = new LineSender(publisher.PublishAsync, format, _ => Task.CompletedTask);
+        await sender.SendAsync(new PieceStream(input, pieceBytes), new LineChunkOptions(), CancellationToken.None);
         return [.. publisher.Payloads.Select(Encoding.UTF8.GetString)];
     }
 
-    private sealed class RecordingPublisher : IMessagePublisher
+    private sealed class RecordingPublisher
     {
         public List<byte[]> Payloads { get; } = [];
 

@@ -18,11 +18,11 @@ internal sealed class LineInputException(long line, string message) : Exception(
 }
 
 /// <summary>
-/// Cuts a stream into lines and hands them on in batches: full ones while input comes fast, small ones soon when it trickles.
+/// Cuts a stream into lines and returns them in chunks: full ones while input comes fast, small ones soon when it trickles.
 /// Lines end with LF or CRLF; the last one needs no end. An input that ends with a line end has no empty line after it.
 /// In text without any LF, lines end with CR.
 /// </summary>
-internal sealed class LineBatcher(Stream input, LineBatchOptions options)
+internal sealed class LineChunker(Stream input, LineChunkOptions options)
 {
     private const int BufferBytes = 64 * 1024;
 
@@ -44,7 +44,7 @@ internal sealed class LineBatcher(Stream input, LineBatchOptions options)
     /// <summary>The input, decoded if it is text; there once the first bytes are.</summary>
     private Stream? _text;
 
-    /// <summary>Reads to the end. The input is read ahead by one buffer at most while a batch is being worked on.</summary>
+    /// <summary>Reads to the end. The input is read ahead by one buffer at most while a chunk is being worked on.</summary>
     /// <exception cref="LineInputException">After the lines before it were handed on.</exception>
     public async IAsyncEnumerable<IReadOnlyList<InputLine>> ReadAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
@@ -60,7 +60,7 @@ internal sealed class LineBatcher(Stream input, LineBatchOptions options)
                 linger = lines.Count == 0 ? Task.Delay(options.Linger, cancellationToken) : linger;
                 lines.Add(line);
                 bytes += line.Text.Length;
-                isFull = lines.Count >= options.LinesMax || bytes >= options.BatchBytesMax;
+                isFull = lines.Count >= options.LinesMax || bytes >= options.ChunkBytesMax;
             }
 
             bool isOver = _isAtEnd && !isFull;
@@ -188,13 +188,13 @@ internal sealed class LineBatcher(Stream input, LineBatchOptions options)
 }
 
 /// <summary>When lines are handed on together.</summary>
-internal sealed record LineBatchOptions
+internal sealed record LineChunkOptions
 {
-    /// <summary>The most lines of a batch.</summary>
+    /// <summary>The most lines of a chunk.</summary>
     public int LinesMax { get; init; } = 500;
 
-    /// <summary>A batch that has this many bytes is complete.</summary>
-    public int BatchBytesMax { get; init; } = 256 * 1024;
+    /// <summary>A chunk that has this many bytes is complete.</summary>
+    public int ChunkBytesMax { get; init; } = 256 * 1024;
 
     /// <summary>The longest line; when sending, the format's.</summary>
     public int LineBytesMax { get; init; } = 1024 * 1024;

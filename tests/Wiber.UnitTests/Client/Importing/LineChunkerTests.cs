@@ -8,9 +8,9 @@ namespace Wiber.UnitTests.Client.Importing;
 /// Goal: a stream comes out as its lines, in order, in batches that are bounded when it is fast and prompt when it trickles.
 /// Method: streams in memory, streams that hand out a few bytes at a time, and a pipe that stays open.
 /// </summary>
-public sealed class LineBatcherTests
+public sealed class LineChunkerTests
 {
-    private static readonly LineBatchOptions Patient = new() { Linger = TimeSpan.FromSeconds(30) };
+    private static readonly LineChunkOptions Patient = new() { Linger = TimeSpan.FromSeconds(30) };
 
     [Theory]
     [InlineData("", new string[0])]
@@ -36,7 +36,7 @@ public sealed class LineBatcherTests
     [InlineData("{\"a\":1}\r{\"b\":2}\r{\"c\":3}", true, new[] { "1:{\"a\":1}", "2:{\"b\":2}", "3:{\"c\":3}" })]
     public async Task Lines_end_with_cr_in_text_without_lf(string input, bool isJson, string[] lines)
     {
-        LineBatchOptions options = Patient with { LineBytesMax = 16, Kind = isJson ? LineKind.Json : LineKind.Text };
+        LineChunkOptions options = Patient with { LineBytesMax = 16, Kind = isJson ? LineKind.Json : LineKind.Text };
         foreach (int pieceBytes in (int[])[1, 2, 1000])
         {
             var stream = new PieceStream(Encoding.UTF8.GetBytes(input), pieceBytes);
@@ -67,7 +67,7 @@ public sealed class LineBatcherTests
     {
         string input = string.Concat(Enumerable.Repeat(new string('x', 99) + "\n", 20));
 
-        List<IReadOnlyList<InputLine>> batches = await ReadAllAsync(Stream(input), Patient with { BatchBytesMax = 500 });
+        List<IReadOnlyList<InputLine>> batches = await ReadAllAsync(Stream(input), Patient with { ChunkBytesMax = 500 });
 
         Assert.All(batches, batch => Assert.InRange(batch.Sum(line => line.Text.Length), 1, 598));
         Assert.Equal(20, batches.Sum(batch => batch.Count));
@@ -90,7 +90,7 @@ public sealed class LineBatcherTests
     {
         var pipe = new Pipe();
         await using IAsyncEnumerator<IReadOnlyList<InputLine>> batches =
-            new LineBatcher(pipe.Reader.AsStream(), new LineBatchOptions())
+            new LineChunker(pipe.Reader.AsStream(), new LineChunkOptions())
                 .ReadAsync(CancellationToken.None)
                 .GetAsyncEnumerator();
 
@@ -116,7 +116,7 @@ public sealed class LineBatcherTests
         await Assert.ThrowsAsync<LineInputException>(async () =>
         {
             await foreach (IReadOnlyList<InputLine> batch in
-                new LineBatcher(new EndlessStream("short\n"), options).ReadAsync(CancellationToken.None))
+                new LineChunker(new EndlessStream("short\n"), options).ReadAsync(CancellationToken.None))
             {
                 seen.AddRange(Texts(batch));
             }
@@ -129,7 +129,7 @@ public sealed class LineBatcherTests
     public async Task Waiting_for_input_can_be_given_up()
     {
         using var interrupt = new CancellationTokenSource();
-        ValueTask<bool> waiting = new LineBatcher(new Pipe().Reader.AsStream(), new()).ReadAsync(interrupt.Token)
+        ValueTask<bool> waiting = new LineChunker(new Pipe().Reader.AsStream(), new()).ReadAsync(interrupt.Token)
             .GetAsyncEnumerator().MoveNextAsync();
 
         await interrupt.CancelAsync();
@@ -142,10 +142,10 @@ public sealed class LineBatcherTests
     private static IEnumerable<string> Texts(IEnumerable<InputLine> batch) =>
         batch.Select(line => Encoding.UTF8.GetString(line.Text.Span));
 
-    private static async Task<List<IReadOnlyList<InputLine>>> ReadAllAsync(Stream input, LineBatchOptions options)
+    private static async Task<List<IReadOnlyList<InputLine>>> ReadAllAsync(Stream input, LineChunkOptions options)
     {
         var batches = new List<IReadOnlyList<InputLine>>();
-        await foreach (IReadOnlyList<InputLine> batch in new LineBatcher(input, options).ReadAsync(CancellationToken.None))
+        await foreach (IReadOnlyList<InputLine> batch in new LineChunker(input, options).ReadAsync(CancellationToken.None))
         {
             batches.Add(batch);
         }

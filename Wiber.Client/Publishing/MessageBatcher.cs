@@ -1,0 +1,262 @@
+using System.Threading.Channels;
+using Wiber.Client.Api;
+
+namespace Wiber.Client.Publishing;
+
+/// <summary>
+/// Publishes queued messages in order, and reports the result of each request. A message is sent immediately if no request is in
+/// flight; those that are queued meanwhile share the next one. <see cref="TopicPublisher"/>, line imports and the PowerShell
+/// module are built on this type, which is thread-safe.
+/// </summary>
+/// <remarks>
+/// Only one request is in flight, because nodes store a producer's requests in the order of their arrival: a retry would be
+/// overtaken. If a request is rejected because of its content, its items are resent one by one, so that only the invalid ones
+/// fail.
+/// </remarks>
+/// <typeparam name="TState">The caller's value for an item, which is returned with the item's result.</typeparam>
+public sealed class MessageBatcher<TState> : IAsyncDisposable
+{
+    private readonly Channel<Item> _queue;
+    private readonly CancellationTokenSource _stop;
+    private readonly Func<IReadOnlyList<OutgoingMessage>, CancellationToken, Task<IReadOnlyList<PublishAnswer>>> _publish;
+    private readonly Func<BatchResult<TState>, ValueTask> _report;
+    private readonly MessageBatcherOptions _options;
+    private readonly Task _sending;
+    private Exception? _failure;
+
+    /// <summary>Initializes a new instance and starts it.</summary>
+    /// <param name="publish">Sends one request, including its retries, and returns a result for each message.</param>
+    /// <param name="report">
+    /// Receives the result of each request before the next one is sent. If it throws, nothing more is sent or reported, and
+    /// <see cref="AddAsync(OutgoingMessage, TState, CancellationToken)"/> and <see cref="FlushAsync"/> throw the same exception.
+    /// </param>
+    /// <param name="options">The limits.</param>
+    /// <param name="cancellationToken">
+    /// Stops the batcher. The remaining items are reported with an <see cref="OperationCanceledException"/>.
+    /// </param>
+    public MessageBatcher(
+        Func<IReadOnlyList<OutgoingMessage>, CancellationToken, Task<IReadOnlyList<PublishAnswer>>> publish,
+        Func<BatchResult<TState>, ValueTask> report,
+        MessageBatcherOptions options,
+        CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(options);
+        ArgumentOutOfRangeException.ThrowIfLessThan(options.QueuedMax, 1);
+        ArgumentOutOfRangeException.ThrowIfLessThan(options.RequestMessagesMax, 1);
+        ArgumentOutOfRangeException.ThrowIfLessThan(options.RequestBytesMax, 1);
+        _publish = publish;
+        _report = report;
+        _options = options;
+
+        // The thread that adds to an idle batcher starts the request, and the one that gets the response completes the flush.
+        _queue = Channel.CreateBounded<Item>(
+            new BoundedChannelOptions(options.QueuedMax) { SingleReader = true, AllowSynchronousContinuations = true });
+        _stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        _sending = SendAllAsync();
+    }
+
+    /// <summary>
+    /// Gets a further condition for adding an item to a request. The arguments are the request's first item and the new one.
+    /// </summary>
+    internal Func<TState, TState, bool>? TryJoin { get; init; }
+
+    /// <summary>Queues a message. Returns false if the queue is full or the batcher has ended.</summary>
+    public bool TryAdd(OutgoingMessage message, TState state) => _queue.Writer.TryWrite(Item.Of(message, state));
+
+    /// <summary>Queues a message, and first waits for space if the queue is full.</summary>
+    /// <exception cref="OperationCanceledException">The token was canceled, or the batcher was stopped or completed.</exception>
+    public ValueTask AddAsync(OutgoingMessage message, TState state, CancellationToken cancellationToken = default) =>
+        EnqueueAsync(Item.Of(message, state), cancellationToken);
+
+    /// <summary>Completes when the results of all messages that were queued before the call have been reported.</summary>
+    /// <exception cref="OperationCanceledException">The token was canceled, or the batcher was stopped or completed.</exception>
+    public async Task FlushAsync(CancellationToken cancellationToken = default)
+    {
+        var flushed = new TaskCompletionSource();
+        await EnqueueAsync(new Item([], 0, default!, flushed), cancellationToken).ConfigureAwait(false);
+        await flushed.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Stops accepting messages, and completes when the queued ones have been reported.</summary>
+    /// <param name="timeout">The time after which the batcher is stopped instead.</param>
+    public Task CompleteAsync(TimeSpan timeout)
+    {
+        if (_queue.Writer.TryComplete() && !_sending.IsCompleted)
+        {
+            _stop.CancelAfter(timeout);
+        }
+
+        return _sending;
+    }
+
+    /// <summary>Stops the batcher. Queued messages are not sent, and those in flight might be stored.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        _queue.Writer.TryComplete();
+        if (!_sending.IsCompleted)
+        {
+            await _stop.CancelAsync().ConfigureAwait(false);
+            await _sending.ConfigureAwait(false);
+        }
+
+        _stop.Dispose();
+    }
+
+    /// <summary>Queues one item of several messages, which are stored or rejected together.</summary>
+    internal ValueTask AddAsync(
+        IReadOnlyList<OutgoingMessage> messages, long bytes, TState state, CancellationToken cancellationToken) =>
+        EnqueueAsync(new Item(messages, bytes, state), cancellationToken);
+
+    private async ValueTask EnqueueAsync(Item item, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await _queue.Writer.WriteAsync(item, cancellationToken).ConfigureAwait(false);
+        }
+        catch (ChannelClosedException)
+        {
+            throw Volatile.Read(ref _failure) ?? new OperationCanceledException();
+        }
+    }
+
+    private async Task SendAllAsync()
+    {
+        // A channel never continues a cancelable wait synchronously.
+        using CancellationTokenRegistration stopping = _stop.Token.Register(() => _queue.Writer.TryComplete());
+        var request = new List<Item>();
+        try
+        {
+            while (await _queue.Reader.WaitToReadAsync(CancellationToken.None).ConfigureAwait(false))
+            {
+                TaskCompletionSource? flushed = Collect(request);
+                if (flushed is null)
+                {
+                    await SendAsync(request).ConfigureAwait(false);
+                    request.Clear();
+                }
+                else if (_stop.IsCancellationRequested)
+                {
+                    flushed.SetCanceled(_stop.Token);
+                }
+                else
+                {
+                    flushed.SetResult();
+                }
+            }
+        }
+        catch (Exception error)
+        {
+            Volatile.Write(ref _failure, error);
+            _queue.Writer.TryComplete();
+            while (_queue.Reader.TryRead(out Item dropped))
+            {
+                dropped.Flushed?.SetException(error);
+            }
+        }
+    }
+
+    /// <summary>Dequeues either a flush, which it returns, or the items of the next request.</summary>
+    private TaskCompletionSource? Collect(List<Item> request)
+    {
+        (int count, long bytes) = (0, 0);
+        while (_queue.Reader.TryPeek(out Item next))
+        {
+            count += next.Messages.Count;
+            bytes += next.Bytes;
+            if (request.Count > 0 && !(count <= _options.RequestMessagesMax && bytes <= _options.RequestBytesMax && Joins(next)))
+            {
+                break;
+            }
+
+            _queue.Reader.TryRead(out _);
+            if (next.Flushed is not null)
+            {
+                return next.Flushed;
+            }
+
+            request.Add(next);
+        }
+
+        return null;
+
+        bool Joins(Item next) => next.Flushed is null
+            && next.Messages[0].FirstTry == request[0].Messages[0].FirstTry
+            && (TryJoin is null || TryJoin(request[0].State, next.State));
+    }
+
+    private async Task SendAsync(List<Item> request)
+    {
+        var states = new TState[request.Count];
+        var messages = new List<OutgoingMessage>(request.Sum(item => item.Messages.Count));
+        for (int i = 0; i < states.Length; i++)
+        {
+            states[i] = request[i].State;
+            messages.AddRange(request[i].Messages);
+        }
+
+        BatchResult<TState> result;
+        try
+        {
+            _stop.Token.ThrowIfCancellationRequested();
+            result = new BatchResult<TState>(states, await _publish(messages, _stop.Token).ConfigureAwait(false), null);
+        }
+        catch (Exception error)
+            when (request.Count > 1
+                && error is ArgumentException or WiberApiException { IsOfRequestItself: true, MayBeStored: false })
+        {
+            foreach (Item item in request)
+            {
+                await SendAsync([item]).ConfigureAwait(false);
+            }
+
+            return;
+        }
+        catch (Exception error)
+        {
+            result = new BatchResult<TState>(states, [], error);
+        }
+
+        await _report(result).ConfigureAwait(false);
+    }
+
+    /// <summary>Messages that stay together, or a flush.</summary>
+    private readonly record struct Item(
+        IReadOnlyList<OutgoingMessage> Messages, long Bytes, TState State, TaskCompletionSource? Flushed = null)
+    {
+        public static Item Of(OutgoingMessage message, TState state)
+        {
+            ArgumentNullException.ThrowIfNull(message);
+            return new Item([message], message.Payload.Length, state);
+        }
+    }
+}
+
+/// <summary>Specifies the limits of a <see cref="MessageBatcher{TState}"/>.</summary>
+/// <param name="queuedMax">The maximum number of queued items.</param>
+/// <param name="requestMessagesMax">The maximum number of messages per request.</param>
+/// <param name="requestBytesMax">The maximum payload bytes per request. A larger item is sent alone.</param>
+public sealed class MessageBatcherOptions(int queuedMax, int requestMessagesMax, int requestBytesMax)
+{
+    internal int QueuedMax => queuedMax;
+
+    internal int RequestMessagesMax => requestMessagesMax;
+
+    internal int RequestBytesMax => requestBytesMax;
+}
+
+/// <summary>Represents the result of one request of a <see cref="MessageBatcher{TState}"/>.</summary>
+/// <typeparam name="TState">The caller's value for an item.</typeparam>
+public sealed class BatchResult<TState>
+{
+    internal BatchResult(IReadOnlyList<TState> states, IReadOnlyList<PublishAnswer> answers, Exception? error) =>
+        (States, Answers, Error) = (states, answers, error);
+
+    /// <summary>Gets the values of the request's items, in order.</summary>
+    public IReadOnlyList<TState> States { get; }
+
+    /// <summary>Gets the result of each message, in order. The list is empty if the request failed.</summary>
+    public IReadOnlyList<PublishAnswer> Answers { get; }
+
+    /// <summary>Gets the reason why the request failed, or null if it was acknowledged.</summary>
+    public Exception? Error { get; }
+}

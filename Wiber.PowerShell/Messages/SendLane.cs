@@ -1,0 +1,127 @@
+using System.Collections.Concurrent;
+using Wiber.Client.Api;
+using Wiber.Client.Publishing;
+
+namespace Wiber.PowerShell.Messages;
+
+/// <summary>
+/// The messages of a pipeline for one destination. It holds their results until the pipeline's thread takes them. A rejection
+/// fails only the messages concerned; any other failure ends the lane.
+/// </summary>
+internal sealed class SendLane : IAsyncDisposable
+{
+    private static readonly MessageBatcherOptions Limits =
+        new(queuedMax: 8_192, requestMessagesMax: 2_000, requestBytesMax: 512 * 1024);
+
+    private readonly ConcurrentQueue<SendOutcome> _outcomes = new();
+    private Exception? _refusal;
+    private long _acknowledged;
+
+    /// <param name="cluster">The cluster, as -Config takes it.</param>
+    /// <param name="publish">Sends one request.</param>
+    /// <param name="cancellationToken">Ends the lane.</param>
+    public SendLane(
+        string cluster,
+        Func<IReadOnlyList<OutgoingMessage>, CancellationToken, Task<IReadOnlyList<PublishAnswer>>> publish,
+        CancellationToken cancellationToken)
+    {
+        Cluster = cluster;
+        Batcher = new MessageBatcher<object?>(publish, Record, Limits, cancellationToken);
+    }
+
+    public string Cluster { get; }
+
+    /// <summary>The state of an item is the pipeline object from which the message was created.</summary>
+    public MessageBatcher<object?> Batcher { get; }
+
+    public long AcknowledgedCount => Interlocked.Read(ref _acknowledged);
+
+    /// <summary>Records a rejection, so that a consumer group of this session does not commit past the message.</summary>
+    public void NoteRefusal(Exception refusal) => Interlocked.CompareExchange(ref _refusal, refusal, null);
+
+    /// <summary>Returns the first rejection since the previous call, or null.</summary>
+    public Exception? TakeRefusal() => Interlocked.Exchange(ref _refusal, null);
+
+    /// <summary>Takes the oldest result.</summary>
+    public bool TryTake(out SendOutcome outcome) => _outcomes.TryDequeue(out outcome);
+
+    public ValueTask DisposeAsync() => Batcher.DisposeAsync();
+
+    /// <summary>Whether it is certain that nothing was stored.</summary>
+    private static bool IsRefusal(Exception error) => error is ArgumentException
+        or WiberApiException { Status: >= 400 and < 500, Code: not WiberErrorCodes.OutcomeUnknown };
+
+    private ValueTask Record(BatchResult<object?> result)
+    {
+        if (result.Error is { } error)
+        {
+            if (!IsRefusal(error))
+            {
+                return ValueTask.FromException(error);
+            }
+
+            NoteRefusal(error);
+        }
+
+        for (int i = 0; i < result.States.Count; i++)
+        {
+            _outcomes.Enqueue(new SendOutcome(result.States[i], result.Error is null ? result.Answers[i] : null, result.Error));
+        }
+
+        Interlocked.Add(ref _acknowledged, result.Answers.Count);
+        return ValueTask.CompletedTask;
+    }
+}
+
+/// <summary>What came of sending a message: it was acknowledged, or refused.</summary>
+/// <param name="Input">The object it was made of.</param>
+/// <param name="Answer">Where it is stored; null if it was refused.</param>
+/// <param name="Error">Why it was refused; null if it is stored.</param>
+internal readonly record struct SendOutcome(object? Input, PublishAnswer? Answer, Exception? Error);
+
+/// <summary>
+/// What a session is about to send. A group that is received from in the same session commits only what was acknowledged: a
+/// message that went through a pipeline into another topic is not done before it is stored there.
+/// </summary>
+internal static class OpenSenders
+{
+    private static readonly object Sync = new();
+    private static readonly List<(Guid Session, SendLane Lane)> All = [];
+
+    public static void Add(Guid session, SendLane lane)
+    {
+        lock (Sync)
+        {
+            All.Add((session, lane));
+        }
+    }
+
+    public static void Remove(SendLane lane)
+    {
+        lock (Sync)
+        {
+            All.RemoveAll(each => each.Lane == lane);
+        }
+    }
+
+    /// <summary>Returns when everything that the session sent until now is acknowledged.</summary>
+    /// <exception cref="Wiber.Client.Api.WiberApiException">
+    /// Something was not, or was refused since this was asked last.
+    /// </exception>
+    /// <exception cref="ArgumentException">A message was refused that no node would take.</exception>
+    /// <exception cref="Errors.CommandException">The same.</exception>
+    public static async Task FlushAsync(Guid session, CancellationToken cancellationToken)
+    {
+        SendLane[] lanes;
+        lock (Sync)
+        {
+            lanes = All.Where(each => each.Session == session).Select(each => each.Lane).ToArray();
+        }
+
+        await Task.WhenAll(lanes.Select(lane => lane.Batcher.FlushAsync(cancellationToken))).ConfigureAwait(false);
+        if (lanes.Select(lane => lane.TakeRefusal()).OfType<Exception>().FirstOrDefault() is { } refusal)
+        {
+            throw refusal;
+        }
+    }
+}
