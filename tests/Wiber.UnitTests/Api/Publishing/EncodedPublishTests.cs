@@ -57,7 +57,7 @@ public sealed class EncodedPublishTests(SingleNode node) : IClassFixture<SingleN
         }
 
         await _client.DeleteMessageAsync(topic, 0, 95);
-        int[] again = [399, 0, .. Enumerable.Range(90, 120), 300, 0];
+        int[] again = [399, 0, .. Enumerable.Range(90, 120), 226, 300, 0];
 
         IReadOnlyList<PublishAnswer> answers = await _client.PublishAsync(topic, [.. again.Select(i => messages[i]), "new"]);
 
