@@ -49,8 +49,10 @@ public sealed partial class WiberClient
 
         messages = await CorrectAsync(messages, cancellationToken).ConfigureAwait(false);
         MessageBatchWriter batch = TakeBatchWriter();
+
+        // A resend starts in the form of its first attempt, or a rejection of the larger JSON would seem to settle that attempt.
         bool isEncoded = _options.Kafka is null
-            && Environment.TickCount64 >= Volatile.Read(ref _jsonOnlyUntil)
+            && (Environment.TickCount64 >= Volatile.Read(ref _jsonOnlyUntil) || messages[0].FirstTry is not null)
             && EncodedBody.TryEncode(topic, messages, batch);
         PublishBody body = isEncoded ? new PublishBody(batch.Frame(), BatchFrame.MediaType)
             : _options.Kafka is not null ? EncodedBody.Of(topic, messages)

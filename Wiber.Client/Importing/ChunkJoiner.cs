@@ -15,7 +15,8 @@ internal sealed class ChunkJoiner(bool hasPartition)
     /// </summary>
     private const int EntryBytesMax = 1 << 20;
 
-    public static readonly MessageBatcherOptions Limits = new(queuedMax: 16, requestMessagesMax: 8_000, requestBytesMax: 4 << 20);
+    public static readonly MessageBatcherOptions Limits =
+        new(queuedMax: 16, requestMessagesMax: 8_000, requestBytesMax: 4 << 20) { AllowSynchronousContinuations = true };
 
     private readonly HashSet<string> _ids = new(StringComparer.Ordinal);
     private bool _hasOneTarget;

@@ -47,10 +47,11 @@ public sealed class MessageBatcher<TState> : IAsyncDisposable
         _publish = publish;
         _report = report;
         _options = options;
-
-        // The thread that adds to an idle batcher starts the request, and the one that gets the response completes the flush.
         _queue = Channel.CreateBounded<Item>(
-            new BoundedChannelOptions(options.QueuedMax) { SingleReader = true, AllowSynchronousContinuations = true });
+            new BoundedChannelOptions(options.QueuedMax)
+            {
+                SingleReader = true, AllowSynchronousContinuations = options.AllowSynchronousContinuations,
+            });
         _stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         _sending = SendAllAsync();
     }
@@ -72,7 +73,8 @@ public sealed class MessageBatcher<TState> : IAsyncDisposable
     /// <exception cref="OperationCanceledException">The token was canceled, or the batcher was stopped or completed.</exception>
     public async Task FlushAsync(CancellationToken cancellationToken = default)
     {
-        var flushed = new TaskCompletionSource();
+        var flushed = new TaskCompletionSource(
+            _options.AllowSynchronousContinuations ? TaskCreationOptions.None : TaskCreationOptions.RunContinuationsAsynchronously);
         await EnqueueAsync(new Item([], 0, default!, flushed), cancellationToken).ConfigureAwait(false);
         await flushed.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
     }
@@ -237,6 +239,12 @@ public sealed class MessageBatcher<TState> : IAsyncDisposable
 /// <param name="requestBytesMax">The maximum payload bytes per request. A larger item is sent alone.</param>
 public sealed class MessageBatcherOptions(int queuedMax, int requestMessagesMax, int requestBytesMax)
 {
+    /// <summary>
+    /// Gets a value indicating whether the caller's thread starts a request, and the thread that receives the response resumes the
+    /// caller. This saves two thread switches, but a continuation that blocks then stops the batcher. The default is false.
+    /// </summary>
+    public bool AllowSynchronousContinuations { get; init; }
+
     internal int QueuedMax => queuedMax;
 
     internal int RequestMessagesMax => requestMessagesMax;

@@ -11,7 +11,10 @@ namespace Wiber.PowerShell.Messages;
 internal sealed class SendLane : IAsyncDisposable
 {
     private static readonly MessageBatcherOptions Limits =
-        new(queuedMax: 8_192, requestMessagesMax: 2_000, requestBytesMax: 512 * 1024);
+        new(queuedMax: 8_192, requestMessagesMax: 2_000, requestBytesMax: 512 * 1024)
+        {
+            AllowSynchronousContinuations = true,
+        };
 
     private readonly ConcurrentQueue<SendOutcome> _outcomes = new();
     private Exception? _refusal;

@@ -28,6 +28,7 @@ internal static class KafkaProblems
             KafkaError.TransactionalIdAuthorizationFailed,
         (ProblemCode.Unauthorized or ProblemCode.Forbidden, _) => KafkaError.ClusterAuthorizationFailed,
         (ProblemCode.InvalidArgument, ResourceKind.Group) => KafkaError.InvalidGroupId,
+        (ProblemCode.NotReady, ResourceKind.Group) => KafkaError.CoordinatorNotAvailable,
 
         // As in Kafka, a name is invalid only to a client that creates the topic. To the others the topic does not exist.
         (ProblemCode.InvalidTopic, _) when action != ClientAction.CreateTopic => KafkaError.UnknownTopicOrPartition,

@@ -74,14 +74,12 @@ internal sealed class MessageIdComparer : IEqualityComparer<MessageIdKey>, IAlte
 }
 
 /// <summary>
-/// Finds message ids, newest first: not yet handed to the store, being written, written last (a retry comes soon after), and in
-/// the store. For the applying thread.
+/// Finds message ids, newest first: not yet handed to the store, being written, and in the store. For the applying thread.
 /// </summary>
 internal sealed class MessageIdIndex(IBrokerStore store, Dictionary<MessageIdKey, MessagePlace> first)
 {
     private Dictionary<MessageIdKey, MessagePlace> _current = first;
     private Dictionary<MessageIdKey, MessagePlace>? _writing;
-    private Dictionary<MessageIdKey, MessagePlace>? _written;
 
     /// <summary>The ids so far are about to be written; goes on with those of the changes that come next.</summary>
     public void Freeze(Dictionary<MessageIdKey, MessagePlace> next)
@@ -93,18 +91,13 @@ internal sealed class MessageIdIndex(IBrokerStore store, Dictionary<MessageIdKey
     }
 
     /// <summary>What was being written is in the store now.</summary>
-    public void Written()
-    {
-        _written = _writing;
-        _writing = null;
-    }
+    public void Written() => _writing = null;
 
     public bool TryFind(int topic, ReadOnlySpan<byte> id, out MessagePlace place)
     {
         var key = new MessageIdSpan(topic, id);
         return TryFind(_current, key, out place)
             || TryFind(_writing, key, out place)
-            || TryFind(_written, key, out place)
             || store.TryFindMessageId(topic, id, out place);
     }
 

@@ -198,6 +198,9 @@ internal static class SqliteAdoption
 
         using SqliteConnection connection = SqliteSession.Connect(path, SqliteOpenMode.ReadWrite);
         connection.Execute("PRAGMA synchronous = FULL; PRAGMA journal_mode = DELETE");
+
+        // If the disk fills up here, the node still has its own file.
+        SqliteSchema.Complete(connection);
         using var update = new SqliteStatement(connection, "UPDATE meta SET cluster = ?, node = ?, clean = 0, boot = ?");
         update.Bind(identity.Cluster).Bind(identity.Node).Bind(BootIdentity.Read()).Run();
     }

@@ -89,8 +89,8 @@ internal static class SqliteSchema
     }
 
     /// <summary>
-    /// Makes the tables that a file of an older build lacks. They change nothing for that build, and must be empty as long as the
-    /// file has its version.
+    /// Makes the tables that a file of an older build lacks. They change nothing for that build, and must hold no broker
+    /// state as long as the file has its version.
     /// </summary>
     public static void Complete(SqliteConnection connection)
     {

@@ -19,8 +19,8 @@ internal sealed class TrieWriter(SqliteConnection connection, string name, Func<
     private const int SweptPerStep = 16 * 1024;
     private const int SweptPerNewEntry = 2;
 
-    /// <summary>The cost of visiting a bucket, in entries.</summary>
-    private const int SweptPerBucket = 16;
+    /// <summary>The cost of reading or writing the head of a bucket, in entries.</summary>
+    private const int SweptPerBucket = 32;
 
     /// <summary>A bucket is rewritten when one entry in this many is superseded within the bucket.</summary>
     private const int RepeatsDivisor = 3;
@@ -61,7 +61,9 @@ internal sealed class TrieWriter(SqliteConnection connection, string name, Func<
         {
             TrieBucket? next = _tables.FindNext(_nextSweep.After);
             _nextSweep = next is null ? (_nextSweep.Rounds - 1, 0) : (_nextSweep.Rounds, next.Value.Id);
-            left -= SweptPerBucket + (next is null ? 0 : Sweep(next.Value));
+            int written = _written.Count;
+            left -= next is null ? 0 : Sweep(next.Value);
+            left -= SweptPerBucket * (1 + _written.Count - written);
         }
     }
 

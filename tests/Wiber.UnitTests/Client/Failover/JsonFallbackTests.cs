@@ -32,8 +32,8 @@ public sealed class JsonFallbackTests
     [Fact]
     public async Task A_rejection_of_the_JSON_form_does_not_settle_an_unconfirmed_attempt()
     {
-        var responses =
-            new Queue<(int Status, string Code)>([(504, "outcome_unknown"), (415, "unsupported"), (413, "too_large")]);
+        var responses = new Queue<(int Status, string Code)>(
+            [(504, "outcome_unknown"), (415, "unsupported"), (413, "too_large"), (415, "unsupported"), (413, "too_large")]);
         await using FakeApiNode node = await FakeApiNode.StartAsync((context, _) =>
         {
             (int status, string code) = responses.Dequeue();
@@ -44,6 +44,8 @@ public sealed class JsonFallbackTests
         WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(() => client.PublishAsync("t", Messages));
 
         Assert.Equal((WiberErrorCodes.OutcomeUnknown, true), (error.Code, error.MayBeStored));
+        error = await Assert.ThrowsAsync<WiberApiException>(() => client.PublishAsync("t", error.Unacknowledged));
+        Assert.True(error.MayBeStored);
         Assert.Empty(responses);
     }
 
