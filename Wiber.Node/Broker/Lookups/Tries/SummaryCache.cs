@@ -1,9 +1,9 @@
 namespace Wiber.Node.Broker.Lookups.Tries;
 
-/// <summary>Keeps the summaries of about eight million entries, first in, first out. Not thread-safe.</summary>
+/// <summary>Keeps the summaries of about fifteen million entries, first in, first out. Not thread-safe.</summary>
 internal sealed class SummaryCache
 {
-    private const int BytesMax = 16 * 1024 * 1024;
+    private const int BytesMax = 32 * 1024 * 1024;
     private const int OverheadBytes = 80;
 
     /// <summary>

@@ -75,7 +75,7 @@ public sealed class TrieTests : IDisposable
         Array.ForEach(ids, id => cache.Update(new BucketSummary(id, false, second)));
 
         ushort[][] cached = [.. ids.Select(id => cache.TryGet(id, out BucketSummary summary) ? summary.Fingerprints : null).OfType<ushort[]>()];
-        Assert.InRange(cached.Length, 6_000, 7_500);
+        Assert.InRange(cached.Length, 12_000, 15_000);
         Assert.All(cached, fingerprints => Assert.Same(second, fingerprints));
     }
 
