@@ -60,7 +60,8 @@ public sealed class BenchmarksTests
 
             Assert.True(run.ExitCode == 0, run.Output + run.Errors);
             string written = await File.ReadAllTextAsync(page);
-            Assert.Matches(@"(?s)^# Before\n\n### Everyday use\n.*5,000 keys.*at least 0\.8.*```\n\n### After\n$", written);
+            Assert.Matches(@"(?s)^# Before\n\n### Everyday use\n.*5,000 keys.*```\n\n### After\n$", written);
+            Assert.Contains("at least 0.8", run.Output, StringComparison.Ordinal);
             Assert.DoesNotContain("Outdated", written, StringComparison.Ordinal);
         }
         finally

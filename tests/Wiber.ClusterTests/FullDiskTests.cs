@@ -79,12 +79,14 @@ public sealed class FullDiskTests
         {
             await using PublishLoad load = PublishLoad.Start(cluster, "full-disk", publishers: 8, messagesPerSecond: 400);
             await load.WaitForMoreAsync(100);
-            disk!.Fill();
-            await TestCluster.WaitUntilAsync(() => IsBehindAsync(cluster), $"{Node} to fall behind");
-            await load.WaitForMoreAsync(200);
+            await KeepFullAsync(disk!, async () =>
+            {
+                await TestCluster.WaitUntilAsync(() => IsBehindAsync(cluster), $"{Node} to fall behind");
+                await load.WaitForMoreAsync(200);
+            });
 
             Assert.Equal(NodeRunState.Up, cluster.Node(Node).GetState().State);
-            disk.Free();
+            disk!.Free();
             await cluster.WaitForCatchUpAsync();
             await load.StopAsync();
             await cluster.WaitForEqualHashesAsync();
@@ -96,6 +98,19 @@ public sealed class FullDiskTests
             await cluster.Node(Node).KillAsync();
             disk?.Dispose();
         }
+    }
+
+    /// <summary>A node that frees a part of its reserve would block the producers instead of falling behind.</summary>
+    private static async Task KeepFullAsync(SmallDisk disk, Func<Task> start)
+    {
+        Task work = start();
+        while (!work.IsCompleted)
+        {
+            disk.Fill();
+            await Task.WhenAny(work, Task.Delay(50));
+        }
+
+        await work;
     }
 
     /// <summary>Whether it holds much less than the others, or is down.</summary>

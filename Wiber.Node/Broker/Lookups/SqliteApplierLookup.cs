@@ -1,7 +1,6 @@
 using Microsoft.Data.Sqlite;
 using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Duplicates;
-using Wiber.Node.Broker.Filters;
 using Wiber.Node.Broker.Lookups.Tries;
 
 namespace Wiber.Node.Broker.Lookups;

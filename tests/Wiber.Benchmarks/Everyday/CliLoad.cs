@@ -28,7 +28,10 @@ internal sealed class CliLoad(int payloadBytes, TimeSpan duration)
         string input = Path.Combine(Path.GetDirectoryName(cluster.Config.FilePath)!, "input.ndjson");
         await TimeAsync(1);
         TimeSpan startup = await TimeAsync(1);
-        TimeSpan elapsed = await TimeAsync(count) - startup;
+        TimeSpan elapsed = await TimeAsync(count);
+
+        // With few lines, the difference is noise and could be negative.
+        elapsed = elapsed > 2 * startup ? elapsed - startup : elapsed / 2;
 
         await client.PreferLeaderAsync(cancellationToken);
         long stored = (await client.GetTopicAsync(CaseSide.Topic, cancellationToken)).Partitions.Sum(each => each.EndOffset);
