@@ -76,7 +76,7 @@ public sealed class PauseChecker(EnduranceHistory history)
             _ => Observed.Read,
         };
 
-        // A consumer must make progress in every partition, and a repeated job is no progress.
+        // A consumer must make progress in every partition, and a repeated job does not count.
         return history.Of(kind, client).OrderBy(each => each.Ms)
             .DistinctBy(each => (each.Number, each.Partition, each.Offset))
             .GroupBy(each => kind == Observed.Acked ? 0 : each.Partition)
