@@ -63,7 +63,7 @@ internal sealed class AttemptTimer : IDisposable
     {
         if (context.InitialRequestMessage.Options.TryGetValue(Key, out AttemptTimer? timer))
         {
-            timer._node.SetupTime = Stopwatch.GetElapsedTime(timer._connectStart);
+            timer._node.NoteSetup(Stopwatch.GetElapsedTime(timer._connectStart));
         }
 
         return new ValueTask<Stream>(context.PlaintextStream);

@@ -16,11 +16,12 @@ internal sealed class NodeHealth
 internal sealed class NodeContact
 {
     private const long Never = long.MinValue / 2;
+    private const int SetupsKept = 4;
 
     private readonly ConcurrentDictionary<Socket, IPAddress> _sockets = new();
+    private readonly Queue<TimeSpan> _setups = new();
     private long _lastResponse = Never;
     private long _failingSince = Never;
-    private long _setupMs;
     private volatile bool _isSilent;
 
     /// <summary>When the node last responded to any request.</summary>
@@ -34,11 +35,31 @@ internal sealed class NodeContact
         ? TimeSpan.FromMilliseconds(Environment.TickCount64 - since)
         : TimeSpan.Zero;
 
-    /// <summary>How long the last connection took to open, including name resolution and the TLS handshake.</summary>
+    /// <summary>
+    /// How long a connection takes to open, including name resolution and the TLS handshake. It is the shortest of the recent times,
+    /// because a handshake that waited for a paused node would otherwise delay the detection of the next pause by as long.
+    /// </summary>
     public TimeSpan SetupTime
     {
-        get => TimeSpan.FromMilliseconds(Volatile.Read(ref _setupMs));
-        set => Volatile.Write(ref _setupMs, (long)value.TotalMilliseconds);
+        get
+        {
+            lock (_setups)
+            {
+                return _setups.DefaultIfEmpty().Min();
+            }
+        }
+    }
+
+    public void NoteSetup(TimeSpan elapsed)
+    {
+        lock (_setups)
+        {
+            _setups.Enqueue(elapsed);
+            if (_setups.Count > SetupsKept)
+            {
+                _setups.Dequeue();
+            }
+        }
     }
 
     /// <summary>
