@@ -57,7 +57,7 @@ public sealed class WiberApiException : Exception
     /// <param name="isResend">Whether it was sent before, and what became of that is not known.</param>
     internal void NotePublish(IReadOnlyList<OutgoingMessage> messages, PublishIdentity identity, bool isResend)
     {
-        MayBeStored |= isResend && !IsOfRequestItself;
+        MayBeStored |= isResend;
         if (MayBeStored)
         {
             Unacknowledged = [.. messages.Select(message => message with { FirstTry = identity })];

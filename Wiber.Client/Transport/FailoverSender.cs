@@ -45,7 +45,6 @@ internal sealed class FailoverSender(
         WiberApiException? last = null;
         WiberApiException? other = null;
         bool mayBeDone = false;
-        bool mayBeDoneInOtherForm = false;
         HashSet<Uri> shut = [];
         ApiRequest asked = request;
         try
@@ -73,17 +72,13 @@ internal sealed class FailoverSender(
                 {
                     case AttemptOutcome.Refused when attempt.Error!.Status == (int)HttpStatusCode.UnsupportedMediaType
                         && request.Fallback?.Invoke() is { } body:
-                        mayBeDoneInOtherForm = mayBeDone || request.IsResend;
                         request = request with { Body = body.Bytes, ContentType = body.ContentType, Fallback = null };
                         asked = request with { IsToForward = asked.IsToForward };
                         continue;
-                    case AttemptOutcome.Refused when mayBeDoneInOtherForm:
-                        // The fallback is larger, so even its rejection says nothing about the earlier attempt.
-                        throw GaveUp(start, attempt.Error, mayBeDone: true);
                     case AttemptOutcome.Refused when mayBeDone && attempt.Error!.Code == request.DoneCode:
                         return attempt;
                     case AttemptOutcome.Refused:
-                        throw Refused(attempt.Error!, request.IsWrite && mayBeDone);
+                        throw Refused(request, attempt.Error!, mayBeDone);
                     case AttemptOutcome.Redirected:
                         leader = attempt.Leader!;
                         isToForward = !asked.IsToForward && _nodes.IsUnreachable(leader);
@@ -92,7 +87,7 @@ internal sealed class FailoverSender(
                     case AttemptOutcome.Unknown when request is { IsWrite: true, IsRepeatable: false }:
                         throw GaveUp(start, attempt.Error, mayBeDone: true);
                     case AttemptOutcome.NotDone when IsLastShut(shut, node, attempt):
-                        throw Refused(attempt.Error!, request.IsWrite && mayBeDone);
+                        throw Refused(request, attempt.Error!, mayBeDone);
                     default:
                         mayBeDone |= attempt.Outcome == AttemptOutcome.Unknown;
                         if (last is not null && attempt.Error!.Status is null && deadline.IsCancellationRequested)
@@ -245,11 +240,11 @@ internal sealed class FailoverSender(
     }
 
     /// <summary>
-    /// A refusal after an attempt without an answer does not say what became of that attempt: things may have changed since. Only
-    /// what is wrong with the request itself was wrong with it then, too.
+    /// A rejection does not settle an earlier attempt without a response, unless the request was invalid then too. For a publish even
+    /// that is unknown: the topic's size limit may have been lowered since, and the JSON fallback is larger than the binary body.
     /// </summary>
-    private static WiberApiException Refused(WiberApiException error, bool mayBeDone) =>
-        mayBeDone && !error.IsOfRequestItself
+    private static WiberApiException Refused(ApiRequest request, WiberApiException error, bool mayBeDone) =>
+        request.IsWrite && mayBeDone && (request.Identity is not null || !error.IsOfRequestItself)
             ? new WiberApiException(
                 WiberErrorCodes.OutcomeUnknown,
                 error.Status,

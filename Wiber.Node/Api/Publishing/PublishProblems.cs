@@ -22,10 +22,15 @@ internal static class PublishProblems
     /// <summary>Refuses parts that were not stored; the first one that was not speaks for all.</summary>
     public static void RequireStored(IReadOnlyList<ApplyOutcome> outcomes)
     {
-        if (outcomes.Select(Of).FirstOrDefault(problem => problem is not null) is { } found)
+        if (outcomes.FirstOrDefault(outcome => Of(outcome) is not null) is not { } rejected)
         {
-            throw new ProblemException(found);
+            return;
         }
+
+        // Admission checked the whole request, but each partition's entry is checked again against the settings of its time.
+        bool isPartial = rejected.Status is ApplyStatus.MessageTooLarge or ApplyStatus.MissingKey
+            && outcomes.Any(outcome => Of(outcome) is null);
+        throw new ProblemException(isPartial ? PartlyStored(rejected) : Of(rejected)!);
     }
 
     /// <summary>Why a request came to nothing, or may have.</summary>
@@ -125,6 +130,12 @@ internal static class PublishProblems
         ApplyStatus.UnknownPartition => Problem.UnknownPartition(outcome.Topic, outcome.Partition),
         _ => throw new InvariantException($"internal error: unexpected result of a message entry: {outcome.Status}"),
     };
+
+    private static Problem PartlyStored(ApplyOutcome rejected) => new(
+        StatusCodes.Status504GatewayTimeout,
+        ProblemCode.OutcomeUnknown,
+        $"the settings of topic \"{rejected.Topic}\" changed while the request was in flight. Partition {rejected.Partition} rejected "
+        + "its messages, but other partitions stored theirs; read the topic before you send them again");
 }
 
 /// <summary>Acks as clients write them, as topics have them, and as the replica takes them.</summary>

@@ -1,3 +1,5 @@
+using Wiber.Node.Api.Problems;
+using Wiber.Node.Api.Publishing;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.Retention;
@@ -83,6 +85,20 @@ public sealed class TopicTests
         Assert.Equal(["1234"], _broker.Read("t", 4, 0, 10, 100).Payloads());
         Assert.Equal([1], Publish("t", 4, new TestMessage("1")).Offsets());
         Assert.Equal(["1234", "1"], _broker.Read("t", 4, 0, 10, 100).Payloads());
+    }
+
+    [Fact]
+    public void A_request_that_only_some_partitions_reject_as_too_large_has_an_unknown_outcome()
+    {
+        Create("t", Config with { MessageBytesMax = 4 });
+        ApplyOutcome stored = Publish("t", 0, new TestMessage("1234"));
+        ApplyOutcome rejected = Publish("t", 1, new TestMessage("12345"));
+
+        Assert.Equal(ProblemCode.OutcomeUnknown, CodeOf(stored, rejected));
+        Assert.Equal(ProblemCode.TooLarge, CodeOf(rejected, rejected));
+
+        static string CodeOf(params ApplyOutcome[] outcomes) =>
+            Assert.Throws<ProblemException>(() => PublishProblems.RequireStored(outcomes)).Problem.Code;
     }
 
     [Fact]

@@ -214,18 +214,23 @@ public sealed class PublishTests
         Assert.Equal("unreachable", error.Code);
     }
 
-    [Fact]
-    public async Task A_conflict_after_an_attempt_without_answer_is_an_unknown_outcome()
+    [Theory]
+    [InlineData(409, "sequence_too_old")]
+    [InlineData(413, "too_large")]
+    [InlineData(400, "invalid_message")]
+    public async Task A_rejection_after_an_attempt_without_a_response_is_an_unknown_outcome(int status, string code)
     {
         int attempts = 0;
         await using FakeApiNode node = await FakeApiNode.StartAsync((context, _) => Interlocked.Increment(ref attempts) == 1
             ? FakeApiNode.ProblemAsync(context, 504, "outcome_unknown")
-            : FakeApiNode.ProblemAsync(context, 409, "sequence_too_old"));
+            : FakeApiNode.ProblemAsync(context, status, code));
         using var client = new WiberClient([node.Uri]);
 
         WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(() => client.PublishAsync("t", Hello));
+        WiberApiException resent = await Assert.ThrowsAsync<WiberApiException>(() => client.PublishAsync("t", error.Unacknowledged));
 
         Assert.Equal("outcome_unknown", error.Code);
+        Assert.Equal((code, true, false), (resent.Code, resent.MayBeStored, resent.IsTransient));
     }
 
     [Fact]
