@@ -13,8 +13,12 @@ internal sealed class LogRelease(ArchiverParts parts)
     /// <summary>A checkpoint is written only if it frees at least one part in this many of its own size.</summary>
     private const int GainDivisor = 4;
 
+    /// <summary>Checkpoints that free less than their own size are written at no more than this average rate, about 4 MB/s.</summary>
+    private const int EarlyBytesPerMs = 4_000;
+
     private readonly Backoff _backoff = new(parts.Options.BackoffMs);
     private LogIndex? _versionAppliedAt;
+    private long _earlyAtMs = long.MinValue;
     private ulong _removable;
 
     /// <summary>The log may delete the entries up to this one. For any thread.</summary>
@@ -35,8 +39,8 @@ internal sealed class LogRelease(ArchiverParts parts)
             return;
         }
 
-        bool isWorthCheckpoint =
-            isForced || isCheckpointUseless || waiting.Sum(each => each.Bytes) >= parts.Checkpoint.Bytes / GainDivisor;
+        long gainMin = parts.Checkpoint.Bytes / (nowMs >= _earlyAtMs ? GainDivisor : 1);
+        bool isWorthCheckpoint = isForced || isCheckpointUseless || waiting.Sum(each => each.Bytes) >= gainMin;
         LogIndex needed = waiting.Length > 0 ? waiting[0].Last : parts.Log.PreviousIndex;
         if (parts.Checkpoint.Applied < needed && !isWorthCheckpoint)
         {
@@ -73,6 +77,7 @@ internal sealed class LogRelease(ArchiverParts parts)
             if (_backoff.Note(parts.Checkpoint.Bytes <= parts.WritableBytes / 2, nowMs))
             {
                 parts.Checkpoint.Save(parts.Store);
+                _earlyAtMs = nowMs + (parts.Checkpoint.Bytes / EarlyBytesPerMs);
                 return parts.Checkpoint.Applied;
             }
         }

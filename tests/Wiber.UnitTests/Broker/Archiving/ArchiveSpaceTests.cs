@@ -4,6 +4,7 @@ using Wiber.Node.Broker;
 using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Topics;
+using Wiber.Node.Jobs.Archiving;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
@@ -159,6 +160,27 @@ public sealed class ArchiveSpaceTests
         _node.Restart(losesState: true);
 
         Assert.Equal(payloads, Payloads("t"));
+    }
+
+    [Fact]
+    public void A_fast_growing_state_is_copied_only_when_that_frees_as_much_log_and_an_idle_node_catches_up()
+    {
+        var node = new ArchivingNode(options: new ArchiveOptions { SettleMs = 0 });
+        node.Apply(_log.AppendCommand(new RaiseVersion(ClusterVersion.Archive, LogIndex.Zero)));
+        node.Apply(_log.AppendTopic("t"));
+        var sizes = new Dictionary<LogIndex, long>();
+        for (int batch = 0; batch < 100; batch++)
+        {
+            node.Apply(_log.AppendMessages(
+                "t", [.. Enumerable.Range(0, 50).Select(i => new TestMessage(new string('x', 100), $"{batch}-{i}-{new string('0', 30)}"))]));
+            node.Work();
+            sizes[node.Checkpoint.Applied] = node.Checkpoint.Bytes;
+        }
+
+        Assert.InRange(node.Checkpoint.Bytes, 8 * SegmentBytes, long.MaxValue);
+        Assert.InRange(sizes.Values.Sum() - node.Checkpoint.Bytes, 0, node.Broker.LogBytes * 5 / 4);
+        node.Settle();
+        Assert.InRange(node.Log.Segments.SkipLast(1).Sum(segment => segment.Bytes), 0, node.Checkpoint.Bytes / 4);
     }
 
     [Fact]

@@ -50,6 +50,8 @@ internal sealed class ArchivingNode
 
     public Archiver Archiver { get; private set; } = null!;
 
+    public StateCheckpoint Checkpoint { get; private set; } = null!;
+
     /// <summary>The size of the disk, without a reserve; null if it is unlimited. It takes effect at a restart.</summary>
     public long? CapacityBytes { get; set; }
 
@@ -70,14 +72,14 @@ internal sealed class ArchivingNode
             Disk, StoreFixture.Options with { Group = 1, SegmentBytes = _segmentBytes, StartsSegment = Reclaim.IsIn });
         Archive = ArchiveStore.Open(Disk);
         Broker = new MessageBroker(Store, new StoreLogReader(Log, Archive));
-        var checkpoint = new StateCheckpoint(Disk);
-        checkpoint.TryRestore(Broker, Log);
+        Checkpoint = new StateCheckpoint(Disk);
+        Checkpoint.TryRestore(Broker, Log);
         while (Broker.AppliedIndex < Log.LastIndex)
         {
             Broker.Apply(Log.Read(Broker.AppliedIndex.Next, Log.LastIndex, 1)[0]);
         }
 
-        var parts = new ArchiverParts(Broker, Store, Log, Archive, checkpoint, NullLogger.Instance);
+        var parts = new ArchiverParts(Broker, Store, Log, Archive, Checkpoint, NullLogger.Instance);
         Disk.CapacityBytes = CapacityBytes ?? Disk.CapacityBytes;
         DiskSpace? space = CapacityBytes is { } capacity
             ? new DiskSpace("", () => [], () => 1, _ => new Volume(UnusableBytes + capacity - Disk.UsedBytes, UnusableBytes + capacity))
