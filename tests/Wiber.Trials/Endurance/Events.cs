@@ -172,8 +172,22 @@ internal sealed class Events(Hosts hosts, EnduranceCluster cluster, ClientFleet 
             await cluster.AdminAsync("token", "create", name, "--role", "read", "--topic", "shop.*"));
         await RequireAsync(GrowthChecker.KeptTopic, HttpStatusCode.OK);
         await RequireAsync("ledger", HttpStatusCode.Forbidden);
+        Task[] streams = await Task.WhenAll(cluster.Members.Select(OpenStreamAsync));
         await cluster.AdminAsync("token", "revoke", name);
+        await hosts.WaitAsync(() => streams.All(stream => stream.IsCompleted), $"a stream of {name} is open after its revocation");
         await RequireAsync(GrowthChecker.KeptTopic, HttpStatusCode.Unauthorized);
+
+        // Returns a task that completes when the node ends the stream.
+        async Task<Task> OpenStreamAsync(Member member) =>
+            DrainAsync(await guest.GetStreamAsync(new Uri(member.Url, $"/v1/topics/{GrowthChecker.KeptTopic}/stream")));
+
+        static async Task DrainAsync(Stream stream)
+        {
+            await using (stream)
+            {
+                await stream.CopyToAsync(Stream.Null).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+        }
 
         async Task RequireAsync(string topic, HttpStatusCode expected)
         {
