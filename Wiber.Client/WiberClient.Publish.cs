@@ -49,10 +49,8 @@ public sealed partial class WiberClient
 
         messages = await CorrectAsync(messages, cancellationToken).ConfigureAwait(false);
         MessageBatchWriter batch = TakeBatchWriter();
-
-        // A resend starts in the form of its first attempt, or a rejection of the larger JSON would seem to settle that attempt.
         bool isEncoded = _options.Kafka is null
-            && (Environment.TickCount64 >= Volatile.Read(ref _jsonOnlyUntil) || messages[0].FirstTry is not null)
+            && Environment.TickCount64 >= Volatile.Read(ref _jsonOnlyUntil)
             && EncodedBody.TryEncode(topic, messages, batch);
         PublishBody body = isEncoded ? new PublishBody(batch.Frame(), BatchFrame.MediaType)
             : _options.Kafka is not null ? EncodedBody.Of(topic, messages)
@@ -144,9 +142,14 @@ public sealed partial class WiberClient
         Func<Attempt, T> read,
         CancellationToken cancellationToken)
     {
+        bool wasUnconfirmed = request.IsResend;
         try
         {
-            return read(await _sender.ExchangeAsync(request with { Limit = _publishLimit }, cancellationToken).ConfigureAwait(false));
+            Attempt attempt = await _sender.ExchangeAsync(request with { Limit = _publishLimit }, cancellationToken).ConfigureAwait(false);
+
+            // The rejection of a batch is part of a successful response.
+            wasUnconfirmed |= attempt.FollowsUnconfirmed;
+            return read(attempt);
         }
         catch (WiberApiException error)
         {
@@ -154,7 +157,7 @@ public sealed partial class WiberClient
             WiberApiException told = error.Code == WiberErrorCodes.InvalidAnswer
                 ? new WiberApiException(WiberErrorCodes.OutcomeUnknown, error.Status, error.Message, error)
                 : error;
-            told.NotePublish(messages, identity, request.IsResend);
+            told.NotePublish(messages, identity, wasUnconfirmed);
             if (told != error)
             {
                 throw told;
@@ -333,7 +336,7 @@ public sealed partial class WiberClient
         {
             [{ Status: "stored" or "duplicate" or "accepted" } only] => only,
             [var refused] => throw new WiberApiException(refused.Status, null,
-                $"the cluster rejected the batch with status \"{refused.Status}\", and did not store it"),
+                $"the cluster rejected the batch with status \"{refused.Status}\""),
             _ => throw NotOfThisApi(null),
         };
 }

@@ -25,6 +25,9 @@ internal sealed record Attempt(AttemptOutcome Outcome)
     /// <summary>The value of the Retry-After header.</summary>
     public TimeSpan RetryAfter { get; init; }
 
+    /// <summary>Whether an earlier attempt of the same call had an unknown outcome.</summary>
+    public bool FollowsUnconfirmed { get; init; }
+
     /// <summary>The error, unless the request succeeded or was redirected.</summary>
     public WiberApiException? Error { get; init; }
 }

@@ -63,7 +63,7 @@ internal sealed class FailoverSender(
                     // The response of a stalled node is valid, but the next call is to see what the majority has.
                     bool isStalled = attempt.Headers?.NonValidated.Contains(WiberHeaders.Stalled) == true;
                     directory.Prefer(isStalled ? _nodes.After(node, justFailed: node) : node);
-                    return attempt;
+                    return mayBeDone ? attempt with { FollowsUnconfirmed = true } : attempt;
                 }
 
                 // Whose caller gave up, that node was given no time: nothing is to be told of it.
@@ -240,11 +240,11 @@ internal sealed class FailoverSender(
     }
 
     /// <summary>
-    /// A rejection does not settle an earlier attempt without a response, unless the request was invalid then too. For a publish even
+    /// A rejection does not settle an earlier attempt without a response, unless the request was invalid then too. For a POST even
     /// that is unknown: the topic's size limit may have been lowered since, and the JSON fallback is larger than the binary body.
     /// </summary>
     private static WiberApiException Refused(ApiRequest request, WiberApiException error, bool mayBeDone) =>
-        request.IsWrite && mayBeDone && (request.Identity is not null || !error.IsOfRequestItself)
+        request.IsWrite && mayBeDone && (request.Method == HttpMethod.Post || !error.IsOfRequestItself)
             ? new WiberApiException(
                 WiberErrorCodes.OutcomeUnknown,
                 error.Status,

@@ -33,7 +33,7 @@ public sealed class JsonFallbackTests
     public async Task A_rejection_of_the_JSON_form_does_not_settle_an_unconfirmed_attempt()
     {
         var responses = new Queue<(int Status, string Code)>(
-            [(504, "outcome_unknown"), (415, "unsupported"), (413, "too_large"), (415, "unsupported"), (413, "too_large")]);
+            [(504, "outcome_unknown"), (415, "unsupported"), (413, "too_large"), (413, "too_large")]);
         await using FakeApiNode node = await FakeApiNode.StartAsync((context, _) =>
         {
             (int status, string code) = responses.Dequeue();

@@ -233,6 +233,24 @@ public sealed class PublishTests
         Assert.Equal((code, true, false), (resent.Code, resent.MayBeStored, resent.IsTransient));
     }
 
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public async Task A_rejected_batch_may_be_stored_only_after_an_attempt_without_a_response(bool isUnconfirmed, bool isProblem)
+    {
+        int attempts = 0;
+        await using FakeApiNode node = await FakeApiNode.StartAsync((context, _) =>
+            Interlocked.Increment(ref attempts) == 1 && isUnconfirmed ? FakeApiNode.ProblemAsync(context, 504, "outcome_unknown")
+            : isProblem ? FakeApiNode.ProblemAsync(context, 413, "too_large")
+            : FakeApiNode.JsonAsync(context, """[{"topic":"t","partition":0,"status":"too_large","count":1}]"""));
+        using var client = new WiberClient([node.Uri]);
+
+        WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(() => client.PublishBatchAsync("t", 0, [Hello]));
+
+        Assert.Equal((isProblem ? "outcome_unknown" : "too_large", isUnconfirmed), (error.Code, error.MayBeStored));
+    }
+
     [Fact]
     public async Task Cancelling_ends_a_publish_in_flight()
     {
