@@ -171,11 +171,11 @@ public abstract class ClusterCommand : WiberCommand
     /// <param name="connected">The one that the session is connected to; null for none.</param>
     /// <param name="currentFolder">Where the session is.</param>
     internal static ClusterTarget FindTarget(ClusterTarget? connected, string currentFolder) =>
-        connected ?? ClusterTarget.OfConfig(Path.Combine(
-            currentFolder,
+        connected ?? ClusterTarget.Read(
             Environment.GetEnvironmentVariable(ClusterConfig.PathVariable) is { Length: > 0 } named
                 ? named
-                : ClusterConfig.DefaultFileName));
+                : ClusterConfig.DefaultFileName,
+            path => Path.Combine(currentFolder, path));
 
     internal override string SuggestRemedy(Failure failure) =>
         failure.Category is ErrorCategory.ConnectionError or ErrorCategory.OperationTimeout

@@ -86,7 +86,7 @@ internal static class FailureCatalog
         [WiberErrorCodes.Forbidden] = new(
             "Forbidden",
             ErrorCategory.PermissionDenied,
-            "Use a token with a higher role. From lowest to highest, the roles are read, write and admin."),
+            "Use a token with a higher role (monitor, read, write, admin), or with rights to this topic or group."),
         [WiberErrorCodes.Untrusted] = new(
             "Untrusted",
             ErrorCategory.SecurityError,

@@ -322,6 +322,19 @@ Describe 'A connection' {
         }
     }
 
+    It 'by addresses can come from WIBER_CONFIG, as for the CLI' {
+        $env:WIBER_CONFIG = (Get-WiberNode).Uri -join ','
+        try {
+            Disconnect-WiberCluster
+            Send-WiberMessage variable 'by address'
+            (Receive-WiberMessage variable).Payload | Should -Be 'by address'
+        }
+        finally {
+            $env:WIBER_CONFIG = $null
+            Connect-WiberCluster -Config $cluster.Config
+        }
+    }
+
     It 'by addresses is carried along by its objects' {
         $other = Start-WiberCluster -Ephemeral -Nodes 1 -Timeout 60 -PassThru
         try {
