@@ -17,8 +17,8 @@ public sealed partial class WiberClient
     private long _jsonOnlyUntil;
 
     /// <summary>
-    /// Publishes messages atomically and in order, in one request, and completes when all are acknowledged. Retries within the
-    /// call never create duplicates; across calls, the rules for a single message apply.
+    /// Publishes messages in one request, and completes when all are acknowledged. Each partition stores its messages atomically
+    /// and in order. Retries within the call never create duplicates; across calls, the rules for a single message apply.
     /// </summary>
     /// <param name="topic">The topic, which is created if it does not exist.</param>
     /// <param name="messages">The messages. Nodes limit their number and size.</param>

@@ -19,7 +19,7 @@ internal static class PublishProblems
         Leadership leadership, PublishResult result, HttpRequest? request = null) =>
         result.Status == ProposalStatus.Applied ? result.Outcomes : throw new ProblemException(Of(leadership, result, request));
 
-    /// <summary>Refuses parts that were not stored; the first one that was not speaks for all.</summary>
+    /// <summary>Throws the problem of the first rejected part, or an unknown outcome if another part was stored.</summary>
     public static void RequireStored(IReadOnlyList<ApplyOutcome> outcomes)
     {
         if (outcomes.FirstOrDefault(outcome => Of(outcome) is not null) is not { } rejected)
@@ -27,10 +27,10 @@ internal static class PublishProblems
             return;
         }
 
-        // Admission checked the whole request, but each partition's entry is checked again against the settings of its time.
-        bool isPartial = rejected.Status is ApplyStatus.MessageTooLarge or ApplyStatus.MissingKey
-            && outcomes.Any(outcome => Of(outcome) is null);
-        throw new ProblemException(isPartial ? PartlyStored(rejected) : Of(rejected)!);
+        // Each partition's entry is checked by itself, against its sequences and the topic's settings at that time.
+        Problem problem = Of(rejected)!;
+        throw new ProblemException(
+            outcomes.Any(outcome => outcome.Status == ApplyStatus.Stored) ? PartlyStored(rejected, problem) : problem);
     }
 
     /// <summary>Why a request came to nothing, or may have.</summary>
@@ -131,11 +131,11 @@ internal static class PublishProblems
         _ => throw new InvariantException($"internal error: unexpected result of a message entry: {outcome.Status}"),
     };
 
-    private static Problem PartlyStored(ApplyOutcome rejected) => new(
+    private static Problem PartlyStored(ApplyOutcome rejected, Problem cause) => new(
         StatusCodes.Status504GatewayTimeout,
         ProblemCode.OutcomeUnknown,
-        $"the settings of topic \"{rejected.Topic}\" changed while the request was in flight. Partition {rejected.Partition} rejected "
-        + "its messages, but other partitions stored theirs; read the topic before you send them again");
+        $"partition {rejected.Partition} of topic \"{rejected.Topic}\" rejected its messages with {cause.Code}, but other partitions "
+        + "stored theirs; read the topic before you send them again");
 }
 
 /// <summary>Acks as clients write them, as topics have them, and as the replica takes them.</summary>
