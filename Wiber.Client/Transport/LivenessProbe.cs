@@ -15,6 +15,9 @@ internal sealed class LivenessProbe(NodeDirectory directory, NodeExchange exchan
     /// <summary>A node that has not responded to anything for this long may be gone, so it is checked early.</summary>
     private const int RecentMs = 5_000;
 
+    /// <summary>A reader or a producer leaves up to two idle connections to a node: one for its requests and one for checks.</summary>
+    private const int ExtraChecksMax = 2;
+
     /// <summary>The delay before the first check of a node without a recent response, and before other nodes are checked.</summary>
     private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(250);
 
@@ -96,7 +99,7 @@ internal sealed class LivenessProbe(NodeDirectory directory, NodeExchange exchan
 
         long start = Environment.TickCount64;
         Dictionary<Uri, Task<bool>> others = directory.Nodes.Where(other => other != node).Distinct().ToDictionary(other => other, CheckAsync);
-        if (!await AnyPassesAsync([own, .. others.Values], cancellationToken).ConfigureAwait(false))
+        if (!await AnyNodePassesAsync(own, others, cancellationToken).ConfigureAwait(false))
         {
             return false;
         }
@@ -119,6 +122,25 @@ internal sealed class LivenessProbe(NodeDirectory directory, NodeExchange exchan
         }
 
         return true;
+    }
+
+    /// <summary>
+    /// A check can take an idle connection to an address that its node has left, and then hangs. Repeating it opens a new one.
+    /// </summary>
+    private async Task<bool> AnyNodePassesAsync(Task<bool> own, Dictionary<Uri, Task<bool>> others, CancellationToken cancellationToken)
+    {
+        List<Task<bool>> checks = [own, .. others.Values];
+        for (int extra = 0; extra < ExtraChecksMax; extra++)
+        {
+            if (await PassesAsync(AnyPassesAsync([.. checks], cancellationToken), Step, cancellationToken).ConfigureAwait(false))
+            {
+                return true;
+            }
+
+            checks.AddRange(others.Where(other => !other.Value.IsCompleted).Select(other => SendCheckAsync(other.Key)));
+        }
+
+        return await AnyPassesAsync(checks, cancellationToken).ConfigureAwait(false);
     }
 
     private static async Task<bool> AnyPassesAsync(List<Task<bool>> checks, CancellationToken cancellationToken)

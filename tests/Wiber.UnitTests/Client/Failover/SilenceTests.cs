@@ -45,6 +45,31 @@ public sealed class SilenceTests
     }
 
     [Fact]
+    public async Task A_check_that_hangs_on_a_dead_connection_is_repeated_before_it_times_out()
+    {
+        await using FakeApiNode first = await FakeApiNode.StartAsync(RespondAsync);
+        await using FakeApiNode moved = await FakeApiNode.StartAsync(RespondAsync);
+        using var client = new WiberClient([first.Uri, moved.Uri], NoTimeouts);
+        await client.PublishAsync("t", Hello);
+        int inFlight = 0;
+        moved.Health = async context =>
+        {
+            // Only a check that overlaps another one uses a second connection, and only that one works.
+            if (Interlocked.Increment(ref inFlight) == 1)
+            {
+                await Task.Delay(Timeout.Infinite, context.RequestAborted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+
+            Interlocked.Decrement(ref inFlight);
+        };
+        Silence(first);
+
+        await client.PublishAsync("t", Hello).WaitAsync(Deadline);
+
+        Assert.Equal("2", moved.Requests.Last().Sequence);
+    }
+
+    [Fact]
     public async Task A_slow_request_is_not_abandoned_while_its_node_passes_health_checks()
     {
         using var checks = new SemaphoreSlim(0);
