@@ -22,8 +22,11 @@ internal sealed class ConfigsAnswer(NodeContext node, KafkaCluster cluster, Topi
 
     private readonly TopicConfigEdit _edit = new(node);
 
-    public ValueTask<DescribeConfigsResponse> DescribeAsync(DescribeConfigsRequest request, KafkaCall call) =>
-        new(new DescribeConfigsResponse { Results = [.. request.Resources.Select(each => Describe(each, request, call))] });
+    public async ValueTask<DescribeConfigsResponse> DescribeAsync(DescribeConfigsRequest request, KafkaCall call)
+    {
+        bool isCurrent = request.Resources.All(each => each.ResourceType != OfTopic) || await cluster.TryCatchUpAsync(call.Ended);
+        return new() { Results = [.. request.Resources.Select(each => Describe(each, request, isCurrent, call))] };
+    }
 
     public async ValueTask<IncrementalAlterConfigsResponse> ChangeAsync(IncrementalAlterConfigsRequest request, KafkaCall call)
     {
@@ -104,7 +107,7 @@ internal sealed class ConfigsAnswer(NodeContext node, KafkaCluster cluster, Topi
     }
 
     private Result Describe(
-        DescribeConfigsRequest.DescribeConfigsResource resource, DescribeConfigsRequest request, KafkaCall call)
+        DescribeConfigsRequest.DescribeConfigsResource resource, DescribeConfigsRequest request, bool isCurrent, KafkaCall call)
     {
         var result = new Result
         {
@@ -123,6 +126,11 @@ internal sealed class ConfigsAnswer(NodeContext node, KafkaCluster cluster, Topi
         else if (resource.ResourceType == OfNode && IsNode(resource.ResourceName))
         {
             settings = OfANode();
+        }
+        else if (resource.ResourceType == OfTopic && !isCurrent)
+        {
+            result.ErrorCode = (short)KafkaError.LeaderNotAvailable;
+            result.ErrorMessage = call.ErrorMessage("this node cannot confirm that it is up to date; retry later");
         }
         else
         {

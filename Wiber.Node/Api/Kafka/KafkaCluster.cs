@@ -115,6 +115,11 @@ internal sealed class KafkaCluster(NodeContext node, ReadGate gate, KafkaEvictio
         }
     }
 
+    /// <summary>
+    /// Waits briefly until this node has applied every acknowledged change. If it returns false, a topic that this node lacks may exist.
+    /// </summary>
+    public Task<bool> TryCatchUpAsync(CancellationToken ended) => gate.TryConfirmAsync(ended);
+
     /// <summary>The id of a topic, which no other one ever has.</summary>
     public static Guid TopicId(int number)
     {

@@ -11,8 +11,8 @@ using TopicDescription = Wiber.Node.Broker.Topics.TopicDescription;
 namespace Wiber.Node.Api.Kafka;
 
 /// <summary>
-/// Tells clients the nodes, the topics and who leads them. Every node answers from what it has applied. A topic that does not exist is
-/// made on the way, if both the client and the cluster's configuration have that.
+/// Tells clients the nodes, the topics and who leads them. A node responds from its own state, but catches up before it omits a topic.
+/// A missing topic is created if both the client and the cluster's configuration allow that.
 /// </summary>
 internal sealed class MetadataAnswer(NodeContext node, KafkaCluster cluster, Publisher publisher) : IDisposable
 {
@@ -37,10 +37,18 @@ internal sealed class MetadataAnswer(NodeContext node, KafkaCluster cluster, Pub
 
         // The lowest version has no null, and asks for all by an empty list.
         bool wantsAll = request.Topics is null || (call.Version == 0 && request.Topics.Count == 0);
+        bool mayOmit = wantsAll || request.Topics!.Any(asked => IsMissing(asked, call));
+        bool isComplete = !mayOmit || await cluster.TryCatchUpAsync(call.Ended);
         var topics = new List<MetadataResponse.MetadataResponseTopic>();
         KafkaLeader leader = referral is null ? cluster.Leader : cluster.Leader with { NodeId = referral.Leader.NodeId };
         if (wantsAll)
         {
+            // The response has no error code for an incomplete list, and a consumer would unsubscribe from the omitted topics.
+            if (!isComplete && IsBehind())
+            {
+                throw new ProblemException(Problems.Problem.NotReady("this node is catching up, and cannot list the topics yet"));
+            }
+
             topics.AddRange(node.Broker.ListTopics()
                 .Where(topic => call.May(ClientAction.DescribeTopic, topic.Name))
                 .Select(topic => Describe(topic, leader)));
@@ -51,7 +59,7 @@ internal sealed class MetadataAnswer(NodeContext node, KafkaCluster cluster, Pub
             foreach (MetadataRequest.MetadataRequestTopic asked
                 in request.Topics!.DistinctBy(topic => (topic.Name, topic.Name is null or "" ? topic.TopicId : Guid.Empty)))
             {
-                topics.Add(await FindAsync(asked, request, leader, call));
+                topics.Add(await FindAsync(asked, request, leader, isComplete, call));
             }
         }
 
@@ -102,16 +110,24 @@ internal sealed class MetadataAnswer(NodeContext node, KafkaCluster cluster, Pub
     private static int OperationsOnCluster(KafkaCall call) =>
         call.OperationsOn(ResourceKind.Cluster, AccessRule.Wildcard, ClusterOperations);
 
+    /// <summary>Whether this node has no state yet, or knows of committed entries that it has not applied.</summary>
+    private bool IsBehind() => node.Applier.AppliedIndex is var applied
+        && (applied == default || applied < node.Loop.Status.LeaderCommitIndex || node.Loop.Status.AwaitsSnapshot);
+
+    private bool IsMissing(MetadataRequest.MetadataRequestTopic asked, KafkaCall call) =>
+        FindName(asked) is not { } name || (call.May(ClientAction.DescribeTopic, name) && node.Broker.FindConfig(name) is null);
+
+    /// <summary>The Java client sends an empty name with an id.</summary>
+    private string? FindName(MetadataRequest.MetadataRequestTopic asked) =>
+        asked.Name is null || (asked.Name.Length == 0 && asked.TopicId != Guid.Empty) ? cluster.FindTopic(asked.TopicId) : asked.Name;
+
     private async ValueTask<MetadataResponse.MetadataResponseTopic> FindAsync(
-        MetadataRequest.MetadataRequestTopic asked, MetadataRequest request, KafkaLeader leader, KafkaCall call)
+        MetadataRequest.MetadataRequestTopic asked, MetadataRequest request, KafkaLeader leader, bool isComplete, KafkaCall call)
     {
-        // The Java client sends an empty name with an id.
-        string? name = asked.Name is null || (asked.Name.Length == 0 && asked.TopicId != Guid.Empty)
-            ? cluster.FindTopic(asked.TopicId)
-            : asked.Name;
-        if (name is null)
+        if (FindName(asked) is not { } name)
         {
-            return new() { ErrorCode = (short)KafkaError.UnknownTopicId, Name = null, TopicId = asked.TopicId };
+            KafkaError unknown = isComplete ? KafkaError.UnknownTopicId : KafkaError.LeaderNotAvailable;
+            return new() { ErrorCode = (short)unknown, Name = null, TopicId = asked.TopicId };
         }
 
         KafkaError error = call.Authorize(ClientAction.DescribeTopic, name);
@@ -134,7 +150,9 @@ internal sealed class MetadataAnswer(NodeContext node, KafkaCluster cluster, Pub
                 return Write(call, topic, leader, request.IncludeTopicAuthorizedOperations);
             }
 
-            error = mayMake && node.Settings.Topics.AutoCreate ? KafkaError.LeaderNotAvailable : KafkaError.UnknownTopicOrPartition;
+            error = !isComplete || (mayMake && node.Settings.Topics.AutoCreate)
+                ? KafkaError.LeaderNotAvailable
+                : KafkaError.UnknownTopicOrPartition;
         }
         catch (ProblemException exception)
         {
