@@ -37,6 +37,9 @@ internal sealed class KafkaClients(ClientProgram program)
         // The default is a minute, for which the client would wait at an address that a node has left.
         config.SocketTimeoutMs = 5_000;
         config.SocketConnectionSetupTimeoutMs = 5_000;
+
+        // The default is five minutes. After two quick leader changes, a consumer may not fetch until the next refresh.
+        config.TopicMetadataRefreshIntervalMs = 30_000;
         return config;
     }
 
