@@ -34,7 +34,7 @@ internal sealed class LivenessProbe(NodeDirectory directory, NodeExchange exchan
         AttemptTimeout = TimeSpan.FromSeconds(5),
     };
 
-    private readonly Dictionary<Uri, Task<bool>> _checks = [];
+    private readonly Dictionary<(Uri Node, int Round), Task<bool>> _checks = [];
 
     /// <summary>How long a request may be in flight before its node is checked.</summary>
     /// <param name="node">The node.</param>
@@ -73,13 +73,16 @@ internal sealed class LivenessProbe(NodeDirectory directory, NodeExchange exchan
 
     /// <summary>Checks a node, or joins the check in flight, which updates <see cref="NodeHealth"/>. Never throws.</summary>
     /// <returns>Whether the node responded.</returns>
-    public Task<bool> CheckAsync(Uri node)
+    public Task<bool> CheckAsync(Uri node) => CheckAsync(node, round: 0);
+
+    /// <summary>All overdue attempts share the check of a round, which limits the checks in flight per node.</summary>
+    private Task<bool> CheckAsync(Uri node, int round)
     {
         lock (_checks)
         {
-            return _checks.TryGetValue(node, out Task<bool>? check) && !check.IsCompleted
+            return _checks.TryGetValue((node, round), out Task<bool>? check) && !check.IsCompleted
                 ? check
-                : _checks[node] = Task.Run(() => SendCheckAsync(node));
+                : _checks[(node, round)] = Task.Run(() => SendCheckAsync(node));
         }
     }
 
@@ -130,14 +133,14 @@ internal sealed class LivenessProbe(NodeDirectory directory, NodeExchange exchan
     private async Task<bool> AnyNodePassesAsync(Task<bool> own, Dictionary<Uri, Task<bool>> others, CancellationToken cancellationToken)
     {
         List<Task<bool>> checks = [own, .. others.Values];
-        for (int extra = 0; extra < ExtraChecksMax; extra++)
+        for (int round = 1; round <= ExtraChecksMax; round++)
         {
             if (await PassesAsync(AnyPassesAsync([.. checks], cancellationToken), Step, cancellationToken).ConfigureAwait(false))
             {
                 return true;
             }
 
-            checks.AddRange(others.Where(other => !other.Value.IsCompleted).Select(other => SendCheckAsync(other.Key)));
+            checks.AddRange(others.Where(other => !other.Value.IsCompleted).Select(other => CheckAsync(other.Key, round)));
         }
 
         return await AnyPassesAsync(checks, cancellationToken).ConfigureAwait(false);
