@@ -29,8 +29,12 @@ internal static class PublishProblems
 
         // Each partition's entry is checked by itself, against its sequences and the topic's settings at that time.
         Problem problem = Of(rejected)!;
-        throw new ProblemException(
-            outcomes.Any(outcome => outcome.Status == ApplyStatus.Stored) ? PartlyStored(rejected, problem) : problem);
+
+        // A duplicate was stored by an earlier attempt, unless the request reuses the sequence numbers of other messages.
+        bool countsDuplicates = rejected.Status is ApplyStatus.MessageTooLarge or ApplyStatus.MissingKey;
+        bool isPartial = outcomes.Any(
+            outcome => outcome.Status == ApplyStatus.Stored || (countsDuplicates && outcome.Status == ApplyStatus.DuplicateBatch));
+        throw new ProblemException(isPartial ? PartlyStored(rejected, problem) : problem);
     }
 
     /// <summary>Why a request came to nothing, or may have.</summary>
