@@ -55,6 +55,9 @@ internal sealed record ReplicaStatus(
     /// <inheritdoc cref="RaftCore.LeaderCommitIndex"/>
     public LogIndex LeaderCommitIndex { get; init; }
 
+    /// <summary>The highest index that this node knows to be committed; it may be past this node's log.</summary>
+    public LogIndex KnownCommitIndex => LogIndex.Max(CommitIndex, LeaderCommitIndex);
+
     /// <summary>On a leader, the bytes of the entries that are appended and not applied yet.</summary>
     public long UnappliedBytes { get; init; }
 

@@ -67,7 +67,7 @@ internal sealed class StallWatch : IAsyncDisposable
 
             // No other node serves readers better than a slow leader, and a leader without a majority steps down.
             bool isCurrent = status.Role == Role.Leader
-                || (status.Leader is not null && applied >= LogIndex.Max(status.CommitIndex, status.LeaderCommitIndex));
+                || (status.Leader is not null && applied >= status.KnownCommitIndex);
             _checksWithoutProgress = isCurrent || applied > _lastApplied
                 ? 0
                 : Math.Min(_checksWithoutProgress + failedChecks, _checksMax);

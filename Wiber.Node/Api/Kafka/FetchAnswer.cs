@@ -69,10 +69,13 @@ internal sealed class FetchAnswer(NodeContext node, KafkaCluster cluster)
     private async ValueTask ReadAsync(FetchPass pass)
     {
         var topics = new List<FetchResponse.FetchableTopicResponse>();
+        KafkaError unknownId = pass.Call.Version >= 13 && pass.Request.Topics.Any(asked => cluster.FindTopic(asked.TopicId) is null)
+            ? await cluster.ConfirmUnknownIdAsync(pass.Call.Ended)
+            : KafkaError.UnknownTopicId;
         foreach (FetchRequest.FetchTopic asked in pass.Request.Topics)
         {
             string? name = pass.Call.Version < 13 ? asked.Topic : cluster.FindTopic(asked.TopicId);
-            KafkaError denied = name is null ? KafkaError.UnknownTopicId : pass.Call.Admit(name);
+            KafkaError denied = name is null ? unknownId : pass.Call.Admit(name);
             var partitions = new List<PartitionAnswer>();
             foreach (FetchRequest.FetchPartition partition in asked.Partitions)
             {

@@ -139,6 +139,13 @@ internal sealed class KafkaCluster(NodeContext node, ReadGate gate, KafkaEvictio
         return TopicId(number) == id ? node.Broker.FindTopicName(number) : null;
     }
 
+    /// <summary>Confirms that this node is the leader and is up to date, and returns the error for a topic id that it still lacks.</summary>
+    public async ValueTask<KafkaError> ConfirmUnknownIdAsync(CancellationToken ended)
+    {
+        KafkaError error = Leader.IsHere ? await ConfirmAsync(ended) : KafkaError.NotLeaderOrFollower;
+        return error == KafkaError.None ? KafkaError.UnknownTopicId : error;
+    }
+
     /// <summary>What a client is told that asks this node for what only the leader has, or knows of another term.</summary>
     /// <param name="leader">Who leads.</param>
     /// <param name="knownEpoch">The epoch that the client knows; -1 if it does not say.</param>

@@ -33,18 +33,21 @@ internal sealed class MetadataAnswer(NodeContext node, KafkaCluster cluster, Pub
 
     public async ValueTask<MetadataResponse> AnswerAsync(MetadataRequest request, KafkaCall call)
     {
-        KafkaReferral? referral = await cluster.WaitForLeaderAsync(KafkaEviction.CanRefer(call.Version), call.Ended);
-
         // The lowest version has no null, and asks for all by an empty list.
         bool wantsAll = request.Topics is null || (call.Version == 0 && request.Topics.Count == 0);
         bool mayOmit = wantsAll || request.Topics!.Any(asked => IsMissing(asked, call));
         bool isComplete = !mayOmit || await cluster.TryCatchUpAsync(call.Ended);
+
+        // The first attempt fails if the leader is lost, so it precedes the wait for a new one.
+        KafkaReferral? referral = await cluster.WaitForLeaderAsync(KafkaEviction.CanRefer(call.Version), call.Ended);
+        isComplete = isComplete || (referral is null && await cluster.TryCatchUpAsync(call.Ended));
         var topics = new List<MetadataResponse.MetadataResponseTopic>();
         KafkaLeader leader = referral is null ? cluster.Leader : cluster.Leader with { NodeId = referral.Leader.NodeId };
         if (wantsAll)
         {
             // The response has no error code for an incomplete list, and a consumer would unsubscribe from the omitted topics.
-            if (!isComplete && IsBehind())
+            // A client that needs a referral gets it with a stale list, because it would reconnect to this node.
+            if (!isComplete && (HasNoState() || (referral is null && IsBehind())))
             {
                 throw new ProblemException(Problems.Problem.NotReady("this node is catching up, and cannot list the topics yet"));
             }
@@ -110,9 +113,9 @@ internal sealed class MetadataAnswer(NodeContext node, KafkaCluster cluster, Pub
     private static int OperationsOnCluster(KafkaCall call) =>
         call.OperationsOn(ResourceKind.Cluster, AccessRule.Wildcard, ClusterOperations);
 
-    /// <summary>Whether this node has no state yet, or knows of committed entries that it has not applied.</summary>
-    private bool IsBehind() => node.Applier.AppliedIndex is var applied
-        && (applied == default || applied < node.Loop.Status.LeaderCommitIndex || node.Loop.Status.AwaitsSnapshot);
+    private bool HasNoState() => node.Applier.AppliedIndex == default || node.Loop.Status.AwaitsSnapshot;
+
+    private bool IsBehind() => node.Applier.AppliedIndex < node.Loop.Status.KnownCommitIndex;
 
     private bool IsMissing(MetadataRequest.MetadataRequestTopic asked, KafkaCall call) =>
         FindName(asked) is not { } name || (call.May(ClientAction.DescribeTopic, name) && node.Broker.FindConfig(name) is null);

@@ -41,7 +41,12 @@ internal sealed class ProduceAnswer(NodeContext node, KafkaCluster cluster)
         {
             KafkaError denied = call.Admit(topic.Name);
             KafkaError refusal = denied == KafkaError.None ? requestError : denied;
-            TopicDescription? known = refusal == KafkaError.None ? await FindTopicAsync(topic.Name, call) : null;
+            TopicDescription? known = null;
+            if (refusal == KafkaError.None)
+            {
+                (known, refusal) = await FindTopicAsync(topic.Name, call);
+            }
+
             foreach (ProduceRequest.PartitionProduceData data in topic.PartitionData)
             {
                 await call.Runs.SettleAsync(topic.Name, data.Index, call.Ended);
@@ -114,14 +119,15 @@ internal sealed class ProduceAnswer(NodeContext node, KafkaCluster cluster)
             : KafkaError.None;
     }
 
-    private async ValueTask<TopicDescription?> FindTopicAsync(string name, KafkaCall call)
+    private async ValueTask<(TopicDescription? Topic, KafkaError Error)> FindTopicAsync(string name, KafkaCall call)
     {
         if (node.Broker.FindTopic(name) is { } known)
         {
-            return known;
+            return (known, KafkaError.None);
         }
 
-        return await cluster.ConfirmAsync(call.Ended) == KafkaError.None ? node.Broker.FindTopic(name) : null;
+        KafkaError error = await cluster.ConfirmAsync(call.Ended);
+        return (error == KafkaError.None ? node.Broker.FindTopic(name) : null, error);
     }
 
     /// <summary>The topic's number, if it has the partition.</summary>

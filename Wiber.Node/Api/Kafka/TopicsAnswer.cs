@@ -53,6 +53,12 @@ internal sealed class TopicsAnswer(NodeContext node, KafkaCluster cluster, Topic
         // From version 6 on a topic is named by its name or its id.
         IEnumerable<(string? Name, Guid Id)> named = request.Topics.Select(topic => (topic.Name, topic.TopicId));
         IEnumerable<(string? Name, Guid Id)> all = named.Concat(request.TopicNames.Select(name => ((string?)name, Guid.Empty)));
+        KafkaError unknownId = named.Any(topic => topic.Name is null && cluster.FindTopic(topic.Id) is null)
+            ? await cluster.ConfirmUnknownIdAsync(call.Ended)
+            : KafkaError.UnknownTopicId;
+        KafkaException NotFound(Guid id) => unknownId == KafkaError.UnknownTopicId
+            ? new KafkaException(unknownId, $"no topic has the id {id}")
+            : new KafkaException(KafkaError.NotController, "this node is not the leader, or is not up to date; retry shortly");
         var results = new List<DeleteTopicsResponse.DeletableTopicResult>();
         foreach ((string? given, Guid id) in all.Distinct())
         {
@@ -66,7 +72,7 @@ internal sealed class TopicsAnswer(NodeContext node, KafkaCluster cluster, Topic
 
             var result = new DeleteTopicsResponse.DeletableTopicResult { Name = name, TopicId = id };
             (result.ErrorCode, result.ErrorMessage) = await TryAsync(call, name, () => name is null
-                ? throw new KafkaException(KafkaError.UnknownTopicId, $"no topic has the id {id}")
+                ? throw NotFound(id)
                 : topics.DeleteAsync(call.Access.Caller, name));
             results.Add(result);
         }
