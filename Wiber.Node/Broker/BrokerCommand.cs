@@ -196,6 +196,14 @@ internal ref struct FieldReader(ReadOnlySpan<byte> fields)
     public int ReadInt32() =>
         Take(sizeof(int)) is { IsEmpty: false } bytes ? BinaryPrimitives.ReadInt32LittleEndian(bytes) : default;
 
+    /// <summary>Reads a 16-bit value that is stored as i32. A value out of range is corrupt.</summary>
+    public short ReadWidenedInt16()
+    {
+        int value = ReadInt32();
+        _isDamaged |= value is < short.MinValue or > short.MaxValue;
+        return unchecked((short)value);
+    }
+
     public long ReadInt64() =>
         Take(sizeof(long)) is { IsEmpty: false } bytes ? BinaryPrimitives.ReadInt64LittleEndian(bytes) : default;
 

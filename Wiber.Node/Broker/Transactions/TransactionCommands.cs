@@ -166,7 +166,7 @@ internal readonly record struct ProducerEpoch(long ProducerId, short Epoch)
 {
     public static ProducerEpoch None => new(-1, -1);
 
-    public static ProducerEpoch Read(ref FieldReader reader) => new(reader.ReadInt64(), unchecked((short)reader.ReadInt32()));
+    public static ProducerEpoch Read(ref FieldReader reader) => new(reader.ReadInt64(), reader.ReadWidenedInt16());
 
     public void Write(ref FieldWriter writer)
     {

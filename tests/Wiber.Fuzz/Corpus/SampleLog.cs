@@ -1,7 +1,4 @@
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Groups;
-using Wiber.Node.Broker.Retention;
-using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
 
 namespace Wiber.Fuzz.Corpus;
@@ -21,23 +18,6 @@ internal static class SampleLog
         new Member(new NodeId("n3", 3), MemberRole.Learner, "::1", 4003, 5003),
     ]);
 
-    /// <summary>A command of each kind.</summary>
-    public static IReadOnlyList<BrokerCommand> Commands { get; } =
-    [
-        new TrimLog(new LogIndex(7), [new PartitionCut(1, 0, new LogIndex(8), 40, 4096)]),
-        new CreateTopic("orders", TopicConfig.Default with { Partitions = 4, RetentionMs = 1_000 }),
-        new AlterTopic("orders", TopicConfig.Default),
-        new DeleteTopic("orders"),
-        new DeleteMessage(1, 0, 41),
-        new TrimPartitions([new PartitionBeginning(1, 0, 5), new PartitionBeginning(2, 3, long.MaxValue)]),
-        new JoinGroup("billing", "m1", "host 4711", 10_000, ["orders", "refunds"]),
-        new LeaveGroup("billing", "m1", new LogIndex(12), LeaveReason.Left),
-        new ReleasePartitions("billing", "m1", new LogIndex(12), 3, [new TopicPartition(1, 0)]),
-        new CommitOffsets("billing", "m1", new LogIndex(12), [new PartitionOffset(new TopicPartition(1, 0), 42, "half")]),
-        new ResetOffsets("billing", [new PartitionOffset(new TopicPartition(1, 0), 0)]),
-        new DeleteGroup("billing"),
-    ];
-
     /// <summary>The entries, from index 1 on, in terms 1 and 2.</summary>
     public static IReadOnlyList<LogEntry> Entries { get; } = MakeEntries();
 
@@ -51,7 +31,7 @@ internal static class SampleLog
             Append(entries, EntryKind.Messages, batch);
         }
 
-        foreach (BrokerCommand command in Commands)
+        foreach (BrokerCommand command in SampleCommands.All)
         {
             Append(entries, EntryKind.Command, command.Encode());
         }

@@ -1,6 +1,7 @@
 using Wiber.Fuzz.Corpus;
 using Wiber.Fuzz.Engine;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Tokens;
 
 namespace Wiber.Fuzz.Targets;
 
@@ -11,7 +12,7 @@ internal sealed class CommandTarget : FuzzTarget
 
     public override int Weight => 20;
 
-    public override IReadOnlyList<byte[]> Corpus { get; } = [.. SampleLog.Commands.Select(command => command.Encode())];
+    public override IReadOnlyList<byte[]> Corpus { get; } = [.. SampleCommands.All.Select(command => command.Encode())];
 
     public override Verdict Try(FuzzInput input)
     {
@@ -20,7 +21,15 @@ internal sealed class CommandTarget : FuzzTarget
             return Verdict.Refused;
         }
 
-        RequireEqual(input.Bytes, command.Encode(), "the command written anew");
+        byte[] expected = input.Bytes;
+        if (command is PutToken)
+        {
+            // Access rules are text with several spellings, so only the encoder's own output must stay identical.
+            expected = command.Encode();
+            Require(BrokerCommand.TryDecode(expected, out command), "the encoded token is rejected");
+        }
+
+        RequireEqual(expected, command!.Encode(), "the command written anew");
         return Verdict.Accepted;
     }
 }

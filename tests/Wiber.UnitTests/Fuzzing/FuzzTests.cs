@@ -1,6 +1,7 @@
 using System.Text;
 using Wiber.Fuzz.Engine;
 using Wiber.Fuzz.Targets;
+using Wiber.Node.Broker;
 
 namespace Wiber.UnitTests.Fuzzing;
 
@@ -23,6 +24,10 @@ public sealed class FuzzTests
         Assert.Equal(Inputs, run.Figures.Sum(figures => figures.Inputs));
         Assert.All(run.Figures, figures => Assert.True(figures is { Accepted: > 0, Refused: > 0 }, $"{figures}"));
     }
+
+    [Fact]
+    public void The_corpus_has_every_command_type() => Assert.Equal(
+        Enum.GetValues<BrokerCommandType>(), new CommandTarget().Corpus.Select(command => (BrokerCommandType)command[1]).Distinct().Order());
 
     [Fact]
     public void Targets_have_names_of_their_own() =>

@@ -1,0 +1,78 @@
+using Wiber.Client.Security;
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.Archiving;
+using Wiber.Node.Broker.Compaction;
+using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.Groups.Classic;
+using Wiber.Node.Broker.Groups.Queues;
+using Wiber.Node.Broker.Retention;
+using Wiber.Node.Broker.Tokens;
+using Wiber.Node.Broker.Topics;
+using Wiber.Node.Broker.Transactions;
+using Wiber.Node.Raft;
+
+namespace Wiber.Fuzz.Corpus;
+
+/// <summary>Valid log commands.</summary>
+internal static class SampleCommands
+{
+    private static readonly TopicPartition Partition = new(1, 0);
+    private static readonly ProducerEpoch Producer = new(1_000, 2);
+
+    private static readonly ClassicMember KafkaMember =
+        new("k1", "instance", "app", "10.0.0.7", 6_000, 300_000, new byte[] { 1, 2, 3 }, new byte[] { 0 });
+
+    private static readonly CommitClassicOffsets KafkaCommit = new("billing", "k1", 3, [new PartitionOffset(Partition, 42, "half")]);
+
+    /// <summary>At least one command of each type.</summary>
+    public static IReadOnlyList<BrokerCommand> All { get; } =
+    [
+        new TrimLog(new LogIndex(7), [new PartitionCut(1, 0, new LogIndex(8), 40, 4096)]),
+        new CreateTopic("orders", TopicConfig.Default with { Partitions = 4, RetentionMs = 1_000 }),
+        new AlterTopic("orders", TopicConfig.Default),
+        new DeleteTopic("orders"),
+        new DeleteMessage(1, 0, 41),
+        new TrimPartitions([new PartitionBeginning(1, 0, 5), new PartitionBeginning(2, 3, long.MaxValue)]),
+        new JoinGroup("billing", "m1", "host 4711", 10_000, ["orders", "refunds"]),
+        new LeaveGroup("billing", "m1", new LogIndex(12), LeaveReason.Left),
+        new ReleasePartitions("billing", "m1", new LogIndex(12), 3, [new TopicPartition(1, 0)]),
+        new CommitOffsets("billing", "m1", new LogIndex(12), [new PartitionOffset(new TopicPartition(1, 0), 42, "half")]),
+        new ResetOffsets("billing", [new PartitionOffset(new TopicPartition(1, 0), 0)]),
+        new DeleteGroup("billing"),
+        new RaiseVersion(ClusterVersion.Newest, new LogIndex(7)),
+        new ReserveProducerIds(),
+        new Reclaim(),
+        new CompactPartitions([new CompactionStep(1, 0, 40, 20), new CompactionStep(2, 3, 7, 0)]),
+        new CompleteRebalance("billing", 3, new ClassicGroup("consumer", "range", "k1", true, [KafkaMember])),
+        new RemoveClassicMembers("billing", ["k1", "k2"]),
+        new ReplaceClassicMember("billing", "k0", KafkaMember),
+        KafkaCommit,
+        new ForgetOffsets("billing", [Partition]),
+        new ExpireGroup("billing", 1_769_860_800_123_456),
+        new JoinGroup("jobs", "m1", "host 4711", 10_000, ["orders"]) { IsQueue = true, StartsAtLatest = true },
+        new ExchangeJobs("jobs", "m1", new LogIndex(12), new LogIndex(14))
+        {
+            Max = 5,
+            IsolatesSuspects = true,
+            Backoff = new RetryBackoff(100, 1_000),
+            Results = [new JobResult(new JobId(Partition, 3), 2, JobResultKind.Acknowledged)],
+            Failures = [new FailedAttempt(new JobId(Partition, 5), 3)],
+            Scan = new JobScan(1, [new ScannedRange(0, 6, 10)], [new JobRun(0, 6, 4, 77, 1)], 0),
+        },
+        new PauseGroup("jobs", true),
+        new PutToken(
+            new TokenEntry("shop", ApiRole.Read, new byte[ApiToken.HashBytes])
+            {
+                Rights = TokenRights.Of(ApiRole.Read, ["shop.*"], ["billing"]),
+                ExpiresAt = DateTimeOffset.UnixEpoch.AddYears(60),
+            },
+            false,
+            new LogIndex(9)),
+        new RevokeToken("shop", [new string('A', 2 * ApiToken.HashBytes)]),
+        new InitTransactions("teller", Producer, 60_000),
+        new AddToTransaction("teller", Producer, [Partition]),
+        new StageOffsets("teller", Producer, true, KafkaCommit),
+        new EndTransaction("teller", Producer, true, false),
+        new AbortTransaction("teller", new LogIndex(30)),
+    ];
+}
