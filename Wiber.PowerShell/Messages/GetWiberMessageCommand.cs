@@ -110,8 +110,8 @@ public abstract class MessageReadCommand : ClusterCommand
 
     /// <summary>
     /// Specifies where to start: Earliest, Latest or an offset. An offset requires -Partition if the topic has several partitions. A group
-    /// starts here only if it has no committed offset; use Reset-WiberConsumerGroup to move it. Default: Earliest, or Latest with -Wait and
-    /// no group.
+    /// starts here only if it has no committed offset; use Reset-WiberConsumerGroup to move it. Default: Earliest, or Latest for
+    /// Receive-WiberMessage -Wait without a group.
     /// </summary>
     [Parameter]
     [FetchStartTransformation]
@@ -174,7 +174,7 @@ public abstract class MessageReadCommand : ClusterCommand
     /// <summary>
     /// Specifies the read consistency. Local reads the state of the responding node, which is the leader if there is one. Leader reads the
     /// state of the leader. Linearizable includes everything acknowledged before the read, on any node. Applies only to a one-time read,
-    /// and cannot be used with -Wait, -Timeout or -Group.
+    /// so Receive-WiberMessage rejects it with -Wait, -Timeout or -Group.
     /// </summary>
     [Parameter]
     public ReadConsistency Consistency { get; set; } = ReadConsistency.Local;

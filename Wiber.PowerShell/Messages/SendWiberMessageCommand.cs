@@ -12,8 +12,8 @@ namespace Wiber.PowerShell.Messages;
 
 /// <summary>Publishes strings, bytes or objects as messages.</summary>
 /// <remarks>
-/// Returns when all messages are on disk on a majority of nodes. Pipeline input is sent in order and in batches while the pipeline runs. A
-/// message that arrives alone is sent immediately.
+/// By default, returns when all messages are on disk on a majority of nodes. Pipeline input is sent in order and in batches while the
+/// pipeline runs. A message that arrives alone is sent immediately.
 ///
 /// Strings are sent as text, byte arrays as binary data, and hashtables and custom objects as JSON. Other objects are sent as their string
 /// representation if they have one, such as the path of a file, and otherwise as JSON. -AsJson sends everything as JSON. [DBNull]::Value

@@ -98,7 +98,7 @@ public sealed class AddWiberNodeCommand : ClusterCommand
 /// <remarks>
 /// Asks the leader to remove the node, stops its process if it runs on this machine, and removes it from the configuration file. If the
 /// node is the leader, it transfers leadership first. Its files are not deleted. The cmdlet fails unless a majority of the remaining nodes
-/// is up. If it is interrupted, run it again to complete the remaining steps.
+/// is up and has a complete archive. If it is interrupted, run it again to complete the remaining steps.
 /// </remarks>
 /// <example>
 /// <code>Remove-WiberNode n4 -Confirm:$false</code>

@@ -13,8 +13,7 @@ internal static class MessagePrinter
         Each message is printed as [2026-11-21 03:04:05.123] sender: text. The time is in UTC, and "sender: " is omitted if
         there is no sender. On a terminal, control characters are escaped (\n, \x1b), so that a message cannot control the
         terminal. In a pipe or file they are written unchanged. Binary payloads are shown in base64, and a null payload as
-        (null). With --order timestamp, the time is the corrected sender timestamp, and a message that arrived too late to be
-        sorted is prefixed with "(late) ". With --json, each message is printed as one line of JSON.
+        (null). With --json, each message is printed as one line of JSON.
         """;
 
     /// <summary>Prints messages until they end or there were enough.</summary>

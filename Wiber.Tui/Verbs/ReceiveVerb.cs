@@ -34,6 +34,9 @@ internal static class ReceiveVerb
 
             {MessagePrinter.Notes}
 
+            With --order timestamp, the time is the corrected sender timestamp, and a message that arrived too late to be sorted is
+            prefixed with "(late) ".
+
             Examples:
               wiber receive chat
               wiber receive chat --follow

@@ -16,8 +16,8 @@ internal static class SendVerb
     public static Verb Create(CommandRunner runner)
     {
         var verb = new Verb("send", "Publish a message, or one message for each line of standard input.", """
-            Returns when the message is on disk on a majority of nodes, and prints its position: TOPIC[PARTITION]@OFFSET id=ID. If
-            the text looks like an option, put it after --.
+            By default, returns when the message is on disk on a majority of nodes, and prints its position:
+            TOPIC[PARTITION]@OFFSET id=ID. If the text looks like an option, put it after --.
 
             Standard input can be UTF-8 or UTF-16, and is published in order, in batches. Each line is sent within about 20 ms, even
             if no more input follows. An empty line is an empty message. If a line is not acknowledged, the command reports its line

@@ -25,9 +25,18 @@ internal sealed class DocComments
     public IReadOnlyList<ExampleDescription> Examples(Type type) =>
     [
         .. (Find($"T:{type.FullName}")?.Elements("example") ?? []).Select(example => new ExampleDescription(
-            example.Element("code")?.Value.Trim() ?? "",
+            Unindent(example.Element("code")?.Value ?? ""),
             string.Join(' ', Paragraphs(new XElement("text", example.Nodes().Where(IsNoCode)))))),
     ];
+
+    /// <summary>Removes the indentation that the compiler adds to every line but the one with the opening tag.</summary>
+    private static string Unindent(string code)
+    {
+        string[] lines = code.ReplaceLineEndings("\n").Split('\n');
+        int indent = lines.Skip(1).Where(line => line.Length > 0).Select(line => line.Length - line.TrimStart().Length)
+            .DefaultIfEmpty().Min();
+        return string.Join('\n', lines.Select((line, index) => index == 0 ? line : line[Math.Min(indent, line.Length)..])).Trim();
+    }
 
     private static bool IsNoCode(XNode node) => node is not XElement { Name.LocalName: "code" };
 
