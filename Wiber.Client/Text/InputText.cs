@@ -70,7 +70,10 @@ public static class InputText
         }
         catch (DecoderFallbackException error)
         {
-            int line = 1 + encoding.GetString(text[..error.Index]).Count(each => each == '\n');
+            // The index of an unpaired high surrogate lies after it, so the text before the index can be invalid too.
+            var lenient = (Encoding)encoding.Clone();
+            lenient.DecoderFallback = DecoderFallback.ReplacementFallback;
+            int line = 1 + lenient.GetString(text[..error.Index]).Count(each => each == '\n');
             throw new TextEncodingException(line, Describe(error, encoding), error);
         }
     }

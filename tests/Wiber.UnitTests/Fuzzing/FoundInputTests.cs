@@ -4,6 +4,7 @@ using System.IO.Pipelines;
 using System.Text;
 using Wiber.Client;
 using Wiber.Client.Measuring;
+using Wiber.Client.Text;
 using Wiber.Node.Api.Chat;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Snapshots;
@@ -38,6 +39,14 @@ public sealed class FoundInputTests
 
         Assert.Contains("not valid Unicode", Assert.IsType<ChatRequest.Refused>(request).Reason, StringComparison.Ordinal);
     }
+
+    [Theory]
+    [InlineData("FFFE" + "6100" + "0A00" + "71D8" + "0A00" + "6200")]
+    [InlineData("FEFF" + "0061" + "000A" + "D871" + "000A" + "0062")]
+    [InlineData("FFFE" + "6100" + "0A00" + "71D8")]
+    [InlineData("FFFE" + "6100" + "0A00" + "71DC" + "0A00")]
+    public void An_unpaired_surrogate_in_UTF16_is_rejected_with_its_line(string hex) =>
+        Assert.Equal(2, Assert.Throws<TextEncodingException>(() => InputText.Decode(Convert.FromHexString(hex))).Line);
 
     [Theory]
     [InlineData(60)]
