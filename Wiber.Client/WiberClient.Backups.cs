@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Wiber.Client.Api;
 using Wiber.Client.Backups;
 using Wiber.Client.Transport;
@@ -13,9 +14,12 @@ public sealed partial class WiberClient
 
     private static readonly TimeSpan BackupIdlePatience = TimeSpan.FromSeconds(30);
 
+    private static readonly TimeSpan BackupRetryDelay = TimeSpan.FromMilliseconds(250);
+
     /// <summary>
     /// Backs up the cluster as of one log entry: topics, messages, consumer groups and deduplication state. The nodes keep
-    /// running. The backup is taken from a follower if possible.
+    /// running. The backup is taken from a follower if possible. If there is no leader, the call waits for one until
+    /// <see cref="WiberClientOptions.CallTimeout"/>.
     /// </summary>
     /// <param name="target">The file to create.</param>
     /// <param name="node">The ID of the node to back up from, or null to let the client choose.</param>
@@ -35,7 +39,28 @@ public sealed partial class WiberClient
         CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(target);
-        ClusterNodeStatus chosen = await ChooseBackupSourceAsync(node, cancellationToken).ConfigureAwait(false);
+        long start = Stopwatch.GetTimestamp();
+        string? rejected = null;
+        while (true)
+        {
+            ClusterNodeStatus chosen = await ChooseBackupSourceAsync(node, rejected, cancellationToken).ConfigureAwait(false);
+            try
+            {
+                return await BackUpFromAsync(chosen, target, consistency, cancellationToken).ConfigureAwait(false);
+            }
+            catch (WiberApiException error)
+                when (error.Code == WiberErrorCodes.NoLeader && Stopwatch.GetElapsedTime(start) < _options.CallTimeout)
+            {
+                // Only this node may have lost the leader, so the next attempt prefers another one.
+                rejected = chosen.Id;
+                await Task.Delay(BackupRetryDelay, cancellationToken).ConfigureAwait(false);
+            }
+        }
+    }
+
+    private async Task<BackupSummary> BackUpFromAsync(
+        ClusterNodeStatus chosen, BackupFile target, ReadConsistency consistency, CancellationToken cancellationToken)
+    {
         var source = new Uri(chosen.Url);
         void Report(long bytes) =>
             target.Progress?.Invoke(ProgressReport.OfBytes("copying", bytes, chosen.Storage?.DiskBytes, true));
@@ -48,7 +73,7 @@ public sealed partial class WiberClient
             cancellationToken).ConfigureAwait(false);
     }
 
-    private async Task<ClusterNodeStatus> ChooseBackupSourceAsync(string? node, CancellationToken cancellationToken)
+    private async Task<ClusterNodeStatus> ChooseBackupSourceAsync(string? node, string? rejected, CancellationToken cancellationToken)
     {
         ClusterStatus status = await GetClusterStatusAsync(cancellationToken).ConfigureAwait(false);
         ClusterNodeStatus? chosen = node is not null
@@ -58,6 +83,7 @@ public sealed partial class WiberClient
             : status.Nodes
                 .Where(each => each.Role is "follower" or "learner" or "leader" or "candidate")
                 .OrderBy(each => each.Storage is { IsComplete: false })
+                .ThenBy(each => each.Id == rejected)
                 .ThenByDescending(each => each.AppliedIndex / 1_000)
                 .ThenBy(each => each.Role == "leader")
                 .FirstOrDefault();

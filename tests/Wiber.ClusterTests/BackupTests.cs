@@ -1,3 +1,4 @@
+using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Backups;
@@ -76,6 +77,25 @@ public sealed class BackupTests : IDisposable
         await using TestCluster restored = await RestoreAsync(backup, nodes: 1);
 
         Assert.Equal((first.Offset, true), await PublishAsProducerAsync(restored, "once"));
+    }
+
+    [Fact]
+    public async Task A_backup_waits_for_a_leader_until_its_timeout()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync();
+        await cluster.KillAllAsync();
+        await cluster.Node("n1").StartAsync();
+        var file = new BackupFile(Path.Combine(_folder, "during-election"));
+        using WiberClient hurried = cluster.CreateClient(TimeSpan.FromSeconds(2)), patient = cluster.CreateClient(TimeSpan.FromMinutes(2));
+
+        Task<BackupSummary> backup = patient.BackupAsync(file);
+        WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(
+            () => hurried.BackupAsync(new BackupFile(Path.Combine(_folder, "no-majority"))));
+        await cluster.Node("n2").StartAsync();
+        await backup;
+
+        Assert.Equal(WiberErrorCodes.NoLeader, error.Code);
+        Assert.Equal([file.Path], Directory.GetFiles(_folder));
     }
 
     [Fact]
