@@ -29,7 +29,7 @@ internal sealed class CommandTarget : FuzzTarget
             Require(BrokerCommand.TryDecode(expected, out command), "the encoded token is rejected");
         }
 
-        RequireEqual(expected, command!.Encode(), "the command written anew");
+        RequireEqual(expected, command!.Encode(), "the re-encoded command");
         return Verdict.Accepted;
     }
 }
