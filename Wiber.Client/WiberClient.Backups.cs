@@ -40,7 +40,7 @@ public sealed partial class WiberClient
     {
         ArgumentNullException.ThrowIfNull(target);
         long start = Stopwatch.GetTimestamp();
-        string? rejected = null;
+        List<string?> rejected = [];
         while (true)
         {
             ClusterNodeStatus chosen = await ChooseBackupSourceAsync(node, rejected, cancellationToken).ConfigureAwait(false);
@@ -51,8 +51,8 @@ public sealed partial class WiberClient
             catch (WiberApiException error)
                 when (error.Code == WiberErrorCodes.NoLeader && Stopwatch.GetElapsedTime(start) < _options.CallTimeout)
             {
-                // Only this node may have lost the leader, so the next attempt prefers another one.
-                rejected = chosen.Id;
+                // Other nodes may still reach the leader, so the attempts take turns among them.
+                rejected.Add(chosen.Id);
                 await Task.Delay(BackupRetryDelay, cancellationToken).ConfigureAwait(false);
             }
         }
@@ -73,7 +73,8 @@ public sealed partial class WiberClient
             cancellationToken).ConfigureAwait(false);
     }
 
-    private async Task<ClusterNodeStatus> ChooseBackupSourceAsync(string? node, string? rejected, CancellationToken cancellationToken)
+    private async Task<ClusterNodeStatus> ChooseBackupSourceAsync(
+        string? node, List<string?> rejected, CancellationToken cancellationToken)
     {
         ClusterStatus status = await GetClusterStatusAsync(cancellationToken).ConfigureAwait(false);
         ClusterNodeStatus? chosen = node is not null
@@ -83,7 +84,7 @@ public sealed partial class WiberClient
             : status.Nodes
                 .Where(each => each.Role is "follower" or "learner" or "leader" or "candidate")
                 .OrderBy(each => each.Storage is { IsComplete: false })
-                .ThenBy(each => each.Id == rejected)
+                .ThenBy(each => rejected.LastIndexOf(each.Id))
                 .ThenByDescending(each => each.AppliedIndex / 1_000)
                 .ThenBy(each => each.Role == "leader")
                 .FirstOrDefault();

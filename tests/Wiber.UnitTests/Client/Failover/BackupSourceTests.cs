@@ -1,0 +1,32 @@
+using Wiber.Client;
+using Wiber.Client.Api;
+using Wiber.Client.Backups;
+
+namespace Wiber.UnitTests.Client.Failover;
+
+/// <summary>Goal: a backup reaches a node that has a leader. Method: fake nodes that report the same progress.</summary>
+public sealed class BackupSourceTests
+{
+    [Fact]
+    public async Task A_backup_tries_every_node_before_it_returns_to_one_without_a_leader()
+    {
+        await using FakeApiNode first = await StartAsync("n1", 503, WiberErrorCodes.NoLeader);
+        await using FakeApiNode second = await StartAsync("n2", 503, WiberErrorCodes.NoLeader);
+        await using FakeApiNode third = await StartAsync("n3", 400, "invalid_argument");
+        using var client = new WiberClient(
+            [first.Uri, second.Uri, third.Uri], new WiberClientOptions { CallTimeout = TimeSpan.FromSeconds(40) });
+        var file = new BackupFile(Path.Combine(Path.GetTempPath(), Path.GetRandomFileName()));
+
+        WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(() => client.BackupAsync(file));
+
+        Assert.Equal("invalid_argument", error.Code);
+        Assert.All([first, second, third], node => Assert.Single(node.Requests, request => IsBackup(request.Target)));
+    }
+
+    private static bool IsBackup(string target) => target.StartsWith("/v1/backup", StringComparison.Ordinal);
+
+    private static Task<FakeApiNode> StartAsync(string id, int backupStatus, string backupCode) =>
+        FakeApiNode.StartAsync((context, _) => IsBackup(context.Request.Path)
+            ? FakeApiNode.ProblemAsync(context, backupStatus, backupCode)
+            : FakeApiNode.JsonAsync(context, $$"""{"node":"{{id}}","role":"follower","term":1}"""));
+}
