@@ -3,6 +3,7 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Node.Api.Kafka;
 using Wiber.Node.Api.Kafka.Protocol;
+using Wiber.Node.Replica;
 using static Wiber.UnitTests.Api.Kafka.KafkaConformance;
 
 namespace Wiber.UnitTests.Api.Kafka;
@@ -32,6 +33,34 @@ public sealed class AdminConformanceTests(KafkaConformance kafka) : IClassFixtur
         TopicDescription topic = await client.GetTopicAsync("reported");
         Assert.Equal(
             (CleanupPolicies.CompactAndDelete, 900, "murmur2"), (topic.CleanupPolicy, topic.TombstoneRetentionMs, topic.KeyHash));
+    }
+
+    [Fact]
+    public async Task A_leader_reports_a_topic_as_missing_only_after_it_has_confirmed_its_state()
+    {
+        using KafkaWire consumer = await KafkaWire.ConnectAsync(kafka.Node);
+        var fetch = new FetchRequest { Topics = [new() { TopicId = KafkaCluster.TopicId(9_999), Partitions = [new()] }] };
+        var block = new BlockingEvent();
+        Task<bool> queued = Task.Run(() => kafka.Node.Context.Loop.TryBring(block));
+        try
+        {
+            await block.Entered.Task.WaitAsync(TimeSpan.FromSeconds(60));
+            Assert.Equal((KafkaError.NotLeaderOrFollower, KafkaError.NotLeaderOrFollower), await ProduceAndFetchAsync());
+        }
+        finally
+        {
+            block.Released.SetResult();
+        }
+
+        Assert.True(await queued);
+        Assert.Equal((KafkaError.UnknownTopicOrPartition, KafkaError.UnknownTopicId), await ProduceAndFetchAsync());
+
+        async Task<(KafkaError Produce, KafkaError Fetch)> ProduceAndFetchAsync()
+        {
+            Task<FetchResponse> fetched = consumer.CallAsync<FetchResponse>(FetchRequest.ApiKey, 13, fetch.Write);
+            short produced = (await kafka.ProduceAsync("never-created", Batch([1L]))).ErrorCode;
+            return ((KafkaError)produced, (KafkaError)(await fetched).Responses[0].Partitions[0].ErrorCode);
+        }
     }
 
     [Theory]
@@ -176,5 +205,19 @@ public sealed class AdminConformanceTests(KafkaConformance kafka) : IClassFixtur
         return (KafkaError)(
             await kafka.CallAsync<IncrementalAlterConfigsResponse>(IncrementalAlterConfigsRequest.ApiKey, 1, request.Write))
             .Responses[0].ErrorCode;
+    }
+
+    /// <summary>Blocks the replica loop, so that the leader cannot confirm a read.</summary>
+    private sealed record BlockingEvent : ReplicaEvent
+    {
+        public TaskCompletionSource Entered { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public TaskCompletionSource Released { get; } = new();
+
+        public override void Deliver(Wiber.Node.Replica.Replica replica)
+        {
+            Entered.SetResult();
+            Released.Task.Wait();
+        }
     }
 }

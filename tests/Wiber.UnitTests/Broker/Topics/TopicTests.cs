@@ -25,6 +25,27 @@ public sealed class TopicTests
     public TopicTests() => _broker = new MessageBroker(_store, _log);
 
     [Fact]
+    public void A_rejected_retry_has_an_unknown_outcome_if_an_earlier_attempt_stored_a_part()
+    {
+        Create("t", Config);
+        Send(0, "1234");
+        Send(2, "a");
+        Apply(new AlterTopic("t", Config with { MessageBytesMax = 4 }));
+
+        ApplyOutcome duplicate = Send(0, "1234");
+
+        Assert.Equal(ApplyStatus.DuplicateBatch, duplicate.Status);
+        Assert.Equal(ProblemCode.OutcomeUnknown, CodeOf(duplicate, Send(1, "12345")));
+        Assert.Equal(ProblemCode.SequenceReused, CodeOf(duplicate, Send(2, "b")));
+
+        ApplyOutcome Send(int partition, string text) =>
+            Apply(_log.AppendBatch("t", partition, producerId: 7, sequence: 1, new TestMessage(text)));
+
+        static string CodeOf(params ApplyOutcome[] outcomes) =>
+            Assert.Throws<ProblemException>(() => PublishProblems.RequireStored(outcomes)).Problem.Code;
+    }
+
+    [Fact]
     public void A_topic_is_made_as_it_was_asked_for()
     {
         ApplyOutcome outcome = Create("t", Config);

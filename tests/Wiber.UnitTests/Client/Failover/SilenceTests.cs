@@ -6,6 +6,8 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Security;
+using Wiber.Client.Transport;
+using Wiber.Testing;
 
 namespace Wiber.UnitTests.Client.Failover;
 
@@ -25,6 +27,27 @@ public sealed class SilenceTests
         CallTimeout = TimeSpan.FromMinutes(10),
         AttemptTimeout = TimeSpan.FromMinutes(10),
     };
+
+    [Fact]
+    public async Task Overdue_requests_share_their_repeated_health_checks()
+    {
+        Uri own = new("http://127.0.0.1:1"), other = new("http://127.0.0.1:2");
+        using var handler = new SilentHandler();
+        using var exchange = new NodeExchange(handler);
+        using var stop = new CancellationTokenSource();
+        var probe = new LivenessProbe(new NodeDirectory([own, other]), exchange, Deadline);
+        int CountChecks() => handler.Targets.Count(target => target.Port == other.Port);
+
+        Task watches = Task.WhenAll(
+            Enumerable.Range(0, 8).Select(_ => probe.WaitUntilSilentAsync(own, TimeSpan.Zero, since: 0, stop.Token)));
+        await TestCluster.WaitUntilAsync(() => Task.FromResult(CountChecks() >= 3), "a check and two repetitions");
+
+        // Unshared checks would all start within this time.
+        await Task.Delay(500);
+        await stop.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => watches);
+        Assert.Equal(3, CountChecks());
+    }
 
     [Fact]
     public async Task Requests_in_flight_move_to_another_node_when_theirs_goes_silent()
@@ -214,6 +237,26 @@ public sealed class SilenceTests
             await Task.Delay(Delay);
             await node.ConnectAsync(IPAddress.Loopback, _target.Port);
             await Task.WhenAny(client.GetStream().CopyToAsync(node.GetStream()), node.GetStream().CopyToAsync(client.GetStream()));
+        }
+    }
+
+    /// <summary>Never responds, and ignores cancellation, so that no check times out and is repeated.</summary>
+    private sealed class SilentHandler : HttpMessageHandler
+    {
+        private readonly TaskCompletionSource<HttpResponseMessage> _response = new();
+
+        public ConcurrentQueue<Uri> Targets { get; } = new();
+
+        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            Targets.Enqueue(request.RequestUri!);
+            return _response.Task;
+        }
+
+        protected override void Dispose(bool disposing)
+        {
+            _response.TrySetCanceled();
+            base.Dispose(disposing);
         }
     }
 }
