@@ -88,9 +88,11 @@ Describe 'Killing the leader' {
 
     It 'is told with -Verbose: which node failed, where it went on' {
         Send-WiberMessage told 'before'
-        $leader = Get-WiberNode | Where-Object Role -EQ Leader
         $told = 1..3 | ForEach-Object {
             if ($_ -eq 2) {
+                # The pipeline must be connected to the node that is killed, even if there was an election.
+                Wait-Until { (Receive-WiberMessage told).Payload -contains '1' } -For 'the first message'
+                $leader = Get-WiberNode | Where-Object Role -EQ Leader
                 $leader | Stop-WiberNode -Force
                 Wait-Until { Get-WiberNode | Where-Object Role -EQ Leader | Where-Object Id -NE $leader.Id } -For 'the next leader'
             }

@@ -157,6 +157,10 @@ Describe 'An example' {
     }
 
     It '<Number> of <Name> works: <Code>' -ForEach $examples {
+        if ($env:WIBER_WINE -and $Code -match '(Suspend|Resume)-WiberNode|Connect-WiberCluster -Kafka|(shop|local)/') {
+            Set-ItResult -Skipped -Because 'Wine cannot resume a process, run the Kafka bridge or create an ECDSA key'
+        }
+
         Reset-Stage
         $ErrorActionPreference = 'Stop'
         try {

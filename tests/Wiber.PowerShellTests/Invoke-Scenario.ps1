@@ -54,8 +54,9 @@ function Write-Scenario {
 
 function Write-Block {
     param($Block, [string] $Prefix)
-    foreach ($test in $Block.Tests | Where-Object { $List -or $_.ShouldRun }) {
-        Write-Scenario "$Prefix$(Get-ScenarioName $test)" $test.Result (Get-Failure $test) $test
+    foreach ($test in $Block.Tests) {
+        [string] $outcome = $test.ShouldRun ? $test.Result : 'Skipped'
+        Write-Scenario "$Prefix$(Get-ScenarioName $test)" $outcome (Get-Failure $test) $test
     }
 
     foreach ($inner in $Block.Blocks) {
@@ -73,7 +74,7 @@ $configuration.Run.PassThru = $true
 $configuration.Run.SkipRun = [bool] $List
 $configuration.Output.Verbosity = 'Detailed'
 if ($env:WIBER_WINE) {
-    # What Wine has not: states of halted processes, and consoles.
+    # CONTRIBUTING.md lists the features that Wine lacks.
     $configuration.Filter.ExcludeTag = 'NotOnWine'
 }
 

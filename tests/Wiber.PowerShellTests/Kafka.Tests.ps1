@@ -1,11 +1,12 @@
 # The same commands for a cluster of Wiber and for one of Apache Kafka, for which the Kafka port of another cluster stands here.
 # WIBER_APACHE_KAFKA names brokers of a real one, which is asked then, too. It must have none of the topics that are made here.
+# The bridge to Kafka needs an installed .NET, which Wine does not have.
 
 BeforeDiscovery {
     $kinds = @(@{ Kind = 'Wiber' }; @{ Kind = 'Kafka' }; if ($env:WIBER_APACHE_KAFKA) { @{ Kind = 'Apache Kafka' } })
 }
 
-Describe 'A cluster of <Kind>' -ForEach $kinds {
+Describe 'A cluster of <Kind>' -ForEach $kinds -Tag NotOnWine {
     BeforeAll {
         Import-Module (Join-Path $PSScriptRoot 'Scenario.psm1') -Force
         Import-Module (Get-ModulePath) -Global
@@ -131,7 +132,7 @@ Describe 'A cluster of <Kind>' -ForEach $kinds {
     }
 }
 
-Describe 'What only nodes of Wiber can do' {
+Describe 'What only nodes of Wiber can do' -Tag NotOnWine {
     BeforeAll {
         Import-Module (Join-Path $PSScriptRoot 'Scenario.psm1') -Force
         Import-Module (Get-ModulePath) -Global

@@ -23,6 +23,7 @@ using var shell = PowerShell.Create(runspace);
 shell.AddScript(args[command + 1]).AddCommand("Out-String").AddParameter("Stream").AddParameter("Width", 200);
 shell.Streams.Error.DataAdded += (_, added) => Console.Error.WriteLine(shell.Streams.Error[added.Index]);
 shell.Streams.Warning.DataAdded += (_, added) => Console.Error.WriteLine(shell.Streams.Warning[added.Index]);
+shell.Streams.Information.DataAdded += (_, added) => Console.Error.WriteLine(shell.Streams.Information[added.Index]);
 var output = new PSDataCollection<string>();
 output.DataAdded += (_, added) => Console.Out.WriteLine(output[added.Index]);
 try
