@@ -180,7 +180,8 @@ Describe 'An object' {
         (Receive-WiberMessage family -AsJson).Payload.Child.Name | Should -Be 'c'
     }
 
-    It 'such as a process arrives with its properties, and what is left out is told' {
+    # On Wine, PowerShell hangs when it reads the CommandLine property of a process.
+    It 'such as a process arrives with its properties, and what is left out is told' -Tag NotOnWine {
         $told = Get-Warning { Get-Process -Id $PID | Send-WiberMessage processes }
         $told | Should -HaveCount 1
         $told | Should -Match 'Select-Object'
@@ -227,6 +228,10 @@ Describe 'A message that was received' {
         @{ Name = 'a group and a file'; Way = { Receive-WiberMessage source -AsJson -Group g | Export-Clixml $file; Import-Clixml $file } }
         @{ Name = 'Select-Object'; Way = { Receive-WiberMessage source -AsJson | Select-Object * } }
     ) {
+        if ($env:WIBER_WINE -and $Name -eq 'a job') {
+            Set-ItResult -Skipped -Because 'the PowerShell host for Wine cannot run a job process'
+        }
+
         $modulePath = Get-ModulePath
         $config = $cluster.Config
         $topic = "back-$($Name -replace '\W')"
