@@ -61,8 +61,7 @@ internal sealed class HandlerScript : IDisposable
         }
 
         // The text is parsed again, because the original block is bound to the session's runspace.
-        return new HandlerScript(
-            () => OpenRunspace(initial, folder, token), Parser.ParseInput(text, block.File, out _, out _).GetScriptBlock());
+        return new HandlerScript(() => OpenRunspace(initial, folder, token), ScriptAttempt.Parse(text, block.File));
     }
 
     /// <summary>Opens a runspace in advance, so that opening it does not count toward an attempt's time limit.</summary>

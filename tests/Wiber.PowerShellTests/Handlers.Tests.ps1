@@ -119,6 +119,22 @@ Describe 'A handler' {
         (Get-WiberDeadLetter scoped.dead).Payload | Should -Be 10, 30, 50
     }
 
+    It 'has the message in $_ <Place>' -ForEach @(
+        @{ Place = 'after a catch'; Block = { try { throw 'no' } catch { $null = $_ }; $_.Payload } }
+        @{ Place = 'after a switch'; Block = { switch (1) { 1 { } }; $PSItem.Payload } }
+        @{ Place = 'after parameters'; Block = { param($first) switch ($first) { default { } }; $_.Payload } }
+        @{ Place = 'in a process block'; Block = { begin { $null = 1 } process { $_.Payload } } }
+    ) {
+        $topic = $Place -replace ' '
+        'a', 'b' | Send-WiberMessage $topic
+        Register-WiberHandler $topic $Block -Group $topic | Out-Null
+        Wait-Until { (Get-WiberHandler $topic).Handled -eq 2 } -For 'both messages'
+        $output = (Get-WiberHandler $topic).Output
+        Unregister-WiberHandler $topic
+
+        $output.Text | Should -Be 'a', 'b'
+    }
+
     It 'closes its runspace when it is unregistered between two messages' {
         $state = [hashtable]::Synchronized(@{})
         1..2000 | Send-WiberMessage busy
