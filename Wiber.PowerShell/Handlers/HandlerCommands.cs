@@ -174,7 +174,13 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
                 DeadLetterTopic = DeadLetterTopic,
             },
         };
-        HandlerScript script = HandlerScript.Open(ScriptBlock, GetVariableValue, CurrentFolder, Token);
+        var source = new HandlerSource(ScriptBlock, SessionState.PSVariable);
+        foreach (string name in source.Undefined)
+        {
+            WriteWarning($"$using:{name} is null in the handler, because this session has no variable ${name}.");
+        }
+
+        HandlerScript script = HandlerScript.Open(source, CurrentFolder, Token);
         WiberClient client = connection.Reopen();
         HandlerRun run;
         try

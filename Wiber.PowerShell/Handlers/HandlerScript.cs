@@ -1,10 +1,7 @@
 using System.Collections.Concurrent;
-using System.Globalization;
 using System.Management.Automation;
-using System.Management.Automation.Language;
 using System.Management.Automation.Runspaces;
 using System.Security;
-using System.Text;
 using Wiber.Client.Consuming;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Messages;
@@ -41,27 +38,14 @@ internal sealed class HandlerScript : IDisposable
     public HandlerLog Warnings { get; } = new();
 
     /// <summary>Makes ready what a script block needs.</summary>
-    /// <param name="block">The script block.</param>
-    /// <param name="findVariable">The value of a variable of the session, for what says <c>$using:name</c>.</param>
+    /// <param name="source">The script block and its variables.</param>
     /// <param name="folder">Where the session is.</param>
     /// <param name="token">What its cmdlets show the cluster; null for what the environment has.</param>
-    public static HandlerScript Open(ScriptBlock block, Func<string, object?> findVariable, string folder, SecureString? token)
+    public static HandlerScript Open(HandlerSource source, string folder, SecureString? token)
     {
         var initial = InitialSessionState.CreateDefault2();
         initial.ImportPSModule([Path.Combine(Path.GetDirectoryName(typeof(HandlerScript).Assembly.Location)!, "Wiber.psd1")]);
-        var values = new List<object?>();
-        string text = WithoutUsing(block, name =>
-        {
-            values.Add(findVariable(name));
-            return NameOf(values.Count - 1);
-        });
-        for (int i = 0; i < values.Count; i++)
-        {
-            initial.Variables.Add(new SessionStateVariableEntry(NameOf(i), values[i], "of the session"));
-        }
-
-        // The text is parsed again, because the original block is bound to the session's runspace.
-        return new HandlerScript(() => OpenRunspace(initial, folder, token), ScriptAttempt.Parse(text, block.File));
+        return new HandlerScript(() => OpenRunspace(initial, source, folder, token), source.Block);
     }
 
     /// <summary>Opens a runspace in advance, so that opening it does not count toward an attempt's time limit.</summary>
@@ -133,7 +117,7 @@ internal sealed class HandlerScript : IDisposable
         }
     }
 
-    private static Runspace OpenRunspace(InitialSessionState initial, string folder, SecureString? token)
+    private static Runspace OpenRunspace(InitialSessionState initial, HandlerSource source, string folder, SecureString? token)
     {
         Runspace runspace = RunspaceFactory.CreateRunspace(initial);
 
@@ -149,37 +133,13 @@ internal sealed class HandlerScript : IDisposable
                 "PSDefaultParameterValues", new DefaultParameterDictionary { [ClusterCommand.TokenDefault] = token });
         }
 
+        // Automatic variables, such as $PID, keep their values.
+        PSVariableIntrinsics variables = runspace.SessionStateProxy.PSVariable;
+        foreach ((string name, object? value) in source.Variables.Where(each => variables.Get(each.Key) is null))
+        {
+            variables.Set(name, value);
+        }
+
         return runspace;
-    }
-
-    private static string NameOf(int value) => string.Create(CultureInfo.InvariantCulture, $"wiberUsing{value}");
-
-    /// <summary>The text of a block, in which <c>$using:name</c> reads a variable of another name.</summary>
-    private static string WithoutUsing(ScriptBlock block, Func<string, string> replace)
-    {
-        // A function's has parameters around it, and cannot say $using.
-        if (block.Ast is not ScriptBlockAst ast)
-        {
-            return block.ToString();
-        }
-
-        string whole = ast.Extent.Text;
-        int start = ast.Extent.StartOffset;
-        var text = new StringBuilder();
-        int done = 0;
-        foreach (Ast each in ast.FindAll(found => found is UsingExpressionAst, searchNestedScriptBlocks: true)
-            .OrderBy(found => found.Extent.StartOffset))
-        {
-            // The expression can include members and indexes, as in $using:table.Name.
-            VariableExpressionAst variable = UsingExpressionAst.ExtractUsingVariable((UsingExpressionAst)each);
-            text.Append(whole, done, variable.Extent.StartOffset - start - done);
-            string name = replace(variable.VariablePath.UserPath);
-            text.Append(variable.Splatted ? $"@{name}" : $"${{{name}}}");
-            done = variable.Extent.EndOffset - start;
-        }
-
-        text.Append(whole, done, whole.Length - done);
-        string written = text.ToString();
-        return ast.Parent is ScriptBlockExpressionAst && written is ['{', .. var inner, '}'] ? inner : written;
     }
 }

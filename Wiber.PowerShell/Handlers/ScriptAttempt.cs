@@ -49,24 +49,6 @@ internal sealed class ScriptAttempt(
     /// <summary>Completes with null if the attempt succeeded, otherwise with the reason.</summary>
     public Task<string?> Outcome => _outcome.Task;
 
-    /// <summary>
-    /// Parses a handler's script block, and makes it assign <c>$_</c> first. An inherited <c>$_</c> is null in a <c>process</c> block,
-    /// and after a <c>switch</c> or <c>catch</c>, which restore only the local value.
-    /// </summary>
-    public static ScriptBlock Parse(string text, string? file)
-    {
-        ScriptBlockAst ast = Parser.ParseInput(text, file, out _, out _);
-        IEnumerable<int> starts = ((NamedBlockAst?[])[ast.BeginBlock, ast.ProcessBlock, ast.EndBlock])
-            .Select(named => named?.Statements.FirstOrDefault()?.Extent.StartOffset)
-            .OfType<int>();
-        foreach (int start in starts.OrderDescending())
-        {
-            text = text.Insert(start, "$_ = $wiberMessage; ");
-        }
-
-        return Parser.ParseInput(text, file, out _, out _).GetScriptBlock();
-    }
-
     /// <summary>Runs the block on the pipeline's thread. Blocking pool threads would delay heartbeats.</summary>
     /// <returns>Whether it succeeded.</returns>
     public bool Invoke(System.Management.Automation.PowerShell shell, EngineIntrinsics engine, ChildProcesses? children)

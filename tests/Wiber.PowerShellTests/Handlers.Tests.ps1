@@ -119,13 +119,15 @@ Describe 'A handler' {
         (Get-WiberDeadLetter scoped.dead).Payload | Should -Be 10, 30, 50
     }
 
-    It 'has the message in $_ <Place>' -ForEach @(
+    It 'has the message <Place>' -ForEach @(
         @{ Place = 'after a catch'; Block = { try { throw 'no' } catch { $null = $_ }; $_.Payload } }
         @{ Place = 'after a switch'; Block = { switch (1) { 1 { } }; $PSItem.Payload } }
         @{ Place = 'after parameters'; Block = { param($first) switch ($first) { default { } }; $_.Payload } }
         @{ Place = 'in a process block'; Block = { begin { $null = 1 } process { $_.Payload } } }
+        @{ Place = 'in $input'; Block = { $input | ForEach-Object Payload } }
+        @{ Place = 'in $input of a process block'; Block = { process { $input.Payload } } }
     ) {
-        $topic = $Place -replace ' '
+        $topic = $Place -replace '\W'
         'a', 'b' | Send-WiberMessage $topic
         Register-WiberHandler $topic $Block -Group $topic | Out-Null
         Wait-Until { (Get-WiberHandler $topic).Handled -eq 2 } -For 'both messages'
@@ -133,6 +135,31 @@ Describe 'A handler' {
         Unregister-WiberHandler $topic
 
         $output.Text | Should -Be 'a', 'b'
+    }
+
+    It 'passes its own and the session''s variables to <Name>' -ForEach @(
+        @{ Name = 'parallel blocks'; Block = { $own = $_.Payload; 1 | ForEach-Object -Parallel { "$using:own $using:shared $using:PID" } } }
+        @{ Name = 'thread jobs'; Block = { $own = $_.Payload; Start-ThreadJob { "$using:own $using:shared $using:PID" } | Receive-Job -Wait } }
+        @{ Name = 'local blocks'; Block = { $own = $_.Payload; 1 | ForEach-Object { "$own $using:shared $using:PID" } } }
+    ) {
+        $own, $shared, $topic = 'hidden', 'session', ($Name -replace ' ')
+        'a', 'b' | Send-WiberMessage $topic
+        Register-WiberHandler $topic $Block -Group $topic | Out-Null
+        Wait-Until { (Get-WiberHandler $topic).Handled -eq 2 } -For 'both messages'
+        $output = (Get-WiberHandler $topic).Output
+        Unregister-WiberHandler $topic
+
+        $output.Text | Should -Be "a $shared $PID", "b $shared $PID"
+    }
+
+    It 'warns of a $using: variable that the session does not have' {
+        $empty = $null
+        New-WiberTopic typos | Out-Null
+        Register-WiberHandler typos { $using:empty, $using:misspelled, $using:env:WIBER_UNSET } -Group typos -WarningVariable warnings 3>$null |
+            Unregister-WiberHandler
+
+        $warnings | Should -HaveCount 1
+        $warnings | Should -BeLike '$using:misspelled is null*'
     }
 
     It 'closes its runspace when it is unregistered between two messages' {
