@@ -61,7 +61,9 @@ internal sealed class HandlerSource
     {
         for (Ast ast = expression; ast != handler; ast = ast.Parent)
         {
-            if (ast is ScriptBlockExpressionAst && (ast.Parent as CommandAst ?? ast.Parent.Parent) is CommandAst command && IsRemoting(command))
+            if (ast is ScriptBlockExpressionAst
+                && (ast.Parent as CommandAst ?? ast.Parent.Parent) is CommandAst command
+                && IsRemoting(command))
             {
                 return true;
             }
