@@ -8,14 +8,6 @@ namespace Wiber.PowerShell.Handlers;
 /// <summary>A handler's script block, rewritten to run in another runspace, and the session variables that it captures.</summary>
 internal sealed class HandlerSource
 {
-    /// <summary>Commands that resolve <c>$using:</c> in their own script block.</summary>
-    private static readonly HashSet<string> RemotingCommands = new(StringComparer.OrdinalIgnoreCase)
-    {
-        "Start-Job", "sajb", "Start-ThreadJob", "Invoke-Command", "icm", "Register-WiberHandler",
-    };
-
-    private static readonly HashSet<string> ForEachCommands = new(StringComparer.OrdinalIgnoreCase) { "ForEach-Object", "foreach", "%" };
-
     private readonly PSVariableIntrinsics _session;
     private readonly Dictionary<string, object?> _variables = new(StringComparer.OrdinalIgnoreCase);
     private readonly SortedSet<string> _undefined = new(StringComparer.OrdinalIgnoreCase);
@@ -72,11 +64,25 @@ internal sealed class HandlerSource
         return false;
     }
 
-    private static bool IsRemoting(CommandAst command) => command.GetCommandName()?.Split('\\')[^1] is { } name
-        && (RemotingCommands.Contains(name) || (ForEachCommands.Contains(name) && command.CommandElements.Any(IsParallel)));
+    /// <summary>Whether a command resolves <c>$using:</c> in its script block.</summary>
+    private static bool IsRemoting(CommandAst command) => command.GetCommandName()?.Split('\\')[^1].ToUpperInvariant() switch
+    {
+        "START-JOB" or "SAJB" or "START-THREADJOB" or "REGISTER-WIBERHANDLER" => true,
+        "FOREACH-OBJECT" or "FOREACH" or "%" => HasParameter(command, "Pa"),
+        "INVOKE-COMMAND" or "ICM" => HasRemoteTarget(command),
+        _ => false,
+    };
 
-    private static bool IsParallel(CommandElementAst element) =>
-        element is CommandParameterAst parameter && parameter.ParameterName.StartsWith("Pa", StringComparison.OrdinalIgnoreCase);
+    /// <summary>The target of <c>Invoke-Command</c> is its first positional argument, or is splatted or named.</summary>
+    private static bool HasRemoteTarget(CommandAst command) =>
+        command.CommandElements is [_, not (ScriptBlockExpressionAst or CommandParameterAst), ..]
+        || command.CommandElements.Any(element => element is VariableExpressionAst { Splatted: true })
+        || HasParameter(command, "Comp", "Cn", "Con", "Cu", "Ho", "Se", "SSH", "Uri", "VM");
+
+    /// <summary>Compares prefixes, because PowerShell accepts abbreviated parameter names.</summary>
+    private static bool HasParameter(CommandAst command, params string[] prefixes) =>
+        command.CommandElements.OfType<CommandParameterAst>().Any(
+            parameter => prefixes.Any(prefix => parameter.ParameterName.StartsWith(prefix, StringComparison.OrdinalIgnoreCase)));
 
     /// <summary>Returns the text of the block, in which <c>$using:name</c> reads a captured variable.</summary>
     private string CaptureUsing(ScriptBlock block)

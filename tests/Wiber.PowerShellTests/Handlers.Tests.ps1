@@ -119,37 +119,47 @@ Describe 'A handler' {
         (Get-WiberDeadLetter scoped.dead).Payload | Should -Be 10, 30, 50
     }
 
-    It 'has the message <Place>' -ForEach @(
-        @{ Place = 'after a catch'; Block = { try { throw 'no' } catch { $null = $_ }; $_.Payload } }
-        @{ Place = 'after a switch'; Block = { switch (1) { 1 { } }; $PSItem.Payload } }
-        @{ Place = 'after parameters'; Block = { param($first) switch ($first) { default { } }; $_.Payload } }
-        @{ Place = 'in a process block'; Block = { begin { $null = 1 } process { $_.Payload } } }
-        @{ Place = 'in $input'; Block = { $input | ForEach-Object Payload } }
-        @{ Place = 'in $input of a process block'; Block = { process { $input.Payload } } }
-    ) {
-        $topic = $Place -replace '\W'
-        'a', 'b' | Send-WiberMessage $topic
-        Register-WiberHandler $topic $Block -Group $topic | Out-Null
-        Wait-Until { (Get-WiberHandler $topic).Handled -eq 2 } -For 'both messages'
-        $output = (Get-WiberHandler $topic).Output
-        Unregister-WiberHandler $topic
+    Context 'with two messages' {
+        BeforeAll {
+            function Get-HandlerOutput {
+                param([string] $Case, [scriptblock] $Block)
+                $topic = $Case -replace '\W'
+                'a', 'b' | Send-WiberMessage $topic
+                Register-WiberHandler $topic $Block -Group $topic -Attempts 1 | Out-Null
+                Wait-Until { (Get-WiberHandler $topic).Lag -eq 0 } -For 'both messages'
+                (Get-WiberHandler $topic).Output.Text
+                Unregister-WiberHandler $topic
+            }
+        }
 
-        $output.Text | Should -Be 'a', 'b'
-    }
+        It 'has the message <Place>' -ForEach @(
+            @{ Place = 'after a catch'; Block = { try { throw 'no' } catch { $null = $_ }; $_.Payload } }
+            @{ Place = 'after a switch'; Block = { switch (1) { 1 { } }; $PSItem.Payload } }
+            @{ Place = 'after parameters'; Block = { param($first) switch ($first) { default { } }; $_.Payload } }
+            @{ Place = 'in a process block'; Block = { begin { $null = 1 } process { $_.Payload } } }
+            @{ Place = 'in $input'; Block = { $input | ForEach-Object Payload } }
+            @{ Place = 'in $input of a process block'; Block = { process { $input.Payload } } }
+        ) {
+            Get-HandlerOutput $Place $Block | Should -Be 'a', 'b'
+        }
 
-    It 'passes its own and the session''s variables to <Name>' -ForEach @(
-        @{ Name = 'parallel blocks'; Block = { $own = $_.Payload; 1 | ForEach-Object -Parallel { "$using:own $using:shared $using:PID" } } }
-        @{ Name = 'thread jobs'; Block = { $own = $_.Payload; Start-ThreadJob { "$using:own $using:shared $using:PID" } | Receive-Job -Wait } }
-        @{ Name = 'local blocks'; Block = { $own = $_.Payload; 1 | ForEach-Object { "$own $using:shared $using:PID" } } }
-    ) {
-        $own, $shared, $topic = 'hidden', 'session', ($Name -replace ' ')
-        'a', 'b' | Send-WiberMessage $topic
-        Register-WiberHandler $topic $Block -Group $topic | Out-Null
-        Wait-Until { (Get-WiberHandler $topic).Handled -eq 2 } -For 'both messages'
-        $output = (Get-WiberHandler $topic).Output
-        Unregister-WiberHandler $topic
+        It 'passes its own and the session''s variables to <Name>' -ForEach @(
+            @{ Name = 'parallel blocks'; Block = { $own = "$_"; 1 | ForEach-Object -Parallel { "$using:own $using:shared $using:PID" } } }
+            @{ Name = 'thread jobs'; Block = { $own = "$_"; Start-ThreadJob { "$using:own $using:shared $using:PID" } | Receive-Job -Wait } }
+            @{ Name = 'local blocks'; Block = { $own = "$_"; 1 | ForEach-Object { "$own $using:shared $using:PID" } } }
+            @{ Name = 'a local Invoke-Command'; Block = { Invoke-Command { "$args $using:shared $using:PID" } -ArgumentList "$_" } }
+        ) {
+            $own, $shared = 'hidden', 'session'
+            Get-HandlerOutput $Name $Block | Should -Be "a $shared $PID", "b $shared $PID"
+        }
 
-        $output.Text | Should -Be "a $shared $PID", "b $shared $PID"
+        It 'leaves $using: to a remote Invoke-Command with <Name>' -ForEach @(
+            @{ Name = 'a named target'; Block = { function Invoke-Command { "$($args[0])" }; Invoke-Command { $using:own } -Session s } }
+            @{ Name = 'a positional target'; Block = { function Invoke-Command { "$($args[1])" }; Invoke-Command host { $using:own } } }
+            @{ Name = 'splatting'; Block = { function Invoke-Command { "$($args[0])" }; $to = @{}; Invoke-Command { $using:own } @to } }
+        ) {
+            (Get-HandlerOutput $Name $Block).Trim() | Should -Be '$using:own', '$using:own'
+        }
     }
 
     It 'warns of a $using: variable that the session does not have' {
