@@ -1,3 +1,4 @@
+using System.Net.ServerSentEvents;
 using System.Text.Json;
 using Wiber.Client.Api;
 using Wiber.Testing;
@@ -126,16 +127,14 @@ public sealed class OrderedStreamTests : IAsyncLifetime
                 using HttpResponseMessage answer = await _http.SendAsync(
                     request, HttpCompletionOption.ResponseHeadersRead, cancellationToken);
                 Assert.True(answer.IsSuccessStatusCode, await ErrorOfAsync(answer, cancellationToken));
-                using var reader = new StreamReader(await answer.Content.ReadAsStreamAsync(cancellationToken));
-                while (await reader.ReadLineAsync(cancellationToken) is { } line)
+                // An event's ID counts only when the event is complete: a killed node may have sent a part of it.
+                Stream events = await answer.Content.ReadAsStreamAsync(cancellationToken);
+                await foreach (SseItem<string> item in SseParser.Create(events).EnumerateAsync(cancellationToken))
                 {
-                    lastId = line.StartsWith("id: ", StringComparison.Ordinal) ? line["id: ".Length..] : lastId;
-                    if (line.StartsWith("data: ", StringComparison.Ordinal))
+                    lastId = item.EventId;
+                    lock (received)
                     {
-                        lock (received)
-                        {
-                            received.Add(JsonSerializer.Deserialize(line["data: ".Length..], WiberJsonContext.Default.Message)!);
-                        }
+                        received.Add(JsonSerializer.Deserialize(item.Data, WiberJsonContext.Default.Message)!);
                     }
 
                     if (received.Count == count)
@@ -147,6 +146,11 @@ public sealed class OrderedStreamTests : IAsyncLifetime
             catch (Exception exception) when (exception is IOException or HttpRequestException)
             {
                 // Its node was killed.
+            }
+            catch (OperationCanceledException)
+            {
+                IEnumerable<string> missing = Expected().Except(received.Select(message => message.GetText()));
+                Assert.Fail($"{node} did not deliver {string.Join(", ", missing)}; the last event was {lastId}");
             }
         }
 
