@@ -29,6 +29,23 @@ public sealed class ClusterTokenTests
             return response.StatusCode;
         }
 
+        Task WaitForRejectionAsync(Uri server, string token, Action<HttpStatusCode> check) => TestCluster.WaitUntilAsync(
+            async () =>
+            {
+                try
+                {
+                    HttpStatusCode status = await AskAsync(server, token);
+                    check(status);
+                    return status == HttpStatusCode.Unauthorized;
+                }
+                catch (HttpRequestException)
+                {
+                    // A server that learns of a revocation aborts the token's requests in flight.
+                    return false;
+                }
+            },
+            $"{server} to reject the revoked token");
+
         Task WaitForLogAsync(string node, string text) =>
             TestCluster.WaitUntilAsync(() => Task.FromResult(cluster.LogLines(node, text).Any()), $"{node} to log: {text}");
 
@@ -63,8 +80,7 @@ public sealed class ClusterTokenTests
         Assert.Equal([absent], (await follower.RevokeTokenAsync("ops")).Unconfirmed.Select(node => node.Node));
         await WaitForLogAsync(followers[1], "revoked token ops by admin");
         Assert.Equal(HttpStatusCode.Unauthorized, await AskAsync(cluster.Address(leader).ClientUri, writer));
-        await TestCluster.WaitUntilAsync(
-            async () => await AskAsync(gateway.Address, created.Token!) == HttpStatusCode.Unauthorized, "the gateway to agree");
+        await WaitForRejectionAsync(gateway.Address, created.Token!, _ => { });
 
         // Alone, the node cannot know. Only the admin token of its file works, for recovery.
         await cluster.KillAllAsync();
@@ -74,14 +90,7 @@ public sealed class ClusterTokenTests
         Assert.Equal(HttpStatusCode.OK, await AskAsync(absentUri, security.AdminToken!));
 
         await cluster.Node(leader).StartAsync();
-        await TestCluster.WaitUntilAsync(
-            async () =>
-            {
-                HttpStatusCode status = await AskAsync(absentUri, writer);
-                Assert.NotEqual(HttpStatusCode.OK, status);
-                return status == HttpStatusCode.Unauthorized;
-            },
-            "the node to learn of the revocation");
+        await WaitForRejectionAsync(absentUri, writer, status => Assert.NotEqual(HttpStatusCode.OK, status));
 
         // A peer can report the revocation before a leader has confirmed the other tokens.
         await TestCluster.WaitUntilAsync(
