@@ -98,6 +98,11 @@ public static class EphemeralCluster
         ArgumentNullException.ThrowIfNull(config);
         ClusterConfig now = ReadAgain(config);
         await Task.WhenAll(now.Nodes.Select(node => new NodeProcess(now, node).KillAsync())).ConfigureAwait(false);
+        foreach (int port in config.Nodes.SelectMany(node => (int?[])[node.Port, node.PeerPort, node.KafkaPort]).OfType<int>())
+        {
+            FreePorts.Release(port);
+        }
+
         string folder = Path.GetDirectoryName(config.FilePath)!;
         if (Directory.Exists(folder))
         {

@@ -13,70 +13,78 @@ public static class FreePorts
     private const int First = 15_000;
     private const int Last = 32_000;
     private const int TriesMax = 10_000;
+    private const int ClaimsMax = 256;
 
-    // A node of one cluster may be down for a moment when another cluster is made.
-    private static readonly HashSet<int> Given = [];
+    // A port that was picked is unused until its node has started, and again while the node is down. A UDP socket with the same
+    // number tells every process that it was picked, does not prevent a TCP listener, and is closed when this process exits.
+    private static readonly List<(int Port, Socket Socket)> Claims = [];
 
     /// <summary>
-    /// Picks distinct free loopback ports, avoiding ports that this process picked before if possible. The ports are not
-    /// reserved, so bind them promptly.
+    /// Picks distinct free loopback ports. No process picks them again until this process has exited or has picked 256 more.
+    /// Other programs can still take them, so bind them promptly.
     /// </summary>
     /// <exception cref="SocketException">Not enough ports are free.</exception>
     public static int[] Pick(int count)
     {
-        // All are held until the last is picked, or two calls at the same time might find the same ones.
-        var holders = new List<Socket>(count);
-        try
+        var ports = new List<int>(count);
+        for (int tries = 0; ports.Count < count; tries++)
         {
-            for (int tries = 0; holders.Count < count; tries++)
+            int port = Random.Shared.Next(First, Last);
+            if (!ports.Contains(port) && TryClaim(port))
             {
-                int port = Random.Shared.Next(First, Last);
-                if (IsNew(port) && TryHold(port) is { } holder)
-                {
-                    holders.Add(holder);
-                }
-                else if (tries >= TriesMax)
-                {
-                    throw new SocketException((int)SocketError.AddressAlreadyInUse);
-                }
+                ports.Add(port);
             }
+            else if (tries >= TriesMax)
+            {
+                throw new SocketException((int)SocketError.AddressAlreadyInUse);
+            }
+        }
 
-            return holders.Select(socket => ((IPEndPoint)socket.LocalEndPoint!).Port).ToArray();
-        }
-        finally
-        {
-            holders.ForEach(socket => socket.Dispose());
-        }
+        return [.. ports];
     }
 
-    private static bool IsNew(int port)
+    /// <summary>Claims a port; returns false if it is already claimed or has a listener.</summary>
+    internal static bool TryClaim(int port)
     {
-        lock (Given)
-        {
-            if (Given.Count > (Last - First) / 2)
-            {
-                Given.Clear();
-            }
-
-            return Given.Add(port);
-        }
-    }
-
-    private static Socket? TryHold(int port)
-    {
-        var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        var address = new IPEndPoint(IPAddress.Loopback, port);
+        var claim = new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp);
         try
         {
-            socket.Bind(new IPEndPoint(IPAddress.Loopback, port));
+            claim.Bind(address);
+            using var probe = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+            probe.Bind(address);
 
-            // Sockets that are only bound may share a port on some systems; one that listens has it alone.
-            socket.Listen();
-            return socket;
+            // On some systems, only listening detects that another socket is bound to the port.
+            probe.Listen();
         }
         catch (SocketException)
         {
-            socket.Dispose();
-            return null;
+            claim.Dispose();
+            return false;
+        }
+
+        lock (Claims)
+        {
+            Claims.Add((port, claim));
+            if (Claims.Count > ClaimsMax)
+            {
+                Release(Claims[0].Port);
+            }
+        }
+
+        return true;
+    }
+
+    /// <summary>Allows a port to be picked again. Does nothing if this process has not claimed it.</summary>
+    internal static void Release(int port)
+    {
+        lock (Claims)
+        {
+            if (Claims.FindIndex(claim => claim.Port == port) is >= 0 and var index)
+            {
+                Claims[index].Socket.Dispose();
+                Claims.RemoveAt(index);
+            }
         }
     }
 

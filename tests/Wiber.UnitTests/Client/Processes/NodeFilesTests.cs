@@ -147,6 +147,15 @@ public sealed class NodeFilesTests : IDisposable
     }
 
     [Fact]
+    public void A_picked_port_is_claimed_in_the_operating_system_before_its_node_listens()
+    {
+        int port = FreePorts.Pick(1)[0];
+
+        Assert.False(FreePorts.TryClaim(port));
+        Assert.Throws<SocketException>(() => new UdpClient(new IPEndPoint(IPAddress.Loopback, port)));
+    }
+
+    [Fact]
     public void Ports_in_a_row_begin_behind_those_that_are_taken_for_clients_or_for_peers()
     {
         int first = FreePorts.Pick(1)[0];
