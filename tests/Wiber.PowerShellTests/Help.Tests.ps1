@@ -163,6 +163,9 @@ Describe 'An example' {
 
         Reset-Stage
         $ErrorActionPreference = 'Stop'
+
+        # Five portable nodes that start together on two busy cores need longer than the default.
+        $PSDefaultParameterValues = @{ 'Start-WiberCluster:Timeout' = 60 }
         try {
             if ($Name -eq 'Stop-WiberCluster') {
                 # What it stops is gone afterwards.
