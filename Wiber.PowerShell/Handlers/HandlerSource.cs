@@ -73,11 +73,15 @@ internal sealed class HandlerSource
         _ => false,
     };
 
-    /// <summary>The target of <c>Invoke-Command</c> is its first positional argument, or is splatted or named.</summary>
+    /// <summary>The target of <c>Invoke-Command</c> is a positional argument, or is splatted or named.</summary>
     private static bool HasRemoteTarget(CommandAst command) =>
-        command.CommandElements is [_, not (ScriptBlockExpressionAst or CommandParameterAst), ..]
+        command.CommandElements.Zip(command.CommandElements.Skip(1)).Any(
+            pair => pair is (not CommandParameterAst { Argument: null }, not (ScriptBlockExpressionAst or CommandParameterAst)))
         || command.CommandElements.Any(element => element is VariableExpressionAst { Splatted: true })
-        || HasParameter(command, "Comp", "Cn", "Con", "Cu", "Ho", "Se", "SSH", "Uri", "VM");
+        || HasParameter(command, "Comp", "Cn", "Con", "Cu", "Ho", "Se", "SSH", "Uri", "VM")
+
+        // Only remote calls have these switches. A positional target after one of them looks like its value.
+        || HasParameter(command, "Al", "As", "Disc", "En", "Hi", "InD", "Re", "Ru", "Us");
 
     /// <summary>Compares prefixes, because PowerShell accepts abbreviated parameter names.</summary>
     private static bool HasParameter(CommandAst command, params string[] prefixes) =>
@@ -87,12 +91,8 @@ internal sealed class HandlerSource
     /// <summary>Returns the text of the block, in which <c>$using:name</c> reads a captured variable.</summary>
     private string CaptureUsing(ScriptBlock block)
     {
-        // The AST of a function includes its declaration, and a function cannot contain $using.
-        if (block.Ast is not ScriptBlockAst ast)
-        {
-            return block.ToString();
-        }
-
+        // The AST of a function includes its declaration.
+        ScriptBlockAst ast = block.Ast as ScriptBlockAst ?? Parser.ParseInput(block.ToString(), out _, out _);
         string whole = ast.Extent.Text;
         int start = ast.Extent.StartOffset;
         var text = new StringBuilder();
@@ -135,9 +135,9 @@ internal sealed class HandlerSource
     /// <summary>The nested command then finds the block's variable of that name, or else the session's.</summary>
     private void CaptureUnderOwnName(VariablePath path)
     {
-        if (path.IsUnqualified && _session.Get(path.UserPath) is { } variable)
+        if (path.IsVariable && _session.Get(path.UserPath) is { } variable)
         {
-            _variables[path.UserPath] = variable.Value;
+            _variables[variable.Name] = variable.Value;
         }
     }
 }

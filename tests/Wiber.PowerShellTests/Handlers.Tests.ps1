@@ -148,14 +148,18 @@ Describe 'A handler' {
             @{ Name = 'thread jobs'; Block = { $own = "$_"; Start-ThreadJob { "$using:own $using:shared $using:PID" } | Receive-Job -Wait } }
             @{ Name = 'local blocks'; Block = { $own = "$_"; 1 | ForEach-Object { "$own $using:shared $using:PID" } } }
             @{ Name = 'a local Invoke-Command'; Block = { Invoke-Command { "$args $using:shared $using:PID" } -ArgumentList "$_" } }
+            @{ Name = 'blocks that name a scope'; Block = { $own = "$_"; 1 | ForEach-Object -Parallel { "$using:own $using:global:wide $using:PID" } } }
+            @{ Name = 'functions'; Block = & { function Show-Message { "$_ $using:shared $using:PID" }; ${function:Show-Message} } }
         ) {
-            $own, $shared = 'hidden', 'session'
+            $own, $shared, $global:wide = 'hidden', 'session', 'session'
             Get-HandlerOutput $Name $Block | Should -Be "a $shared $PID", "b $shared $PID"
         }
 
         It 'leaves $using: to a remote Invoke-Command with <Name>' -ForEach @(
             @{ Name = 'a named target'; Block = { function Invoke-Command { "$($args[0])" }; Invoke-Command { $using:own } -Session s } }
             @{ Name = 'a positional target'; Block = { function Invoke-Command { "$($args[1])" }; Invoke-Command host { $using:own } } }
+            @{ Name = 'a target after a value'; Block = { function Invoke-Command { "$($args[3])" }; Invoke-Command -Port 1 host { $using:own } } }
+            @{ Name = 'a target after a switch'; Block = { function Invoke-Command { "$($args[2])" }; Invoke-Command -AsJob host { $using:own } } }
             @{ Name = 'splatting'; Block = { function Invoke-Command { "$($args[0])" }; $to = @{}; Invoke-Command { $using:own } @to } }
         ) {
             (Get-HandlerOutput $Name $Block).Trim() | Should -Be '$using:own', '$using:own'
