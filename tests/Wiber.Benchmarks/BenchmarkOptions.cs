@@ -84,8 +84,7 @@ internal sealed record BenchmarkOptions
 
     public string? MarkdownFile { get; init; }
 
-    /// <summary>The machine as it was before the run, whose own load would otherwise be part of the load average.</summary>
-    public string Machine { get; } = MachineDescription.Describe();
+    public MachineDescription Machine { get; } = new();
 
     /// <summary>Reads a command line.</summary>
     /// <exception cref="ArgumentException">It cannot be used; the message says why.</exception>
