@@ -64,7 +64,9 @@ public sealed class FuzzTests
     {
         using var told = new ManualResetEventSlim();
         var target = new TextTarget(_ => told.Wait(TimeSpan.FromSeconds(30)) ? Verdict.Accepted : Verdict.Refused);
-        var run = new FuzzRun([target], new FuzzOptions { Inputs = 1, InputTimeout = TimeSpan.FromSeconds(0.1) });
+
+        // A single case has no warm-up, in which the parser would wait twice until its deadline.
+        var run = new FuzzRun([target], new FuzzOptions { Case = 0, InputTimeout = TimeSpan.FromSeconds(0.1) });
 
         run.Run(_ => told.Set());
 
