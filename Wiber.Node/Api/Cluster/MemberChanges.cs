@@ -242,9 +242,9 @@ internal sealed class MemberChanges(NodeContext node, PeerClient peers)
                 await Task.Delay(StatusPoll, timeout.Token);
             }
         }
-        catch (Exception exception)
-            when (exception is ChannelClosedException or OperationCanceledException && !aborted.IsCancellationRequested)
+        catch (Exception exception) when (exception is ChannelClosedException or OperationCanceledException)
         {
+            aborted.ThrowIfCancellationRequested();
             throw new ProblemException(Problem.NoLeader() with
             {
                 Detail =

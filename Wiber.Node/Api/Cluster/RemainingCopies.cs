@@ -40,9 +40,9 @@ internal sealed class RemainingCopies(NodeContext node, PeerClient peers)
                 ? await peers.GetDiskAsync(node.Addresses.PeerUri(voter), timeout.Token) is not { IsArchiveIncomplete: true }
                 : null;
         }
-        catch (Exception exception)
-            when (exception is PeerAnswerException or OperationCanceledException && !aborted.IsCancellationRequested)
+        catch (Exception exception) when (exception is PeerAnswerException or OperationCanceledException)
         {
+            aborted.ThrowIfCancellationRequested();
             return null;
         }
     }

@@ -68,10 +68,9 @@ internal sealed class LeaderExchange : IDisposable
             await PassOnAsync(answer, context.Response, patience, answerTime);
             return true;
         }
-        catch (Exception exception)
-            when (exception is HttpRequestException or IOException or OperationCanceledException
-                && !context.RequestAborted.IsCancellationRequested)
+        catch (Exception exception) when (exception is HttpRequestException or IOException or OperationCanceledException)
         {
+            context.RequestAborted.ThrowIfCancellationRequested();
             if (context.Response.HasStarted)
             {
                 // Too late for a status: an aborted answer is the only honest one.

@@ -57,9 +57,9 @@ internal sealed class AdminForwarder(NodeContext node, ReadGate gate, PeerClient
             await gate.TryConfirmAsync(call.Ended);
             return response;
         }
-        catch (Exception exception)
-            when (exception is PeerAnswerException or OperationCanceledException && !call.Ended.IsCancellationRequested)
+        catch (Exception exception) when (exception is PeerAnswerException or OperationCanceledException)
         {
+            call.Ended.ThrowIfCancellationRequested();
             return null;
         }
     }

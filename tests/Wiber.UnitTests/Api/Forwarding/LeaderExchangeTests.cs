@@ -91,6 +91,21 @@ public sealed class LeaderExchangeTests : IDisposable
     }
 
     [Fact]
+    public async Task A_failure_that_coincides_with_the_disconnect_of_the_client_is_a_cancellation()
+    {
+        HttpContext client = Ask("POST", "/v1/topics/t", "{}");
+        await using FakeApiNode leader = await FakeApiNode.StartAsync((context, _) =>
+        {
+            // A new token, so that HttpClient does not notice the disconnect before it fails.
+            client.RequestAborted = new CancellationToken(canceled: true);
+            context.Abort();
+            return Task.CompletedTask;
+        });
+
+        await Assert.ThrowsAsync<OperationCanceledException>(() => _exchange.TryAskAsync(client, leader.Uri));
+    }
+
+    [Fact]
     public async Task What_never_reached_a_leader_was_not_done()
     {
         var nobody = new Uri($"http://127.0.0.1:{FreePorts.Pick(1)[0]}");
