@@ -119,8 +119,8 @@ public sealed record NodeProcessOptions
     /// <summary>Gets additional arguments, which follow those that identify the node. The default is none.</summary>
     public IReadOnlyList<string> Arguments { get; init; } = [];
 
-    /// <summary>Gets how long a node may take to start. The default is 15 seconds.</summary>
-    public TimeSpan StartTimeout { get; init; } = TimeSpan.FromSeconds(15);
+    /// <summary>Gets how long a node may take to start before it is killed. The default is one minute.</summary>
+    public TimeSpan StartTimeout { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>Gets how long a node may take to stop gracefully before it is killed. The default is 10 seconds.</summary>
     public TimeSpan StopTimeout { get; init; } = TimeSpan.FromSeconds(10);

@@ -21,9 +21,6 @@ public sealed class NodeInstallation(InstallRequest request, Action<string> tell
     private const UnixFileMode FolderMode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute
         | UnixFileMode.GroupRead | UnixFileMode.GroupExecute | UnixFileMode.OtherRead | UnixFileMode.OtherExecute;
 
-    /// <summary>Longer than usual, because the node may open a restored log, or wait for its name to resolve.</summary>
-    private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(1);
-
     internal Func<ClusterConfig, bool, ServiceManager> OpenServices { get; init; } = ServiceManager.Of;
 
     internal string SystemConfigPath { get; init; } = ServiceManager.SystemConfigPath;
@@ -65,7 +62,7 @@ public sealed class NodeInstallation(InstallRequest request, Action<string> tell
             tell($"restored {backup} into {node.DataDirectory}");
         }
 
-        var process = new NodeProcess(config, node, new NodeProcessOptions { StartTimeout = StartTimeout });
+        var process = new NodeProcess(config, node);
         if (services is null)
         {
             int pid = await process.RestartAsync(cancellationToken).ConfigureAwait(false);

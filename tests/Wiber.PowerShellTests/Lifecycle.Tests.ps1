@@ -251,7 +251,7 @@ Describe 'Looking at a cluster' {
         }
         finally {
             Resume-WiberNode $hanging
-            Start-WiberNode $down
+            Start-WiberNode $down -ErrorAction Stop
             Wait-WiberCluster -AllNodes -Timeout 60
         }
     }
