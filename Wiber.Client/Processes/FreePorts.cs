@@ -20,8 +20,8 @@ public static class FreePorts
     private static readonly List<(int Port, Socket Socket)> Claims = [];
 
     /// <summary>
-    /// Picks distinct free loopback ports. No process picks them again until this process has exited or has picked 256 more.
-    /// Other programs can still take them, so bind them promptly.
+    /// Picks distinct free loopback ports. No process picks them again until this process exits, removes their ephemeral cluster,
+    /// or has picked 256 more. Other programs can still take them, so bind them promptly.
     /// </summary>
     /// <exception cref="SocketException">Not enough ports are free.</exception>
     public static int[] Pick(int count)

@@ -119,7 +119,10 @@ public sealed record NodeProcessOptions
     /// <summary>Gets additional arguments, which follow those that identify the node. The default is none.</summary>
     public IReadOnlyList<string> Arguments { get; init; } = [];
 
-    /// <summary>Gets how long a node may take to start before it is killed. The default is one minute.</summary>
+    /// <summary>
+    /// Gets how long a node may take to start before it is killed. The default is one minute, because a node may open a restored
+    /// log, wait for its name to resolve, or run on a busy machine.
+    /// </summary>
     public TimeSpan StartTimeout { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>Gets how long a node may take to stop gracefully before it is killed. The default is 10 seconds.</summary>
