@@ -17,8 +17,10 @@ public static class LocalCluster
         ArgumentNullException.ThrowIfNull(config);
         try
         {
+            // Listeners come last, because finding them reads every socket of the machine.
             return config.Nodes.All(node => IsLocalWithoutLookup(node) && !IsInstalledElsewhere(node)
-                && NodePidFile.TryReadCurrent(node.DataDirectory) is null && !HasListener(node));
+                    && NodePidFile.TryReadCurrent(node.DataDirectory) is null)
+                && !config.Nodes.Any(HasListener);
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {
