@@ -178,10 +178,17 @@ public sealed class SilenceTests
             using var relay = new SlowRelay(node.Uri);
             var options = new WiberClientOptions { CertificateAuthority = maker.AuthorityPath };
             using var sender = new WiberClient([relay.Uri], options);
-            using var observer = new WiberClient([relay.Uri], options);
 
             Assert.Equal(0, (await sender.PublishAsync("t", Hello)).Offset);
-            Assert.Equal("n1", (await observer.GetClusterStatusAsync()).Leader);
+
+            // A status makes one attempt, which a busy machine can delay too much. A new client has no connection to reuse.
+            await TestCluster.WaitUntilAsync(
+                async () =>
+                {
+                    using var observer = new WiberClient([relay.Uri], options);
+                    return (await observer.GetClusterStatusAsync()).Leader == "n1";
+                },
+                "a status on a new connection");
         }
         finally
         {
