@@ -64,7 +64,7 @@ internal sealed class ClientFleet(Hosts hosts, EnduranceCluster cluster, Recorde
 
     /// <summary>
     /// Kills a process and starts it again. Clients that depend on it alone, and its partitions in a group, may pause for
-    /// <see cref="RestartMs"/>.
+    /// <see cref="RestartMs"/>. Completes when the longest allowed pause is over.
     /// </summary>
     public async Task RestartAsync(string name)
     {
@@ -80,6 +80,9 @@ internal sealed class ClientFleet(Hosts hosts, EnduranceCluster cluster, Recorde
         await hosts.DelayAsync(Load.Interval);
         await WaitForProgressAsync(affected, ProgressOf);
         Array.ForEach(affected, client => recorder.Write(new Observation(from, Observed.Outage, client, Number: from + RestartMs)));
+
+        // A new leader restarts every session timer, so the next event must not begin before the session has expired.
+        await hosts.DelayAsync(TimeSpan.FromMilliseconds(Math.Max(0, from + RestartMs + PauseChecker.LimitMs - Recorder.Now)));
     }
 
     /// <summary>Waits until every one of Wiber's producers has a new acknowledgement.</summary>
