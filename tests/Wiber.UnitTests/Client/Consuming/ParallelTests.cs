@@ -258,7 +258,7 @@ public sealed class ParallelTests(SingleNode node) : IClassFixture<SingleNode>, 
     [Fact]
     public async Task A_partition_is_let_go_of_when_all_that_is_in_hand_of_it_has_ended()
     {
-        await using ScriptedGroupNode scripted = await ScriptedGroupNode.StartAsync(endOffset: 8);
+        await using ScriptedGroupNode scripted = await ScriptedGroupNode.StartAsync(endOffset: 2);
         using var client = new WiberClient([scripted.Uri]);
         await using GroupConsumer consumer = await JoinAsync(
             ScriptedGroupNode.Topic, parallel: 2, TimeSpan.FromHours(1), client, TimeSpan.FromSeconds(1));
@@ -266,8 +266,11 @@ public sealed class ParallelTests(SingleNode node) : IClassFixture<SingleNode>, 
         Task handling = HandleAsync(consumer);
         await WaitAsync(() => _begun.Count == 2, "two messages to be in hand");
 
+        // Messages without a key begin in any order, so the others arrive only now.
+        scripted.EndOffset = 8;
+        await scripted.PassAsync(GroupRequest.Fetch, 3);
         scripted.RevokeAll();
-        await scripted.PassAsync(GroupRequest.Heartbeat, 3);
+        await WaitAsync(() => scripted.IsMemberCurrent, "the member to learn of the revocation");
         Free("1:0");
         await scripted.PassAsync(GroupRequest.Heartbeat, 2);
         Assert.Empty(scripted.Releases);

@@ -29,6 +29,7 @@ internal sealed class ScriptedGroupNode : IAsyncDisposable
     private int[] _assigned = [];
     private long _joinedAt = 100;
     private long _generation = 1;
+    private long? _memberGeneration;
 
     /// <summary>Messages of every partition, from offset 0 on.</summary>
     public long EndOffset { get; set; }
@@ -41,6 +42,9 @@ internal sealed class ScriptedGroupNode : IAsyncDisposable
 
     /// <summary>How many partitions each heartbeat that released some let go of.</summary>
     public ConcurrentQueue<int> Releases { get; } = new();
+
+    /// <summary>Whether the last heartbeat had the current generation.</summary>
+    public bool IsMemberCurrent => _memberGeneration == _generation;
 
     public Uri Uri => _node!.Uri;
 
@@ -184,6 +188,7 @@ internal sealed class ScriptedGroupNode : IAsyncDisposable
 
     private async Task BeatAsync(HttpContext context, GroupHeartbeat heartbeat)
     {
+        _memberGeneration = heartbeat.Generation;
         if (heartbeat.Released is { Count: > 0 } released)
         {
             Releases.Enqueue(released.Count);
