@@ -21,6 +21,7 @@ internal sealed class Hosts(string folder, CancellationToken interrupted) : IDis
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(90);
 
     private readonly ConcurrentDictionary<(string, string), string> _runners = [];
+    private readonly ConcurrentDictionary<string, string> _sessionScripts = new();
 
     public NodeNetwork Network { get; } = NodeNetwork.Create(OfNodes.Length + 1);
 
@@ -59,9 +60,9 @@ internal sealed class Hosts(string folder, CancellationToken interrupted) : IDis
     /// <summary>Starts a command in a directory of the trial's folder, and appends its output to a file there.</summary>
     public Process Start(string host, string directory, string log, string[] command)
     {
-        // exec keeps the process id. Linux shares the CPUs between sessions first, so each process gets one, as a node does.
-        const string script = """exec setsid "$@" >> "$0" 2>&1 < /dev/null""";
-        return Process.Start(CreateStart(host, directory, ["sh", "-c", script, PathOf(log), .. command]))!;
+        // exec keeps the process id.
+        const string script = """exec "$@" >> "$0" 2>&1 < /dev/null""";
+        return Process.Start(CreateStart(host, directory, ["sh", "-c", script, PathOf(log), InOwnSession("env"), .. command]))!;
     }
 
     /// <summary>Runs <c>wiber</c>, which must succeed, and returns its output.</summary>
@@ -69,7 +70,7 @@ internal sealed class Hosts(string folder, CancellationToken interrupted) : IDis
     public async Task<string> RunCliAsync(string host, string directory, string? nodeProgram, string[] arguments)
     {
         ProcessStartInfo start = CreateStart(host, directory, [.. Cli, .. arguments, "--timeout", "60"]);
-        start.Environment[NodeExecutable.PathVariable] = nodeProgram ?? NodeExecutable.Locate();
+        start.Environment[NodeExecutable.PathVariable] = InOwnSession(nodeProgram ?? NodeExecutable.Locate());
         start.RedirectStandardOutput = start.RedirectStandardError = true;
         using Process process = Process.Start(start)!;
         try
@@ -90,7 +91,7 @@ internal sealed class Hosts(string folder, CancellationToken interrupted) : IDis
     public NodeProcess ProcessOf(string host, ClusterConfig config, string id) => new(
         config,
         config.FindNode(id)!,
-        new NodeProcessOptions { StartTimeout = Timeout, ExecutablePath = RunnerOf(host, NodeExecutable.Locate()) });
+        new NodeProcessOptions { StartTimeout = Timeout, ExecutablePath = RunnerOf(host, InOwnSession(NodeExecutable.Locate())) });
 
     public Task DelayAsync(TimeSpan time) => Task.Delay(time, interrupted);
 
@@ -114,6 +115,22 @@ internal sealed class Hosts(string folder, CancellationToken interrupted) : IDis
 
     private string RunnerOf(string host, string program) =>
         _runners.GetOrAdd((host, program), _ => Network.ProgramOn(host, program));
+
+    /// <summary>
+    /// Returns a script that runs a program in a session of its own, with the trial's priority. Linux shares the CPUs between
+    /// sessions first, and a new session does not inherit a priority, so <c>nice</c> alone would protect no node or client.
+    /// </summary>
+    private string InOwnSession(string program) => _sessionScripts.GetOrAdd(program, _ =>
+    {
+        string path = PathOf($"sessions/{Path.GetFileName(program)}-{Guid.NewGuid():N}");
+        File.WriteAllText(path, $"""
+            #!/bin/sh
+            exec setsid sh -c 'nice 2> /dev/null > /proc/self/autogroup; exec "$@"' sh '{program}' "$@"
+
+            """);
+        SystemCommand.Run("chmod", "700", path);
+        return path;
+    });
 
     private ProcessStartInfo CreateStart(string host, string directory, string[] command)
     {
