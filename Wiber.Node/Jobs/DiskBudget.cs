@@ -16,6 +16,12 @@ internal sealed class DiskBudget
     /// <summary>Far from an overflow in both directions.</summary>
     private const long Unlimited = long.MaxValue / 4;
 
+    /// <summary>The bound on lag, so that a voter with a large disk can stay slower than the producers without stopping them.</summary>
+    private const long LagBytesMax = 1024 * 1024 * 1024;
+
+    /// <summary>For each voter, the log position since which this node has been the leader and has reached the voter.</summary>
+    private Dictionary<NodeId, long> _reachedSince = [];
+
     private long _bytes = Unlimited;
     private volatile Limit? _limit;
     private volatile bool _isRejecting;
@@ -60,11 +66,18 @@ internal sealed class DiskBudget
     /// <param name="majority">The number of voters that must store an entry.</param>
     /// <param name="logBytes">The bytes of all entries that were ever appended, as in <see cref="PeerDisk.LogBytes"/>.</param>
     /// <param name="isBallastLow">Whether this node has used up much of its ballast.</param>
-    public void Update(IReadOnlyList<VoterDisk> voters, int majority, long logBytes, bool isBallastLow)
+    /// <param name="isLeader">Whether this node is the leader. A follower's position also advances while it catches up.</param>
+    public void Update(IReadOnlyList<VoterDisk> voters, int majority, long logBytes, bool isBallastLow, bool isLeader)
     {
+        _reachedSince = voters.ToDictionary(
+            voter => voter.Id, voter => isLeader ? _reachedSince.GetValueOrDefault(voter.Id, logBytes) : logBytes);
         bool hasMajority = voters.Count(voter => voter.Disk is not { IsExhausted: true }) >= majority;
-        VoterDisk[] limiting = [.. voters.Where(voter => voter.Disk is { } disk && (disk.IsExhausted ? !hasMajority : disk.ReserveBytes > 0))];
-        if (limiting.MinBy(voter => BytesLeft(voter.Disk!, logBytes)) is not { Disk: { } tightest } voter)
+        VoterDisk[] limiting =
+        [
+            .. voters.Where(voter => voter.Disk is { } disk && (disk.IsExhausted ? !hasMajority : disk.ReserveBytes > 0))
+                .Select(voter => voter with { LagBytes = CountLag(voter.Disk!, logBytes, _reachedSince[voter.Id]) }),
+        ];
+        if (limiting.MinBy(BytesLeft) is not { Disk: { } tightest } voter)
         {
             Volatile.Write(ref _bytes, Unlimited);
             _isRejecting = false;
@@ -72,8 +85,8 @@ internal sealed class DiskBudget
             return;
         }
 
-        long bytes = BytesLeft(tightest, logBytes);
-        long withReserve = limiting.Min(each => BytesLeft(each.Disk!, logBytes) + (each.Disk!.ReserveBytesPerNode / 2));
+        long bytes = BytesLeft(voter);
+        long withReserve = limiting.Min(each => BytesLeft(each) + (each.Disk!.ReserveBytesPerNode / 2));
         _limit = new Limit(voter, withReserve - bytes, tightest.IsExhausted && isBallastLow);
         Volatile.Write(ref _bytes, bytes);
 
@@ -88,17 +101,18 @@ internal sealed class DiskBudget
         }
     }
 
-    private static long BytesLeft(PeerDisk disk, long logBytes)
-    {
-        if (disk.IsExhausted)
-        {
-            return -disk.ReserveBytesPerNode;
-        }
+    private static long BytesLeft(VoterDisk voter) =>
+        voter.Disk!.IsExhausted ? -voter.Disk.ReserveBytesPerNode : voter.Disk.HeadroomBytes - voter.LagBytes;
 
-        // The entries that the voter has not applied yet will need space too. One that is far behind may never store most of
-        // them, because retention has removed them, so its lag counts only up to a bound.
-        long lag = Math.Clamp(logBytes - disk.LogBytes, 0, 4 * disk.ReserveBytesPerNode);
-        return disk.HeadroomBytes - lag;
+    /// <summary>
+    /// The entries that a voter has not applied yet will need space too. Retention may have removed most of the entries from before
+    /// <paramref name="reachedSince"/>, so those count only up to four reserves.
+    /// </summary>
+    private static long CountLag(PeerDisk disk, long logBytes, long reachedSince)
+    {
+        long olderBytesMax = 4 * disk.ReserveBytesPerNode;
+        long bytesMax = Math.Max(olderBytesMax, Math.Min(olderBytesMax + logBytes - reachedSince, LagBytesMax));
+        return Math.Clamp(logBytes - disk.LogBytes, 0, bytesMax);
     }
 
     /// <param name="Voter">The voter with the least space.</param>
@@ -110,4 +124,5 @@ internal sealed class DiskBudget
 /// <summary>A voter and its latest report.</summary>
 /// <param name="Id">The voter.</param>
 /// <param name="Disk">Null if it has sent none, like the releases without a reserve.</param>
-internal sealed record VoterDisk(NodeId Id, PeerDisk? Disk);
+/// <param name="LagBytes">The space that <see cref="DiskBudget"/> counts for the entries that the voter has not applied yet.</param>
+internal sealed record VoterDisk(NodeId Id, PeerDisk? Disk, long LagBytes = 0);

@@ -13,7 +13,7 @@ namespace Wiber.Node.Jobs;
 /// </summary>
 internal sealed class DiskWatch(DiskWatchParts parts, DiskBudget budget, ILogger logger) : IAsyncDisposable
 {
-    /// <summary>Peers are polled at every fifth tick, and by the leader at every tick while a disk is low.</summary>
+    /// <summary>Peers are polled when they connect, at every fifth tick, and by the leader at every tick while a disk is low.</summary>
     private const int PollTicks = 5;
 
     private const int MaintenanceTicks = 25;
@@ -39,11 +39,19 @@ internal sealed class DiskWatch(DiskWatchParts parts, DiskBudget budget, ILogger
     public DiskSpace Space => parts.Space;
 
     /// <summary>Describes a disk for an error or a log line.</summary>
-    public static string Describe(VoterDisk voter) => voter.Disk is { ReserveBytes: > 0 } disk
-        ? string.Create(
+    public static string Describe(VoterDisk voter)
+    {
+        if (voter.Disk is not { ReserveBytes: > 0 } disk)
+        {
+            return $"the disk of node {voter.Id} is full";
+        }
+
+        long lagMebibytes = voter.LagBytes >> 20;
+        string lag = lagMebibytes > 0 ? string.Create(CultureInfo.InvariantCulture, $", {lagMebibytes} MiB needed to catch up") : "";
+        return string.Create(
             CultureInfo.InvariantCulture,
-            $"the disk of node {voter.Id} is full ({disk.FreeBytes >> 20} MiB free, {disk.ReserveBytes >> 20} MiB reserved)")
-        : $"the disk of node {voter.Id} is full";
+            $"the disk of node {voter.Id} is full ({disk.FreeBytes >> 20} MiB free, {disk.ReserveBytes >> 20} MiB reserved{lag})");
+    }
 
     public void Start()
     {
@@ -89,10 +97,7 @@ internal sealed class DiskWatch(DiskWatchParts parts, DiskBudget budget, ILogger
                 }
 
                 bool isAnyLow = Update();
-                if (tick % PollTicks == 0 || (isAnyLow && parts.Loop.Status.Role == Role.Leader))
-                {
-                    PollVoters();
-                }
+                PollVoters(isDue: tick % PollTicks == 0 || (isAnyLow && parts.Loop.Status.Role == Role.Leader));
             }
         }
         catch (OperationCanceledException) when (_stop.IsCancellationRequested)
@@ -102,7 +107,7 @@ internal sealed class DiskWatch(DiskWatchParts parts, DiskBudget budget, ILogger
     }
 
     /// <summary>Each voter has at most one request in flight, so a silent one delays no other.</summary>
-    private void PollVoters()
+    private void PollVoters(bool isDue)
     {
         foreach (NodeId done in _polls.Where(poll => poll.Value.IsCompleted).Select(poll => poll.Key).ToList())
         {
@@ -112,10 +117,18 @@ internal sealed class DiskWatch(DiskWatchParts parts, DiskBudget budget, ILogger
         foreach (Member member in parts.Loop.Status.Membership.Members)
         {
             if (member.Role == MemberRole.Voter && member.Id != parts.Self && !_polls.ContainsKey(member.Id)
-                && parts.Peers.IsConnected(member.Id))
+                && parts.Peers.IsConnected(member.Id) && (isDue || !WasPolled(member.Id)))
             {
                 _polls[member.Id] = PollAsync(member);
             }
+        }
+    }
+
+    private bool WasPolled(NodeId id)
+    {
+        lock (_gate)
+        {
+            return _polled.Contains(id);
         }
     }
 
@@ -157,6 +170,7 @@ internal sealed class DiskWatch(DiskWatchParts parts, DiskBudget budget, ILogger
                 _reports.Remove(expired);
             }
 
+            _polled.RemoveWhere(id => !_reports.ContainsKey(id) && !parts.Peers.IsConnected(id));
             PeerDisk own = Report();
             ReplicaStatus status = parts.Loop.Status;
             IReadOnlyList<NodeId> all = status.Membership.Voters;
@@ -168,7 +182,8 @@ internal sealed class DiskWatch(DiskWatchParts parts, DiskBudget budget, ILogger
                     .Select(id => new VoterDisk(id, id == parts.Self ? own : _reports.GetValueOrDefault(id).Disk)),
             ];
             long unapplied = status.LastIndex > parts.Broker.AppliedIndex ? status.UnappliedBytes : 0;
-            budget.Update(voters, (all.Count / 2) + 1, parts.Broker.LogBytes + unapplied, own.IsExhausted && parts.Space.IsBallastLow);
+            bool isBallastLow = own.IsExhausted && parts.Space.IsBallastLow;
+            budget.Update(voters, (all.Count / 2) + 1, parts.Broker.LogBytes + unapplied, isBallastLow, status.Role == Role.Leader);
             LogChanges(own, status.Role);
             return voters.Any(voter => voter.Disk is { IsLow: true } or { IsExhausted: true });
         }

@@ -69,7 +69,7 @@ public sealed class DiskReserveTests : IAsyncLifetime
                 return leader != "n3";
             },
             "another node to lead");
-        await _cluster.WaitForConnectionsAsync();
+        await WaitUntilAllNodesWatchAsync("n3");
 
         (_, WiberApiException rejection) = await FillAsync();
         await _cluster.WaitForCatchUpAsync();
@@ -103,6 +103,32 @@ public sealed class DiskReserveTests : IAsyncLifetime
             profile: profile);
         await _cluster.Client.CreateTopicAsync(new NewTopic { Topic = Topic, Partitions = 1 });
     }
+
+    /// <summary>Waits until every node has a report of the disk: fills it until all of them report it as full, then frees it.</summary>
+    private async Task WaitUntilAllNodesWatchAsync(string id)
+    {
+        const long insideReserveBytes = 7 << 19;
+        string path = Path.Combine(_cluster.Address(id).DataDirectory, "other");
+        await using (var other = new FileStream(path, FileMode.CreateNew, FileAccess.Write, FileShare.None, bufferSize: 0))
+        {
+            await TestCluster.WaitUntilAsync(
+                async () =>
+                {
+                    // The node allocates and frees space meanwhile, so every round corrects the file's size.
+                    long excess = _disk.FreeBytes - insideReserveBytes;
+                    other.SetLength(other.Length + Math.Min(excess, 0));
+                    await other.WriteAsync(new byte[Math.Clamp(excess, 0, 3 << 20)]);
+                    return await AllReportFullAsync(id);
+                },
+                $"every node to report the full disk of {id}");
+        }
+
+        File.Delete(path);
+        await TestCluster.WaitUntilAsync(() => AllReportFullAsync(null), "every node to accept producers again");
+    }
+
+    private async Task<bool> AllReportFullAsync(string? id) =>
+        (await _cluster.GetStatusesAsync()).Count(status => status.Disk!.FullNode == id) == _cluster.Config.Nodes.Count;
 
     /// <summary>Publishes until every producer is rejected.</summary>
     private async Task<(int Stored, WiberApiException Rejection)> FillAsync()

@@ -59,6 +59,54 @@ public sealed class DiskBudgetTests
     }
 
     [Fact]
+    public void Measurements_do_not_renew_the_budget_of_a_follower_that_falls_behind()
+    {
+        long appended = 0;
+        for (int measurement = 0; measurement < 10; measurement++)
+        {
+            UpdateAt(Position + appended, Voter("n1", 50_000), Voter("n2", 10_000));
+            appended += _budget.Take(5_000) is null ? 5_000 : 0;
+        }
+
+        Assert.Equal(10_000, appended);
+    }
+
+    [Fact]
+    public void Entries_from_a_time_when_a_follower_was_down_count_only_up_to_four_reserves()
+    {
+        VoterDisk leader = Voter("n1", 2 * Position), follower = Voter("n2", 10_000);
+        Update(leader, follower);
+        UpdateAt(2 * Position, leader);
+        UpdateAt(2 * Position, leader, follower);
+
+        Assert.Null(_budget.Take(6_000));
+        Assert.NotNull(_budget.Take(1));
+    }
+
+    [Fact]
+    public void Entries_from_before_this_node_became_the_leader_count_only_up_to_four_reserves()
+    {
+        VoterDisk[] voters = [Voter("n1", 50_000), Voter("n2", 10_000)];
+        _budget.Update(voters, majority: 2, Position, isBallastLow: false, isLeader: false);
+        _budget.Update(voters, majority: 2, 2 * Position, isBallastLow: false, isLeader: false);
+        UpdateAt(2 * Position, voters);
+
+        Assert.Null(_budget.Take(6_000));
+        Assert.NotNull(_budget.Take(1));
+    }
+
+    [Fact]
+    public void Lag_counts_only_up_to_one_gibibyte_and_is_named_in_the_error()
+    {
+        VoterDisk[] voters = [Voter("n1", 3L << 30), Voter("n2", 2L << 30)];
+        Update(voters);
+        UpdateAt(1L << 40, voters);
+
+        Assert.Null(_budget.Take(1L << 30));
+        Assert.EndsWith(", 1024 MiB needed to catch up)", DiskWatch.Describe(_budget.Take(1)!), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void A_voter_whose_reserve_is_gone_is_ignored_only_while_the_others_are_a_majority()
     {
         Update(Voter("n1", 50_000), Voter("n2", 50_000), Exhausted("n3"));
@@ -92,13 +140,13 @@ public sealed class DiskBudgetTests
     [Fact]
     public void The_last_ballast_is_kept_for_deletes_only_if_no_majority_has_space()
     {
-        _budget.Update([Exhausted("n1"), Voter("n2", -100), Voter("n3", -100)], majority: 2, Position, isBallastLow: true);
+        _budget.Update([Exhausted("n1"), Voter("n2", -100), Voter("n3", -100)], majority: 2, Position, isBallastLow: true, isLeader: true);
         Assert.False(_budget.IsDepleted);
 
-        _budget.Update([Exhausted("n1"), Exhausted("n2")], majority: 2, Position, isBallastLow: false);
+        _budget.Update([Exhausted("n1"), Exhausted("n2")], majority: 2, Position, isBallastLow: false, isLeader: true);
         Assert.False(_budget.IsDepleted);
 
-        _budget.Update([Exhausted("n1"), Exhausted("n2")], majority: 2, Position, isBallastLow: true);
+        _budget.Update([Exhausted("n1"), Exhausted("n2")], majority: 2, Position, isBallastLow: true, isLeader: true);
         Assert.True(_budget.IsDepleted);
     }
 
@@ -114,5 +162,8 @@ public sealed class DiskBudgetTests
 
     private static VoterDisk Exhausted(string id) => Voter(id, -Reserve, isExhausted: true);
 
-    private void Update(params VoterDisk[] voters) => _budget.Update(voters, majority: 2, Position, isBallastLow: false);
+    private void Update(params VoterDisk[] voters) => UpdateAt(Position, voters);
+
+    private void UpdateAt(long logBytes, params VoterDisk[] voters) =>
+        _budget.Update(voters, majority: 2, logBytes, isBallastLow: false, isLeader: true);
 }
