@@ -94,7 +94,9 @@ public sealed class StalledNodeTests : IAsyncLifetime, IDisposable
         Assert.Equal((1013, WiberErrorCodes.NoLeader), await ReadCloseAsync(socket));
         Assert.Equal(["ERR unavailable"], await lines.ReadToEndAsync());
         Assert.Contains("lost contact with the majority", (await chat.ReadToEndAsync())[^1], StringComparison.Ordinal);
-        await TestCluster.WaitUntilAsync(() => Task.FromResult(IsClosed(kafka)), "the Kafka connection to close");
+
+        // A reset would throw. TCP does not retransmit it, so it would be lost during a network partition.
+        Assert.Equal(0, await kafka.GetStream().ReadAsync(new byte[1], _deadline.Token));
 
         using HttpResponseMessage local = await GetAsync(node, $"{Topic}/messages?offset=0&waitMs=60000");
         Assert.Contains("before", await local.Content.ReadAsStringAsync(), StringComparison.Ordinal);

@@ -96,9 +96,6 @@ internal sealed class ClientConnection : IDisposable
         }
     }
 
-    /// <summary>Ends the connection at once.</summary>
-    public void Abort() => _connection.Abort();
-
     /// <summary>
     /// Lets a client that got its last answer end what it is sending: it would see a broken connection instead of the answer.
     /// </summary>

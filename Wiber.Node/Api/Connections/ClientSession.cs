@@ -25,6 +25,7 @@ internal abstract class ClientSession : IDisposable
         Node = node;
         Gate = gate;
         _ended = CancellationTokenSource.CreateLinkedTokenSource(node.Stopping);
+        Ended = _ended.Token;
         Access = new SessionAccess(node.Tokens, howToShowToken, _ended.Cancel, connection.Client);
     }
 
@@ -39,7 +40,7 @@ internal abstract class ClientSession : IDisposable
     protected SessionAccess Access { get; }
 
     /// <summary>Cancelled when the session ends.</summary>
-    protected CancellationToken Ended => _ended.Token;
+    protected CancellationToken Ended { get; }
 
     /// <summary>What is pushed to the client.</summary>
     protected IReadOnlyList<Task> Pushes => _pushes;
@@ -74,6 +75,12 @@ internal abstract class ClientSession : IDisposable
 
     /// <summary>What is left to do when the session has ended.</summary>
     protected virtual Task LeaveAsync() => Task.CompletedTask;
+
+    /// <summary>
+    /// Ends the session, which closes the connection gracefully. TCP retransmits a FIN but not a reset, so a client that
+    /// waits for a response during a network partition would never learn of an abort.
+    /// </summary>
+    protected void Disconnect() => _ = _ended.CancelAsync();
 
     /// <summary>A request that was refused; false if the connection cannot go on behind it.</summary>
     protected async Task<bool> GoOnAsync(bool isLast)

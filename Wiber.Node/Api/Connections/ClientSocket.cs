@@ -5,6 +5,7 @@ using System.Runtime.InteropServices;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Wiber.Client.Measuring;
+using Wiber.Node.Api.Reading;
 using Wiber.Node.Storage;
 
 namespace Wiber.Node.Api.Connections;
@@ -137,6 +138,10 @@ internal sealed class ClientSocket : DefaultConnectionContext, IConnectionSocket
     {
         await Transport.Input.CompleteAsync();
         await Transport.Output.CompleteAsync();
+
+        // A client that has stopped reading would otherwise keep the socket open for as long as it likes.
+        await PacedWrite.WaitAsync(_sending, Socket, Abort, CancellationToken.None)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _sending;
         await _received.Task;
         _closed.Dispose();

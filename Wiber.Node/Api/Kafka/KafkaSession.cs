@@ -141,11 +141,11 @@ internal sealed class KafkaSession : ClientSession
             {
                 if (await _eviction.MustCloseAsync())
                 {
-                    Connection.Abort();
+                    Disconnect();
                     return false;
                 }
 
-                _evictionWatch = _eviction.WatchAsync(Connection.Abort, Ended);
+                _evictionWatch = _eviction.WatchAsync(Disconnect, Ended);
             }
 
             _client?.Name = header.ClientId;
@@ -191,7 +191,7 @@ internal sealed class KafkaSession : ClientSession
     private void Close(string problem)
     {
         LogEnd(problem);
-        Connection.Abort();
+        Disconnect();
     }
 
     private void LogEnd(string problem) =>

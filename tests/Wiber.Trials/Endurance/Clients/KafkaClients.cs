@@ -53,6 +53,9 @@ internal sealed class KafkaClients(ClientProgram program)
             AutoOffsetReset = AutoOffsetReset.Earliest,
             EnableAutoOffsetStore = false,
             SessionTimeoutMs = 10_000,
+
+            // This is also the timeout of JoinGroup. The default is five minutes, which the client would wait at a vanished host.
+            MaxPollIntervalMs = 15_000,
         };
         return new ConsumerBuilder<string, string>(config).SetLogHandler((_, line) => Log(name, line)).Build();
     }

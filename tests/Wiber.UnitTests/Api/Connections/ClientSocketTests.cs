@@ -113,6 +113,19 @@ public sealed class ClientSocketTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Closing_resets_a_client_that_does_not_read_the_remaining_output()
+    {
+        ClientSocket served = await OpenAsync();
+        served.Socket.SendBufferSize = 4 * 1024;
+        served.Transport.Output.Write(new byte[8 * 1024 * 1024]);
+
+        await served.DisposeAsync().AsTask().WaitAsync(Deadline);
+
+        using var input = new NetworkStream(_client);
+        await Assert.ThrowsAsync<IOException>(() => input.CopyToAsync(Stream.Null).WaitAsync(Deadline));
+    }
+
+    [Fact]
     public async Task What_is_lent_comes_behind_what_was_written_before()
     {
         await using ClientSocket served = await OpenAsync();
