@@ -157,7 +157,9 @@ public sealed partial class WiberClient : IDisposable
         Method = HttpMethod.Get,
         PathAndQuery = pathAndQuery,
         Timeout = _options.CallTimeout + waiting,
-        AttemptTimeout = _options.AttemptTimeout + waiting,
+
+        // The Kafka bridge is the only node. A retry would restart its wait for a lost broker, and it could never report that error.
+        AttemptTimeout = (_options.Kafka is null ? _options.AttemptTimeout : _options.CallTimeout) + waiting,
         Wait = waiting,
         Limit = waiting > TimeSpan.Zero ? null : _readLimit,
     };

@@ -251,7 +251,9 @@ public sealed class MirrorTests(KafkaNodes nodes) : IClassFixture<KafkaNodes>
         brokers.SetLeader(Topic, 0, broker: 1);
         brokers.SetLeader(Topic, 1, broker: 3);
         using KafkaBridge kafka = await KafkaBridge.StartAsync(new KafkaPlace(brokers.Addresses));
-        using WiberClient client = kafka.Connect(new WiberClientOptions { CallTimeout = TimeSpan.FromSeconds(5) });
+
+        // The bridge needs longer than this attempt timeout to detect the lost broker.
+        using WiberClient client = kafka.Connect(new WiberClientOptions { AttemptTimeout = TimeSpan.FromSeconds(1) });
         Assert.Empty((await FindEndAsync()).Messages);
 
         brokers.Lose(3);
