@@ -147,7 +147,9 @@ public sealed class FailoverTests
         await load.StopAsync();
         NodeStatus[] after = await cluster.GetStatusesAsync();
 
-        Assert.Equal(before.Max(status => status.Term), after.Max(status => status.Term));
+        Assert.True(
+            before.Max(status => status.Term) == after.Max(status => status.Term),
+            string.Join('\n', cluster.NodeIds.SelectMany(id => cluster.LogLines(id, "STATE ->")).OrderDescending(StringComparer.Ordinal)));
         await LoadOutcome.AssertNothingWentWrongAsync(cluster, load);
     }
 
