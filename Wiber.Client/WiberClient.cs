@@ -158,7 +158,7 @@ public sealed partial class WiberClient : IDisposable
         PathAndQuery = pathAndQuery,
         Timeout = _options.CallTimeout + waiting,
 
-        // The Kafka bridge is the only node. A retry would restart its wait for a lost broker, and it could never report that error.
+        // The Kafka bridge is the only node. A retry would restart its wait for a lost broker.
         AttemptTimeout = (_options.Kafka is null ? _options.AttemptTimeout : _options.CallTimeout) + waiting,
         Wait = waiting,
         Limit = waiting > TimeSpan.Zero ? null : _readLimit,

@@ -252,8 +252,14 @@ public sealed class MirrorTests(KafkaNodes nodes) : IClassFixture<KafkaNodes>
         brokers.SetLeader(Topic, 1, broker: 3);
         using KafkaBridge kafka = await KafkaBridge.StartAsync(new KafkaPlace(brokers.Addresses));
 
-        // The bridge needs longer than this attempt timeout to detect the lost broker.
-        using WiberClient client = kafka.Connect(new WiberClientOptions { AttemptTimeout = TimeSpan.FromSeconds(1) });
+        // The attempt timeout must not apply to reads through the bridge.
+        var reports = new List<string>();
+        using WiberClient client = kafka.Connect(new WiberClientOptions
+        {
+            CallTimeout = TimeSpan.FromSeconds(5),
+            AttemptTimeout = TimeSpan.FromMilliseconds(1),
+            Report = reports.Add,
+        });
         Assert.Empty((await FindEndAsync()).Messages);
 
         brokers.Lose(3);
@@ -262,6 +268,7 @@ public sealed class MirrorTests(KafkaNodes nodes) : IClassFixture<KafkaNodes>
 
         Assert.Equal("kafka_unreachable", lost.Code);
         Assert.Empty((await FindEndAsync()).Messages);
+        Assert.DoesNotContain(reports, report => report.Contains("did not respond in time", StringComparison.Ordinal));
 
         Task<FetchAnswer> FindEndAsync() => client.FetchAsync(Topic, FetchStart.Latest);
     }
