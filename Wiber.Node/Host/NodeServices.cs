@@ -136,7 +136,9 @@ internal sealed class NodeServices : IAsyncDisposable
             broker.Groups, () => Environment.TickCount64, (long)GroupSessionWatch.PauseMax.TotalMilliseconds);
         var budget = new DiskBudget();
         var diskWatch = new DiskWatch(
-            new DiskWatchParts(self, space, () => room.IsFull, broker, Loop, Peers, PeerClient, addresses), budget, _logger);
+            new DiskWatchParts(self, space, () => room.IsFull, _archiving.Archiver, broker, Loop, Peers, PeerClient, addresses),
+            budget,
+            _logger);
         _delays = new DelayedDelivery(broker, Loop, synchronized, budget, _logger, onFatal);
         var backups = new BackupSource(log, archive, _archiving.Archiver, _storage, _brokerStore, broker, identity);
         var leadership = new Leadership(Loop, addresses, cluster.Raft.ElectionTimeoutMsMax);

@@ -9,7 +9,8 @@ namespace Wiber.Node.Jobs;
 /// </summary>
 /// <remarks>
 /// Every voter that can still write limits the budget, because a voter that runs out of space cannot store the entry that deletes
-/// a topic. A voter that is down, or whose reserve is gone, counts as failed and is ignored while the others are a majority.
+/// a topic. A voter that is down, or whose reserve is gone, counts as failed and is ignored while the others are a majority,
+/// unless it is about to free space, see <see cref="DiskRecovery"/>.
 /// </remarks>
 internal sealed class DiskBudget
 {
@@ -74,7 +75,8 @@ internal sealed class DiskBudget
         bool hasMajority = voters.Count(voter => voter.Disk is not { IsExhausted: true }) >= majority;
         VoterDisk[] limiting =
         [
-            .. voters.Where(voter => voter.Disk is { } disk && (disk.IsExhausted ? !hasMajority : disk.ReserveBytes > 0))
+            .. voters.Where(voter => voter.Disk is { } disk
+                    && (disk.IsExhausted ? !hasMajority || disk.IsRecovering : disk.ReserveBytes > 0))
                 .Select(voter => voter with { LagBytes = CountLag(voter.Disk!, logBytes, _reachedSince[voter.Id]) }),
         ];
         if (limiting.MinBy(BytesLeft) is not { Disk: { } tightest } voter)
@@ -87,7 +89,7 @@ internal sealed class DiskBudget
 
         long bytes = BytesLeft(voter);
         long withReserve = limiting.Min(each => BytesLeft(each) + (each.Disk!.ReserveBytesPerNode / 2));
-        _limit = new Limit(voter, withReserve - bytes, tightest.IsExhausted && isBallastLow);
+        _limit = new Limit(voter, withReserve - bytes, !hasMajority && tightest.IsExhausted && isBallastLow);
         Volatile.Write(ref _bytes, bytes);
 
         // The gap between the two thresholds keeps writes from stopping and resuming with every measurement.

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Wiber.Node.Broker;
+using Wiber.Node.Jobs.Archiving;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
@@ -30,6 +31,7 @@ internal sealed class DiskWatch(DiskWatchParts parts, DiskBudget budget, ILogger
     private readonly Dictionary<NodeId, (PeerDisk Disk, long ReceivedMs)> _reports = [];
     private readonly Dictionary<NodeId, Task> _polls = [];
     private readonly HashSet<NodeId> _polled = [];
+    private readonly DiskRecovery _recovery = new();
     private bool _wasRejecting;
     private long _nextWarningMs;
     private Task _run = Task.CompletedTask;
@@ -73,6 +75,8 @@ internal sealed class DiskWatch(DiskWatchParts parts, DiskBudget budget, ILogger
             HeadroomBytes = usage.HeadroomBytes,
             IsLow = usage.IsLow,
             IsExhausted = report.IsExhausted || usage.IsExhausted,
+            IsRecovering = usage.ReserveBytes > 0
+                && _recovery.Update(report.IsExhausted || usage.IsExhausted, parts.Archiver.HasTemporaryCopies, Environment.TickCount64),
         };
     }
 
@@ -217,6 +221,7 @@ internal sealed record DiskWatchParts(
     NodeId Self,
     DiskSpace Space,
     Func<bool> IsWaitingForSpace,
+    Archiver Archiver,
     MessageBroker Broker,
     ReplicaLoop Loop,
     PeerNetwork Peers,

@@ -30,6 +30,9 @@ internal sealed record PeerDisk
     /// <summary>Whether the reserve is gone, or a write is waiting for space.</summary>
     public bool IsExhausted { get; init; }
 
+    /// <summary>Whether the node is exhausted, but about to free the space of its archiver's temporary copies.</summary>
+    public bool IsRecovering { get; init; }
+
     /// <summary>Whether a part of the node's archive is missing or known to be corrupt.</summary>
     public bool IsArchiveIncomplete { get; init; }
 }

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
+using Wiber.Client.Lifecycle;
 using Wiber.Testing;
 using Wiber.Testing.Disks;
 
@@ -55,26 +56,34 @@ public sealed class DiskReserveTests : IAsyncLifetime
     [SmallDiskFact]
     public async Task A_follower_with_a_small_disk_stops_producers_while_it_can_still_delete()
     {
-        await StartAsync(nodes => nodes.Address("n3").DataDirectory, megabytes: 40, TestProfile.Production);
-        await TestCluster.WaitUntilAsync(
-            async () =>
-            {
-                string leader = await _cluster.WaitForLeaderAsync();
-                if (leader == "n3")
-                {
-                    await _cluster.Node("n3").StopAsync();
-                    await _cluster.Node("n3").StartAsync();
-                }
-
-                return leader != "n3";
-            },
-            "another node to lead");
-        await WaitUntilAllNodesWatchAsync("n3");
+        await StartWithSmallFollowerAsync();
 
         (_, WiberApiException rejection) = await FillAsync();
         await _cluster.WaitForCatchUpAsync();
         Assert.Contains("node n3", rejection.Detail, StringComparison.Ordinal);
         Assert.InRange(_disk.FreeBytes, 2L << 20, 16L << 20);
+
+        await DeleteAndResumeAsync();
+    }
+
+    [SmallDiskFact]
+    public async Task A_follower_whose_archiver_takes_the_free_space_still_stops_producers()
+    {
+        await StartWithSmallFollowerAsync();
+        for (int i = 0; i < 60; i++)
+        {
+            Assert.Null(await TryPublishAsync(Topic, PayloadBytes));
+        }
+
+        // The archiver copies these messages into the same free space that the producers take. They keep trying meanwhile.
+        await new SpaceReclaim(_cluster.Client, _ => { }).RunAsync(TimeSpan.Zero);
+        for (long endMs = Environment.TickCount64 + 3_000; Environment.TickCount64 < endMs; await Task.Delay(50))
+        {
+            await FillAsync();
+        }
+
+        Assert.InRange((await _cluster.Client.GetTopicAsync(Topic)).MessageCount * PayloadBytes, 0, 36L << 20);
+        await _cluster.WaitForCatchUpAsync();
 
         await DeleteAndResumeAsync();
     }
@@ -102,6 +111,25 @@ public sealed class DiskReserveTests : IAsyncLifetime
             surroundings: new NodeSurroundings { Prepare = cluster => _disk = SmallDisk.Mount(folder(cluster), megabytes) },
             profile: profile);
         await _cluster.Client.CreateTopicAsync(new NewTopic { Topic = Topic, Partitions = 1 });
+    }
+
+    private async Task StartWithSmallFollowerAsync()
+    {
+        await StartAsync(nodes => nodes.Address("n3").DataDirectory, megabytes: 40, TestProfile.Production);
+        await TestCluster.WaitUntilAsync(
+            async () =>
+            {
+                string leader = await _cluster.WaitForLeaderAsync();
+                if (leader == "n3")
+                {
+                    await _cluster.Node("n3").StopAsync();
+                    await _cluster.Node("n3").StartAsync();
+                }
+
+                return leader != "n3";
+            },
+            "another node to lead");
+        await WaitUntilAllNodesWatchAsync("n3");
     }
 
     /// <summary>Waits until every node has a report of the disk: fills it until all of them report it as full, then frees it.</summary>

@@ -39,6 +39,11 @@ internal sealed class Archiver
     /// <summary>Whether a <see cref="Reclaim"/> is in progress.</summary>
     public bool IsReclaiming => _parts.Broker.ReclaimRequestedAt > _parts.Archive.View.Marks.ReclaimedAt;
 
+    /// <summary>Whether messages are on the disk twice: a file is being written, or its originals are not deleted yet.</summary>
+    public bool HasTemporaryCopies => _rewriter.IsWriting
+        || _parts.Archive.PinnedBytes > 0
+        || (_parts.Log.Segments is [var oldest, _, ..] && oldest.Last <= _parts.Archive.View.Through);
+
     /// <summary>Whether slowing the work down would cost space or leave the node without data.</summary>
     public bool IsUrgent => IsReclaiming || _parts.IsSpaceLow || !Status.IsComplete || _cleaner.IsMostlyDead || _log.IsMostlyDead;
 
@@ -78,12 +83,12 @@ internal sealed class Archiver
         }
 
         bool isReclaiming = StartReclaim();
-        bool isForced = isReclaiming || _parts.IsSpaceLow;
+        bool isSpaceLow = _parts.IsSpaceLow;
         hasWorked |= _cleaner.Run(nowMs, isReclaiming ? _reclaim.LastFileId : 0);
         if (_parts.Archive.View.Through >= _parts.Log.PreviousIndex)
         {
-            hasWorked |= _log.Run(nowMs, isForced);
-            _release.Run(nowMs, isForced);
+            hasWorked |= _log.Run(nowMs, forcedBefore: isSpaceLow ? _parts.Broker.AppliedIndex.Next : _reclaim.At);
+            _release.Run(nowMs, isForced: isSpaceLow || isReclaiming);
         }
 
         if (isReclaiming && !hasWorked && IsReclaimed())

@@ -25,8 +25,8 @@ internal sealed class LogArchiver(ArchiverParts parts, RangeRewriter rewriter)
 
     /// <summary>Archives the oldest segments if they are due; returns whether it did.</summary>
     /// <param name="nowMs">A monotonic clock.</param>
-    /// <param name="isForced">Whether to archive segments that could still wait.</param>
-    public bool Run(long nowMs, bool isForced)
+    /// <param name="forcedBefore">Segments that begin before this entry are archived even if they could still wait.</param>
+    public bool Run(long nowMs, LogIndex forcedBefore)
     {
         SegmentExtent[] pending = FindPending();
         if (pending.Length == 0)
@@ -36,7 +36,7 @@ internal sealed class LogArchiver(ArchiverParts parts, RangeRewriter rewriter)
 
         NoteAges(pending[^1].Last, nowMs);
         LogIndex after = parts.Archive.View.Through;
-        LogIndex through = FindEnd(pending, after, isForced);
+        LogIndex through = FindEnd(pending, after, forcedBefore);
         if (through == after || !_backoff.IsDue(nowMs) || !_backoff.Note(rewriter.TryRewrite(after, through), nowMs))
         {
             return false;
@@ -67,12 +67,12 @@ internal sealed class LogArchiver(ArchiverParts parts, RangeRewriter rewriter)
         }
     }
 
-    private LogIndex FindEnd(SegmentExtent[] pending, LogIndex after, bool isForced)
+    private LogIndex FindEnd(SegmentExtent[] pending, LogIndex after, LogIndex forcedBefore)
     {
         LogIndex dead = parts.Broker.FindDead();
         long writableBytes = parts.WritableBytes;
         long stepBytes = Math.Min(parts.Options.StepBytes, parts.FileBytesMax);
-        bool mayWait = !isForced && !IsMostlyDead;
+        bool isMostlyDead = IsMostlyDead;
 
         // While a backup or a follower holds archived segments in the log, archiving more would only store more data twice.
         long heldBytes = parts.Log.Segments.Where(segment => segment.Last <= after).Sum(segment => segment.Bytes);
@@ -83,7 +83,10 @@ internal sealed class LogArchiver(ArchiverParts parts, RangeRewriter rewriter)
         foreach (SegmentExtent segment in pending)
         {
             long live = segment.Last <= dead ? 0 : Math.Min(segment.Bytes, parts.Broker.CountLiveBytes(end, segment.Last));
-            bool isDue = live <= segment.Bytes / NearlyDeadDivisor || segment.Last <= settled || isForced || (!mayWait && liveBytes == 0);
+            bool isDue = live <= segment.Bytes / NearlyDeadDivisor
+                || segment.Last <= settled
+                || segment.First < forcedBefore
+                || (isMostlyDead && liveBytes == 0);
             if (!isDue || liveBytes + live > (liveBytes == 0 ? writableBytes : stepBytes))
             {
                 break;

@@ -13,6 +13,10 @@ internal sealed class RangeRewriter(ArchiverParts parts)
 {
     private long _fetchedBytes;
     private LogIndex _fetchedAt;
+    private volatile bool _isWriting;
+
+    /// <summary>Whether a file is being written. For any thread.</summary>
+    public bool IsWriting => _isWriting;
 
     /// <summary>The bytes that other nodes have supplied for the file that is being written. For any thread.</summary>
     public long FetchedBytes => Volatile.Read(ref _fetchedBytes);
@@ -29,6 +33,7 @@ internal sealed class RangeRewriter(ArchiverParts parts)
 
     private bool TryReplace(LogIndex after, LogIndex through, Func<CopyRequest, ArchiveWriter, bool> tryFill)
     {
+        _isWriting = true;
         try
         {
             using ArchiveWriter writer = parts.Archive.CreateWriter(after, through, parts.Pace);
@@ -59,6 +64,7 @@ internal sealed class RangeRewriter(ArchiverParts parts)
         {
             Volatile.Write(ref _fetchedBytes, 0);
             _fetchedAt = LogIndex.Zero;
+            _isWriting = false;
         }
     }
 

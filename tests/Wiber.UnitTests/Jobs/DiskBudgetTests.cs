@@ -117,6 +117,17 @@ public sealed class DiskBudgetTests
     }
 
     [Fact]
+    public void A_recovering_voter_stops_producers_but_no_other_requests()
+    {
+        VoterDisk full = Exhausted("n1");
+        VoterDisk[] voters = [full with { Disk = full.Disk! with { IsRecovering = true } }, Voter("n2", 50_000), Voter("n3", 50_000)];
+        _budget.Update(voters, majority: 2, Position, isBallastLow: true, isLeader: true);
+
+        Assert.Equal("n1", _budget.Take(1)?.Id.Value);
+        Assert.False(_budget.IsDepleted);
+    }
+
+    [Fact]
     public void Released_voters_and_voters_without_a_reserve_set_no_limit()
     {
         var off = new VoterDisk(new NodeId("n1"), new PeerDisk { Node = "n1" });

@@ -128,6 +128,35 @@ public sealed class ArchiveSpaceTests
     }
 
     [Fact]
+    public void A_reclaim_does_not_copy_the_segments_that_were_written_after_it()
+    {
+        Create("t");
+        Publish("t", 60);
+        Apply(new Reclaim());
+        LogIndex reclaim = _log.LastIndex;
+        Publish("t", 60);
+
+        _node.Work();
+
+        Assert.Equal((reclaim, reclaim.Previous), (_node.Archiver.Status.ReclaimedAt, _node.Archive.View.Through));
+    }
+
+    [Fact]
+    public void An_archived_segment_is_a_temporary_copy_until_it_is_deleted()
+    {
+        Create("t");
+        Publish("t", 60);
+        Apply(new Reclaim());
+        Assert.False(_node.Archiver.HasTemporaryCopies);
+
+        _node.Archiver.Run(nowMs: 0);
+        Assert.True(_node.Archiver.HasTemporaryCopies);
+
+        _node.Work();
+        Assert.False(_node.Archiver.HasTemporaryCopies);
+    }
+
+    [Fact]
     public void A_restart_completes_an_interrupted_reclaim_and_does_not_repeat_a_completed_one()
     {
         Create("t");
