@@ -1,3 +1,5 @@
+using Wiber.Node.Peers;
+
 namespace Wiber.Node.Jobs;
 
 /// <summary>Decides whether a node expects its exhausted disk to recover without help. Thread-safe.</summary>
@@ -14,19 +16,29 @@ internal sealed class DiskRecovery
     /// <summary>A write that waits for space is retried once per second, so a node is still exhausted just after the deletion.</summary>
     public const long RetryMs = 1_200;
 
+    /// <summary>Longer than the interval at which followers poll (1 s), so that a new leader knows of a recovery.</summary>
+    public const long ReportAgeMsMax = 1_500;
+
     private readonly Lock _gate = new();
+    private long _writeCount;
     private long _retriedAtMs = long.MinValue;
     private long? _endMs;
 
-    /// <summary>Records a measurement, and returns the value for <see cref="Peers.PeerDisk.IsRecovering"/>.</summary>
+    /// <summary>Ends the recovery in a report that was not renewed: a voter that hangs cannot report the end itself.</summary>
+    public static PeerDisk Expire(PeerDisk report, long ageMs) =>
+        report.IsRecovering && ageMs > ReportAgeMsMax ? report with { IsRecovering = false } : report;
+
+    /// <summary>Records a measurement, and returns the value for <see cref="PeerDisk.IsRecovering"/>.</summary>
     /// <param name="isExhausted">Whether the reserve is gone, or a write is waiting for space.</param>
     /// <param name="hasTemporaryCopies">Whether the archiver occupies space that it is about to free.</param>
+    /// <param name="writeCount">The files that the archiver has started. A copy can start and end between two measurements.</param>
     /// <param name="nowMs">A monotonic clock.</param>
-    public bool Update(bool isExhausted, bool hasTemporaryCopies, long nowMs)
+    public bool Update(bool isExhausted, bool hasTemporaryCopies, long writeCount, long nowMs)
     {
         lock (_gate)
         {
-            _retriedAtMs = hasTemporaryCopies ? nowMs + RetryMs : _retriedAtMs;
+            _retriedAtMs = hasTemporaryCopies || writeCount > _writeCount ? nowMs + RetryMs : _retriedAtMs;
+            _writeCount = Math.Max(_writeCount, writeCount);
             if (!isExhausted)
             {
                 _endMs = null;

@@ -75,8 +75,11 @@ internal sealed class DiskWatch(DiskWatchParts parts, DiskBudget budget, ILogger
             HeadroomBytes = usage.HeadroomBytes,
             IsLow = usage.IsLow,
             IsExhausted = report.IsExhausted || usage.IsExhausted,
-            IsRecovering = usage.ReserveBytes > 0
-                && _recovery.Update(report.IsExhausted || usage.IsExhausted, parts.Archiver.HasTemporaryCopies, Environment.TickCount64),
+            IsRecovering = usage.ReserveBytes > 0 && _recovery.Update(
+                report.IsExhausted || usage.IsExhausted,
+                parts.Archiver.HasTemporaryCopies,
+                parts.Archiver.WriteCount,
+                Environment.TickCount64),
         };
     }
 
@@ -183,7 +186,7 @@ internal sealed class DiskWatch(DiskWatchParts parts, DiskBudget budget, ILogger
             VoterDisk[] voters =
             [
                 .. all.Where(id => id == parts.Self || (parts.Peers.IsConnected(id) && _polled.Contains(id)))
-                    .Select(id => new VoterDisk(id, id == parts.Self ? own : _reports.GetValueOrDefault(id).Disk)),
+                    .Select(id => new VoterDisk(id, id == parts.Self ? own : FindReport(id))),
             ];
             long unapplied = status.LastIndex > parts.Broker.AppliedIndex ? status.UnappliedBytes : 0;
             bool isBallastLow = own.IsExhausted && parts.Space.IsBallastLow;
@@ -192,6 +195,10 @@ internal sealed class DiskWatch(DiskWatchParts parts, DiskBudget budget, ILogger
             return voters.Any(voter => voter.Disk is { IsLow: true } or { IsExhausted: true });
         }
     }
+
+    private PeerDisk? FindReport(NodeId id) => _reports.TryGetValue(id, out (PeerDisk Disk, long ReceivedMs) report)
+        ? DiskRecovery.Expire(report.Disk, Environment.TickCount64 - report.ReceivedMs)
+        : null;
 
     private void LogChanges(PeerDisk own, Role role)
     {

@@ -44,6 +44,9 @@ internal sealed class Archiver
         || _parts.Archive.PinnedBytes > 0
         || (_parts.Log.Segments is [var oldest, _, ..] && oldest.Last <= _parts.Archive.View.Through);
 
+    /// <inheritdoc cref="RangeRewriter.WriteCount"/>
+    public long WriteCount => _rewriter.WriteCount;
+
     /// <summary>Whether slowing the work down would cost space or leave the node without data.</summary>
     public bool IsUrgent => IsReclaiming || _parts.IsSpaceLow || !Status.IsComplete || _cleaner.IsMostlyDead || _log.IsMostlyDead;
 

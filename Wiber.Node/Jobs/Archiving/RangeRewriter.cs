@@ -13,10 +13,14 @@ internal sealed class RangeRewriter(ArchiverParts parts)
 {
     private long _fetchedBytes;
     private LogIndex _fetchedAt;
+    private long _writeCount;
     private volatile bool _isWriting;
 
     /// <summary>Whether a file is being written. For any thread.</summary>
     public bool IsWriting => _isWriting;
+
+    /// <summary>The number of files that were started, including those that failed. For any thread.</summary>
+    public long WriteCount => Volatile.Read(ref _writeCount);
 
     /// <summary>The bytes that other nodes have supplied for the file that is being written. For any thread.</summary>
     public long FetchedBytes => Volatile.Read(ref _fetchedBytes);
@@ -34,6 +38,7 @@ internal sealed class RangeRewriter(ArchiverParts parts)
     private bool TryReplace(LogIndex after, LogIndex through, Func<CopyRequest, ArchiveWriter, bool> tryFill)
     {
         _isWriting = true;
+        Interlocked.Increment(ref _writeCount);
         try
         {
             using ArchiveWriter writer = parts.Archive.CreateWriter(after, through, parts.Pace);

@@ -117,7 +117,7 @@ public sealed class DiskBudgetTests
     }
 
     [Fact]
-    public void A_recovering_voter_stops_producers_but_no_other_requests()
+    public void A_recovering_voter_stops_producers_but_does_not_restrict_the_leader_to_deletes()
     {
         VoterDisk full = Exhausted("n1");
         VoterDisk[] voters = [full with { Disk = full.Disk! with { IsRecovering = true } }, Voter("n2", 50_000), Voter("n3", 50_000)];

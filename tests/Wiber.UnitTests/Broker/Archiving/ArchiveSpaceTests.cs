@@ -157,6 +157,40 @@ public sealed class ArchiveSpaceTests
     }
 
     [Fact]
+    public void A_file_is_a_temporary_copy_while_it_is_written_and_is_counted_if_it_fails()
+    {
+        Create("t");
+        Publish("t", 60);
+        Apply(new Reclaim());
+        bool wasCopy = false;
+        _node.Pace = () =>
+        {
+            wasCopy = _node.Archiver.HasTemporaryCopies;
+            _node.Disk.FullAt = _node.Disk.Operations + 1;
+        };
+
+        _node.Archiver.Run(nowMs: 0);
+
+        Assert.Equal((true, false, 1L), (wasCopy, _node.Archiver.HasTemporaryCopies, _node.Archiver.WriteCount));
+    }
+
+    [Fact]
+    public void Segments_do_not_wait_to_be_archived_when_space_is_low()
+    {
+        _node.CapacityBytes = 40 << 20;
+        _node.Restart();
+        Create("t");
+        Publish("t", 60);
+        _node.Work();
+        Assert.Equal(LogIndex.Zero, _node.Archive.View.Through);
+
+        _node.Disk.WriteAll("other", new byte[39 << 20]);
+        _node.Work();
+
+        Assert.Single(_node.Log.Segments);
+    }
+
+    [Fact]
     public void A_restart_completes_an_interrupted_reclaim_and_does_not_repeat_a_completed_one()
     {
         Create("t");
@@ -226,6 +260,7 @@ public sealed class ArchiveSpaceTests
 
             pin.View.Files[0].Verify(0);
             Assert.True(_node.Archiver.IsReclaiming);
+            Assert.True(_node.Archiver.HasTemporaryCopies);
         }
 
         _node.Work();

@@ -55,6 +55,9 @@ internal sealed class ArchivingNode
     /// <summary>The size of the disk, without a reserve; null if it is unlimited. It takes effect at a restart.</summary>
     public long? CapacityBytes { get; set; }
 
+    /// <summary>Called between the blocks of a file that the archiver writes.</summary>
+    public Action Pace { get; set; } = () => { };
+
     /// <summary>The bytes that this node has fetched from others.</summary>
     public long FetchedBytes { get; private set; }
 
@@ -84,7 +87,7 @@ internal sealed class ArchivingNode
         DiskSpace? space = CapacityBytes is { } capacity
             ? new DiskSpace("", () => [], () => 1, _ => new Volume(UnusableBytes + capacity - Disk.UsedBytes, UnusableBytes + capacity))
             : null;
-        Archiver = new Archiver(parts with { Fetch = Fetch, Options = _options, Space = space });
+        Archiver = new Archiver(parts with { Fetch = Fetch, Pace = () => Pace(), Options = _options, Space = space });
     }
 
     /// <summary>Loses power, and starts again.</summary>
