@@ -26,7 +26,7 @@ internal static class PartitionsTrial
         await using HistoryLoad history = HistoryLoad.Start(cluster, new HistoryLoadOptions { Lanes = 2, Seed = options.Seed });
         await using PublishLoad load = PublishLoad.Start(cluster, "partitions", publishers: 4, messagesPerSecond: 200);
         PartitionKind[] kinds = Enum.GetValues<PartitionKind>();
-        if (network.FindLossyObstacle() is { } reason)
+        if (NodeNetwork.FindShapingObstacle() is { } reason)
         {
             Console.WriteLine($"no slow and lossy links: {reason}");
             kinds = [.. kinds.Where(kind => kind != PartitionKind.Lossy)];

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Net;
 using System.Net.Http.Headers;
 using System.Net.Sockets;
@@ -24,8 +25,6 @@ public sealed class NodeNetwork : IDisposable
     private const int PeerPort = 5000;
     private const int BridgePlace = 254;
     private const int Subnets = 250;
-    private const int DelayMs = 20;
-    private const int LossPercent = 10;
     private const string Nowhere = "02:00:00:00:00:01";
 
     private static readonly string[] ResolverFiles = ["resolv.conf", "nsswitch.conf"];
@@ -38,6 +37,7 @@ public sealed class NodeNetwork : IDisposable
     private readonly string[] _hosts;
     private readonly Dictionary<string, IPAddress> _addresses = [];
     private NameServer? _names;
+    private LinkEmulatorProcess? _emulator;
     private int _lastPlace;
 
     private NodeNetwork(int nodes, int number)
@@ -77,6 +77,10 @@ public sealed class NodeNetwork : IDisposable
             ? $"no network namespaces here: {problem}"
             : SystemCommand.TryRun("ip", "netns", "delete", probe);
     }
+
+    /// <summary>Why <see cref="Shape"/> cannot work here; null if it can.</summary>
+    public static string? FindShapingObstacle() =>
+        FindObstacle() ?? (File.Exists("/dev/net/tun") ? null : "no tap devices here: /dev/net/tun is missing");
 
     /// <summary>Makes namespaces, a bridge, and the cables between them.</summary>
     /// <exception cref="InvalidOperationException">The system refused; nothing is left behind.</exception>
@@ -148,41 +152,44 @@ public sealed class NodeNetwork : IDisposable
         }
     }
 
-    /// <summary>Restores all paths between hosts.</summary>
+    /// <summary>Restores all paths between hosts. Links keep their shapes.</summary>
     public void Heal()
     {
         foreach (string host in _hosts.Append(TestProcess))
         {
             SystemCommand.Run("ip", [.. OptionsFor(host), "neigh", "flush", "dev", DeviceOf(host), "nud", "permanent"]);
         }
+    }
 
-        foreach (string node in _nodes)
+    /// <summary>
+    /// Sets the link of a host, also for open connections. A node's link carries its traffic with all other nodes, and the link of
+    /// <see cref="ClientHost"/> its traffic with all nodes. Between two nodes, both rates and the larger delay and loss apply.
+    /// Each direction queues 50 ms of traffic. The traffic of the test process is never limited.
+    /// </summary>
+    public void Shape(string host, LinkShape shape)
+    {
+        if (_emulator is null && shape == LinkShape.Unlimited)
         {
-            // Fails where the ways were never made lossy, which is how they shall be.
-            SystemCommand.TryRun("tc", "-n", NamespaceOf(node), "qdisc", "delete", "dev", "eth0", "root");
+            return;
+        }
+
+        _emulator ??= new LinkEmulatorProcess(_prefix);
+        _emulator.Set(NumberOf(host), shape);
+        foreach (string node in _nodes.Where(each => each != host))
+        {
+            _emulator.Intercept(CableOf(host), NumberOf(node));
+            _emulator.Intercept(CableOf(node), NumberOf(host));
         }
     }
 
-    /// <summary>Why the ways of this network cannot be made slow and lossy; null if they can.</summary>
-    public string? FindLossyObstacle()
-    {
-        string? problem = TryMakeLossy(_nodes[0]);
-        Heal();
-        return problem;
-    }
+    /// <summary>Calls <see cref="Shape"/> for every node.</summary>
+    public void ShapeNodes(LinkShape shape) => Array.ForEach(_nodes, node => Shape(node, shape));
 
-    /// <summary>Makes every way slow and lossy, until <see cref="Heal"/>.</summary>
-    /// <exception cref="InvalidOperationException">The kernel cannot.</exception>
-    public void MakeLossy()
-    {
-        foreach (string node in _nodes)
-        {
-            if (TryMakeLossy(node) is { } problem)
-            {
-                throw new InvalidOperationException(problem);
-            }
-        }
-    }
+    /// <summary>The bytes that have reached a host from any other, with packet headers.</summary>
+    public long BytesReceived(string host) => ReadCableCounter(host, "tx_bytes");
+
+    /// <summary>The bytes that a host has sent, including those that a link dropped.</summary>
+    public long BytesSent(string host) => ReadCableCounter(host, "rx_bytes");
 
     public void Dispose()
     {
@@ -194,6 +201,7 @@ public sealed class NodeNetwork : IDisposable
             SystemCommand.TryRun("ip", "netns", "delete", NamespaceOf(host));
         }
 
+        _emulator?.Dispose();
         _names?.Dispose();
         SystemCommand.TryRun("ip", "link", "delete", _prefix);
         Directory.Delete(_folder, recursive: true);
@@ -223,9 +231,10 @@ public sealed class NodeNetwork : IDisposable
         }
     }
 
-    private string? TryMakeLossy(string node) => SystemCommand.TryRun(
-        "tc", "-n", NamespaceOf(node), "qdisc", "replace", "dev", "eth0", "root", "netem",
-        "delay", $"{DelayMs}ms", $"{DelayMs / 2}ms", "loss", $"{LossPercent}%");
+    private long ReadCableCounter(string host, string name) =>
+        long.Parse(File.ReadAllText($"/sys/class/net/{CableOf(host)}/statistics/{name}"), CultureInfo.InvariantCulture);
+
+    private int NumberOf(string host) => host == ClientHost ? 0 : Array.IndexOf(_nodes, host) + 1;
 
     private string NamespaceOf(string host) => _prefix + host;
 
@@ -246,7 +255,11 @@ public sealed class NodeNetwork : IDisposable
     {
         IPAddress bridge = _addresses[TestProcess] = IPAddress.Parse($"{_subnet}.{BridgePlace}");
         SystemCommand.Run("ip", "address", "add", $"{bridge}/24", "dev", _prefix);
-        SystemCommand.Run("ip", "link", "set", _prefix, "up");
+
+        // Without an address of its own, the bridge would take that of a new port. It learns nothing from emulated links, so it
+        // must not forget where a host is.
+        SystemCommand.Run("ip", "link", "set", _prefix, "address", LinkEmulatorProcess.HardwareAddressOf(BridgePlace), "up");
+        SystemCommand.Run("ip", "link", "set", _prefix, "type", "bridge", "ageing_time", "100000000");
         _names = new NameServer(bridge);
         File.WriteAllText(Path.Combine(_folder, "resolv.conf"), $"nameserver {bridge}\noptions timeout:30\n");
         File.WriteAllText(Path.Combine(_folder, "nsswitch.conf"), "hosts: files dns\n");
@@ -258,7 +271,7 @@ public sealed class NodeNetwork : IDisposable
             SystemCommand.Run("ip", "link", "add", cable, "type", "veth", "peer", "name", "eth0", "netns", space);
             SystemCommand.Run("ip", "link", "set", cable, "master", _prefix, "up");
             SystemCommand.Run("ip", "-n", space, "link", "set", "lo", "up");
-            SystemCommand.Run("ip", "-n", space, "link", "set", "eth0", "up");
+            SystemCommand.Run("ip", "-n", space, "link", "set", "eth0", "address", LinkEmulatorProcess.HardwareAddressOf(NumberOf(host)), "up");
             AssignAddress(host);
         }
     }

@@ -13,6 +13,8 @@ public sealed class PartitionInjector(TestCluster cluster, NodeNetwork network, 
     private const int CutMsMin = 1_000;
     private const int CutMsMax = 3_000;
 
+    private static readonly LinkShape Lossy = new(Megabits: 0, RoundTripMs: 40, LossPercent: 10);
+
     private readonly Random _random = new(seed);
     private readonly Dictionary<PartitionKind, int> _counts = [];
 
@@ -48,6 +50,7 @@ public sealed class PartitionInjector(TestCluster cluster, NodeNetwork network, 
         finally
         {
             network.Heal();
+            network.ShapeNodes(LinkShape.Unlimited);
         }
     }
 
@@ -74,7 +77,7 @@ public sealed class PartitionInjector(TestCluster cluster, NodeNetwork network, 
                 await FlapAsync(leader);
                 break;
             case PartitionKind.Lossy:
-                network.MakeLossy();
+                network.ShapeNodes(Lossy);
                 break;
             default:
                 throw new ArgumentOutOfRangeException(nameof(kind), kind, "unknown partition");

@@ -21,6 +21,6 @@ public enum PartitionKind
     /// <summary>The leader is cut off and healed many times in a few seconds.</summary>
     LeaderFlapping,
 
-    /// <summary>Every way is slow and loses packets (where the kernel has netem).</summary>
+    /// <summary>The links between the nodes delay and drop packets.</summary>
     Lossy,
 }
