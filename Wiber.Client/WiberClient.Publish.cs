@@ -118,7 +118,8 @@ public sealed partial class WiberClient
         try
         {
             ApiRequest request = describe(identity);
-            TimeSpan left = request.Timeout - TimeSpan.FromMilliseconds(Environment.TickCount64 - start);
+            long since = _options.Deadline is null ? Math.Max(start, _exchange.Health.LastProgress) : start;
+            TimeSpan left = request.Timeout - TimeSpan.FromMilliseconds(Environment.TickCount64 - since);
             request = request with { Timeout = left > TimeSpan.Zero ? left : TimeSpan.Zero };
             return await SendAsync(messages, identity, request, read, cancellationToken).ConfigureAwait(false);
         }
@@ -191,14 +192,15 @@ public sealed partial class WiberClient
     private async Task<(PublishWindow Window, PublishIdentity Identity)> OpenWindowAsync(
         IReadOnlyList<OutgoingMessage> messages, CancellationToken cancellationToken)
     {
-        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        deadline.CancelAfter(_options.CallTimeout);
+        using var deadline = new CallTimer(_options.CallTimeout, _options.Deadline is not null, _probe, cancellationToken);
         try
         {
             while (true)
             {
                 PublishWindow window = _window;
-                if (await window.TryOpenAsync(deadline.Token).ConfigureAwait(false) is { } identity)
+                Task<PublishIdentity?> opening = window.TryOpenAsync(deadline.Token);
+                await deadline.WaitInQueueAsync(opening, _exchange.Health).ConfigureAwait(false);
+                if (await opening.ConfigureAwait(false) is { } identity)
                 {
                     return (window, identity);
                 }

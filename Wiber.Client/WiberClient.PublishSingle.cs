@@ -102,9 +102,10 @@ public sealed partial class WiberClient
         }
 
         PublishIdentity identity = opened with { Partition = partition };
+        var timeout = new PublishTimeout(FirstAttemptTimeout, _options.Deadline, _probe);
         s_single ??= new MessageBatchWriter();
         if (SingleMessage.TryEncode(topic, message, identity, s_single)
-            && connection.TryPublish(s_single, topic, acks, partition is not null, FirstAttemptTimeout, cancellationToken) is { } trying)
+            && connection.TryPublish(s_single, topic, acks, partition is not null, timeout, cancellationToken) is { } trying)
         {
             return new BegunPublish(trying, node, window, identity, Environment.TickCount64);
         }

@@ -72,7 +72,7 @@ public sealed partial class WiberClient : IDisposable
         };
         _report = new AttemptReport(_options.Report);
         _probe = new LivenessProbe(_directory, _exchange, _options.ConnectTimeout);
-        _sender = new FailoverSender(_directory, _exchange, _report, _probe);
+        _sender = new FailoverSender(_directory, _exchange, _report, _probe, _options.Deadline is not null);
         _publishLimit = new SemaphoreSlim(RequestsAtOnceMax);
         _readLimit = new SemaphoreSlim(RequestsAtOnceMax);
     }
@@ -85,7 +85,7 @@ public sealed partial class WiberClient : IDisposable
         _exchange = other._exchange.WithToken(token);
         _report = other._report;
         _probe = other._probe;
-        _sender = new FailoverSender(_directory, _exchange, _report, _probe);
+        _sender = new FailoverSender(_directory, _exchange, _report, _probe, _options.Deadline is not null);
         _publishLimit = other._publishLimit;
         _readLimit = other._readLimit;
     }
@@ -169,12 +169,17 @@ public sealed partial class WiberClient : IDisposable
 public sealed record WiberClientOptions
 {
     /// <summary>
-    /// Gets the time limit for a call including all retries, in addition to the wait of a long poll. A write that no node
-    /// accepts fails up to one second earlier, while it is still certain that nothing was stored. The default is 10 seconds.
+    /// Gets the time limit for a call including all retries, in addition to the wait of a long poll. A value that you set is a
+    /// deadline, which also ends a transfer in progress. By default, a call fails after 10 seconds without progress. A write that
+    /// no node accepts fails up to one second earlier, while it is still certain that nothing was stored.
     /// </summary>
-    public TimeSpan CallTimeout { get; init; } = TimeSpan.FromSeconds(10);
+    public TimeSpan CallTimeout
+    {
+        get => Deadline ?? TimeSpan.FromSeconds(10);
+        init => Deadline = value;
+    }
 
-    /// <summary>Gets how long to wait for one node's response before trying the next node. The default is 3 seconds.</summary>
+    /// <summary>Gets how long a request may make no progress before the next node is tried. The default is 3 seconds.</summary>
     public TimeSpan AttemptTimeout { get; init; } = TimeSpan.FromSeconds(3);
 
     /// <summary>
@@ -231,6 +236,9 @@ public sealed record WiberClientOptions
     /// The Kafka cluster that who answers speaks for, and which takes messages encoded and not in JSON; null for Wiber's nodes.
     /// </summary>
     internal string? Kafka { get; init; }
+
+    /// <summary>The value of <see cref="CallTimeout"/> if the caller set it.</summary>
+    internal TimeSpan? Deadline { get; private init; }
 
     /// <summary>Returns the type name only, because the options include a secret.</summary>
     public override string ToString() => nameof(WiberClientOptions);

@@ -5,7 +5,8 @@ using System.Net.Sockets;
 namespace Wiber.Client.Transport;
 
 /// <summary>
-/// The timeout of one attempt. If the attempt has to open a connection, name resolution does not count, and the handshake gets extra
+/// The timeout of one attempt, which progress restarts (<see cref="RequestProgress"/>).
+/// If the attempt has to open a connection, name resolution does not count, and the handshake gets extra
 /// time once the host has accepted the connection. A host that drops packets gets no extra time, and neither does a node that is
 /// known to be silent.
 /// </summary>
@@ -21,19 +22,51 @@ internal sealed class AttemptTimer : IDisposable
     private readonly NodeContact _node;
     private readonly TimeSpan _timeout;
     private readonly object _sync = new();
+    private readonly long _start = Environment.TickCount64;
+    private readonly long _waitMs;
+    private readonly CallTimer? _call;
+    private readonly NodeHealth _health;
+    private readonly bool _holdsSlot;
+    private readonly RequestProgress _progress;
+    private readonly Timer _poll;
+    private long _expiry;
     private long _connectStart;
     private bool _isDisposed;
 
-    public AttemptTimer(HttpRequestMessage request, NodeContact node, TimeSpan timeout, CancellationToken cancellationToken)
+    public AttemptTimer(HttpRequestMessage message, ApiRequest request, NodeHealth health, Uri node, CancellationToken cancellationToken)
     {
-        _node = node;
-        _timeout = timeout;
+        _node = health[node];
+        _health = health;
+        _timeout = request.AttemptTimeout;
+        _waitMs = (long)request.Wait.TotalMilliseconds;
+        _call = request.Call;
+        _holdsSlot = request.Limit is not null;
         _source = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        _source.CancelAfter(timeout);
-        request.Options.Set(Key, this);
+        _source.CancelAfter(_timeout);
+        _expiry = _start + (long)_timeout.TotalMilliseconds;
+        message.Options.Set(Key, this);
+
+        // Only a repeated write has a leader wait.
+        _progress = new RequestProgress(health, node)
+        {
+            TrustsReplication = request.Body.Length >= SocketMeter.ChunkBytes || request.LeaderWait > TimeSpan.Zero,
+        };
+        _progress.Identify(message);
+        MeteredStream.Writer.Value = _progress;
+        _poll = new Timer(static timer => ((AttemptTimer)timer!).Poll(), this, RequestProgress.PollMs, RequestProgress.PollMs);
     }
 
     public CancellationToken Token => _source.Token;
+
+    /// <summary>Records that the response headers have arrived.</summary>
+    public void NoteResponse(HttpResponseMessage response)
+    {
+        _node.NoteResponse();
+        if (_holdsSlot && response.IsSuccessStatusCode)
+        {
+            _health.LastProgress = Environment.TickCount64;
+        }
+    }
 
     /// <summary>Opens a TCP connection for <see cref="SocketsHttpHandler.ConnectCallback"/>.</summary>
     /// <exception cref="SocketException">The name is unknown, or the host refuses the connection.</exception>
@@ -76,6 +109,7 @@ internal sealed class AttemptTimer : IDisposable
             _isDisposed = true;
         }
 
+        _poll.Dispose();
         _source.Dispose();
     }
 
@@ -84,6 +118,26 @@ internal sealed class AttemptTimer : IDisposable
         IPAddress.TryParse(host, out IPAddress? address)
             ? Task.FromResult<IPAddress[]>([address])
             : Dns.GetHostAddressesAsync(host, cancellationToken).WaitAsync(cancellationToken);
+
+    private void Poll()
+    {
+        lock (_sync)
+        {
+            long last = _isDisposed ? 0 : _progress.Poll(_start + _waitMs, _call?.Probe);
+            if (last <= _start)
+            {
+                return;
+            }
+
+            _call?.NoteProgress(last);
+            long expiry = last + (long)_timeout.TotalMilliseconds - _waitMs;
+            if (expiry > _expiry && _timeout != Timeout.InfiniteTimeSpan)
+            {
+                _expiry = expiry;
+                _source.CancelAfter(TimeSpan.FromMilliseconds(Math.Max(expiry - Environment.TickCount64, 0)));
+            }
+        }
+    }
 
     private void BeginConnect()
     {
@@ -98,6 +152,7 @@ internal sealed class AttemptTimer : IDisposable
             if (!_isDisposed && !_node.IsSilent && _timeout != Timeout.InfiniteTimeSpan)
             {
                 _source.CancelAfter(_timeout + extra);
+                _expiry = Environment.TickCount64 + (long)(_timeout + extra).TotalMilliseconds;
             }
         }
     }

@@ -11,6 +11,8 @@ internal sealed class BlockingStream(Socket socket) : Stream
     /// <summary>What a socket takes that has room for anything.</summary>
     private const int AtOnceBytesMax = 16 * 1024;
 
+    public SocketMeter Meter { get; } = new(socket);
+
     public override bool CanRead => true;
 
     public override bool CanSeek => false;
@@ -71,9 +73,12 @@ internal sealed class BlockingStream(Socket socket) : Stream
     {
         try
         {
+            Meter.NoteSubmitted(buffer.Length);
             while (!buffer.IsEmpty)
             {
-                buffer = buffer[socket.Send(buffer)..];
+                int sent = socket.Send(buffer[..Math.Min(buffer.Length, SocketMeter.ChunkBytes)]);
+                Meter.NoteBuffered(sent);
+                buffer = buffer[sent..];
             }
         }
         catch (SocketException error)

@@ -33,7 +33,7 @@ internal sealed class ClusterGuard(ClusterConfig config, SslClientAuthentication
         try
         {
             await RequireOwnAsync(socket, context, cancellationToken).ConfigureAwait(false);
-            return new NetworkStream(socket, ownsSocket: true);
+            return new MeteredStream(socket);
         }
         catch
         {

@@ -11,8 +11,9 @@ namespace Wiber.Client.Transport;
 /// <param name="exchange">The connections to them.</param>
 /// <param name="report">Told of redirects, failed attempts and answers; null for nobody.</param>
 /// <param name="probe">Ends attempts at silent nodes early; null to wait for their timeouts.</param>
+/// <param name="hasDeadline">Whether a call's timeout also runs while the call makes progress.</param>
 internal sealed class FailoverSender(
-    NodeDirectory directory, NodeExchange exchange, AttemptReport? report = null, LivenessProbe? probe = null)
+    NodeDirectory directory, NodeExchange exchange, AttemptReport? report = null, LivenessProbe? probe = null, bool hasDeadline = true)
 {
     private static readonly TimeSpan LeaderWaitMax = TimeSpan.FromMilliseconds(500);
 
@@ -33,8 +34,8 @@ internal sealed class FailoverSender(
     public async Task<Attempt> ExchangeAsync(ApiRequest request, CancellationToken cancellationToken)
     {
         long start = Stopwatch.GetTimestamp();
-        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        deadline.CancelAfter(request.Timeout);
+        using var deadline = new CallTimer(request.Timeout, hasDeadline, probe, cancellationToken);
+        request = request with { Call = deadline };
         var pace = new RetryPace(directory.Nodes.Count);
 
         // Where the search over the list stands, and the node to send to, which is another one after a redirect: a node that
@@ -52,6 +53,7 @@ internal sealed class FailoverSender(
             while (true)
             {
                 Attempt attempt = asked.First?.Attempt ?? await TryAsync(asked, node, deadline.Token).ConfigureAwait(false);
+                deadline.NoteAttempt(asked, attempt, node, exchange.Health);
                 bool isToForward = false;
                 if (attempt.Outcome is AttemptOutcome.Answered or AttemptOutcome.Refused)
                 {
@@ -90,7 +92,7 @@ internal sealed class FailoverSender(
                         throw Refused(request, attempt.Error!, mayBeDone);
                     default:
                         mayBeDone |= attempt.Outcome == AttemptOutcome.Unknown;
-                        if (last is not null && attempt.Error!.Status is null && deadline.IsCancellationRequested)
+                        if (last is not null && attempt.Error!.Status is null && deadline.Token.IsCancellationRequested)
                         {
                             // It was given too little time to answer; what was answered before says more.
                             throw GaveUp(start, WithOther(last, other), request.IsResend || (request.IsWrite && mayBeDone));
@@ -108,7 +110,7 @@ internal sealed class FailoverSender(
                 bool isWaitNext = request.IsWrite && asked.LeaderWait == TimeSpan.Zero
                     && attempt.Error?.Code == WiberErrorCodes.NoLeader;
                 TimeSpan pause = isWaitNext ? TimeSpan.Zero : pace.After(attempt);
-                TimeSpan left = request.Timeout - Stopwatch.GetElapsedTime(start);
+                TimeSpan left = deadline.Left;
                 if (pause >= left - (mayBeDone ? TimeSpan.Zero : TimeForAnswer(request, attempt)))
                 {
                     throw GaveUp(start, WithOther(last, other), request.IsResend || (request.IsWrite && mayBeDone));
@@ -149,7 +151,7 @@ internal sealed class FailoverSender(
 
         try
         {
-            await limit.WaitAsync(cancellationToken).ConfigureAwait(false);
+            await request.Call!.WaitInQueueAsync(limit.WaitAsync(cancellationToken), exchange.Health).ConfigureAwait(false);
         }
         catch (OperationCanceledException error)
         {

@@ -174,7 +174,10 @@ internal sealed class LivenessProbe(NodeDirectory directory, NodeExchange exchan
         long start = Environment.TickCount64;
         try
         {
-            await exchange.TryAsync(Check, node, CancellationToken.None).ConfigureAwait(false);
+            if (await exchange.TryAsync(Check, node, CancellationToken.None).ConfigureAwait(false) is { Headers: { } headers })
+            {
+                exchange.Health[node].Progress.NoteReport(headers);
+            }
         }
         catch (Exception error) when (error is ObjectDisposedException or WiberApiException)
         {

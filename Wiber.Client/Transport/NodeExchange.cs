@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Globalization;
 using System.Net;
 using System.Net.Http.Headers;
@@ -39,7 +40,7 @@ internal sealed class NodeExchange : IDisposable
     public NodeExchange(
         TimeSpan connectTimeout, SslClientAuthenticationOptions? tls = null, string? token = null, ClusterGuard? guard = null)
         : this(CreateHandler(connectTimeout, tls, guard), token) =>
-        _publishing = new PublishConnections(tls, _authorization, guard);
+        _publishing = new PublishConnections(tls, _authorization, guard, Health);
 
     /// <summary>Sends through a given handler, which is disposed of with this.</summary>
     public NodeExchange(HttpMessageHandler handler, string? token = null)
@@ -114,12 +115,12 @@ internal sealed class NodeExchange : IDisposable
         long start = Environment.TickCount64;
         NodeContact contact = Health[node];
         using HttpRequestMessage message = request.ToHttp(node);
-        using var timer = new AttemptTimer(message, contact, request.AttemptTimeout, cancellationToken);
+        using var timer = new AttemptTimer(message, request, Health, node, cancellationToken);
         message.Headers.Authorization = _authorization;
         try
         {
             HttpResponseMessage response = await _invoker.SendAsync(message, timer.Token).ConfigureAwait(false);
-            contact.NoteResponse();
+            timer.NoteResponse(response);
             if (request.LeavesBody && response.IsSuccessStatusCode)
             {
                 return new Attempt(AttemptOutcome.Answered) { Response = response, Headers = response.Headers };
@@ -127,8 +128,9 @@ internal sealed class NodeExchange : IDisposable
 
             using (response)
             {
+                long bodyStart = Stopwatch.GetTimestamp();
                 byte[] body = await ReadBodyAsync(response, timer.Token).ConfigureAwait(false);
-                return Judge(response, body, node, Speaker);
+                return Judge(response, body, node, Speaker) with { BodyTime = Stopwatch.GetElapsedTime(bodyStart) };
             }
         }
         catch (OperationCanceledException error)
@@ -194,7 +196,7 @@ internal sealed class NodeExchange : IDisposable
     }
 
     private static async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken) =>
-        new NetworkStream(await AttemptTimer.ConnectAsync(context, cancellationToken).ConfigureAwait(false), ownsSocket: true);
+        new MeteredStream(await AttemptTimer.ConnectAsync(context, cancellationToken).ConfigureAwait(false));
 
     private static Attempt Failed(HttpRequestMessage message, WiberApiException error)
     {
@@ -336,11 +338,14 @@ internal sealed record ApiRequest
 
     public required string PathAndQuery { get; init; }
 
-    /// <summary>How long the whole call may take.</summary>
+    /// <summary>The timeout of the whole call; see <see cref="CallTimer"/>.</summary>
     public required TimeSpan Timeout { get; init; }
 
-    /// <summary>How long one node may take to answer before the next is tried.</summary>
+    /// <summary>How long an attempt may make no progress before the next node is tried.</summary>
     public required TimeSpan AttemptTimeout { get; init; }
+
+    /// <summary>The timer that an attempt reports its progress to; null for a request without retries.</summary>
+    public CallTimer? Call { get; init; }
 
     public ReadOnlyMemory<byte> Body { get; init; }
 

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 
@@ -8,8 +9,22 @@ namespace Wiber.Client.Transport;
 internal sealed class NodeHealth
 {
     private readonly ConcurrentDictionary<Uri, NodeContact> _nodes = new();
+    private long _lastProgress;
+    private long _requests;
+
+    /// <summary>Lets a node list this client's requests in a health check.</summary>
+    public string ClientId { get; } = Random.Shared.NextInt64().ToString("x", CultureInfo.InvariantCulture);
+
+    /// <summary>When a request that other calls may be queued behind last advanced or succeeded.</summary>
+    public long LastProgress
+    {
+        get => Volatile.Read(ref _lastProgress);
+        set => Volatile.Write(ref _lastProgress, value);
+    }
 
     public NodeContact this[Uri node] => _nodes.GetOrAdd(node, static _ => new NodeContact());
+
+    public string NextRequestNumber() => Interlocked.Increment(ref _requests).ToString("x", CultureInfo.InvariantCulture);
 }
 
 /// <summary>This client's contact with one node.</summary>
@@ -24,7 +39,9 @@ internal sealed class NodeContact
     private long _failingSince = Never;
     private volatile bool _isSilent;
 
-    /// <summary>When the node last responded to any request.</summary>
+    public NodeProgress Progress { get; } = new();
+
+    /// <summary>When the node last responded to any request, or a long transfer advanced.</summary>
     public long LastResponse => Volatile.Read(ref _lastResponse);
 
     /// <summary>Whether the node has stopped responding without closing or refusing connections, so that every attempt costs a timeout.</summary>

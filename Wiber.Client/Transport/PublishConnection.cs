@@ -43,6 +43,7 @@ internal sealed class PublishConnection : IDisposable
     private readonly Stream _stream;
     private readonly BlockingStream _socket;
     private readonly Uri _node;
+    private readonly RequestProgress _progress;
     private readonly Timer _watch;
     private readonly byte[] _input = new byte[AnswerBytesMax];
     private ArrayBufferWriter<byte> _next = new();
@@ -54,14 +55,19 @@ internal sealed class PublishConnection : IDisposable
     private bool _isWriting;
     private volatile Reader? _reader;
     private long _lastRead;
+    private long _lastPoll;
+    private long _lastProgress;
     private long _elsewhereUntil;
     private int _elsewhereMs = ElsewhereMsMin;
 
     /// <param name="stream">The connection, upgraded.</param>
     /// <param name="socket">What is below it.</param>
     /// <param name="node">Where it leads.</param>
-    public PublishConnection(Stream stream, BlockingStream socket, Uri node)
+    /// <param name="progress">Tracks the upgrade request.</param>
+    public PublishConnection(Stream stream, BlockingStream socket, Uri node, RequestProgress progress)
     {
+        _progress = progress;
+        progress.Attach(socket.Meter);
         _stream = stream;
         _socket = socket;
         _node = node;
@@ -77,18 +83,18 @@ internal sealed class PublishConnection : IDisposable
     /// <param name="topic">Its topic.</param>
     /// <param name="acks">When it counts as acknowledged; null for what the topic says.</param>
     /// <param name="hasPartition">Whether the batch's partition is the caller's choice.</param>
-    /// <param name="timeout">How long the node may take to answer.</param>
+    /// <param name="timeout">When to give up.</param>
     /// <param name="cancellationToken">Gives up; the message may be stored.</param>
     public ValueTask<Attempt>? TryPublish(
         MessageBatchWriter message,
         string topic,
         Acks? acks,
         bool hasPartition,
-        TimeSpan timeout,
+        PublishTimeout timeout,
         CancellationToken cancellationToken)
     {
         long now = Environment.TickCount64;
-        var pending = new PendingMessage(this, topic, now, now + (long)timeout.TotalMilliseconds);
+        var pending = new PendingMessage(this, topic, now, timeout);
         pending.CancelWith(cancellationToken);
         bool isToWrite;
         lock (_gate)
@@ -199,6 +205,7 @@ internal sealed class PublishConnection : IDisposable
 
                 _inputBytes += read;
                 Volatile.Write(ref _lastRead, Environment.TickCount64);
+                _progress.NoteResponse(_lastRead);
                 TakeAnswers();
             }
         }
@@ -335,9 +342,10 @@ internal sealed class PublishConnection : IDisposable
         var late = new List<PendingMessage>();
         lock (_gate)
         {
+            PollProgress(now);
             foreach ((uint number, PendingMessage pending) in _pending)
             {
-                if (pending.Deadline <= now)
+                if (pending.Timeout.HasExpired(now - pending.Sent, now - Math.Max(pending.Sent, _lastProgress)))
                 {
                     _pending.Remove(number);
                     late.Add(pending);
@@ -353,10 +361,22 @@ internal sealed class PublishConnection : IDisposable
         }
 
         late.ForEach(GiveUp);
-        if (late.Count > 0 && Volatile.Read(ref _lastRead) < late[0].Sent)
+        if (late.Count > 0 && now - Volatile.Read(ref _lastProgress) >= late[0].Timeout.Idle.TotalMilliseconds)
         {
             // Nothing may ever say that the way is gone; a new connection may find another one.
             Break(new IOException("no response arrived before the timeout"));
+        }
+    }
+
+    /// <summary>Any response counts, because messages wait behind each other on the connection and in the log.</summary>
+    private void PollProgress(long now)
+    {
+        long lastRead = Volatile.Read(ref _lastRead);
+        _lastProgress = Math.Max(_lastProgress, lastRead);
+        if (now - _lastPoll >= RequestProgress.PollMs && _pending.Values.MinBy(pending => pending.Sent) is { } oldest)
+        {
+            _lastPoll = now;
+            _lastProgress = Math.Max(_lastProgress, _progress.Poll(Math.Max(oldest.Sent, lastRead), oldest.Timeout.Probe));
         }
     }
 
@@ -430,7 +450,7 @@ internal sealed class PublishConnection : IDisposable
     }
 
     /// <summary>A message that waits for its answer, and for whom it does.</summary>
-    private sealed class PendingMessage(PublishConnection connection, string topic, long sent, long deadline)
+    private sealed class PendingMessage(PublishConnection connection, string topic, long sent, PublishTimeout timeout)
         : IValueTaskSource<Attempt>
     {
         private ManualResetValueTaskSourceCore<Attempt> _end;
@@ -441,7 +461,7 @@ internal sealed class PublishConnection : IDisposable
 
         public long Sent => sent;
 
-        public long Deadline => deadline;
+        public PublishTimeout Timeout => timeout;
 
         public ValueTask<Attempt> Task => new(this, _end.Version);
 
@@ -469,4 +489,13 @@ internal sealed class PublishConnection : IDisposable
 
         private void Cancel() => connection.GiveUp(this);
     }
+}
+
+/// <summary>When a message on a <see cref="PublishConnection"/> times out.</summary>
+/// <param name="Idle">How long the connection may make no progress.</param>
+/// <param name="Deadline">The caller's limit on the total time, if any.</param>
+/// <param name="Probe">Asks the node about a quiet connection.</param>
+internal readonly record struct PublishTimeout(TimeSpan Idle, TimeSpan? Deadline, LivenessProbe Probe)
+{
+    public bool HasExpired(long totalMs, long idleMs) => idleMs >= Idle.TotalMilliseconds || totalMs >= Deadline?.TotalMilliseconds;
 }

@@ -13,8 +13,9 @@ namespace Wiber.Client.Transport;
 /// <param name="tls">Whom to trust where TLS is spoken; null for whom the system trusts.</param>
 /// <param name="authorization">What the client shows; null for nothing.</param>
 /// <param name="guard">Looks who is at an address; null if any node will do that answers.</param>
+/// <param name="health">Tracks the progress of the connections.</param>
 internal sealed class PublishConnections(
-    SslClientAuthenticationOptions? tls, AuthenticationHeaderValue? authorization, ClusterGuard? guard) : IDisposable
+    SslClientAuthenticationOptions? tls, AuthenticationHeaderValue? authorization, ClusterGuard? guard, NodeHealth health) : IDisposable
 {
     /// <summary>A node that has no such connections may be of a later build by then.</summary>
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(10);
@@ -94,11 +95,13 @@ internal sealed class PublishConnections(
         request.Headers.Connection.Add("Upgrade");
         request.Headers.Upgrade.Add(new ProductHeaderValue(PublishFrame.Protocol));
         request.Headers.Authorization = authorization;
+        var progress = new RequestProgress(health, node) { IsPipelined = true };
+        progress.Identify(request);
         HttpResponseMessage response = await invoker.SendAsync(request, cancellationToken).ConfigureAwait(false);
         if (response.StatusCode == HttpStatusCode.SwitchingProtocols)
         {
             return new PublishConnection(
-                await response.Content.ReadAsStreamAsync(CancellationToken.None).ConfigureAwait(false), socket!, node);
+                await response.Content.ReadAsStreamAsync(CancellationToken.None).ConfigureAwait(false), socket!, node, progress);
         }
 
         response.Dispose();

@@ -1,0 +1,107 @@
+using Wiber.Client.Api;
+
+namespace Wiber.Client.Transport;
+
+/// <summary>The timeout of a call with all its attempts. Progress restarts it, unless the caller set it as a deadline.</summary>
+internal sealed class CallTimer : IDisposable
+{
+    /// <summary>A transfer that keeps breaking halfway moves bytes, but the call gets nowhere.</summary>
+    private const int BrokenTransfersMax = 3;
+
+    /// <summary>How long a node may reject a write as overloaded while it commits those of others.</summary>
+    private const int OverloadMsMax = 600_000;
+
+    private const int QueueCheckMs = 500;
+
+    private readonly long _start = Environment.TickCount64;
+    private readonly object _sync = new();
+    private readonly CancellationTokenSource _source;
+    private readonly TimeSpan _timeout;
+    private readonly bool _isDeadline;
+    private long _lastProgress;
+    private int _brokenTransfers;
+    private bool _hasAttemptProgressed;
+    private bool _isDisposed;
+
+    public CallTimer(TimeSpan timeout, bool isDeadline, LivenessProbe? probe, CancellationToken cancellationToken)
+    {
+        _timeout = timeout;
+        _isDeadline = isDeadline;
+        _lastProgress = _start;
+        Probe = probe;
+        _source = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        _source.CancelAfter(timeout);
+        Token = _source.Token;
+    }
+
+    public CancellationToken Token { get; }
+
+    /// <summary>Asks a node about the progress of an overdue attempt.</summary>
+    public LivenessProbe? Probe { get; }
+
+    public TimeSpan Left => _timeout - TimeSpan.FromMilliseconds(Environment.TickCount64 - Volatile.Read(ref _lastProgress));
+
+    /// <summary>Records when the attempt in flight last made progress.</summary>
+    public void NoteProgress(long time)
+    {
+        _hasAttemptProgressed = true;
+        if (_brokenTransfers < BrokenTransfersMax)
+        {
+            Restart(time);
+        }
+    }
+
+    /// <summary>Records the result of an attempt. Backpressure from a node whose replication advances counts as progress.</summary>
+    public void NoteAttempt(ApiRequest request, Attempt attempt, Uri node, NodeHealth health)
+    {
+        if (attempt.Error is not { Code: WiberErrorCodes.Overloaded, Status: not null })
+        {
+            _brokenTransfers += _hasAttemptProgressed && attempt.Error is not null ? 1 : 0;
+        }
+        else if (request.IsWrite && !_isDeadline && Environment.TickCount64 - _start < OverloadMsMax)
+        {
+            long replicated = health[node].Progress.LastReplication;
+            health.LastProgress = Math.Max(health.LastProgress, replicated);
+            Restart(replicated);
+            if (Environment.TickCount64 - _start >= QueueCheckMs)
+            {
+                health[node].Progress.Refresh(Probe, node);
+            }
+        }
+
+        _hasAttemptProgressed = false;
+    }
+
+    /// <summary>Waits in one of the client's own queues. The progress of the requests ahead counts as that of this call.</summary>
+    /// <param name="turn">The wait, which <see cref="Token"/> must cancel.</param>
+    /// <param name="health">Tracks the requests ahead.</param>
+    public async Task WaitInQueueAsync(Task turn, NodeHealth health)
+    {
+        using Timer? check = turn.IsCompleted || _isDeadline
+            ? null
+            : new Timer(_ => Restart(health.LastProgress), null, QueueCheckMs, QueueCheckMs);
+        await turn.ConfigureAwait(false);
+    }
+
+    public void Dispose()
+    {
+        lock (_sync)
+        {
+            _isDisposed = true;
+        }
+
+        _source.Dispose();
+    }
+
+    private void Restart(long time)
+    {
+        lock (_sync)
+        {
+            if (!_isDeadline && !_isDisposed && time > _lastProgress)
+            {
+                Volatile.Write(ref _lastProgress, time);
+                _source.CancelAfter(TimeSpan.FromTicks(Math.Max(Left.Ticks, 0)));
+            }
+        }
+    }
+}

@@ -1,0 +1,88 @@
+namespace Wiber.Client.Transport;
+
+/// <summary>
+/// Determines when a request, or a publish connection, last made progress: bytes moved on its socket, or the node reported that it
+/// receives or replicates the request. The socket alone is not enough, because a proxy acknowledges megabytes at once.
+/// </summary>
+/// <remarks>Times are in <see cref="Environment.TickCount64"/> milliseconds. One thread at a time may poll.</remarks>
+internal sealed class RequestProgress(NodeHealth health, Uri node)
+{
+    public const int PollMs = 250;
+
+    /// <summary>How long a request may be quiet before the node is asked about it.</summary>
+    private const int QuietMs = 700;
+
+    /// <summary>How long the progress of other requests keeps this one waiting, whose own connection may be dead.</summary>
+    private const int IndirectMsMax = 45_000;
+
+    private readonly NodeContact _contact = health[node];
+    private readonly string _number = health.NextRequestNumber();
+    private volatile SocketMeter? _meter;
+    private Sample _previous;
+    private long _lastMoved;
+
+    /// <summary>
+    /// Whether new requests keep being written to the connection. The kernel of a suspended node acknowledges them, so only the
+    /// delivery of a backlog counts.
+    /// </summary>
+    public bool IsPipelined { get; init; }
+
+    /// <summary>Whether replication counts even if no node confirms that it holds the request, because a retry is costly.</summary>
+    public bool TrustsReplication { get; init; }
+
+    public void Identify(HttpRequestMessage request) =>
+        request.Headers.TryAddWithoutValidation(NodeProgress.RequestHeader, $"{health.ClientId}-{_number}");
+
+    public void Attach(SocketMeter meter) => _meter = meter;
+
+    /// <summary>Records a response on a publish connection, which frees a slot for a queued call.</summary>
+    public void NoteResponse(long now) => health.LastProgress = now;
+
+    /// <summary>Returns the time of the last progress, or 0 if there was none.</summary>
+    /// <param name="due">Since when a response is expected.</param>
+    /// <param name="probe">Asks the node about a quiet request; null to watch the socket only.</param>
+    public long Poll(long due, LivenessProbe? probe)
+    {
+        long now = Environment.TickCount64;
+        PollSocket(now);
+        NodeProgress reports = _contact.Progress;
+        if (now - Math.Max(due, _lastMoved) >= QuietMs)
+        {
+            reports.Refresh(probe, node);
+        }
+
+        long? reported = reports.Find(_number);
+        long own = Math.Max(_lastMoved, reported ?? 0);
+        health.LastProgress = Math.Max(health.LastProgress, own);
+        long indirect = Math.Max(reports.LastTransfer, reported is null && TrustsReplication ? reports.LastReplication : 0);
+        return Math.Max(own, Math.Min(indirect, Math.Max(own, due) + IndirectMsMax));
+    }
+
+    private void PollSocket(long now)
+    {
+        if (_meter is not { } meter)
+        {
+            return;
+        }
+
+        var sample = new Sample(meter, now, meter.Received, meter.Submitted, meter.ReadDelivered(), HasMoved: false);
+        bool isSending = sample.Delivered > _previous.Delivered && (!IsPipelined || sample.Delivered < _previous.Submitted);
+        bool isReceiving = !IsPipelined && sample.Received > _previous.Received;
+        if (meter == _previous.Meter && (isSending || isReceiving))
+        {
+            // The start of the interval, so that polling never delays the detection of silence.
+            _lastMoved = _previous.Time;
+            sample = sample with { HasMoved = true };
+            if (_previous.HasMoved)
+            {
+                _contact.Progress.LastTransfer = _lastMoved;
+                _contact.NoteResponse();
+            }
+        }
+
+        _previous = sample with { HasMoved = sample.HasMoved || (_previous.HasMoved && meter == _previous.Meter) };
+    }
+
+    /// <summary>A single movement may be a request entering the buffer of a suspended node, so a transfer takes two.</summary>
+    private readonly record struct Sample(SocketMeter? Meter, long Time, long Received, long Submitted, long Delivered, bool HasMoved);
+}

@@ -1,0 +1,80 @@
+using System.Net.Sockets;
+using System.Runtime.InteropServices;
+
+namespace Wiber.Client.Transport;
+
+/// <summary>Counts the bytes of one connection, below TLS.</summary>
+internal sealed class SocketMeter(Socket socket)
+{
+    /// <summary>Large writes are split, because a write reports nothing until all of it is in the send buffer.</summary>
+    public const int ChunkBytes = 64 * 1024;
+
+    // TCP_INFO of Linux, tcp(7); the field is tcpi_bytes_acked of linux/tcp.h.
+    private const int TcpLevel = 6;
+    private const int TcpInfo = 11;
+    private const int BytesAckedAt = 120;
+
+    private long _received;
+    private long _submitted;
+    private long _buffered;
+
+    public long Received => Volatile.Read(ref _received);
+
+    /// <summary>The bytes of all writes that have begun.</summary>
+    public long Submitted => Volatile.Read(ref _submitted);
+
+    public void NoteReceived(int bytes) => Interlocked.Add(ref _received, bytes);
+
+    public void NoteSubmitted(int bytes) => Interlocked.Add(ref _submitted, bytes);
+
+    public void NoteBuffered(int bytes) => Interlocked.Add(ref _buffered, bytes);
+
+    /// <summary>Returns the bytes that the peer has acknowledged on Linux, and elsewhere those that the send buffer accepted.</summary>
+    public long ReadDelivered()
+    {
+        Span<byte> info = stackalloc byte[BytesAckedAt + sizeof(long)];
+        try
+        {
+            if (OperatingSystem.IsLinux() && socket.GetRawSocketOption(TcpLevel, TcpInfo, info) == info.Length
+                && MemoryMarshal.Read<long>(info[BytesAckedAt..]) is > 0 and var acknowledged)
+            {
+                return acknowledged;
+            }
+        }
+        catch (Exception error) when (error is SocketException or ObjectDisposedException)
+        {
+            // The connection is closed, which its request is about to report.
+        }
+
+        return Volatile.Read(ref _buffered);
+    }
+}
+
+/// <summary>A pooled HTTP connection that attaches its <see cref="SocketMeter"/> to the attempt that writes to it.</summary>
+internal sealed class MeteredStream(Socket socket) : NetworkStream(socket, ownsSocket: true)
+{
+    private readonly SocketMeter _meter = new(socket);
+
+    /// <summary>The attempt of this asynchronous flow. <see cref="SocketsHttpHandler"/> does not expose a request's connection.</summary>
+    public static AsyncLocal<RequestProgress?> Writer { get; } = new();
+
+    public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
+    {
+        int read = await base.ReadAsync(buffer, cancellationToken).ConfigureAwait(false);
+        _meter.NoteReceived(read);
+        return read;
+    }
+
+    public override async ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
+    {
+        Writer.Value?.Attach(_meter);
+        _meter.NoteSubmitted(buffer.Length);
+        while (!buffer.IsEmpty)
+        {
+            int bytes = Math.Min(buffer.Length, SocketMeter.ChunkBytes);
+            await base.WriteAsync(buffer[..bytes], cancellationToken).ConfigureAwait(false);
+            _meter.NoteBuffered(bytes);
+            buffer = buffer[bytes..];
+        }
+    }
+}
