@@ -39,6 +39,7 @@ public abstract class ClusterCommand : WiberCommand
 
     /// <summary>
     /// Specifies the timeout for a request to the cluster, including all retries, in seconds or as a duration such as 500ms or 2m.
+    /// If omitted, a request fails after 10 seconds without progress.
     /// </summary>
     [Parameter]
     [DurationTransformation]
@@ -144,12 +145,16 @@ public abstract class ClusterCommand : WiberCommand
         }
     }
 
-    internal WiberClientOptions ClientOptions => new()
+    internal WiberClientOptions ClientOptions
     {
-        CallTimeout = (TimeSpan)RequestTimeout,
-        Report = Detail,
-        Token = Reveal(Token),
-    };
+        get
+        {
+            var options = new WiberClientOptions { Report = Detail, Token = Reveal(Token) };
+            return MyInvocation.BoundParameters.ContainsKey(nameof(RequestTimeout))
+                ? options with { CallTimeout = (TimeSpan)RequestTimeout }
+                : options;
+        }
+    }
 
     /// <summary>The text of a token; null for none.</summary>
     internal static string? Reveal(SecureString? token) => token is null ? null : new NetworkCredential("", token).Password;

@@ -173,11 +173,18 @@ internal sealed class CommandContext(
     /// <summary>Returns a factory of one client that is created on first use, and disposed with the command.</summary>
     public Func<WiberClient> ConnectLazily(ClusterConfig config) => () => _sharedClient ??= Connect(config);
 
-    public WiberClientOptions ClientOptions => new()
+    /// <summary>Only a timeout that the user specified is a deadline. The default measures time without progress.</summary>
+    public WiberClientOptions ClientOptions
     {
-        CallTimeout = Timeout,
-        Token = Arguments.GetValue(options.TokenFile) is { } path ? ApiToken.ReadFile(path) : null,
-    };
+        get
+        {
+            var client = new WiberClientOptions
+            {
+                Token = Arguments.GetValue(options.TokenFile) is { } path ? ApiToken.ReadFile(path) : null,
+            };
+            return Arguments.GetResult(options.Timeout) is { Implicit: false } ? client with { CallTimeout = Timeout } : client;
+        }
+    }
 
     public WiberClient Connect(ClusterConfig config) => new(config, ClientOptions);
 

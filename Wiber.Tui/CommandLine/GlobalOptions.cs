@@ -25,7 +25,8 @@ internal sealed class GlobalOptions
 
     public Option<double> Timeout { get; } = new("--timeout")
     {
-        Description = "The timeout for a request to the cluster in seconds, including all retries.",
+        Description = "The timeout for a request to the cluster in seconds, including all retries. "
+            + "If omitted, only time without progress counts.",
         HelpName = "SECONDS",
         Recursive = true,
         DefaultValueFactory = _ => 10,
