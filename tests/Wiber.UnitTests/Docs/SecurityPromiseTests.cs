@@ -3,14 +3,14 @@ using System.Text.RegularExpressions;
 
 namespace Wiber.UnitTests.Docs;
 
-/// <summary>Every promise of docs/guides/security.md names tests, and those are there.</summary>
+/// <summary>Every security guarantee in docs/internals/test-coverage.md names tests, and those are there.</summary>
 public sealed partial class SecurityPromiseTests
 {
     [Fact]
     public void Every_promise_has_a_test()
     {
         string root = Root();
-        string[] promises = [.. File.ReadLines(Path.Combine(root, "docs", "guides", "security.md"))
+        string[] promises = [.. File.ReadLines(Path.Combine(root, "docs", "internals", "test-coverage.md"))
             .SkipWhile(line => !line.StartsWith("| Guarantee |", StringComparison.Ordinal)).Skip(2)];
         Assert.NotEmpty(promises);
         Assert.All(promises, promise => Assert.NotEmpty(TestName().Matches(promise)));

@@ -33,8 +33,8 @@ public sealed partial class NodeMetricsTests(SingleNode node) : IClassFixture<Si
     [Fact]
     public async Task Every_figure_is_documented_and_no_other()
     {
-        string document = File.ReadAllText(Path.Combine(Root(), "docs", "guides", "observability.md"));
-        string tables = document[..document.IndexOf("## Alerts", StringComparison.Ordinal)];
+        string document = File.ReadAllText(Path.Combine(Root(), "docs", "reference", "metrics.md"));
+        string tables = document[..document.IndexOf("## OpenTelemetry", StringComparison.Ordinal)];
         Assert.Equal(
             (await ReadPageAsync()).Types.Keys.Order(), Figure().Matches(tables).Select(match => match.Groups[1].Value).Order());
     }
