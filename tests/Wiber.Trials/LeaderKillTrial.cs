@@ -1,29 +1,32 @@
 using System.Diagnostics;
 using Wiber.Testing;
+using Wiber.Testing.Endurance;
 
 namespace Wiber.Trials;
 
-/// <summary>Kills the leader again and again under a steady load and measures how long nothing is acknowledged.</summary>
+/// <summary>Kills or suspends the leader again and again under a steady load and measures how long nothing is acknowledged.</summary>
 internal static class LeaderKillTrial
 {
-    private static readonly TimeSpan Bound = TimeSpan.FromSeconds(1.5);
+    private static readonly TimeSpan KillBound = TimeSpan.FromSeconds(1.5);
+    private static readonly TimeSpan SilenceBound = TimeSpan.FromMilliseconds(PauseChecker.LimitMs);
 
-    public static async Task<int> RunAsync(int times, double messagesPerSecond)
+    public static async Task<int> RunAsync(int times, double messagesPerSecond, bool suspends = false)
     {
         await using TestCluster cluster = await TestCluster.StartAsync(profile: TestProfile.Local);
         await using PublishLoad load = PublishLoad.Start(cluster, "leader-kill", publishers: 8, messagesPerSecond);
+        TimeSpan bound = suspends ? SilenceBound : KillBound;
         var gaps = new List<TimeSpan>();
         for (int round = 1; round <= times; round++)
         {
             await load.WaitForMoreAsync((int)messagesPerSecond / 2);
             string leader = await cluster.WaitForLeaderAsync();
             long killed = Stopwatch.GetTimestamp();
-            await cluster.Node(leader).KillAsync();
+            await (suspends ? (Task)cluster.Node(leader).SuspendAsync() : cluster.Node(leader).KillAsync());
             gaps.Add(Stopwatch.GetElapsedTime(killed, await load.WaitForNewAcknowledgementAsync()));
-            await cluster.Node(leader).StartAsync();
+            await (suspends ? (Task)cluster.Node(leader).ResumeAsync() : cluster.Node(leader).StartAsync());
             await cluster.WaitForCatchUpAsync();
             Console.WriteLine(
-                $"{round,3}. killed {leader}, first acknowledgement of a later publish "
+                $"{round,3}. {(suspends ? "suspended" : "killed")} {leader}, first acknowledgement of a later publish "
                 + $"after {gaps[^1].TotalMilliseconds,6:F0} ms");
         }
 
@@ -38,8 +41,8 @@ internal static class LeaderKillTrial
             load,
             [
                 .. gaps
-                    .Where(gap => gap > Bound)
-                    .Select(gap => $"a failover took {gap.TotalMilliseconds:F0} ms, over {Bound.TotalMilliseconds:F0}"),
+                    .Where(gap => gap > bound)
+                    .Select(gap => $"a failover took {gap.TotalMilliseconds:F0} ms, over {bound.TotalMilliseconds:F0}"),
             ]);
     }
 }

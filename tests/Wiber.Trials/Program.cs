@@ -1,12 +1,15 @@
 using Wiber.Trials;
 using Wiber.Trials.Endurance;
 using Wiber.Trials.Endurance.Clients;
+using Wiber.Trials.Links;
 using Wiber.Trials.Transactions;
 using Wiber.Trials.Workers;
 
 return args switch
 {
     ["leader-kill", .. var rest] => await LeaderKillTrial.RunAsync(times: Number(rest, 20), messagesPerSecond: 500),
+    ["leader-silence", .. var rest] => await LeaderKillTrial.RunAsync(times: Number(rest, 20), messagesPerSecond: 500, suspends: true),
+    ["links", .. var rest] when LinksOptions.Parse(rest) is { } options => await LinksTrial.RunAsync(options),
     ["crash-all", .. var rest] => await CrashAllTrial.RunAsync(times: Number(rest, 5)),
     ["restarts", .. var rest] => await RestartsTrial.RunAsync(clusters: Number(rest, 20)),
     ["members", .. var rest] => await MembersTrial.RunAsync(rounds: Number(rest, 3)),
@@ -55,6 +58,13 @@ static int Usage()
         Trials against real node processes on this machine. Each prints its figures and exits with 0 only if nothing went wrong.
 
           leader-kill [TIMES]    500 messages/s, SIGKILL of the leader TIMES times (20): time to the first new acknowledgement
+          leader-silence [TIMES] the same with SIGSTOP, which closes no connection
+          links [--minutes N] [--rate MBIT] [--delay MS] [--loss PERCENT]
+                                 three hosts with TLS on links of MBIT (100) Mbit/s and a round trip of MS (30), saturated for
+                                 N (10) minutes: no election, no error, nothing lost, bounded memory (root and iproute2)
+          links catch-up [--megabytes N] [--rate MBIT] [--delay MS] [--loss PERCENT]
+                                 a wiped follower fetches N (16) MB at MBIT (4) Mbit/s, from the log and then from the archive:
+                                 it receives at most 1.2 times as much
           crash-all [TIMES]      full load, SIGKILL of all nodes at once TIMES times (5): everything acknowledged is still there
           restarts [TIMES]       TIMES (20) new clusters, one node killed ten times from its first moments on: it comes back
           members [ROUNDS]       500 messages/s; ROUNDS times (3) 3 -> 5 -> 3 nodes and a wiped disk: how long each takes
@@ -78,8 +88,10 @@ static int Usage()
                                  Kafka port: NEW is not slower
           sample FOLDER          makes a node's folder and a backup with the sample data, for tests/Wiber.ClusterTests/Samples
           endurance [--minutes N] [--seed N] [--upgrade-from FOLDER] [--out FOLDER] [--lose-job]
+                    [--rate MBIT] [--delay MS] [--loss PERCENT]
                                  three hosts with TLS and tokens under every load and event for N (120) minutes: nothing is lost,
-                                 no client pauses for 5 s, nothing grows (tests/endurance; root and iproute2)
+                                 no client pauses for 5 s, nothing grows (tests/endurance; root and iproute2). The links
+                                 between nodes have MBIT (100; 0 is unlimited) Mbit/s and a round trip of MS (10)
           endurance --check FOLDER
                                  checks and plots the records of an earlier run
           partitions [--seconds N] [--seed N]
