@@ -2,6 +2,7 @@ using System.IO.Compression;
 using System.Runtime.CompilerServices;
 using Wiber.Client.Api;
 using Wiber.Client.Backups;
+using Wiber.Client.Configuration;
 using Wiber.Client.Lifecycle;
 using Wiber.Client.Processes;
 using Wiber.Testing;
@@ -12,7 +13,7 @@ namespace Wiber.ClusterTests;
 /// Goal: what an older build left on a disk is opened by this one, with all that is in it, and what a newer build left is
 /// refused. Method: folders and backups that older builds made (<c>tests/Wiber.Trials -- sample</c>) are kept in Samples; a real
 /// node starts with each of them. <c>format-2</c> is of release 0.1.0, <c>version-2</c> of the cluster's version 2, and
-/// <c>0.2.0</c> of that release (commit 9e051f0). <c>version-3</c> has an archive.
+/// <c>0.2.0</c> of that release (commit 9e051f0). <c>version-3</c> has an archive, and <c>0.3.0</c> is of commit e7f775d.
 /// </summary>
 public sealed class UpgradeTests
 {
@@ -21,6 +22,7 @@ public sealed class UpgradeTests
     [InlineData("version-2")]
     [InlineData("0.2.0")]
     [InlineData("version-3")]
+    [InlineData("0.3.0")]
     public async Task A_folder_of_an_older_build_opens_with_all_that_is_in_it(string sample)
     {
         await using TestCluster cluster = await TestCluster.StartAsync(
@@ -41,14 +43,10 @@ public sealed class UpgradeTests
     [InlineData("version-2")]
     [InlineData("0.2.0")]
     [InlineData("version-3")]
+    [InlineData("0.3.0")]
     public async Task A_backup_of_an_older_build_is_restored_with_all_that_is_in_it(string sample)
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(prepare: async config =>
-        {
-            string folder = Path.GetDirectoryName(config.FilePath)!;
-            await UnpackAsync(sample, "backup.zip", folder);
-            await new OfflineBackups(config).RestoreAsync(new BackupFile(Path.Combine(folder, "sample.wiberbackup")));
-        });
+        await using TestCluster cluster = await TestCluster.StartAsync(prepare: config => RestoreAsync(sample, config));
 
         Assert.Empty(await SampleData.FindProblemsAsync(cluster.Client));
         await AssertShrinksAsync(cluster);
@@ -60,6 +58,20 @@ public sealed class UpgradeTests
         await using TestCluster cluster = await TestCluster.StartAsync(
             nodes: 1, prepare: config => UnpackAsync("0.2.0", "folder.zip", config.Nodes[0].DataDirectory));
 
+        Assert.Equal(("next year", "poison", 2), await WorkerSampleData.ReadAsync(cluster.Client));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Transactions_compacted_topics_queues_and_tokens_of_a_release_survive_the_upgrade(bool fromBackup)
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(nodes: 1, prepare: config =>
+            fromBackup ? RestoreAsync("0.3.0", config) : UnpackAsync("0.3.0", "folder.zip", config.Nodes[0].DataDirectory));
+
+        Assert.Equal(
+            ["ledger: archived, logged", "compact: new", "paused queue: first, last", "restricted token: read"],
+            await TeamSampleData.ReadAsync(cluster.Client));
         Assert.Equal(("next year", "poison", 2), await WorkerSampleData.ReadAsync(cluster.Client));
     }
 
@@ -109,6 +121,13 @@ public sealed class UpgradeTests
         string folder = cluster.Address("n1").DataDirectory;
         Assert.False(File.Exists(Path.Combine(folder, "log", $"{1:D20}.log")));
         Assert.InRange(new DirectoryInfo(Path.Combine(folder, "archive")).GetFiles().Sum(file => file.Length), 1, 50_000);
+    }
+
+    private static async Task RestoreAsync(string sample, ClusterConfig config)
+    {
+        string folder = Path.GetDirectoryName(config.FilePath)!;
+        await UnpackAsync(sample, "backup.zip", folder);
+        await new OfflineBackups(config).RestoreAsync(new BackupFile(Path.Combine(folder, "sample.wiberbackup")));
     }
 
     private static Task UnpackAsync(string sample, string archive, string folder, [CallerFilePath] string source = "")

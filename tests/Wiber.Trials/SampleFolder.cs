@@ -19,13 +19,16 @@ internal static class SampleFolder
     {
         Directory.CreateDirectory(folder);
         await using TestCluster cluster = await TestCluster.StartAsync(
-            nodes: 1, log: new LogOptions { SegmentBytes = LogOptions.SegmentBytesMin }, hasKafkaPorts: true, profile: TestProfile.Local);
+            nodes: 1, log: new LogOptions { SegmentBytes = LogOptions.SegmentBytesMin }, hasKafkaPorts: true);
         await SampleData.FillAsync(cluster.Client);
         await WorkerSampleData.FillAsync(cluster.Client);
+        await TeamSampleData.FillAsync(cluster.Client);
+        WriteTransactions(cluster, "archived");
 
         // The messages so far move into the archive, and those of Kafka stay in the log.
         await new SpaceReclaim(cluster.Client, _ => { }).RunAsync(TimeSpan.FromMinutes(1));
-        await FillByKafkaAsync($"{cluster.Address("n1").KafkaAddress}");
+        await FillByKafkaAsync(cluster);
+        WriteTransactions(cluster, "logged");
         string backup = Path.Combine(Directory.CreateTempSubdirectory("wiber-sample-").FullName, "sample.wiberbackup");
         await cluster.Client.BackupAsync(new BackupFile(backup));
         await cluster.Node("n1").StopAsync();
@@ -52,11 +55,36 @@ internal static class SampleFolder
         return 0;
     }
 
+    private static ClientConfig KafkaLogin(TestCluster cluster) => new()
+    {
+        BootstrapServers = $"{cluster.Address("n1").KafkaAddress}",
+        SecurityProtocol = SecurityProtocol.SaslSsl,
+        SslCaLocation = cluster.Config.Tls!.Authority,
+        SaslMechanism = SaslMechanism.Plain,
+        SaslUsername = "admin",
+        SaslPassword = cluster.AdminToken,
+    };
+
+    /// <summary>Aborts one transaction, and commits one with <paramref name="text"/>.</summary>
+    private static void WriteTransactions(TestCluster cluster, string text)
+    {
+        using IProducer<Null, string> producer = new ProducerBuilder<Null, string>(
+            new ProducerConfig(KafkaLogin(cluster)) { TransactionalId = "teller" }).Build();
+        producer.InitTransactions(TimeSpan.FromMinutes(1));
+        producer.BeginTransaction();
+        producer.Produce(TeamSampleData.Ledger, new Message<Null, string> { Value = "aborted" });
+        producer.Flush();
+        producer.AbortTransaction();
+        producer.BeginTransaction();
+        producer.Produce(TeamSampleData.Ledger, new Message<Null, string> { Value = text });
+        producer.CommitTransaction();
+    }
+
     /// <summary>Puts in what only Kafka clients do: an idempotent producer, a group of theirs, and fields that are no text.</summary>
-    private static async Task FillByKafkaAsync(string bootstrap)
+    private static async Task FillByKafkaAsync(TestCluster cluster)
     {
         using IProducer<byte[], byte[]?> producer = new ProducerBuilder<byte[], byte[]?>(
-            new ProducerConfig { BootstrapServers = bootstrap, EnableIdempotence = true }).Build();
+            new ProducerConfig(KafkaLogin(cluster)) { EnableIdempotence = true }).Build();
         for (int number = 0; number < SampleData.KafkaCount; number++)
         {
             await producer.ProduceAsync(SampleData.KafkaTopic, new Message<byte[], byte[]?>
@@ -68,9 +96,8 @@ internal static class SampleFolder
         }
 
         using IConsumer<byte[], byte[]> consumer = new ConsumerBuilder<byte[], byte[]>(
-            new ConsumerConfig
+            new ConsumerConfig(KafkaLogin(cluster))
             {
-                BootstrapServers = bootstrap,
                 GroupId = SampleData.KafkaGroup,
                 AutoOffsetReset = AutoOffsetReset.Earliest,
                 EnableAutoCommit = false,
