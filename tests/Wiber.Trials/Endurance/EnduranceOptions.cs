@@ -1,3 +1,6 @@
+using Wiber.Testing.Networks;
+using Wiber.Trials.Links;
+
 namespace Wiber.Trials.Endurance;
 
 /// <summary>The command line of the endurance trial.</summary>
@@ -8,7 +11,10 @@ internal sealed record EnduranceOptions
     /// <summary>Selects the order of the events and their targets, but not the timing of the processes.</summary>
     public int Seed { get; private init; } = 1;
 
-    /// <summary>The folder with the <c>wiber-node</c> of release 0.2.0, or null to skip the upgrade.</summary>
+    /// <summary>The link of each node to the other nodes.</summary>
+    public LinkShape Link { get; private init; } = new(Megabits: 100, RoundTripMs: 10);
+
+    /// <summary>The folder with the <c>wiber-node</c> of an earlier release, or null to skip the upgrade.</summary>
     public string? Release { get; private init; }
 
     /// <summary>The folder for records, logs and the plot, or null for a new temporary one.</summary>
@@ -28,7 +34,7 @@ internal sealed record EnduranceOptions
             "--seed" when int.TryParse(value, out int seed) => options with { Seed = seed },
             "--upgrade-from" => options with { Release = Path.GetFullPath(value) },
             "--out" => options with { Output = Path.GetFullPath(value) },
-            _ => null,
+            _ => LinksOptions.Change(options.Link, name, value) is { } link ? options with { Link = link } : null,
         },
         _ => null,
     };

@@ -26,7 +26,7 @@ internal sealed class EnduranceTrial(EnduranceOptions options, Hosts hosts, Reco
 
         string folder = options.Output ?? Directory.CreateTempSubdirectory("wiber-endurance-").FullName;
         Directory.CreateDirectory(Recorder.FolderIn(folder));
-        Console.WriteLine($"{options.Minutes} minutes, seed {options.Seed}, in {folder}");
+        Console.WriteLine($"{options.Minutes} minutes, seed {options.Seed}, {options.Link}, in {folder}");
         using var interrupted = new CancellationTokenSource();
         using PosixSignalRegistration interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Interrupt);
         using PosixSignalRegistration terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Interrupt);
@@ -35,6 +35,7 @@ internal sealed class EnduranceTrial(EnduranceOptions options, Hosts hosts, Reco
             try
             {
                 using var hosts = new Hosts(folder, interrupted.Token);
+                hosts.Network.ShapeNodes(options.Link);
                 await new EnduranceTrial(options, hosts, recorder).RunAsync();
             }
             catch (Exception error)
@@ -59,7 +60,8 @@ internal sealed class EnduranceTrial(EnduranceOptions options, Hosts hosts, Reco
         { Output: { } output } when Directory.Exists(output) && Directory.EnumerateFileSystemEntries(output).Any() =>
             $"{output} is not empty",
         { Release: { } release } when !File.Exists(Path.Combine(release, "wiber-node")) => $"{release} contains no wiber-node",
-        _ => NodeNetwork.FindObstacle() ?? SmallDisk.FindObstacle(),
+        _ => (options.Link == LinkShape.Unlimited ? NodeNetwork.FindObstacle() : NodeNetwork.FindShapingObstacle())
+            ?? SmallDisk.FindObstacle(),
     };
 
     private async Task RunAsync()
@@ -98,7 +100,7 @@ internal sealed class EnduranceTrial(EnduranceOptions options, Hosts hosts, Reco
         Announce("Start");
         if (options.Release is null)
         {
-            Console.WriteLine("skipped: the upgrade, which needs --upgrade-from FOLDER with the wiber-node of release 0.2.0");
+            Console.WriteLine("skipped: the upgrade, which needs --upgrade-from FOLDER with the wiber-node of an earlier release");
             await cluster.StartAsync(null);
             await cluster.CreateTeamTokenAsync();
             await clients.StartEarlyAsync();
