@@ -118,7 +118,7 @@ internal sealed class ClientRoutes(
         routes.MapDelete("/v1/isolation", WithoutQuery(isolation.HandleHealAsync));
         routes.MapPost("/v1/reload", reload.HandleAsync);
         routes.MapGet("/v1/backup", ToLeader(backup.HandleAsync));
-        routes.MapGet("/healthz", HealthEndpoints.HandleHealthAsync);
+        routes.MapGet("/healthz", health.HandleHealthAsync);
         routes.MapGet("/readyz", health.HandleReadyAsync);
         routes.MapGet("/metrics", new MetricsEndpoint(node.Metrics).HandleAsync);
         routes.MapGet("/openapi.json", OpenApiEndpoint.HandleAsync);

@@ -53,7 +53,7 @@ internal static class PeerRoutes
         });
         branch.Run(context => (context.Request.Method, context.Request.Path.Value) switch
         {
-            ("POST", PeerProtocol.StreamPath) => streams.HandleAsync(context),
+            ("POST", PeerProtocol.StreamPath or PeerProtocol.ControlPath) => streams.HandleAsync(context),
             ("POST", PeerProtocol.TimePath) => time.HandleAsync(context),
             ("GET", PeerProtocol.IdentityPath) => identity.HandleAsync(context),
             ("GET", PeerProtocol.DiskPath) => context.Response.WriteAsJsonAsync(

@@ -45,6 +45,8 @@ internal sealed class NodeOutput(
 
     public void Send(NodeId to, RaftMessage message) => network.Send(to, message);
 
+    public void Reconnect(NodeId peer) => network.DiscardBacklog(peer);
+
     public void Load(LoadRequest request) => _ = Task.Run(() => LoadAsync(request));
 
     public void Apply(ApplyJob job)

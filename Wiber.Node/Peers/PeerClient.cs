@@ -20,9 +20,6 @@ internal sealed partial class PeerClient : IDisposable
     /// <summary>Covers a TLS handshake, which is slow in a process that has just started.</summary>
     private static readonly TimeSpan IdentityTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>A page of the archive has about 2 MiB.</summary>
-    private static readonly TimeSpan ArchiveTimeout = TimeSpan.FromSeconds(60);
-
     private static readonly TimeSpan TimeTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(5);
 
@@ -174,13 +171,22 @@ internal sealed partial class PeerClient : IDisposable
     private async Task<byte[]> ExchangeBytesAsync(HttpRequestMessage request, int bytesMax, CancellationToken cancellationToken)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        timeout.CancelAfter(ArchiveTimeout);
         _secret?.WriteTo(request);
         try
         {
             using HttpResponseMessage response = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, timeout.Token);
-            await response.EnsureSuccessStatusCode().Content.LoadIntoBufferAsync(bytesMax, timeout.Token);
-            return await response.Content.ReadAsByteArrayAsync(timeout.Token);
+            byte[] body = response.EnsureSuccessStatusCode().Content.Headers.ContentLength is { } length && length <= bytesMax
+                ? new byte[length]
+                : throw new HttpRequestException($"the response has no length, or exceeds the limit of {bytesMax} bytes");
+            Stream stream = await response.Content.ReadAsStreamAsync(timeout.Token);
+            for (int read = 0; read < body.Length;)
+            {
+                // The timeout restarts with every read, so it does not depend on the size of the body.
+                timeout.CancelAfter(AnswerTimeout);
+                read += await stream.ReadAtLeastAsync(body.AsMemory(read), 1, cancellationToken: timeout.Token);
+            }
+
+            return body;
         }
         catch (Exception exception) when (IsFailure(exception, cancellationToken))
         {

@@ -46,7 +46,9 @@ internal sealed class PeerConnection(Socket socket, PeerServerOptions options, I
         try
         {
             socket.NoDelay = true;
-            socket.SendTimeout = RequestTimeoutMs;
+
+            // The caller times the progress of a response. A send blocks until much of the socket's buffer has drained.
+            socket.SendTimeout = IdleTimeoutMs;
             if (ServeRequests() is { } stream)
             {
                 options.Streams.Serve(stream, End);
@@ -134,7 +136,7 @@ internal sealed class PeerConnection(Socket socket, PeerServerOptions options, I
 
     private Stream OpenStream()
     {
-        var plain = new NetworkStream(socket);
+        var plain = new ThrottledStream(new NetworkStream(socket), options.Streams.Isolation);
         if (options.Tls is null)
         {
             return plain;

@@ -23,6 +23,9 @@ internal sealed class PeerConnector(NodeTls? tls)
     private readonly Lock _sync = new();
     private long _lookupTicks;
 
+    /// <summary>The injected faults, which may slow the connections down.</summary>
+    public PeerIsolation Isolation { get; init; } = new();
+
     /// <summary>The duration of the last successful name lookup. A request with a short timeout adds it to that timeout.</summary>
     public TimeSpan LookupTime => TimeSpan.FromTicks(Volatile.Read(ref _lookupTicks));
 
@@ -67,7 +70,7 @@ internal sealed class PeerConnector(NodeTls? tls)
                 error = await TryConnectAsync(socket, new IPEndPoint(address, target.Port), cancellationToken);
                 if (error == SocketError.Success)
                 {
-                    stream = new PeerSocketStream(socket, () => Close(socket));
+                    stream = new ThrottledStream(new PeerSocketStream(socket, () => Close(socket)), Isolation);
 
                     // The pool would keep its TLS options for life, and with them a certificate that has been replaced.
                     return tls is null ? stream : await tls.AuthenticateAsync(stream, target.Host, cancellationToken);

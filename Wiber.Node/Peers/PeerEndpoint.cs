@@ -16,11 +16,15 @@ namespace Wiber.Node.Peers;
 internal sealed class PeerEndpoint(
     string cluster, uint group, NodeId self, PeerNetwork network, ReplicaLoop loop, ILogger logger)
 {
-    private readonly ConcurrentDictionary<NodeId, PeerConnection> _streams = new();
+    private readonly ConcurrentDictionary<NodeId, PeerStream> _streams = new();
     private volatile string? _lastRefusal;
 
+    /// <summary>The injected faults that apply to connections from peers.</summary>
+    public PeerIsolation Isolation => network.Isolation;
+
     /// <summary>Whether a request is one that begins a stream, and has frames in place of a body.</summary>
-    public static bool IsStream(IHttpRequestFeature request) => request is { Method: "POST", Path: PeerProtocol.StreamPath };
+    public static bool IsStream(IHttpRequestFeature request) =>
+        request is { Method: "POST", Path: PeerProtocol.StreamPath or PeerProtocol.ControlPath };
 
     /// <summary>
     /// Decides on a stream. One that is meant for another node, or for another disk of this one, is refused with 403 before anything
@@ -37,7 +41,11 @@ internal sealed class PeerEndpoint(
                 hello is null ? "the request does not have the headers of a peer stream" : Refusal(hello)!);
         }
 
-        if (!network.TryAddSender(hello))
+        if (context.Request.Path.Value == PeerProtocol.ControlPath)
+        {
+            hello = hello with { IsControl = true };
+        }
+        else if (!network.TryAddSender(hello))
         {
             return RefuseAsync(
                 context,
@@ -54,10 +62,19 @@ internal sealed class PeerEndpoint(
     /// <param name="onEnded">Called at its end.</param>
     public void Serve(PeerStream stream, Action onEnded)
     {
-        _streams.AddOrUpdate(stream.Hello.From, stream.Connection, (_, earlier) => Replace(earlier, stream.Connection));
-        new SteadyWork("peer", () => TryRead(stream), () =>
+        PeerStream? main = stream.Hello.IsControl
+            ? _streams.GetValueOrDefault(stream.Hello.From)
+            : _streams.AddOrUpdate(stream.Hello.From, stream, (_, earlier) => Replace(earlier, stream));
+
+        // The two streams of a link end together. After a kill, the end of the main stream waits behind its backlog.
+        new SteadyWork("peer", () => main is { IsClosing: false } && TryRead(stream, main), () =>
         {
-            End(stream);
+            main?.IsClosing = true;
+            if (stream == main)
+            {
+                End(stream);
+            }
+
             onEnded();
         }).Run();
     }
@@ -69,9 +86,9 @@ internal sealed class PeerEndpoint(
     public void Forget(PeerHello hello) => network.RemoveSender(hello);
 
     /// <summary>A peer has one stream. If it begins another, the earlier one is dead, though nothing may ever say so.</summary>
-    private static PeerConnection Replace(PeerConnection earlier, PeerConnection next)
+    private static PeerStream Replace(PeerStream earlier, PeerStream next)
     {
-        earlier.Abort();
+        earlier.Connection.Abort();
         return next;
     }
 
@@ -107,12 +124,18 @@ internal sealed class PeerEndpoint(
     }
 
     /// <summary>Reads what has come, and has the loop act on it. False at the end of the stream.</summary>
-    private bool TryRead(PeerStream stream)
+    private bool TryRead(PeerStream stream, PeerStream main)
     {
         NodeId from = stream.Hello.From;
         try
         {
             List<RaftMessage> messages = stream.Read(group);
+            if (stream != main && main.IsClosing)
+            {
+                // A late heartbeat would make this node follow a leader that it has seen disconnect.
+                return false;
+            }
+
             var events = new List<ReplicaEvent>(messages.Count);
             foreach (RaftMessage message in messages)
             {
@@ -128,6 +151,10 @@ internal sealed class PeerEndpoint(
             }
 
             return messages.Count > 0;
+        }
+        catch (IOException) when (main.IsClosing)
+        {
+            // The link has ended, and may already have a successor.
         }
         catch (IOException exception) when (exception.InnerException is SocketException { SocketErrorCode: SocketError.TimedOut })
         {
@@ -180,57 +207,11 @@ internal sealed class PeerEndpoint(
     {
         NodeId from = stream.Hello.From;
         network.RemoveSender(stream.Hello);
-        if (_streams.TryRemove(KeyValuePair.Create(from, stream.Connection)) && !network.Isolation.IsFrom(from))
+        if (_streams.TryRemove(KeyValuePair.Create(from, stream)) && !network.Isolation.IsFrom(from))
         {
             loop.TryBring(new ReplicaEvent.Disconnected(from));
         }
     }
-}
-
-/// <summary>A stream that was taken.</summary>
-/// <param name="hello">How it began.</param>
-/// <param name="input">What comes on it.</param>
-/// <param name="connection">What it comes on.</param>
-/// <param name="waiting">Where the sender waits to hear that it was taken; null if it does not.</param>
-internal sealed class PeerStream(PeerHello hello, PeerInput input, PeerConnection connection, Stream? waiting)
-{
-    private static ReadOnlySpan<byte> Continue => "HTTP/1.1 100 Continue\r\n\r\n"u8;
-
-    public PeerHello Hello => hello;
-
-    public PeerConnection Connection => connection;
-
-    /// <summary>Waits for a message and gives it with all that have come behind it; none at the end of the stream.</summary>
-    /// <exception cref="PeerFrameException">Something else came.</exception>
-    public List<RaftMessage> Read(uint group)
-    {
-        waiting?.Write(Continue);
-        waiting = null;
-        var messages = new List<RaftMessage>();
-        Span<byte> header = stackalloc byte[PeerFrame.HeaderBytes];
-        while (messages.Count == 0 || HasWholeFrame(group))
-        {
-            if (input.Waiting.IsEmpty && !input.TryFill())
-            {
-                break;
-            }
-
-            if (!input.TryRead(header))
-            {
-                throw EndedWithin;
-            }
-
-            byte[] payload = GC.AllocateUninitializedArray<byte>(PeerFrame.ReadPayloadBytes(header, group));
-            messages.Add(input.TryRead(payload) ? PeerFrame.Read(header, payload, group) : throw EndedWithin);
-        }
-
-        return messages;
-    }
-
-    private static PeerFrameException EndedWithin => new("the stream ended in the middle of a frame");
-
-    private bool HasWholeFrame(uint group) => input.Waiting is { Length: >= PeerFrame.HeaderBytes } come
-        && come.Length - PeerFrame.HeaderBytes >= PeerFrame.ReadPayloadBytes(come[..PeerFrame.HeaderBytes], group);
 }
 
 /// <summary>How a stream between two nodes begins: the headers that say which node means which.</summary>
@@ -249,8 +230,19 @@ internal sealed record PeerHello(string Cluster, uint Group, NodeId From, NodeAd
     /// <summary>Whether the sender pings this stream. Releases without pings only reply to them.</summary>
     public bool SendsPings { get; init; } = true;
 
+    /// <summary>Whether the sender accepts a <see cref="ControlStream"/>.</summary>
+    public bool AcceptsControl { get; init; }
+
+    /// <summary>Whether this is the hello of a control stream. The request's path specifies that.</summary>
+    public bool IsControl { get; init; }
+
     public void WriteTo(HttpRequestMessage request)
     {
+        if (AcceptsControl)
+        {
+            Add(request, PeerProtocol.ControlHeader, "1");
+        }
+
         if (SendsPings)
         {
             Add(request, PeerProtocol.PingsHeader, "1");
@@ -286,6 +278,7 @@ internal sealed record PeerHello(string Cluster, uint Group, NodeId From, NodeAd
         hello = new PeerHello(headers[PeerProtocol.ClusterHeader].ToString(), group, from, address, to)
         {
             Version = saysVersion ? Math.Max(version, MessageVersion.First) : MessageVersion.First,
+            AcceptsControl = headers.ContainsKey(PeerProtocol.ControlHeader),
             SendsPings = headers.ContainsKey(PeerProtocol.PingsHeader),
         };
         return true;

@@ -62,6 +62,10 @@ internal static class PeerFrame
         ReadIndexReply = 7,
         InstallSnapshot = 8,
         InstallSnapshotReply = 9,
+
+        // Only on a control stream, which earlier releases do not accept.
+        Heartbeat = 10,
+        HeartbeatReply = 11,
     }
 
     [Flags]
@@ -73,6 +77,9 @@ internal static class PeerFrame
         Granted = 4,
         Success = 8,
         NeedsState = 16,
+
+        /// <summary>Earlier releases ignore this flag. They read a rejection of index 0, which counts only as contact.</summary>
+        Receipt = 32,
     }
 
     public static int PayloadBytes(RaftMessage message)
@@ -148,6 +155,15 @@ internal static class PeerFrame
                     reply.HintIndex.Value,
                     reply.HintTerm.Value,
                     reply.ReadRound);
+                break;
+            case Receipt receipt:
+                WriteFields(target, FrameType.AppendEntriesReply, FrameFlags.Receipt | If(receipt.NeedsState, FrameFlags.NeedsState));
+                break;
+            case Heartbeat heartbeat:
+                WriteFields(target, FrameType.Heartbeat, FrameFlags.None, heartbeat.CommitIndex.Value, heartbeat.ReadRound);
+                break;
+            case HeartbeatReply reply:
+                WriteFields(target, FrameType.HeartbeatReply, FrameFlags.None, reply.ReadRound);
                 break;
             case TimeoutNow:
                 WriteFields(target, FrameType.TimeoutNow, FrameFlags.None);
@@ -255,8 +271,12 @@ internal static class PeerFrame
                 term, flags.HasFlag(FrameFlags.Granted), flags.HasFlag(FrameFlags.PreVote)),
             FrameType.AppendEntries => new AppendEntries(
                 term, IndexOf(a), TermOf(b), ReadEntries(payload, header, IndexOf(a), term, group), IndexOf(c), d),
+            FrameType.AppendEntriesReply when flags.HasFlag(FrameFlags.Receipt) => new Receipt(
+                term, flags.HasFlag(FrameFlags.NeedsState)),
             FrameType.AppendEntriesReply => new AppendEntriesReply(
                 term, flags.HasFlag(FrameFlags.Success), IndexOf(a), IndexOf(b), TermOf(c), d, flags.HasFlag(FrameFlags.NeedsState)),
+            FrameType.Heartbeat => new Heartbeat(term, IndexOf(a), b),
+            FrameType.HeartbeatReply => new HeartbeatReply(term, a),
             FrameType.TimeoutNow => new TimeoutNow(term),
             FrameType.ReadIndex => new ReadIndex(term, a),
             FrameType.ReadIndexReply => new ReadIndexReply(term, a, IndexOf(b)),
@@ -266,6 +286,13 @@ internal static class PeerFrame
                 + "check that the peer runs a compatible version of Wiber"),
         };
     }
+
+    /// <summary>Describes a frame whose header <see cref="ReadPayloadBytes"/> accepted; null unless only a leader sends it.</summary>
+    /// <exception cref="PeerFrameException">The term is out of range.</exception>
+    public static Arriving? ReadIncomplete(ReadOnlySpan<byte> header) =>
+        (FrameType)header[8] is FrameType.AppendEntries or FrameType.InstallSnapshot
+            ? new Arriving(TermOf(BinaryPrimitives.ReadUInt64LittleEndian(header[16..])))
+            : null;
 
     private static LogIndex IndexOf(ulong value) => new(InRange(value));
 

@@ -29,12 +29,21 @@ internal sealed class PeerInput(Stream stream)
         return read > 0;
     }
 
+    /// <summary>Takes the bytes that are available, and waits only if there are none. Returns 0 at the end of the stream.</summary>
+    public int ReadSome(Span<byte> target) => Waiting.IsEmpty ? stream.Read(target) : TakeInto(target);
+
     /// <summary>Takes as many bytes as the target has, and waits for those that have not come; false if they never do.</summary>
     public bool TryRead(Span<byte> target)
+    {
+        int taken = TakeInto(target);
+        return stream.ReadAtLeast(target[taken..], target.Length - taken, throwOnEndOfStream: false) == target.Length - taken;
+    }
+
+    private int TakeInto(Span<byte> target)
     {
         int taken = Math.Min(target.Length, _end - _start);
         Waiting[..taken].CopyTo(target);
         _start += taken;
-        return stream.ReadAtLeast(target[taken..], target.Length - taken, throwOnEndOfStream: false) == target.Length - taken;
+        return taken;
     }
 }

@@ -10,6 +10,17 @@ namespace Wiber.Node.Peers;
 internal sealed class PeerIsolation
 {
     private volatile Cut? _cut;
+    private volatile LinkThrottle? _throttle;
+
+    /// <summary>The delay and rate of this node's connections to and from all peers; null for full speed.</summary>
+    public LinkSlowdown? Slowdown
+    {
+        get => _throttle?.Slowdown;
+        set => _throttle = value is null ? null : new LinkThrottle(value);
+    }
+
+    /// <summary>Enforces <see cref="Slowdown"/>.</summary>
+    public LinkThrottle? Throttle => _throttle;
 
     /// <summary>Whether this node is cut off from anyone.</summary>
     public bool IsAny => _cut is not null;
@@ -38,8 +49,8 @@ internal sealed class PeerIsolation
         peers.Values.SelectMany(places => places).Select(place => place.Peers.Authority)
             .ToFrozenSet(StringComparer.OrdinalIgnoreCase));
 
-    /// <summary>Lets everything through again.</summary>
-    public void Heal() => _cut = null;
+    /// <summary>Lets everything through again, at full speed.</summary>
+    public void Heal() => (_cut, _throttle) = (null, null);
 
     /// <param name="Names">The nodes; all, if nothing is given.</param>
     /// <param name="Authorities">Where they are reached.</param>

@@ -1,7 +1,5 @@
 using System.Collections.Immutable;
 using System.Diagnostics;
-using System.Net;
-using System.Net.Http.Headers;
 using System.Threading.Channels;
 using Wiber.Client.Transport;
 using Wiber.Node.Raft;
@@ -16,12 +14,6 @@ namespace Wiber.Node.Peers;
 internal sealed class PeerLink : IAsyncDisposable
 {
     private const int MessagesMax = 4_096;
-
-    /// <summary>
-    /// The length that the endless body claims to have. A chunked one would be taken apart by the server on a thread of its own,
-    /// a wake-up for every message.
-    /// </summary>
-    private const long EndlessBytes = 1L << 62;
 
     private static readonly TimeSpan RetryDelayMin = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan RetryDelayMax = TimeSpan.FromMilliseconds(500);
@@ -40,6 +32,7 @@ internal sealed class PeerLink : IAsyncDisposable
     private Task _run = Task.CompletedTask;
     private volatile bool _isConnected;
     private volatile PeerFrameWriter? _writer;
+    private volatile ControlStream? _control;
     private volatile Attempt? _attempt;
     private long _confirmedAt;
     private bool _hasQueued;
@@ -93,7 +86,13 @@ internal sealed class PeerLink : IAsyncDisposable
     /// <summary>Queues a message, or drops it if the peer is away or too slow. One caller at a time, like <see cref="Flush"/>.</summary>
     public void Send(RaftMessage message)
     {
-        if (_isConnected)
+        if ((ControlStream.Carries(message) && _control?.TrySend(message) == true) || message is Heartbeat or HeartbeatReply)
+        {
+            return;
+        }
+
+        // Heartbeats that pile up behind a backlog must leave capacity for entries: after a gap, Raft resends all that follow.
+        if (_isConnected && (message is not AppendEntries { Entries.Count: 0 } || QueuedMessages < MessagesMax / 4))
         {
             _queue.Writer.TryWrite(message);
             _hasQueued = true;
@@ -107,6 +106,7 @@ internal sealed class PeerLink : IAsyncDisposable
     /// <summary>Writes what is queued, as far as the connection takes it at once; the rest follows.</summary>
     public void Flush()
     {
+        _control?.Flush();
         if (_hasQueued)
         {
             _hasQueued = false;
@@ -136,6 +136,7 @@ internal sealed class PeerLink : IAsyncDisposable
         else
         {
             writer.Ping(isReceiving: inbound is not null);
+            _control?.Ping();
         }
     }
 
@@ -232,30 +233,15 @@ internal sealed class PeerLink : IAsyncDisposable
 
     private async Task StreamAsync(NodeAddress address, Attempt attempt)
     {
-        // Whatever accepts the connection and does not respond may not be a node; the next address is tried then.
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
-        ended.CancelAfter(PeerConnector.ConnectTimeout);
-        var content = new StreamContent(
-            this,
-            address,
-            () =>
+        var content = new PeerStreamContent(
+            (stream, cancellationToken) =>
             {
-                ended.CancelAfter(Timeout.InfiniteTimeSpan);
                 attempt.NoteConnected();
+                return WriteFramesAsync(stream, address, cancellationToken);
             },
             ended);
-        using var request = new HttpRequestMessage(HttpMethod.Post, new Uri(address.Peers, PeerProtocol.StreamPath))
-        {
-            Version = HttpVersion.Version11,
-            VersionPolicy = HttpVersionPolicy.RequestVersionExact,
-            Content = content,
-        };
-        _options.Hello.WriteTo(request);
-        _options.Secret?.WriteTo(request);
-
-        // The peer says whether it takes the stream before the first message is on its way.
-        request.Headers.ExpectContinue = true;
-
+        using HttpRequestMessage request = content.CreateRequest(new Uri(address.Peers, PeerProtocol.StreamPath), _options);
         Task<string> rejection = SendAsync(request, ended.Token);
         try
         {
@@ -315,6 +301,8 @@ internal sealed class PeerLink : IAsyncDisposable
         _logger.LogInformation("connected to peer {Peer} at {Uri}", _options.Hello.To, address.Peers);
         await stream.FlushAsync(cancellationToken);
         Confirm();
+        await using var control = new ControlStream(_options, _traffic, _http, address.Peers, () => Version);
+        _control = control;
         _writer = writer;
         _isConnected = true;
         try
@@ -325,6 +313,7 @@ internal sealed class PeerLink : IAsyncDisposable
         finally
         {
             _writer = null;
+            _control = null;
         }
     }
 
@@ -356,50 +345,6 @@ internal sealed class PeerLink : IAsyncDisposable
         {
             Volatile.Write(ref _since, Stopwatch.GetTimestamp());
             _isConnected = true;
-        }
-    }
-
-    /// <summary>A request body that is written for as long as the connection lives.</summary>
-    private sealed class StreamContent : HttpContent
-    {
-        private readonly PeerLink _link;
-        private readonly NodeAddress _address;
-        private readonly Action _onConnected;
-        private readonly CancellationTokenSource _ended;
-
-        public StreamContent(PeerLink link, NodeAddress address, Action onConnected, CancellationTokenSource ended)
-        {
-            _link = link;
-            _address = address;
-            _onConnected = onConnected;
-            _ended = ended;
-            Headers.ContentType = new MediaTypeHeaderValue(PeerProtocol.ContentType);
-        }
-
-        /// <summary>Ends when nothing is written any more; done already if writing never began.</summary>
-        public Task Writing { get; private set; } = Task.CompletedTask;
-
-        protected override async Task SerializeToStreamAsync(Stream stream, TransportContext? context)
-        {
-            _onConnected();
-            CancellationToken ended = _ended.Token;
-            Writing = _link.WriteFramesAsync(stream, _address, ended);
-            await Writing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-
-            // The failure of a body would be as dear as one of a socket (PeerSocketStream), and so would one that ends too soon:
-            // the request is given up instead.
-            if (!ended.IsCancellationRequested)
-            {
-                await _ended.CancelAsync();
-            }
-
-            ended.ThrowIfCancellationRequested();
-        }
-
-        protected override bool TryComputeLength(out long length)
-        {
-            length = EndlessBytes;
-            return true;
         }
     }
 }

@@ -29,8 +29,9 @@ internal sealed class PeerMessageLog(Func<long> nowUs, Func<long> monotonicMs)
     /// <summary>Writes a message down, if anybody wants to know.</summary>
     public void Record(NodeId from, NodeId to, RaftMessage message, string outcome)
     {
+        // The progress of a frame is not a message of its own; the frame is recorded when it is complete.
         long untilMs = Volatile.Read(ref _wantedUntilMs);
-        if (untilMs == NeverAsked || monotonicMs() is var nowMs && nowMs >= untilMs)
+        if (untilMs == NeverAsked || message is Arriving or Receipt || monotonicMs() is var nowMs && nowMs >= untilMs)
         {
             return;
         }

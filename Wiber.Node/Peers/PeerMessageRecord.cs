@@ -48,8 +48,8 @@ internal static class PeerMessageKind
 
     public static string Of(RaftMessage message) => message switch
     {
-        AppendEntries => Replication,
-        AppendEntriesReply => ReplicationReply,
+        AppendEntries or Heartbeat => Replication,
+        AppendEntriesReply or HeartbeatReply => ReplicationReply,
         RequestVote { IsPreVote: true } => "pre_vote",
         RequestVote => "request_vote",
         RequestVoteReply { IsPreVote: true } => "pre_vote_reply",

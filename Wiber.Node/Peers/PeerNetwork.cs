@@ -42,7 +42,7 @@ internal sealed class PeerNetwork : IAsyncDisposable
     {
         Traffic = traffic;
         Liveness = liveness;
-        Connector = new PeerConnector(security.Tls);
+        Connector = new PeerConnector(security.Tls) { Isolation = traffic.Isolation };
         _cluster = addresses.Cluster;
         _group = group;
         _self = self;
@@ -174,6 +174,15 @@ internal sealed class PeerNetwork : IAsyncDisposable
         }
     }
 
+    /// <summary>Replaces the connection to a peer. An isolated peer must notice nothing but silence.</summary>
+    public void DiscardBacklog(NodeId peer)
+    {
+        if (!Isolation.IsFrom(peer))
+        {
+            FindLink(peer)?.Replace("this node has stepped down, and discards the entries in flight");
+        }
+    }
+
     /// <summary>The link to a node; null if it is neither a member nor has a stream to this node.</summary>
     public PeerLink? FindLink(NodeId peer) => _links.GetValueOrDefault(peer);
 
@@ -265,7 +274,7 @@ internal sealed class PeerNetwork : IAsyncDisposable
     {
         NodeAddress own = _addresses.Own(_self);
         var options = new PeerLinkOptions(
-            new PeerHello(_cluster, _group, _self.Id, own, peer),
+            new PeerHello(_cluster, _group, _self.Id, own, peer) { AcceptsControl = true },
             () => _addresses.Of(peer.Value, _members.Find(peer)),
             address => _addresses.NoteFound(peer.Value, address),
             _secret,

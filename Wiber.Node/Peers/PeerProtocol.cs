@@ -18,6 +18,9 @@ internal static class PeerProtocol
 
     public const string StreamPath = "/raft/v1/stream";
 
+    /// <summary>POST: the second stream of a link, see <see cref="ControlStream"/>.</summary>
+    public const string ControlPath = "/raft/v1/control";
+
     /// <summary>GET: who is there and what it knows, see <see cref="PeerIdentity"/>.</summary>
     public const string IdentityPath = "/raft/v1/identity";
 
@@ -60,6 +63,9 @@ internal static class PeerProtocol
 
     /// <summary>Present on a stream whose sender sends a <see cref="PeerPing"/> at regular intervals.</summary>
     public const string PingsHeader = "Wiber-Pings";
+
+    /// <summary>Present on a stream whose sender accepts a <see cref="ControlStream"/>.</summary>
+    public const string ControlHeader = "Wiber-Control-Stream";
 
     /// <summary>With it every request shows the cluster's secret, if there is one.</summary>
     public const string SecretHeader = "Wiber-Peer-Secret";

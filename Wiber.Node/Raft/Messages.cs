@@ -78,3 +78,26 @@ public sealed record ReadIndexReply(Term Term, ulong RequestId, LogIndex Index) 
 
 /// <summary>The leader asks a follower whose log is complete to campaign at once (thesis §3.10).</summary>
 public sealed record TimeoutNow(Term Term) : RaftMessage(Term);
+
+/// <summary>
+/// More bytes of the leader's next <see cref="AppendEntries"/> or <see cref="InstallSnapshot"/> have arrived. No node sends this
+/// message: the receiving transport creates it from the header of an incomplete frame.
+/// </summary>
+internal sealed record Arriving(Term Term) : RaftMessage(Term);
+
+/// <summary>
+/// The reply to <see cref="Arriving"/>. It acknowledges no entry and confirms no read, because the bytes may have left the leader
+/// long ago.
+/// </summary>
+/// <param name="Term">The follower's term.</param>
+/// <param name="NeedsState">As in <see cref="AppendEntriesReply"/>, which is how earlier releases read a receipt.</param>
+internal sealed record Receipt(Term Term, bool NeedsState) : RaftMessage(Term);
+
+/// <summary>A heartbeat that may overtake the entries in flight, and therefore does not check the follower's log.</summary>
+/// <param name="Term">The leader's term.</param>
+/// <param name="CommitIndex">The last committed entry that the follower has acknowledged.</param>
+/// <param name="ReadRound">As in <see cref="AppendEntries"/>.</param>
+internal sealed record Heartbeat(Term Term, LogIndex CommitIndex, ulong ReadRound) : RaftMessage(Term);
+
+/// <summary>The reply to <see cref="Heartbeat"/>.</summary>
+internal sealed record HeartbeatReply(Term Term, ulong ReadRound) : RaftMessage(Term);

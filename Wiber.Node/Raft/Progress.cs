@@ -55,6 +55,15 @@ internal sealed class Progress(NodeId id, MemberRole role, LogIndex next)
 
     public int InflightCount => _inflight.Count;
 
+    /// <summary>The tick of the last reply that shows that the path of the entries works.</summary>
+    public long ReachedTick { get; set; }
+
+    /// <summary>The tick at which the follower last reported more bytes of entries or of a snapshot.</summary>
+    public long DeliveredTick { get; set; }
+
+    /// <summary>The tick at which the follower last acknowledged a new entry or snapshot chunk.</summary>
+    public long AcknowledgedTick { get; set; }
+
     /// <summary>The follower answered.</summary>
     public void Heard()
     {

@@ -94,6 +94,7 @@ public sealed partial class RaftCore
         _transferTarget = null;
         _uncommittedBytes = 0;
         _recentCommits = 0;
+        _transitTick = null;
         FailPendingReads();
     }
 
@@ -125,6 +126,13 @@ public sealed partial class RaftCore
 
     private void TickLeader()
     {
+        _leaderTick++;
+        if (!TickTransit())
+        {
+            Resign("its entries reach the majority too slowly");
+            return;
+        }
+
         _recentCommits /= 2;
         TickTransfer();
         TickJoiners();
@@ -137,7 +145,7 @@ public sealed partial class RaftCore
             Array.ForEach(_followers, follower => follower.EndPeriod());
             if (!hasQuorum && !Has(RaftDefects.NoCheckQuorum))
             {
-                BecomeFollower(CurrentTerm, null, "lost contact with the majority");
+                Resign("lost contact with the majority");
                 return;
             }
         }
@@ -182,6 +190,7 @@ public sealed partial class RaftCore
         foreach (Progress follower in _followers)
         {
             SendAppend(follower, []);
+            SendOvertakingHeartbeat(follower);
         }
     }
 
@@ -249,7 +258,7 @@ public sealed partial class RaftCore
             return;
         }
 
-        follower.Heard();
+        NoteReached(follower);
         follower.NeedsState = reply.NeedsState;
         AnswerReadRound(follower, reply.ReadRound);
         if (reply.IsSuccess)
@@ -257,6 +266,7 @@ public sealed partial class RaftCore
             Invariant.Require(reply.Index <= _log.LastIndex, "a follower acknowledged an entry that its leader does not have");
             if (follower.Matched(reply.Index))
             {
+                NoteAcknowledged(follower);
                 AdvanceCommit();
                 ContinueTransfer(follower);
             }
@@ -289,6 +299,8 @@ public sealed partial class RaftCore
 
         CommitIndex = reached;
         _recentCommits++;
+        _transitTick = null;
+        NoteProgress();
         StartDeferredReads();
         ResignIfRemoved();
     }

@@ -66,6 +66,7 @@ public sealed partial class RaftCore
             Messages = messages,
             Loads = _loads.ToArray(),
             SnapshotLoads = _snapshotLoads.ToArray(),
+            Reconnects = _reconnects.ToArray(),
             Reads = _confirmedReads.ToArray(),
             RoleChanges = _roleChanges.ToArray(),
             Membership = _isMembershipChanged ? Membership : null,
@@ -77,6 +78,7 @@ public sealed partial class RaftCore
         _unwrittenChunks.Clear();
         _loads.Clear();
         _snapshotLoads.Clear();
+        _reconnects.Clear();
         _confirmedReads.Clear();
         _roleChanges.Clear();
         _truncateFrom = null;

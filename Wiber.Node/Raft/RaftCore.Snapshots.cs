@@ -52,6 +52,10 @@ public sealed partial class RaftCore
             // The log moved on meanwhile: between this state and the log there would be a gap.
             transfer.Restart();
         }
+        else if (piece.SnapshotId == transfer.SnapshotId && piece.Offset != transfer.Offset)
+        {
+            transfer.Reload();
+        }
         else
         {
             transfer.Send(piece);
@@ -86,10 +90,8 @@ public sealed partial class RaftCore
         SnapshotTransfer transfer = follower.Transfer ??= new SnapshotTransfer();
         if (!transfer.IsBusy)
         {
-            transfer.Load();
-            _snapshotLoads.Add(
-                new SnapshotLoad(
-                    follower.Id, transfer.SnapshotId, transfer.Offset, _options.SnapshotChunkBytesMax, transfer.StateIndexMin));
+            int bytes = transfer.Load(_options.SnapshotChunkBytesMax);
+            _snapshotLoads.Add(new SnapshotLoad(follower.Id, transfer.SnapshotId, transfer.Offset, bytes, transfer.StateIndexMin));
         }
     }
 
@@ -103,10 +105,15 @@ public sealed partial class RaftCore
             return;
         }
 
-        follower.Heard();
+        NoteReached(follower);
         if (follower.Transfer is not { } transfer || transfer.SnapshotId != reply.SnapshotId || transfer.SnapshotId == 0)
         {
             return;
+        }
+
+        if (reply.NextOffset > transfer.Offset)
+        {
+            NoteAcknowledged(follower);
         }
 
         transfer.Need(reply.StateIndexMin);
@@ -151,7 +158,7 @@ public sealed partial class RaftCore
 
         if (!hasLog && !_options.HasMessagesThrough(link.Index))
         {
-            // The leader repeats the chunk after a timeout, by which time the node may have fetched the messages.
+            // The leader probes again after a timeout, by which time the node may have fetched the messages.
             Send(from, new InstallSnapshotReply(CurrentTerm, chunk.SnapshotId, 0, LogIndex.Zero));
             return;
         }

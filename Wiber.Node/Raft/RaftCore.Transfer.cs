@@ -12,7 +12,7 @@ public sealed partial class RaftCore
 
     /// <summary>
     /// Hands leadership to a follower: brings its log up to date, then asks it to campaign at once. Given up after an election
-    /// timeout.
+    /// timeout in which replication has not advanced.
     /// </summary>
     /// <param name="target">The follower, or nothing for the one that is furthest along.</param>
     /// <returns>Whether a transfer began.</returns>

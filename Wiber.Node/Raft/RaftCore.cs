@@ -139,6 +139,18 @@ public sealed partial class RaftCore
             case AppendEntriesReply reply:
                 OnAppendEntriesReply(from, reply);
                 break;
+            case Arriving:
+                OnArriving(from);
+                break;
+            case Receipt:
+                OnReceipt(from);
+                break;
+            case Heartbeat heartbeat:
+                OnHeartbeat(from, heartbeat);
+                break;
+            case HeartbeatReply reply:
+                OnHeartbeatReply(from, reply);
+                break;
             case TimeoutNow:
                 OnTimeoutNow(from);
                 break;
@@ -202,7 +214,7 @@ public sealed partial class RaftCore
                 OnRequestVoteReply(from, reply);
                 return false;
             default:
-                bool isFromLeader = message is AppendEntries or InstallSnapshot;
+                bool isFromLeader = message is AppendEntries or InstallSnapshot or Arriving or Heartbeat;
                 BecomeFollower(message.Term, isFromLeader ? from : null, $"{from} is in term {message.Term}");
                 return true;
         }

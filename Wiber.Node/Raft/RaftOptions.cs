@@ -42,6 +42,15 @@ public sealed record RaftOptions
     /// <summary>Bytes under way to one follower before the leader waits for an answer.</summary>
     public long InflightBytesMax { get; init; } = 8 * 1024 * 1024;
 
+    /// <summary>With this many bytes in flight to a follower, the leader also sends heartbeats that overtake them.</summary>
+    public int BacklogBytesMin { get; init; } = 32 * 1024;
+
+    /// <summary>
+    /// A leader steps down if bytes arrive for this long without completing a message that its next commit needs. The limit
+    /// doubles each time, so it does not limit the size of an entry.
+    /// </summary>
+    public int TransitTicksMax { get; init; } = 3_000;
+
     /// <summary>Bytes of recent entries kept in memory for followers and readers.</summary>
     public long TailBytesMax { get; init; } = 8 * 1024 * 1024;
 
@@ -111,4 +120,7 @@ internal enum RaftDefects
     /// A snapshot is taken over although the log in front of it is there, and with it goes what was acknowledged.
     /// </summary>
     ResetsMatchingLog = 1024,
+
+    /// <summary>A leader confirms reads with receipts, which may be older than the reads.</summary>
+    ReadsOnContact = 2048,
 }

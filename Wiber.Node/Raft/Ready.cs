@@ -32,6 +32,9 @@ public sealed class Ready
 
     public required IReadOnlyList<SnapshotLoad> SnapshotLoads { get; init; }
 
+    /// <summary>The peers whose connections are to be replaced, which discards the messages in flight.</summary>
+    public required IReadOnlyList<NodeId> Reconnects { get; init; }
+
     /// <summary>The membership that is in force from now on, if it changed.</summary>
     public Membership? Membership { get; init; }
 

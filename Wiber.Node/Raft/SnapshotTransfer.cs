@@ -1,9 +1,19 @@
 namespace Wiber.Node.Raft;
 
-/// <summary>A snapshot on its way to a follower, one piece at a time.</summary>
+/// <summary>
+/// A snapshot in transit to a follower, one chunk at a time. Only a reply that advances the offset releases a full chunk. At the
+/// start and after a timeout, the leader sends a probe instead: the first few bytes of the chunk. A follower that lacks them
+/// advances; one that is still receiving the chunk, or is not ready for it, does not. So a slow link carries no chunk twice.
+/// </summary>
 internal sealed class SnapshotTransfer
 {
+    private const int ProbeBytes = 128;
+
     private int _ticksSinceSent;
+    private bool _hasAdvanced;
+
+    /// <summary>The size of the largest chunk that was sent for the current offset.</summary>
+    public int InflightBytes { get; private set; }
 
     /// <summary>Which snapshot; 0 until its first piece was read.</summary>
     public ulong SnapshotId { get; private set; }
@@ -22,12 +32,18 @@ internal sealed class SnapshotTransfer
     /// <summary>A piece is being read.</summary>
     public bool IsLoading { get; private set; }
 
-    /// <summary>The next piece is asked for.</summary>
-    public void Load()
+    /// <summary>Starts to read the next chunk, and returns its maximum size.</summary>
+    public int Load(int chunkBytesMax)
     {
+        int bytes = _hasAdvanced ? chunkBytesMax : Math.Min(ProbeBytes, chunkBytesMax);
+        _hasAdvanced = false;
         IsBusy = true;
         IsLoading = true;
+        return bytes;
     }
+
+    /// <summary>Discards a chunk because the offset has changed while it was read.</summary>
+    public void Reload() => IsBusy = IsLoading = false;
 
     /// <summary>A piece goes out; if it is the first of another snapshot, everything begins anew.</summary>
     public void Send(SnapshotPiece piece)
@@ -40,6 +56,7 @@ internal sealed class SnapshotTransfer
         }
 
         TotalBytes = piece.TotalBytes;
+        InflightBytes = Math.Max(InflightBytes, piece.Data.Length);
         Wait();
     }
 
@@ -68,14 +85,20 @@ internal sealed class SnapshotTransfer
     /// <returns>Whether that is all of it.</returns>
     public bool Received(long offset)
     {
-        Offset = Math.Min(offset, TotalBytes);
+        if (offset != Offset)
+        {
+            _hasAdvanced = offset > Offset;
+            Offset = Math.Min(offset, TotalBytes);
+            InflightBytes = 0;
 
-        // Who wants it from the beginning cannot use what there is now, or is at another one: that takes its time.
-        IsBusy = IsLoading || Offset == 0;
+            // A follower that starts over is fetching the archive or installing another snapshot, which takes time.
+            IsBusy = IsLoading || Offset == 0;
+        }
+
         return Offset == TotalBytes;
     }
 
-    /// <summary>One tick of time went by; a piece that is not answered in time is sent again.</summary>
+    /// <summary>One tick of time went by; a chunk that is not acknowledged in time is followed by a probe.</summary>
     public void Tick(int patienceTicks)
     {
         if (IsBusy && !IsLoading && ++_ticksSinceSent >= patienceTicks)

@@ -16,6 +16,9 @@ internal interface IReplicaOutput
     /// <summary>Sends a message. It may be lost, late or doubled.</summary>
     public void Send(NodeId to, RaftMessage message);
 
+    /// <summary>Replaces the connection to a peer, which discards the messages in flight.</summary>
+    public void Reconnect(NodeId peer);
+
     /// <summary>Reads entries for a follower; they come back with <see cref="Replica.Loaded"/>.</summary>
     public void Load(LoadRequest request);
 
@@ -61,6 +64,12 @@ internal sealed record ReplicaStatus(
     /// <summary>On a leader, the bytes of the entries that are appended and not applied yet.</summary>
     public long UnappliedBytes { get; init; }
 
+    /// <inheritdoc cref="RaftCore.ProgressCount"/>
+    public ulong ProgressCount { get; init; }
+
+    /// <inheritdoc cref="RaftCore.IsTransferring"/>
+    public bool IsTransferring { get; init; }
+
     /// <summary>Whether the membership in force can no longer be taken back.</summary>
     public bool IsMembershipCommitted => MembershipIndex <= CommitIndex;
 }
@@ -71,7 +80,7 @@ internal sealed record ReplicaOptions
     /// <summary>Proposals waiting for their end.</summary>
     public int ProposalsPendingMax { get; init; } = 65_536;
 
-    /// <summary>How long a proposal waits before its outcome is called unknown.</summary>
+    /// <summary>How long a proposal waits without progress in its replication before its outcome is unknown.</summary>
     public required int ProposalTimeoutTicks { get; init; }
 
     /// <summary>

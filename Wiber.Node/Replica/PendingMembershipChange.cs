@@ -68,6 +68,15 @@ internal sealed class MembershipChangeTable(RaftCore core, ReplicaOptions option
         }
     }
 
+    /// <summary>Replication has advanced.</summary>
+    public void ExtendDeadlines(long nowTick)
+    {
+        foreach (PendingMembershipChange pending in _pending.Where(each => each.Term == core.CurrentTerm))
+        {
+            pending.DeadlineTick = nowTick + options.ProposalTimeoutTicks;
+        }
+    }
+
     /// <summary>Leadership is lost: mostly the next leader settles what waits within an election.</summary>
     public void ShortenDeadlines(long nowTick)
     {

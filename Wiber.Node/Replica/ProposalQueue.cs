@@ -298,6 +298,18 @@ internal sealed class ProposalTable(RaftCore core, ReplicaOptions options)
         }
     }
 
+    /// <summary>Replication has advanced. That does not help a committed proposal, which waits for this node's disk.</summary>
+    public void ExtendDeadlines(long nowTick)
+    {
+        foreach (PendingProposal pending in _byIndex.Values)
+        {
+            if (pending.Index > core.CommitIndex && pending.Term == core.CurrentTerm)
+            {
+                pending.DeadlineTick = nowTick + options.ProposalTimeoutTicks;
+            }
+        }
+    }
+
     /// <summary>Leadership is lost: mostly the next leader settles what waits within an election.</summary>
     public void ShortenDeadlines(long nowTick)
     {

@@ -33,6 +33,7 @@ internal sealed class Replica
     private LogIndex _handedOver;
     private LogIndex? _installing;
     private long _nowTick;
+    private ulong _sweptProgress;
 
     public Replica(
         RaftCore core, IReplicaOutput output, HybridClock clock, ReplicaOptions options, Action<RoleChange> onRoleChange)
@@ -71,6 +72,8 @@ internal sealed class Replica
     {
         VotedFor = _core.VotedFor,
         LeaderCommitIndex = _core.LeaderCommitIndex,
+        ProgressCount = _core.ProgressCount,
+        IsTransferring = _core.IsTransferring,
         UnappliedBytes = _core.UncommittedBytes + InflightBytes(),
     };
 
@@ -104,8 +107,7 @@ internal sealed class Replica
         _core.Tick();
         if (_nowTick % _options.SweepTicks == 0)
         {
-            _proposals.Sweep(_nowTick);
-            _membershipChanges.Sweep(_nowTick);
+            Sweep();
         }
 
         if (LeadsBehindSnapshot && !_core.IsTransferring)
@@ -273,6 +275,11 @@ internal sealed class Replica
             }
         }
 
+        foreach (NodeId peer in ready.Reconnects)
+        {
+            _output.Reconnect(peer);
+        }
+
         foreach (LoadRequest load in ready.Loads)
         {
             _output.Load(load);
@@ -312,6 +319,19 @@ internal sealed class Replica
 
     /// <summary>The state machine can go on only with a snapshot: entries that it did not apply are gone.</summary>
     private bool IsBehindSnapshot => _handedOver < _core.PreviousIndex;
+
+    private void Sweep()
+    {
+        if (_core.Role == Role.Leader && _core.ProgressCount != _sweptProgress)
+        {
+            _proposals.ExtendDeadlines(_nowTick);
+            _membershipChanges.ExtendDeadlines(_nowTick);
+        }
+
+        _sweptProgress = _core.ProgressCount;
+        _proposals.Sweep(_nowTick);
+        _membershipChanges.Sweep(_nowTick);
+    }
 
     private void HandOver(LogIndex applicable)
     {

@@ -3,8 +3,8 @@ using Wiber.Node.Raft;
 namespace Wiber.Node.Replica;
 
 /// <summary>
-/// Detects that this node has stopped receiving new messages: it has no leader, or it applies none of the entries that its leader
-/// has committed. Every protocol uses this one signal to send waiting readers to another node.
+/// Detects that this node has stopped receiving new messages: it has no leader, or it neither receives nor applies the entries that
+/// its leader has committed. Every protocol uses this one signal to send waiting readers to another node.
 /// </summary>
 /// <remarks>It counts checks instead of measuring time, so a process that was paused is not stalled when it resumes.</remarks>
 internal sealed class StallWatch : IAsyncDisposable
@@ -21,6 +21,7 @@ internal sealed class StallWatch : IAsyncDisposable
     // Never disposed: readers may still hold the token, and a source without a timer owns no resources.
     private volatile CancellationTokenSource _stalled = new();
     private LogIndex _lastApplied;
+    private ulong _lastProgress;
     private int _checksWithoutProgress;
 
     /// <param name="status">Returns the replica's status.</param>
@@ -68,10 +69,14 @@ internal sealed class StallWatch : IAsyncDisposable
             // No other node serves readers better than a slow leader, and a leader without a majority steps down.
             bool isCurrent = status.Role == Role.Leader
                 || (status.Leader is not null && applied >= status.KnownCommitIndex);
-            _checksWithoutProgress = isCurrent || applied > _lastApplied
+            bool isReceivingNext = status.ProgressCount != _lastProgress
+                && applied >= status.CommitIndex
+                && !status.AwaitsSnapshot;
+            _checksWithoutProgress = isCurrent || isReceivingNext || applied > _lastApplied
                 ? 0
                 : Math.Min(_checksWithoutProgress + failedChecks, _checksMax);
             _lastApplied = applied;
+            _lastProgress = status.ProgressCount;
             if (_checksWithoutProgress == _checksMax)
             {
                 // The readers' callbacks run in the thread pool, outside the lock.

@@ -237,8 +237,15 @@ internal sealed class MemberChanges(NodeContext node, PeerClient peers)
                 throw new ProblemException(MemberProblems.NoSuccessor());
             }
 
-            while (node.Loop.Status is { Role: Role.Leader } or { Leader: null })
+            ulong progress = node.Loop.Status.ProgressCount;
+            while (node.Loop.Status is ({ Role: Role.Leader } or { Leader: null }) and var status)
             {
+                if (status.IsTransferring && status.ProgressCount != progress)
+                {
+                    progress = status.ProgressCount;
+                    timeout.CancelAfter(HandOverTimeout);
+                }
+
                 await Task.Delay(StatusPoll, timeout.Token);
             }
         }

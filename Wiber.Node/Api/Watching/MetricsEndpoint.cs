@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
@@ -38,7 +39,13 @@ internal sealed class MetricsEndpoint(MetricRegistry metrics)
 internal sealed class HealthEndpoints(
     ReplicaLoop loop, Applier applier, PeerNetwork peers, Archiver archiver, MessageBroker broker)
 {
-    public static Task HandleHealthAsync(HttpContext context) => context.Response.WriteAsync("ok\n", context.RequestAborted);
+    /// <summary>The header lets a waiting client tell a slow link between nodes from a node that does nothing.</summary>
+    public Task HandleHealthAsync(HttpContext context)
+    {
+        ulong progress = loop.Status.ProgressCount + applier.AppliedIndex.Value;
+        context.Response.Headers["Wiber-Progress"] = progress.ToString(CultureInfo.InvariantCulture);
+        return context.Response.WriteAsync("ok\n", context.RequestAborted);
+    }
 
     public Task HandleReadyAsync(HttpContext context)
     {

@@ -18,7 +18,7 @@ internal sealed class TimerWatch(string node, int timeoutTicksMax)
     /// <summary>A message was handled.</summary>
     public void Received(NodeId from, RaftMessage message, Term termBefore, RaftCore core)
     {
-        bool isFromLeader = message is AppendEntries or InstallSnapshot && message.Term >= termBefore;
+        bool isFromLeader = message is AppendEntries or InstallSnapshot or Arriving or Heartbeat && message.Term >= termBefore;
         bool isVoteGranted = message is RequestVote { IsPreVote: false }
             && message.Term == core.CurrentTerm
             && core.VotedFor == from;

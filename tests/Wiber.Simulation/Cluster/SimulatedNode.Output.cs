@@ -29,8 +29,10 @@ internal sealed partial class SimulatedNode : IReplicaOutput
     {
         _world.Trace.Line(Name, $"-> {to} {message}");
         _checker.Sent(Id, _core!, Record, to, message);
-        _send(Id, to, message);
+        _network.Send(Id, to, message);
     }
+
+    void IReplicaOutput.Reconnect(NodeId peer) => _network.DiscardBacklog(Id, peer);
 
     void IReplicaOutput.Load(LoadRequest request)
     {

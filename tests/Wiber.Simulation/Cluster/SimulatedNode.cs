@@ -30,7 +30,7 @@ internal sealed partial class SimulatedNode
     private readonly World _world;
     private readonly SafetyChecker _checker;
     private readonly NodeProfile _profile;
-    private readonly Action<NodeId, NodeId, Node.Raft.RaftMessage> _send;
+    private readonly Network.SimulatedNetwork _network;
 
     private SimulatedDisk _disk;
     private MemoryBrokerStore _brokerStore = new();
@@ -45,13 +45,12 @@ internal sealed partial class SimulatedNode
     private TimerWatch? _timerWatch;
     private QuorumWatch? _quorumWatch;
 
-    public SimulatedNode(
-        World world, SafetyChecker checker, NodeProfile profile, Action<NodeId, NodeId, Node.Raft.RaftMessage> send)
+    public SimulatedNode(World world, SafetyChecker checker, NodeProfile profile, Network.SimulatedNetwork network)
     {
         _world = world;
         _checker = checker;
         _profile = profile;
-        _send = send;
+        _network = network;
         _disk = NewDisk();
         Id = new NodeId(profile.Name);
         Record = new DurableRecord(profile.Name);

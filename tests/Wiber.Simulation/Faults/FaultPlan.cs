@@ -50,6 +50,9 @@ internal sealed class FaultPlan
     /// <summary>Messages between two nodes arrive in the order in which they left, as on one connection.</summary>
     public bool IsOrdered { get; }
 
+    /// <summary>The bandwidth of each link until the cluster is healed; 0 for no limit. A limited link is always ordered.</summary>
+    public int BytesPerSecond { get; init; }
+
     public int DelayUsMax { get; }
 
     public int DiskDelayUsMax { get; }

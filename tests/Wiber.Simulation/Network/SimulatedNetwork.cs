@@ -8,12 +8,13 @@ namespace Wiber.Simulation.Network;
 /// <summary>
 /// Carries messages between nodes as the real frames, so that no two nodes share a buffer. Messages may be lost, doubled,
 /// damaged, late and out of order; links
-/// can be cut or clogged, each direction on its own.
+/// can be cut or clogged, each direction on its own. On a link with a bandwidth, frames queue and arrive gradually.
 /// </summary>
 internal sealed class SimulatedNetwork(World world, int nodes)
 {
     private const uint Group = 1;
     private const int LateUsMax = 2_000_000;
+    private const int ReportUs = 25_000;
     private const int InFlightMax = 20_000;
 
     private readonly Link[] _links = [.. Enumerable.Range(0, nodes * nodes).Select(_ => new Link())];
@@ -33,10 +34,18 @@ internal sealed class SimulatedNetwork(World world, int nodes)
     /// <summary>Whether anything gets through from one machine to another.</summary>
     public bool IsOpen(int from, int to) => !_links[(from * nodes) + to].IsCut;
 
+    /// <summary>Drops the frames in flight, as a new connection does.</summary>
+    public void DiscardBacklog(NodeId from, NodeId to)
+    {
+        Link link = LinkOf(from, to);
+        link.Connection++;
+        link.LastArrivalUs = 0;
+    }
+
     /// <summary>Sends to a machine, for the disk that was known to be in it.</summary>
     public void Send(NodeId from, NodeId to, RaftMessage message)
     {
-        Link link = _links[(NodeProfile.NumberOf(from.Value) * nodes) + NodeProfile.NumberOf(to.Value)];
+        Link link = LinkOf(from, to);
         world.Tally.Add("messages");
         if (link.IsCut || world.Chance(world.Plan.LossPerMille) || _inFlight >= InFlightMax)
         {
@@ -45,11 +54,12 @@ internal sealed class SimulatedNetwork(World world, int nodes)
         }
 
         byte[] frame = Encode(message);
-        Carry(link, from, to, frame);
+        bool isControl = world.Plan.BytesPerSecond > 0 && ControlStream.Carries(message);
+        Carry(link, from, to, frame, isControl);
         if (world.Chance(world.Plan.DuplicatePerMille))
         {
             world.Tally.Add("messages doubled");
-            Carry(link, from, to, frame);
+            Carry(link, from, to, frame, isControl);
         }
     }
 
@@ -82,7 +92,9 @@ internal sealed class SimulatedNetwork(World world, int nodes)
         }
     }
 
-    private void Carry(Link link, NodeId from, NodeId to, byte[] frame)
+    private Link LinkOf(NodeId from, NodeId to) => _links[(NodeProfile.NumberOf(from.Value) * nodes) + NodeProfile.NumberOf(to.Value)];
+
+    private void Carry(Link link, NodeId from, NodeId to, byte[] frame, bool isControl)
     {
         long delay = 100 + world.Random.Next(world.Plan.DelayUsMax);
         if (world.Chance(world.Plan.LatePerMille))
@@ -91,23 +103,49 @@ internal sealed class SimulatedNetwork(World world, int nodes)
         }
 
         long arrival = Math.Max(world.Events.NowUs + delay, link.ClearUs);
-        if (world.Plan.IsOrdered)
+        if (!isControl && (world.Plan.IsOrdered || world.Plan.BytesPerSecond > 0))
         {
-            arrival = Math.Max(arrival, link.LastArrivalUs);
+            arrival = link.LastArrivalUs = Transmit(link, from, to, frame, Math.Max(arrival, link.LastArrivalUs));
         }
 
-        link.LastArrivalUs = arrival;
+        int connection = link.Connection;
         _inFlight++;
 
         // Every delivery has bytes of its own: a node writes into the records that it keeps.
         byte[] bytes = (byte[])frame.Clone();
-        world.Events.After(arrival - world.Events.NowUs, () => Arrive(link, from, to, bytes));
+        world.Events.After(arrival - world.Events.NowUs, () => Arrive(link, connection, from, to, bytes));
     }
 
-    private void Arrive(Link link, NodeId from, NodeId to, byte[] frame)
+    /// <summary>Reports a frame while its payload arrives, and returns when it is complete.</summary>
+    private long Transmit(Link link, NodeId from, NodeId to, byte[] frame, long startUs)
+    {
+        if (world.Plan.BytesPerSecond == 0 || world.IsHealed)
+        {
+            return startUs;
+        }
+
+        // The simulated entries are tiny, so headers would take an unrealistic share of the bandwidth.
+        long endUs = startUs + ((frame.Length - PeerFrame.HeaderBytes) * 1_000_000L / world.Plan.BytesPerSecond);
+        int connection = link.Connection;
+        for (long atUs = startUs + ReportUs; atUs < endUs; atUs += ReportUs)
+        {
+            world.Events.After(atUs - world.Events.NowUs, () =>
+            {
+                if (!link.IsCut && link.Connection == connection)
+                {
+                    world.Tally.Add("incomplete frames reported");
+                    _deliver(from, to, PeerFrame.ReadIncomplete(frame)!);
+                }
+            });
+        }
+
+        return endUs;
+    }
+
+    private void Arrive(Link link, int connection, NodeId from, NodeId to, byte[] frame)
     {
         _inFlight--;
-        if (link.IsCut)
+        if (link.IsCut || link.Connection != connection)
         {
             world.Tally.Add("messages lost");
             return;
@@ -134,6 +172,8 @@ internal sealed class SimulatedNetwork(World world, int nodes)
     private sealed class Link
     {
         public bool IsCut { get; set; }
+
+        public int Connection { get; set; }
 
         public long ClearUs { get; set; }
 

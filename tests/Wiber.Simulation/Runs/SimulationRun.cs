@@ -56,7 +56,7 @@ public sealed class SimulationRun
         var random = new Random(options.Seed);
         var events = new EventQueue();
         int voters = options.Nodes > 0 ? options.Nodes : random.Next(3) == 0 ? 5 : 3;
-        var plan = new FaultPlan(random);
+        var plan = new FaultPlan(random) { BytesPerSecond = options.Seed % 4 == 0 ? random.Next(8_000, 60_000) : 0 };
         var load = new LoadPlan(random);
         var oracle = new ClientOracle(["alpha", "beta"], _model);
         _world = new World(events, random, new Trace(events, trace), plan, load, new Tally(), options.Mutant, oracle)
@@ -67,12 +67,13 @@ public sealed class SimulationRun
         _network = new SimulatedNetwork(_world, machines);
         _checker = new SafetyChecker(_model, () => events.NowUs);
         RaftOptions raft = NodeProfile.SharedOptions(random, options.Mutant);
+        raft = plan.BytesPerSecond == 0 ? raft : raft with { BacklogBytesMin = 200, TransitTicksMax = random.Next(10, 200) };
         var retention = new RetentionLimits(
             random.Next(2) == 0 ? 0 : random.Next(1_000, 40_000), random.Next(4) > 0 ? 0 : random.Next(200, 20_000));
         var calls = new PeerCalls(_world, _network, _nodes);
         for (int number = 0; number < machines; number++)
         {
-            var node = new SimulatedNode(_world, _checker, new NodeProfile(number, random, raft, retention), _network.Send);
+            var node = new SimulatedNode(_world, _checker, new NodeProfile(number, random, raft, retention), _network);
             node.Started = new SimulatedFounder(_world, node, calls).Start;
             node.Connect = peer => calls.Connect(node, peer);
             _nodes.Add(node);

@@ -220,6 +220,8 @@ public sealed class ReplicaLoopTests : IAsyncDisposable
 
         public void Send(NodeId to, RaftMessage message) => throw new InvalidOperationException("there is nobody else");
 
+        public void Reconnect(NodeId peer) => throw new InvalidOperationException("there is nobody else");
+
         public void Load(LoadRequest request) => throw new InvalidOperationException("there is nobody else");
 
         public void LoadSnapshot(SnapshotLoad request) => throw new InvalidOperationException("there is nobody else");

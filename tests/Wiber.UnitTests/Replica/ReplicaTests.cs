@@ -390,6 +390,8 @@ public sealed class ReplicaTests
 
         public void Send(NodeId to, RaftMessage message) => Sent.Add((to, message));
 
+        public void Reconnect(NodeId peer) => Sent.RemoveAll(sent => sent.To == peer);
+
         public void Load(LoadRequest request) => throw new InvalidOperationException("everything is in memory here");
 
         public void LoadSnapshot(SnapshotLoad request)
