@@ -218,6 +218,7 @@ public sealed partial class WiberClient
         Clock = answer?.Clock,
         CommitLatency = answer?.CommitLatency,
         IsolatedFrom = answer?.IsolatedFrom,
+        Slowdown = answer?.Slowdown,
         DiskFull = answer?.DiskFull,
         Disk = answer?.Disk,
         Storage = answer?.Storage,
@@ -250,7 +251,7 @@ public sealed partial class WiberClient
             cancellationToken);
     }
 
-    /// <summary>Ends the isolation of a node.</summary>
+    /// <summary>Ends the isolation and the slowdown of a node.</summary>
     /// <param name="node">
     /// The base address of the node's client API. The node accepts this request only from its own machine.
     /// </param>

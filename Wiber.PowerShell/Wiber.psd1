@@ -35,6 +35,7 @@
         'Install-WiberNode'
         'Install-WiberService'
         'Invoke-WiberRequest'
+        'Limit-WiberNode'
         'Measure-WiberCluster'
         'Move-WiberLeader'
         'New-WiberBundle'

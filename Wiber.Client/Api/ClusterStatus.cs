@@ -106,6 +106,10 @@ public sealed record ClusterNodeStatus
     /// <summary>Gets the peers that the node is isolated from. See <see cref="NodeStatus.IsolatedFrom"/>.</summary>
     public IReadOnlyList<string>? IsolatedFrom { get; init; }
 
+    /// <summary>Gets the slowdown that was requested for the node, or null if there is none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public NodeSlowdown? Slowdown { get; init; }
+
     /// <summary>Gets a value indicating whether the node's disk is full. See <see cref="NodeStatus.DiskFull"/>.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public bool? DiskFull { get; init; }
@@ -184,6 +188,10 @@ public sealed record NodeStatus
 
     /// <summary>Gets the IDs of the peers that the node was isolated from on request, or null from an older node.</summary>
     public IReadOnlyList<string>? IsolatedFrom { get; init; }
+
+    /// <summary>Gets the slowdown that was requested for the node, or null if there is none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public NodeSlowdown? Slowdown { get; init; }
 
     /// <summary>Gets true while the node cannot store anything because its disk is full; otherwise, null.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
@@ -294,6 +302,10 @@ public sealed record NodeIsolation
     /// Gets the IDs of the peers whose traffic is dropped in both directions. The list is empty if the node is not isolated.
     /// </summary>
     public required IReadOnlyList<string> IsolatedFrom { get; init; }
+
+    /// <summary>Gets the slowdown that was requested for the node, or null if there is none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public NodeSlowdown? Slowdown { get; init; }
 }
 
 /// <summary>Represents the result of reloading cluster.toml on a node.</summary>

@@ -78,6 +78,11 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
             yield return ClusterFinding.Warning("Node", node.Node, $"the node is isolated from {peers}", advice.Heal(node.Node));
         }
 
+        foreach (NodeStatus node in answers.Where(node => node.Slowdown is not null))
+        {
+            yield return ClusterFinding.Warning("Node", node.Node, $"the node is slowed ({node.Slowdown})", advice.Heal(node.Node));
+        }
+
         foreach (NodeStatus node in answers.Where(node => node.DiskFull is true))
         {
             yield return ClusterFinding.Error(

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Wiber.Client.Text;
 
-/// <summary>Parses and formats durations and sizes, such as <c>7d</c>, <c>90s</c>, <c>512K</c> and <c>10G</c>.</summary>
+/// <summary>Parses and formats durations, sizes and rates, such as <c>7d</c>, <c>512K</c> and <c>10mbit</c>.</summary>
 public static class Quantity
 {
     private static readonly (string Unit, long Value)[] Times =
@@ -10,6 +10,9 @@ public static class Quantity
 
     private static readonly (string Unit, long Value)[] Sizes =
         [("", 1), ("K", 1L << 10), ("M", 1L << 20), ("G", 1L << 30), ("T", 1L << 40)];
+
+    private static readonly (string Unit, long Value)[] Rates =
+        [("bit", 1), ("kbit", 1_000), ("mbit", 1_000_000), ("gbit", 1_000_000_000)];
 
     /// <summary>Formats milliseconds in the largest unit that divides them evenly.</summary>
     public static string Time(long ms) => Write(ms, Times);
@@ -41,6 +44,11 @@ public static class Quantity
 
     /// <summary>Tries to parse a size as bytes. A number without a unit means bytes.</summary>
     public static bool TryParseBytes(string text, out long bytes) => TryParse(text, Sizes, out bytes);
+
+    /// <summary>Tries to parse a rate, such as <c>10mbit</c>, as bits per second. A unit is required, except for 0.</summary>
+    public static bool TryParseRate(string text, out long bitsPerSecond) => TryParse(text, Rates, out bitsPerSecond) || text == "0";
+
+    internal static string Rate(long bitsPerSecond) => Write(bitsPerSecond, Rates);
 
     private static string Write(long value, (string Unit, long Value)[] units)
     {

@@ -116,6 +116,7 @@ internal sealed class ClientRoutes(
         routes.MapGet("/v1/isolation", WithoutQuery(isolation.HandleShowAsync));
         routes.MapPut("/v1/isolation", WithoutQuery(isolation.HandleCutAsync));
         routes.MapDelete("/v1/isolation", WithoutQuery(isolation.HandleHealAsync));
+        routes.MapPut("/v1/slowdown", WithoutQuery(isolation.HandleSlowAsync));
         routes.MapPost("/v1/reload", reload.HandleAsync);
         routes.MapGet("/v1/backup", ToLeader(backup.HandleAsync));
         routes.MapGet("/healthz", health.HandleHealthAsync);

@@ -38,6 +38,13 @@ public sealed class WaitCompleter() : ChoiceCompleter(
 public sealed class AgeCompleter() : ChoiceCompleter(
     ("10m", "10 minutes"), ("1h", "1 hour"), ("12h", "12 hours"), ("1d", "1 day"), ("7d", "7 days"), ("30d", "30 days"));
 
+/// <summary>Completes the round-trip time of a link.</summary>
+public sealed class LinkDelayCompleter() : ChoiceCompleter(
+    ("2ms", "within a city"), ("30ms", "within a continent"), ("100ms", "between continents"));
+
+/// <summary>Completes the rate of a link.</summary>
+public sealed class LinkRateCompleter() : ChoiceCompleter(("1mbit", "1 Mbit/s"), ("10mbit", "10 Mbit/s"), ("100mbit", "100 Mbit/s"));
+
 /// <summary>Completes media types of payloads.</summary>
 public sealed class MediaTypeCompleter() : ChoiceCompleter(
     ("application/json", "A single JSON value"),

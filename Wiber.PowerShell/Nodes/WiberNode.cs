@@ -61,6 +61,9 @@ public sealed class WiberNode
     /// <summary>Ids of the nodes that it is cut off from; null if it did not answer.</summary>
     public IReadOnlyList<string>? IsolatedFrom { get; init; }
 
+    /// <summary>The delay and rate that Limit-WiberNode set; null if there are none.</summary>
+    public NodeSlowdown? Slowdown { get; init; }
+
     /// <summary>Base address of its client API.</summary>
     public required Uri Uri { get; init; }
 
@@ -100,6 +103,7 @@ public sealed class WiberNode
         Disk = node.Disk,
         Storage = node.Storage,
         IsolatedFrom = node.IsolatedFrom,
+        Slowdown = node.Slowdown,
         Uri = new Uri(node.Url),
         ProcessId = node.Pid,
         IsMember = node.Member,

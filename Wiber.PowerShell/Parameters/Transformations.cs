@@ -54,6 +54,20 @@ public sealed class DurationTransformationAttribute : ArgumentTransformationAttr
     }
 }
 
+/// <summary>Converts a rate such as 10mbit, or a number, to bits per second.</summary>
+[AttributeUsage(AttributeTargets.Property)]
+public sealed class RateTransformationAttribute : ArgumentTransformationAttribute
+{
+    /// <inheritdoc/>
+    public override object Transform(EngineIntrinsics engineIntrinsics, object inputData) => Argument.Unwrap(inputData) switch
+    {
+        int bits => (long)bits,
+        long bits => bits,
+        string text when Quantity.TryParseRate(text, out long bits) => bits,
+        var value => throw new ArgumentTransformationMetadataException($"\"{value}\" is not a rate such as 500kbit, 10mbit or 1gbit"),
+    };
+}
+
 /// <summary>Takes where to begin: Earliest, Latest, or an offset.</summary>
 [AttributeUsage(AttributeTargets.Property)]
 public sealed class FetchStartTransformationAttribute : ArgumentTransformationAttribute

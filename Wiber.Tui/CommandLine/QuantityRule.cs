@@ -84,6 +84,10 @@ internal static class QuantityRule
         bytesMax,
         Quantity.Bytes);
 
+    /// <summary>A rate in bits per second, such as 10mbit.</summary>
+    public static Func<ArgumentResult, long?> Rate(string name) =>
+        result => Parse(result, Quantity.TryParseRate, $"{name} must be a rate such as 500kbit, 10mbit or 1gbit, or 0");
+
     private delegate bool TryParse(string text, out long value);
 
     private static long? Parse(ArgumentResult result, TryParse parse, string rule)

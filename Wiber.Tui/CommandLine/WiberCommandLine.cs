@@ -133,7 +133,7 @@ internal static class WiberCommandLine
         [
             UpVerb.Create, DownVerb.Create,
             NodeVerbs.CreateStart, NodeVerbs.CreateStop, NodeVerbs.CreateKill, RestartVerb.Create, ReloadVerb.Create,
-            IsolationVerbs.CreateCut, IsolationVerbs.CreateHeal,
+            IsolationVerbs.CreateCut, IsolationVerbs.CreateSlow, IsolationVerbs.CreateHeal,
             MemberVerbs.Create, StatusVerb.Create, MonitorVerb.Create, GatewayVerb.Create,
             SendVerb.Create, ReceiveVerb.Create, HistoryVerb.Create, RequestVerb.Create, RunVerb.Create, DeadVerb.Create, TopicsVerb.Create,
             GroupsVerb.Create, TransactionsVerb.Create, MirrorVerb.Create, TimeVerb.Create,

@@ -7,11 +7,11 @@ using Wiber.Tui.Formatting;
 
 namespace Wiber.Tui.Verbs;
 
-/// <summary><c>wiber cut|heal NODE</c>: break the network between nodes, and mend it.</summary>
+/// <summary><c>wiber cut|slow|heal NODE</c>: break the network between nodes, and mend it.</summary>
 internal static class IsolationVerbs
 {
     private const string JsonNote = """
-        With --json: {"node", "isolatedFrom": [ids]}.
+        With --json: {"node", "isolatedFrom": [ids]}, and "slowdown": {"linkDelayMs", "linkBitsPerSecond"} if the node is slowed.
         """;
 
     public static Verb CreateCut(CommandRunner runner)
@@ -37,24 +37,71 @@ internal static class IsolationVerbs
               wiber cut n1; wiber status
               wiber cut n1 --from n2
             """,
-            from,
+            [from],
             (client, node, context) =>
                 client.IsolateAsync(
                     node, context.Arguments.GetValue(from) is { Length: > 0 } peers ? peers : null, context.CancellationToken));
     }
 
+    public static Verb CreateSlow(CommandRunner runner)
+    {
+        var delay = new Option<long?>("--delay")
+        {
+            Description = "The time to add to each round trip to a peer, up to 10s. Default: none.",
+            HelpName = "TIME",
+            CustomParser = QuantityRule.Time("--delay"),
+        };
+        var rate = new Option<long?>("--rate")
+        {
+            Description = "The rate limit for each direction, from 64kbit to 100gbit. Default: no limit.",
+            HelpName = "RATE",
+            CustomParser = QuantityRule.Rate("--rate"),
+        };
+        Verb verb = Create(
+            runner,
+            "slow",
+            "Slow a node's links to simulate a slow or distant network.",
+            $"""
+            Delays and limits the traffic between the node and its peers. Client connections are not limited. A delay near the
+            election timeout can cause elections. The command replaces any previous slowdown of the node, and lasts until
+            `wiber heal` or until the node restarts. A node accepts this command only from its own machine.
+            {JsonNote}
+
+            Examples:
+              wiber slow n1 --delay 100ms --rate 10mbit; wiber status
+              wiber slow n2 --rate 500kbit
+            """,
+            [delay, rate],
+            (client, node, context) => client.SlowAsync(
+                node,
+                new NodeSlowdown
+                {
+                    LinkDelayMs = context.Arguments.GetValue(delay) ?? 0,
+                    LinkBitsPerSecond = context.Arguments.GetValue(rate) ?? 0,
+                },
+                context.CancellationToken));
+        verb.Validators.Add(result =>
+        {
+            if (result.GetResult(delay) is null && result.GetResult(rate) is null)
+            {
+                result.AddError("specify --delay, --rate or both, such as --delay 100ms --rate 10mbit");
+            }
+        });
+        return verb;
+    }
+
     public static Verb CreateHeal(CommandRunner runner) => Create(
         runner,
         "heal",
-        "Reconnect a node that was isolated with wiber cut.",
+        "Undo wiber cut and wiber slow for a node.",
         $"""
-        Heal the node that was named in `wiber cut`. For example, after `wiber cut n1 --from n2`, heal n1, not n2.
+        Heal the node that was named in that command. For example, after `wiber cut n1 --from n2`, heal n1, not n2.
         {JsonNote}
 
         Examples:
           wiber heal n1
         """,
-        null,
+        [],
         (client, node, context) => client.HealAsync(node, context.CancellationToken));
 
     private static Verb Create(
@@ -62,13 +109,13 @@ internal static class IsolationVerbs
         string name,
         string description,
         string notes,
-        Option? option,
+        Option[] options,
         Func<WiberClient, Uri, CommandContext, Task<NodeIsolation>> change)
     {
         var verb = new Verb(name, description, notes);
         var node = new Argument<string>("NODE") { Description = "The node ID in cluster.toml, such as n1." };
         verb.Arguments.Add(node);
-        if (option is not null)
+        foreach (Option option in options)
         {
             verb.Options.Add(option);
         }
@@ -85,7 +132,11 @@ internal static class IsolationVerbs
         return verb;
     }
 
-    private static string Describe(NodeIsolation node) => node.IsolatedFrom is { Count: > 0 } peers
-        ? $"{node.Node} is cut off from {string.Join(", ", peers)}"
-        : $"{node.Node} is not cut off from any node";
+    private static string Describe(NodeIsolation node) => (string.Join(", ", node.IsolatedFrom), node.Slowdown) switch
+    {
+        ("", null) => $"{node.Node} is not cut off from any node, and is not slowed",
+        ("", var slowdown) => $"{node.Node} is slowed ({slowdown})",
+        (var peers, null) => $"{node.Node} is cut off from {peers}",
+        var (peers, slowdown) => $"{node.Node} is cut off from {peers}, and is slowed ({slowdown})",
+    };
 }

@@ -78,6 +78,7 @@ internal static class CmdletReader
         FindAttribute(property, "DurationTransformationAttribute") is not null ? typeof(TimeSpan)
         : FindAttribute(property, "InstantTransformationAttribute") is not null ? typeof(DateTimeOffset)
         : FindAttribute(property, "FetchStartTransformationAttribute") is not null ? typeof(FetchStart)
+        : FindAttribute(property, "RateTransformationAttribute") is not null ? typeof(long)
         : property.PropertyType;
 
     private static IReadOnlyList<string> ReadAliases(MemberInfo member) =>

@@ -57,7 +57,16 @@ public sealed partial class WiberTestCluster
     public Task<string> IsolateLeaderAsync(CancellationToken cancellationToken = default) =>
         StrikeLeaderAsync(IsolateAsync, cancellationToken);
 
-    /// <summary>Ends the isolation of a node.</summary>
+    /// <summary>
+    /// Gives a node's links to its peers a delay and a rate limit until <see cref="HealAsync"/> is called or it restarts.
+    /// </summary>
+    /// <param name="node">The node ID.</param>
+    /// <param name="slowdown">The delay and the rate.</param>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
+    public Task SlowAsync(string node, NodeSlowdown slowdown, CancellationToken cancellationToken = default) =>
+        Client.SlowAsync(Find(node).ClientUri, slowdown, cancellationToken);
+
+    /// <summary>Ends the isolation and the slowdown of a node.</summary>
     /// <param name="node">The node ID.</param>
     /// <param name="cancellationToken">The token to cancel the operation.</param>
     public Task HealAsync(string node, CancellationToken cancellationToken = default) =>

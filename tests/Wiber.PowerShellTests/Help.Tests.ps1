@@ -47,7 +47,7 @@ BeforeAll {
 
         $nodes = Get-WiberNode
         $nodes | Where-Object State -EQ Suspended | Resume-WiberNode
-        $nodes | Where-Object IsolatedFrom | Connect-WiberNode
+        $nodes | Where-Object { $_.IsolatedFrom -or $_.Slowdown } | Connect-WiberNode
         Start-WiberCluster -Config $cluster.Config -Timeout 60
         $nodes | Where-Object Id -NotIn n1, n2, n3 | Remove-WiberNode -Confirm:$false
         if ($Name -eq 'Remove-WiberNode') {

@@ -191,6 +191,15 @@ Describe 'Nodes' {
         Wait-WiberCluster -AllNodes -Timeout 60
     }
 
+    It 'are slowed and healed' {
+        { Limit-WiberNode n1 -Rate fast } | Should -Throw '*is not a rate*'
+        { Limit-WiberNode n1 -ErrorAction Stop } | Should -Throw '*specify a delay or a rate*'
+        Limit-WiberNode n1 -Delay 1 -WhatIf
+        (Get-WiberNode n1).Slowdown | Should -BeNullOrEmpty
+        "$((Limit-WiberNode n1 -Delay 20ms -Rate 10mbit -PassThru).Slowdown)" | Should -Be '20ms, 10mbit'
+        (Connect-WiberNode n1 -PassThru).Slowdown | Should -BeNullOrEmpty
+    }
+
     It 'are not cut off from a node that does not exist' {
         { Disconnect-WiberNode n1 -From n9 -ErrorAction Stop } | Should -Throw '*"n9" is not a member*'
         Disconnect-WiberNode n1 -WhatIf

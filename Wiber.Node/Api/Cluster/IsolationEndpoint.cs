@@ -9,11 +9,11 @@ namespace Wiber.Node.Api.Cluster;
 
 /// <summary>
 /// <c>PUT /v1/isolation</c>: cuts this node off from other nodes. <c>DELETE /v1/isolation</c>: heals it. <c>GET</c>: says whom it
-/// is cut off from. For people who break a cluster on purpose.
+/// is cut off from. <c>PUT /v1/slowdown</c>: slows its links until it is healed. For people who break a cluster on purpose.
 /// </summary>
 /// <remarks>
 /// All answer with a <see cref="NodeIsolation"/>, and say the same however often they are asked. Whoever could cut nodes off from
-/// afar could stop a cluster without a trace of a reason, so both changes are for who is on the node's own machine. Errors: 400
+/// afar could stop a cluster without a trace of a reason, so all changes are for who is on the node's own machine. Errors: 400
 /// invalid_argument, 403 local_only, 404 unknown_node.
 /// </remarks>
 internal sealed class IsolationEndpoint(NodeContext node, ILogger logger)
@@ -37,6 +37,14 @@ internal sealed class IsolationEndpoint(NodeContext node, ILogger logger)
                 isolation.CutOff(chosen);
             }
         });
+        await AnswerAsync(context);
+    }
+
+    public async Task HandleSlowAsync(HttpContext context)
+    {
+        RequireThisMachine(context.Connection);
+        LinkSlowdown slowdown = await SlowdownDocument.ReadAsync(context.Request);
+        Change(isolation => isolation.Slowdown = slowdown);
         await AnswerAsync(context);
     }
 
@@ -67,7 +75,13 @@ internal sealed class IsolationEndpoint(NodeContext node, ILogger logger)
     {
         PeerIsolation isolation = node.Peers.Isolation;
         string before = Describe();
+        NodeSlowdown? slowdownBefore = SlowdownDocument.Of(isolation);
         change(isolation);
+        if (SlowdownDocument.Of(isolation) is var slowdown && slowdown != slowdownBefore)
+        {
+            logger.LogInformation("[{Node}] SLOWDOWN -> {State}", node.Self, slowdown?.ToString() ?? "ended");
+        }
+
         if (Describe() is var after && after != before)
         {
             logger.LogInformation("[{Node}] ISOLATION -> {State}", node.Self, after);
@@ -102,7 +116,12 @@ internal sealed class IsolationEndpoint(NodeContext node, ILogger logger)
     }
 
     private Task AnswerAsync(HttpContext context) => context.Response.WriteAsJsonAsync(
-        new NodeIsolation { Node = node.Self.Value, IsolatedFrom = node.IsolatedFrom },
+        new NodeIsolation
+        {
+            Node = node.Self.Value,
+            IsolatedFrom = node.IsolatedFrom,
+            Slowdown = SlowdownDocument.Of(node.Peers.Isolation),
+        },
         WiberJsonContext.Default.NodeIsolation,
         cancellationToken: context.RequestAborted);
 }

@@ -99,6 +99,12 @@ internal sealed class StatusEndpoint(NodeContext node)
 
     private void WriteIsolation(Utf8JsonWriter json)
     {
+        if (SlowdownDocument.Of(node.Peers.Isolation) is { } slowdown)
+        {
+            json.WritePropertyName("slowdown"u8);
+            JsonSerializer.Serialize(json, slowdown, WiberJsonContext.Default.NodeSlowdown);
+        }
+
         json.WriteStartArray("isolatedFrom"u8);
         foreach (string peer in node.IsolatedFrom)
         {

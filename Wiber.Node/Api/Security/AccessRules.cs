@@ -127,6 +127,7 @@ internal static class AccessRules
             "PUT /v1/certificate",
             "PUT /v1/isolation",
             "DELETE /v1/isolation",
+            "PUT /v1/slowdown",
             "POST /time/sync",
             "POST /time/reset",
             "POST /ordering/force_delivery",

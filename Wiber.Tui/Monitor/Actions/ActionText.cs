@@ -27,7 +27,7 @@ internal static class ActionText
     };
 
     public static string Of(NodeIsolation node) => node.IsolatedFrom.Count == 0
-        ? $"{node.Node} is reconnected"
+        ? $"{node.Node} is reconnected at full speed"
         : $"{node.Node} is isolated from {string.Join(",", node.IsolatedFrom)}";
 
     /// <summary>A text of any origin on one line.</summary>

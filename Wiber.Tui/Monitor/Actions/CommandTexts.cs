@@ -29,6 +29,10 @@ internal static class CommandTexts
         MonitorCommand.StartNode => Text(cluster, $"wiber start {node.Id}", $"Start-WiberNode {node.Id}"),
         MonitorCommand.RestartNode => Text(cluster, $"wiber restart {node.Id}", $"Restart-WiberNode {node.Id}"),
         MonitorCommand.CutNode => Text(cluster, $"wiber cut {node.Id}", $"Disconnect-WiberNode {node.Id}"),
+        MonitorCommand.SlowNode => Text(
+            cluster,
+            $"wiber slow {node.Id} --delay {SlowdownPreset.DelayMs}ms --rate {SlowdownPreset.Megabits}mbit",
+            $"Limit-WiberNode {node.Id} -Delay {SlowdownPreset.DelayMs}ms -Rate {SlowdownPreset.Megabits}mbit"),
         MonitorCommand.HealNode => Text(cluster, $"wiber heal {node.Id}", $"Connect-WiberNode {node.Id}"),
 
         // wiber has no verb for these three.

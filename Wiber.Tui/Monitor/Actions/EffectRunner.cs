@@ -190,6 +190,8 @@ internal sealed class EffectRunner(NodeRoster roster, WiberClient client, EventQ
                 return Started(id, "restarted", await process.RestartAsync(cancellationToken));
             case MonitorCommand.CutNode:
                 return ActionText.Of(await client.IsolateAsync(node.ClientUri, cancellationToken: cancellationToken));
+            case MonitorCommand.SlowNode:
+                return $"{id} is slowed ({(await client.SlowAsync(node.ClientUri, SlowdownPreset.Value, cancellationToken)).Slowdown})";
             case MonitorCommand.HealNode:
                 return ActionText.Of(await client.HealAsync(node.ClientUri, cancellationToken));
             default:

@@ -86,7 +86,8 @@ internal static class KeyTable
         new(Node, KeyScope.Logs, MonitorCommand.SuspendOrResumeNode, "Suspend or resume",
             "suspend (SIGSTOP) or resume the node", "suspend", 'z'),
         new(Node, KeyScope.Logs, MonitorCommand.CutNode, "Isolate", "cut the node's links to its peers", "isolate", 'x'),
-        new(Node, KeyScope.Logs, MonitorCommand.HealNode, "Heal", "reconnect an isolated node", "heal", 'h'),
+        new(Node, KeyScope.Logs, MonitorCommand.SlowNode, "Slow", "delay and limit the node's links", "slow", 'd'),
+        new(Node, KeyScope.Logs, MonitorCommand.HealNode, "Heal", "end an isolation or a slowdown", "heal", 'h'),
         new(Node, KeyScope.Logs, MonitorCommand.TransferLeader, "Make leader", "transfer leadership to the node", "lead", 'L'),
 
         new(Cluster, KeyScope.Anywhere, MonitorCommand.Publish, "Publish", "publish a message", "publish", 'p'),

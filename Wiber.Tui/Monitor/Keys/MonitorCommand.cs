@@ -12,6 +12,7 @@ internal enum MonitorCommand
     RestartNode,
     SuspendOrResumeNode,
     CutNode,
+    SlowNode,
     HealNode,
     TransferLeader,
     StartAll,

@@ -31,6 +31,7 @@ internal static class StatusReducer
         next = polled.Status is { Role: "leader" } leading ? TakeMissing(next, leading) : next;
         next = TellRun(next, before, next.Find(polled.Node)!);
         next = TellIsolation(next, before, next.Find(polled.Node)!);
+        next = TellSlowdown(next, before, next.Find(polled.Node)!);
 
         // Who leads when the monitor begins is known at once: a key may take it away within the second.
         return next.Leadership.Term == 0 ? NoticeLeader(next) : next;
@@ -73,7 +74,7 @@ internal static class StatusReducer
         NodeState seen = node with { Run = run, Pid = polled.Process.Pid, Answers = polled.Status is not null };
         bool isClockDue = now - node.ClockAt >= ClockInterval;
         return polled.Status is not { } status
-            ? run == NodeRunState.Down ? seen with { StartedAt = null, IsolatedFrom = "" } : seen
+            ? run == NodeRunState.Down ? seen with { StartedAt = null, IsolatedFrom = "", Slowdown = null } : seen
             : seen with
             {
                 Role = status.Role,
@@ -82,6 +83,7 @@ internal static class StatusReducer
                 AppliedIndex = status.AppliedIndex,
                 CommitLatency = status.CommitLatency,
                 IsolatedFrom = string.Join(',', status.IsolatedFrom ?? []),
+                Slowdown = status.Slowdown,
                 Clock = isClockDue ? status.Clock : node.Clock,
                 ClockAt = isClockDue ? now : node.ClockAt,
                 StartedAt = Steady(node.StartedAt, status, now),
@@ -127,6 +129,18 @@ internal static class StatusReducer
         return after.IsolatedFrom.Length > 0
             ? state.Tell(Tone.Warning, $"{after.Id} is isolated from {after.IsolatedFrom}")
             : state.Tell(Tone.Good, $"{after.Id} is reconnected");
+    }
+
+    private static MonitorState TellSlowdown(MonitorState state, NodeState before, NodeState after)
+    {
+        if (before.Slowdown == after.Slowdown || !after.Answers || IsOurs(state, after))
+        {
+            return state;
+        }
+
+        return after.Slowdown is null
+            ? state.Tell(Tone.Good, $"{after.Id} is no longer slowed")
+            : state.Tell(Tone.Warning, $"{after.Id} is slowed ({after.Slowdown})");
     }
 
     private static bool IsOurs(MonitorState state, NodeState node) =>

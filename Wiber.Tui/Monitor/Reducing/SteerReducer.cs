@@ -77,9 +77,10 @@ internal static class SteerReducer
             return null;
         }
 
+        Outlook outlook = state.Without(command == MonitorCommand.SlowNode ? null : node.Id);
         return command == MonitorCommand.StopAll
             ? new QuestionPage(question, new Outlook(0, state.Nodes.Length), command, node.Id, CommandTexts.StopAll(state.Cluster))
-            : new QuestionPage(question, state.Without(node.Id), command, node.Id, CommandTexts.Steer(state.Cluster, command, node));
+            : new QuestionPage(question, outlook, command, node.Id, CommandTexts.Steer(state.Cluster, command, node));
     }
 
     private static string? FindProblem(MonitorState state, MonitorCommand command, NodeState node) => command switch
@@ -93,8 +94,10 @@ internal static class SteerReducer
         _ when node.Activity != NodeActivity.None => $"{node.Id} is busy: {node.Activity.ToString().ToLowerInvariant()}",
         MonitorCommand.StartNode when node.Run == NodeRunState.Up => $"{node.Id} is already running",
         MonitorCommand.StartNode when node.Run == NodeRunState.Suspended => $"{node.Id} is suspended; z resumes it",
-        MonitorCommand.CutNode or MonitorCommand.HealNode when !node.Answers => $"{node.Id} is not responding",
-        MonitorCommand.HealNode when node.IsolatedFrom.Length == 0 => $"{node.Id} is not isolated, so there is nothing to heal",
+        MonitorCommand.CutNode or MonitorCommand.SlowNode or MonitorCommand.HealNode when !node.Answers =>
+            $"{node.Id} is not responding",
+        MonitorCommand.HealNode when node is { IsolatedFrom: "", Slowdown: null } =>
+            $"{node.Id} is not isolated or slowed, so there is nothing to heal",
         MonitorCommand.KillNode or MonitorCommand.StopNode or MonitorCommand.SuspendOrResumeNode
             when node.Run == NodeRunState.Down => $"{node.Id} is down; s starts it",
         MonitorCommand.KillNode or MonitorCommand.SuspendOrResumeNode
@@ -112,6 +115,7 @@ internal static class SteerReducer
             MonitorCommand.RestartNode => $"Restart {name}?",
             MonitorCommand.SuspendOrResumeNode when node.Run != NodeRunState.Suspended => $"Suspend {name}?",
             MonitorCommand.CutNode => $"Isolate {name}?",
+            MonitorCommand.SlowNode => $"Slow {name}?",
             MonitorCommand.StopAll => "Stop all nodes?",
             _ => null,
         };
@@ -145,6 +149,7 @@ internal static class SteerReducer
             MonitorCommand.StartNode => (NodeActivity.Starting, null),
             MonitorCommand.RestartNode => (NodeActivity.Restarting, "the restart"),
             MonitorCommand.CutNode => (NodeActivity.Isolating, "the isolation"),
+            MonitorCommand.SlowNode => (NodeActivity.Slowing, null),
             MonitorCommand.HealNode => (NodeActivity.Healing, null),
             _ when node.Run == NodeRunState.Suspended => (NodeActivity.Resuming, null),
             _ => (NodeActivity.Suspending, "the suspension"),

@@ -39,6 +39,8 @@ internal sealed record NodeState
     /// <summary>Ids of the nodes that it is cut off from, with commas between; empty for none.</summary>
     public string IsolatedFrom { get; init; } = "";
 
+    public NodeSlowdown? Slowdown { get; init; }
+
     public ClockSummary? Clock { get; init; }
 
     /// <summary>When <see cref="Clock"/> was taken over.</summary>
@@ -76,5 +78,6 @@ internal enum NodeActivity
     Suspending,
     Resuming,
     Isolating,
+    Slowing,
     Healing,
 }

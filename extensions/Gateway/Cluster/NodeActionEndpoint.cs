@@ -28,13 +28,14 @@ internal sealed class NodeActionEndpoint(GatewayContext gateway)
             "resume" => Require(id, await process.ResumeAsync(gateway.Ending), "resumed"),
             "lead" => await LeadAsync(id, context.RequestAborted),
             "cut" => await CutAsync(process, context),
+            "slow" => await SlowAsync(process, context),
             "heal" => await HealAsync(process, context.RequestAborted),
             "sync-time" => await SyncTimeAsync(process, context.RequestAborted),
             "force-ordering" => await ForceOrderingAsync(process, context),
             _ => throw new ProblemException(new GatewayProblem(
                 StatusCodes.Status404NotFound, "unknown_path",
                 $"unknown node action \"{action}\"; supported actions: "
-                + "start, stop, kill, restart, suspend, resume, lead, cut, heal, sync-time, force-ordering")),
+                + "start, stop, kill, restart, suspend, resume, lead, cut, slow, heal, sync-time, force-ordering")),
         };
         await JsonAnswer.WriteAsync(
             context, new NodeActionAnswer("ok", id, done), GatewayJsonContext.Default.NodeActionAnswer);
@@ -77,6 +78,12 @@ internal sealed class NodeActionEndpoint(GatewayContext gateway)
         NodeIsolation isolation = await gateway.Client.IsolateAsync(
             process.Node.ClientUri, request.Peers, context.RequestAborted);
         return $"cut off from {string.Join(", ", isolation.IsolatedFrom)}";
+    }
+
+    private async Task<string> SlowAsync(NodeControl process, HttpContext context)
+    {
+        NodeSlowdown slowdown = await JsonAnswer.ReadAsync(context, SlowdownJsonContext.Default.NodeSlowdown, IsolationBytesMax);
+        return $"slowed ({(await gateway.Client.SlowAsync(process.Node.ClientUri, slowdown, context.RequestAborted)).Slowdown})";
     }
 
     private async Task<string> HealAsync(NodeControl process, CancellationToken cancellationToken)
@@ -137,3 +144,9 @@ internal sealed record StopAnswer(
     IReadOnlyList<string> Stopped,
     IReadOnlyList<string> Killed,
     [property: JsonPropertyName("already_down")] IReadOnlyList<string> AlreadyDown);
+
+/// <summary>Rejects unknown fields, which would otherwise be dropped before the node sees them.</summary>
+[JsonSourceGenerationOptions(
+    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow)]
+[JsonSerializable(typeof(NodeSlowdown))]
+internal sealed partial class SlowdownJsonContext : JsonSerializerContext;

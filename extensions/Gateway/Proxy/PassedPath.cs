@@ -18,6 +18,7 @@ internal static class PassedPath
     private static readonly (string Method, string Path, string Action)[] ChangesOfOneNode =
     [
         (HttpMethods.Put, "/v1/isolation", "cut"),
+        (HttpMethods.Put, "/v1/slowdown", "slow"),
         (HttpMethods.Delete, "/v1/isolation", "heal"),
         (HttpMethods.Post, "/v1/time/sync", "sync-time"),
         (HttpMethods.Post, "/v1/ordering/force", "force-ordering"),

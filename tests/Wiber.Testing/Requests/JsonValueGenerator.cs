@@ -100,7 +100,7 @@ internal sealed class JsonValueGenerator(JsonNode document, NodeConfig someNode,
 
         // Optional in the schema, but the request needs them to succeed.
         "member" or "joinedAt" when !isRequired => episode.Recall("joinedAt", "").Length > 0 != choices.IsOdd(),
-        "to" => !choices.IsOdd(),
+        "to" or "linkDelayMs" => !choices.IsOdd(),
         "queue" => episode.IsQueue != choices.IsOdd(),
         _ => isRequired ? !(choices.IsOdd() && choices.Chance(0.1)) : choices.IsPresent(Math.Min(0.5, 3.0 / properties)),
     };
@@ -164,7 +164,7 @@ internal sealed class JsonValueGenerator(JsonNode document, NodeConfig someNode,
         "offset" => choices.IsPresent(0.5) ? "1" : "0",
         "partition" => "0",
         "waitMs" or "windowMs" => "10",
-        "messageBytesMax" or "retentionMs" or "retentionBytes" => "1048576",
+        "messageBytesMax" or "retentionMs" or "retentionBytes" or "linkBitsPerSecond" => "1048576",
         _ when TypeOf(schema) == "string" => "text",
         _ => schema["default"]?.ToString() ?? $"{choices.Between(1, 4)}",
     };

@@ -25,7 +25,8 @@ internal sealed class OperationMix
     }
 
     /// <summary>Whether the operation changes the leader, the members or the links between them.</summary>
-    public static bool IsDisruptive(Operation operation) => operation.Name is "isolate" or "removeNode" or "addNode" or "moveLeader";
+    public static bool IsDisruptive(Operation operation) =>
+        operation.Name is "isolate" or "slow" or "removeNode" or "addNode" or "moveLeader";
 
     /// <summary>
     /// Creates an episode's topic with a message, its group in one of four states, and an open transaction, a transactional

@@ -20,7 +20,7 @@ public sealed class CmdletTests
 
     private static readonly string[] ApprovedVerbs =
     [
-        "Add", "Backup", "Connect", "Disconnect", "Export", "Get", "Install", "Invoke", "Measure", "Move", "New", "Optimize",
+        "Add", "Backup", "Connect", "Disconnect", "Export", "Get", "Install", "Invoke", "Limit", "Measure", "Move", "New", "Optimize",
         "Receive", "Register", "Remove", "Reset", "Restart", "Restore", "Resume", "Revoke", "Send", "Set", "Show", "Start",
         "Stop", "Suspend", "Sync", "Test", "Uninstall", "Unregister", "Update", "Wait",
     ];

@@ -27,6 +27,7 @@ public sealed class ParityTests
         ["restart"] = "Restart-WiberNode Restart-WiberCluster --rolling=Restart-WiberCluster --with=Command",
         ["reload"] = "Update-WiberConfiguration",
         ["cut"] = "Disconnect-WiberNode",
+        ["slow"] = "Limit-WiberNode",
         ["heal"] = "Connect-WiberNode",
         ["node add"] = "Add-WiberNode --host=HostName",
         ["node remove"] = "Remove-WiberNode",

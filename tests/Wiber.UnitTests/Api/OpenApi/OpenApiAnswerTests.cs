@@ -223,6 +223,13 @@ public sealed class OpenApiAnswerTests(SingleNode node) : IClassFixture<SingleNo
         await CheckAsync("PUT /v1/isolation", "/v1/isolation", 400, """{"peers":["n1"]}""");
         await CheckAsync("PUT /v1/isolation", "/v1/isolation", 400, """{"peer":["n2"]}""");
         await CheckAsync("PUT /v1/isolation", "/v1/isolation", 404, """{"peers":["n9"]}""");
+        await CheckAsync("PUT /v1/slowdown", "/v1/slowdown", 400, """{}""");
+        await CheckAsync("PUT /v1/slowdown", "/v1/slowdown", 400, """{"linkDelayMs":-1}""");
+        await CheckAsync("PUT /v1/slowdown", "/v1/slowdown", 400, """{"linkDelayMs":10001}""");
+        await CheckAsync("PUT /v1/slowdown", "/v1/slowdown", 400, """{"linkBitsPerSecond":63999}""");
+        await CheckAsync("PUT /v1/slowdown", "/v1/slowdown", 400, """{"linkDelayMs":1,"rate":64000}""");
+        await CheckAsync("PUT /v1/slowdown", "/v1/slowdown", 200, """{"linkDelayMs":10000,"linkBitsPerSecond":64000}""");
+        await CheckAsync("GET /v1/status", "/v1/status", 200);
         await CheckAsync("GET /v1/isolation", "/v1/isolation", 200);
         await CheckAsync("DELETE /v1/isolation", "/v1/isolation", 200);
         await CheckAsync("GET /v1/peer-messages", "/v1/peer-messages", 200);

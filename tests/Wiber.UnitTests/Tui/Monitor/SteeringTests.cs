@@ -182,10 +182,29 @@ public sealed class SteeringTests
     }
 
     [Fact]
+    public void Slowing_a_node_needs_confirmation_and_does_not_count_as_losing_it()
+    {
+        SampleCluster cluster = SampleCluster.Running().Press('2', 'd');
+        Assert.Equal(3, Assert.IsType<QuestionPage>(cluster.State.Top).Outlook.Up);
+
+        cluster.Read().Press('y');
+        Assert.Contains(new Effect.SteerNode(MonitorCommand.SlowNode, "n2"), cluster.Effects);
+        Assert.Equal(("wiber slow n2 --delay 100ms --rate 10mbit", "Limit-WiberNode n2 -Delay 100ms -Rate 10mbit"), Texts(cluster));
+    }
+
+    [Fact]
+    public void A_slowdown_from_elsewhere_is_reported_and_can_be_healed()
+    {
+        SampleCluster cluster = SampleCluster.Running().Up("n2", "follower", 1, slowdown: new() { LinkBitsPerSecond = 1_500_000 });
+        Assert.Equal("n2 is slowed (1500kbit)", cluster.State.Notes[^1].Text);
+        Assert.Contains(new Effect.SteerNode(MonitorCommand.HealNode, "n2"), cluster.Press('2', 'h').Effects);
+    }
+
+    [Fact]
     public void A_node_that_is_cut_off_is_healed_without_a_question_and_one_that_is_not_has_nothing_to_heal()
     {
         SampleCluster cluster = SampleCluster.Running().Press('2', 'h');
-        Assert.Equal("n2 is not isolated, so there is nothing to heal", cluster.State.Notes[^1].Text);
+        Assert.Equal("n2 is not isolated or slowed, so there is nothing to heal", cluster.State.Notes[^1].Text);
 
         cluster.Up("n2", "follower", 1, isolatedFrom: ["n1"]);
         Assert.Equal("n2 is isolated from n1", cluster.State.Notes[^1].Text);

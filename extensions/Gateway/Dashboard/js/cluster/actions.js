@@ -64,7 +64,8 @@ export function actionsFor(node, role) {
   }
 
   const isCut = (node.status?.isolatedFrom ?? []).length > 0;
-  return [role === 'leader' ? null : 'lead', isCut ? 'heal' : 'cut', 'suspend', 'restart', 'stop', 'kill'].filter(Boolean);
+  const links = isCut ? ['heal'] : node.status?.slowdown ? ['heal', 'cut'] : ['cut'];
+  return [role === 'leader' ? null : 'lead', ...links, 'suspend', 'restart', 'stop', 'kill'].filter(Boolean);
 }
 
 export function actionLabel(name) {

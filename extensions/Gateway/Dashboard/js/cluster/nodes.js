@@ -99,6 +99,15 @@ function clockText(clock) {
   return clock.boundUs === null ? `${signedUs(clock.offsetUs)}, not synced` : `${signedUs(clock.offsetUs)} ± ${us(clock.boundUs)}`;
 }
 
+/**
+ * @param {{ linkDelayMs: number, linkBitsPerSecond: number }} slowdown
+ * @returns {string}
+ */
+function slowdownNote({ linkDelayMs, linkBitsPerSecond }) {
+  const parts = [linkDelayMs > 0 && `${linkDelayMs} ms`, linkBitsPerSecond > 0 && `${linkBitsPerSecond / 1e6} Mbit/s`];
+  return `Slowed: ${parts.filter(Boolean).join(', ')}.`;
+}
+
 function noteOf(node, role, status) {
   const cut = status?.isolatedFrom ?? [];
   const missing = (status?.peers ?? []).filter(peer => !peer.connected).map(peer => peer.id);
@@ -110,6 +119,7 @@ function noteOf(node, role, status) {
     : cut.length > 0 ? `Isolated from ${cut.join(', ')}.`
     : status?.storage?.missingEntries > 0 ? `Fetching the archive: ${bytes(status.storage.archiveBytes + status.storage.fetchedBytes)}.`
     : status?.storage?.corruptFiles > 0 ? `Repairing ${plural(status.storage.corruptFiles, 'archive file')}.`
+    : status?.slowdown ? slowdownNote(status.slowdown)
     : missing.length > 0 ? `Not connected to ${missing.join(', ')}.`
     : role === 'leader' ? 'Handles all writes.' : status?.leader ? `Follows ${status.leader}.` : 'No leader is known.';
 }

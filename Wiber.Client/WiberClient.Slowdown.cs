@@ -1,0 +1,34 @@
+using System.Text.Json;
+using Wiber.Client.Api;
+using Wiber.Client.Transport;
+
+namespace Wiber.Client;
+
+public sealed partial class WiberClient
+{
+    /// <summary>
+    /// Gives a node's links to its peers a delay and a rate limit, until <see cref="HealAsync"/> is called or the node restarts.
+    /// Client connections are not limited. The call replaces any previous slowdown.
+    /// </summary>
+    /// <param name="node">
+    /// The base address of the node's client API. The node accepts this request only from its own machine.
+    /// </param>
+    /// <param name="slowdown">The delay and the rate.</param>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
+    /// <exception cref="WiberApiException">The request was rejected, or the node did not respond in time.</exception>
+    public async Task<NodeIsolation> SlowAsync(Uri node, NodeSlowdown slowdown, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(slowdown);
+        byte[] body = JsonSerializer.SerializeToUtf8Bytes(slowdown, WiberJsonContext.Default.NodeSlowdown);
+        ApiRequest request = Change(HttpMethod.Put, "/v1/slowdown", body) with { AttemptTimeout = _options.StatusTimeout };
+        try
+        {
+            return await AskOneAsync(node, request, WiberJsonContext.Default.NodeIsolation, cancellationToken).ConfigureAwait(false);
+        }
+        catch (WiberApiException error) when (error.Code == "unknown_path")
+        {
+            throw new WiberApiException(
+                error.Code, error.Status, $"the node at {node} runs an older release that cannot be slowed; upgrade it", error);
+        }
+    }
+}
