@@ -75,10 +75,6 @@ public sealed partial class RaftCore
 
         NoteReached(follower);
         follower.DeliveredTick = _leaderTick;
-        if (Has(RaftDefects.ReadsOnContact))
-        {
-            AnswerReadRound(follower, _readRound);
-        }
     }
 
     private void NoteReached(Progress follower)

@@ -120,7 +120,4 @@ internal enum RaftDefects
     /// A snapshot is taken over although the log in front of it is there, and with it goes what was acknowledged.
     /// </summary>
     ResetsMatchingLog = 1024,
-
-    /// <summary>A leader confirms reads with receipts, which may be older than the reads.</summary>
-    ReadsOnContact = 2048,
 }

@@ -55,6 +55,32 @@ public sealed class ReplicaTests
     }
 
     [Fact]
+    public void A_proposal_waits_while_its_bytes_arrive_and_times_out_when_they_stop()
+    {
+        BecomeLeader();
+        Acknowledge(Second);
+        LogIndex committed = _replica.Status.CommitIndex;
+        Propose();
+        PersistAll();
+
+        for (int tick = 0; tick < 200; tick++)
+        {
+            Receive(Second, new Receipt(_replica.Status.Term, NeedsState: false));
+            Tick();
+        }
+
+        Assert.Equal(1, _replica.Status.ProposalsPending);
+
+        for (int tick = 0; tick < 60; tick++)
+        {
+            Acknowledge(Second, committed);
+            Tick();
+        }
+
+        Assert.Equal((Role.Leader, 0), (_replica.Role, _replica.Status.ProposalsPending));
+    }
+
+    [Fact]
     public void A_vote_leaves_only_after_it_is_on_disk()
     {
         Receive(Second, new RequestVote(new Term(1), LogIndex.Zero, Term.Zero, false, false));
