@@ -99,6 +99,7 @@ internal sealed class ControlStream : IAsyncDisposable
     {
         using var writer = new PeerFrameWriter(_queue.Reader, stream, _link.Hello, _version, _traffic, cancellationToken);
         _writer = writer;
+        Ping();
         await writer.Ended.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _writer = null;
     }

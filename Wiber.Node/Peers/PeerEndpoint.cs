@@ -148,6 +148,12 @@ internal sealed class PeerEndpoint(
             if (events.Count > 0)
             {
                 loop.Bring(events);
+
+                // A heartbeat that was queued after the end of the main stream has restored the lease of a dead leader.
+                if (main.IsClosing && !_streams.ContainsKey(from))
+                {
+                    loop.TryBring(new ReplicaEvent.Disconnected(from));
+                }
             }
 
             return messages.Count > 0;

@@ -122,13 +122,11 @@ public sealed partial class RaftCore
     /// </summary>
     private void TickJoiners()
     {
-        // On saturated links, even the voters are always seconds away from the last index.
-        LogIndex committed = LogIndex.Max(CommitIndex, LogIndex.Max(_firstIndexOfTerm, MembershipIndex));
         foreach (Progress follower in _followers)
         {
             if (follower.Role == MemberRole.Joiner
                 && follower.IsReplicating
-                && follower.CatchUp.Tick(follower.Match, committed, _options.ElectionTimeoutTicksMin)
+                && follower.CatchUp.Tick(follower.Match, _log.LastIndex, _options.ElectionTimeoutTicksMin)
                 && !follower.NeedsState
                 && ProposeMembership(new MembershipChange.Promote(follower.Id), out _) == MembershipStatus.Accepted)
             {

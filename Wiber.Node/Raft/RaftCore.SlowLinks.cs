@@ -96,7 +96,14 @@ public sealed partial class RaftCore
     /// <returns>False if its bytes arrive so slowly that another leader should try.</returns>
     private bool TickTransit()
     {
-        long delivered = CommitIndex < _log.LastIndex ? MajorityTick(follower => follower.DeliveredTick) : 0;
+        if (CommitIndex == _log.LastIndex)
+        {
+            // Idle time must not count against the next entry.
+            _deliveredTick = _leaderTick;
+            return true;
+        }
+
+        long delivered = MajorityTick(follower => follower.DeliveredTick);
         if (delivered <= _deliveredTick)
         {
             return true;

@@ -49,9 +49,9 @@ public sealed class SlowLinkTests
     {
         RaftGroup group = StartTransit();
 
-        Run(group, ticks - 1, isArriving, hasControl: true);
+        Run(group, ticks - RaftGroup.ElectionTimeoutTicksMin, isArriving, hasControl: true);
         Assert.Equal(Role.Leader, group[1].Role);
-        Run(group, 2 * RaftGroup.ElectionTimeoutTicksMax, isArriving, hasControl: true);
+        Run(group, 3 * RaftGroup.ElectionTimeoutTicksMax, isArriving, hasControl: true);
 
         Assert.NotEqual(Role.Leader, group[1].Role);
         Assert.Equal([RaftGroup.Id(2), RaftGroup.Id(3)], _reconnects);
@@ -91,7 +91,12 @@ public sealed class SlowLinkTests
     {
         RaftGroup group = RaftGroup.Of(3, options => options with { TransitTicksMax = TransitTicks }).Elect(1);
         group[1].RoundEnded += (_, ready) => _reconnects.AddRange(ready.Reconnects);
+
+        // An idle period after a commit must not count against the entry.
+        group.Tick().Propose(1);
+        group.Settle().Tick(TransitTicks);
         group[1].Do(core => core.Propose(TestLog.Body(100_000), out _));
+        group[1].Tick();
         return group;
     }
 
