@@ -401,11 +401,7 @@ public sealed partial class WiberClient
     public Task<WebSocket> OpenWebSocketAsync(Uri node, string pathAndQuery, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(node);
-        var target = new UriBuilder(new Uri(node, pathAndQuery))
-        {
-            Scheme = node.Scheme == Uri.UriSchemeHttps ? Uri.UriSchemeWss : Uri.UriSchemeWs,
-        };
-        return _exchange.ConnectAsync(target.Uri, cancellationToken);
+        return _exchange.ConnectAsync(node, pathAndQuery, cancellationToken);
     }
 
     /// <summary>

@@ -4,6 +4,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
+using Wiber.Client.Diagnostics;
 using Wiber.Client.Processes;
 using Wiber.Client.Transport;
 
@@ -11,6 +12,9 @@ namespace Wiber.Client;
 
 public sealed partial class WiberClient
 {
+    /// <summary>How long the first status waits to learn which members are reachable directly.</summary>
+    private const int FirstVerificationMs = 250;
+
     /// <summary>Gets the status of one node, without failover.</summary>
     /// <param name="node">The base address of the node's client API.</param>
     /// <param name="cancellationToken">The token to cancel the operation.</param>
@@ -43,32 +47,43 @@ public sealed partial class WiberClient
 
     /// <summary>
     /// Queries all nodes concurrently, including members that are not in the configuration, and adds the state of local node
-    /// processes.
+    /// processes. A member that this client cannot reach is queried through another node.
     /// </summary>
     /// <returns>The cluster status. A node that does not respond in time is included with the information available.</returns>
     public async Task<ClusterStatus> GetClusterStatusAsync(CancellationToken cancellationToken = default)
     {
         var refusals = new ConcurrentDictionary<Uri, WiberApiException>();
-        NodeStatus?[] answers = await AskAllAsync(_directory.Nodes, refusals, cancellationToken).ConfigureAwait(false);
+        bool isFirst = View is null;
+        NodeStatus?[] answers = await AskAllAsync(_nodes, refusals, cancellationToken).ConfigureAwait(false);
         ThrowIfShutOut(answers, refusals);
-        IReadOnlyList<ClusterMember>? members = FindMembers(answers);
-        ClusterMember[] others = members?.Where(member => IsUnheardOf(member) || HasMoved(member, answers)).ToArray() ?? [];
+        NodeStatus?[] first = answers;
+        answers = await Task.WhenAll(_nodes.Select((node, i) => AskThroughOthersAsync(node, first[i], first, refusals, cancellationToken)))
+            .ConfigureAwait(false);
+        IReadOnlyList<ClusterMember>? members = FindMembers([.. answers, .. first]);
+        ClusterMember[] others = members?.Where(member => IsUnheardOf(member, answers) || HasMoved(member, answers)).ToArray() ?? [];
         NodeStatus?[] otherAnswers = await AskAllAsync(
             others.Select(member => member.Url!), refusals, cancellationToken).ConfigureAwait(false);
+        otherAnswers = await Task.WhenAll(others.Zip(otherAnswers, (member, answer) =>
+            AskThroughOthersAsync(member.Url!, answer, first, refusals, cancellationToken))).ConfigureAwait(false);
+        await Task.WhenAll(others.Where(_ => isFirst).Select(member =>
+            _exchange.Verifier!.WaitAsync(member.Url!, FirstVerificationMs, cancellationToken))).ConfigureAwait(false);
         (ClusterMember Member, NodeStatus? Answer)[] elsewhere = [.. others.Zip(otherAnswers)];
         NodeStatus[] all = answers.Concat(otherAnswers).OfType<NodeStatus>().ToArray();
         NodeStatus? leader = all.Where(answer => answer.Role == "leader").MaxBy(answer => answer.Term);
         return new ClusterStatus
         {
             Cluster = _config?.Name ?? all.FirstOrDefault()?.Cluster,
-            Leader = leader?.Node,
+            Leader = leader?.Node ?? FindReportedLeader(all),
             Term = leader?.Term ?? (all.Length == 0 ? null : all.Max(answer => answer.Term)),
             Kafka = _config is null ? null : KafkaAddress.BootstrapOf(_config.Nodes),
-            Nodes = answers.Select((answer, i) => Describe(_directory.Nodes[i], _config?.Nodes[i], answer, elsewhere))
+            Nodes = answers.Select((answer, i) => Describe(_nodes[i], _config?.Nodes[i], answer, elsewhere))
+                .Where(node => _config is not null || !others.Any(member => member.Id == node.Id))
                 .Concat(elsewhere.Where(each => _config?.FindNode(each.Member.Id) is null)
                     .Select(each => Describe(each.Member, each.Answer)))
                 .Select(node => node with
                 {
+                    Via = FindEntry(node),
+                    Configured = node.Configured || (_config is null && _nodes.Any(IsAlias)),
                     Member = members?.Any(member => member.Id == node.Id),
                     Problem = refusals.GetValueOrDefault(new Uri(node.Url)) is { } refusal ? Describe(refusal) : null,
                 })
@@ -85,12 +100,19 @@ public sealed partial class WiberClient
         using var enough = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var refusals = new ConcurrentDictionary<Uri, WiberApiException>();
         List<Task<(Uri Node, NodeStatus? Status)>> open =
-            _directory.Nodes.Select(node => AskForLeaderAsync(node, refusals, enough.Token)).ToList();
+            _nodes.Select(node => AskForLeaderAsync(node, refusals, enough.Token)).ToList();
         while (open.Count > 0)
         {
             Task<(Uri Node, NodeStatus? Status)> first = await Task.WhenAny(open).ConfigureAwait(false);
             open.Remove(first);
             (Uri node, NodeStatus? status) = await first.ConfigureAwait(false);
+            if (_routes.FindAddress(status?.Leader) is { } leader && _routes.FindMember(node) != status!.Node)
+            {
+                // A load balancer may pick another node for the next request.
+                _directory.Prefer(leader);
+                break;
+            }
+
             if (status?.Role == "leader")
             {
                 _directory.Prefer(node);
@@ -150,8 +172,44 @@ public sealed partial class WiberClient
         answers.Where(answer => answer?.Members is { Count: > 0 }).MaxBy(answer => answer!.CommitIndex)?.Members;
 
     /// <summary>True for a member whose address this client was not given.</summary>
-    private bool IsUnheardOf(ClusterMember member) =>
-        member.Url is not null && !_directory.Nodes.Contains(member.Url) && _config?.FindNode(member.Id) is null;
+    private bool IsUnheardOf(ClusterMember member, NodeStatus?[] answers) =>
+        member.Url is not null && !_nodes.Contains(member.Url) && _config?.FindNode(member.Id) is null
+        && (View is not null || answers.All(answer => answer?.Node != member.Id));
+
+    /// <summary>Whether no member advertises an address, which may then stand for any of them.</summary>
+    private bool IsAlias(Uri address) => View is not null && _routes.FindMember(address) is null;
+
+    private string? FindEntry(ClusterNodeStatus node) =>
+        node.Role is not null && _routes.Resolve(new Uri(node.Url)) is { IsIndirect: true } route ? NodeAddress.Format(route.Address) : null;
+
+    /// <summary>Nodes of older releases cannot forward a status request, so a follower's report of its leader has to do.</summary>
+    private string? FindReportedLeader(NodeStatus[] answers) => View is not null || _routes.IsFromFile
+        ? null
+        : answers.FirstOrDefault(answer => answer.Leader is { } leader && ClusterLinks.IsConnected(answer, leader)
+            && answers.All(each => each.Node != leader))?.Leader;
+
+    /// <summary>Queries a member again if its address led to another member, or failed although its peers are connected to it.</summary>
+    private async Task<NodeStatus?> AskThroughOthersAsync(
+        Uri node, NodeStatus? answer, NodeStatus?[] peers, ConcurrentDictionary<Uri, WiberApiException> refusals, CancellationToken cancellationToken)
+    {
+        if (_routes.FindMember(node) is not { } id || answer?.Node == id || refusals.ContainsKey(node))
+        {
+            return answer;
+        }
+
+        if (answer is null)
+        {
+            bool isLocal = _config?.FindNode(id) is { } own && Directory.Exists(own.DataDirectory);
+            if (isLocal || _routes.Resolve(node).IsIndirect || !peers.Any(peer => peer is not null && ClusterLinks.IsConnected(peer, id)))
+            {
+                return null;
+            }
+
+            _routes.Detour(node);
+        }
+
+        return await AskAsync(node, refusals, cancellationToken).ConfigureAwait(false);
+    }
 
     /// <summary>
     /// True for a member that does not answer where the configuration has it, and that the others know elsewhere.
@@ -159,7 +217,7 @@ public sealed partial class WiberClient
     private bool HasMoved(ClusterMember member, NodeStatus?[] answers)
     {
         int i = _config?.Nodes.TakeWhile(node => node.Id != member.Id).Count() ?? answers.Length;
-        return i < answers.Length && answers[i] is null && member.Url is not null && member.Url != _directory.Nodes[i];
+        return i < answers.Length && answers[i] is null && member.Url is not null && member.Url != _nodes[i];
     }
 
     private async Task<NodeStatus?> AskAsync(
@@ -191,7 +249,7 @@ public sealed partial class WiberClient
     {
         if (elsewhere.FirstOrDefault(each => each.Member.Id == node?.Id) is { Answer: { } moved, Member.Url: { } url })
         {
-            return Describe(url, node, moved, []) with { ConfiguredUrl = address.GetLeftPart(UriPartial.Authority) };
+            return Describe(url, node, moved, []) with { ConfiguredUrl = NodeAddress.Format(address) };
         }
 
         NodeProcessState process = _config is null || node is null ? default : new NodeProcess(_config, node).GetState();
@@ -207,7 +265,7 @@ public sealed partial class WiberClient
     private static ClusterNodeStatus Describe(string? id, Uri address, NodeRunState state, NodeStatus? answer) => new()
     {
         Id = id,
-        Url = address.GetLeftPart(UriPartial.Authority),
+        Url = NodeAddress.Format(address),
         State = state.ToString().ToLowerInvariant(),
         Version = answer?.Version,
         Role = answer?.Role,

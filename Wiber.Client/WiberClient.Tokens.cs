@@ -52,7 +52,7 @@ public sealed partial class WiberClient
     }
 
     /// <summary>Gets the addresses of the known nodes.</summary>
-    internal IReadOnlyList<Uri> NodeAddresses => _directory.Nodes;
+    internal IReadOnlyList<Uri> NodeAddresses => _nodes;
 
     internal bool HasToken => _exchange.HasToken;
 

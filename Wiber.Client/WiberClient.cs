@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.Security;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
@@ -25,6 +26,10 @@ public sealed partial class WiberClient : IDisposable
 
     private readonly ClusterConfig? _config;
     private readonly WiberClientOptions _options;
+
+    /// <summary>The addresses that the caller specified, or those of the configuration's nodes in their order.</summary>
+    private readonly Uri[] _nodes;
+    private readonly ClusterRoutes _routes;
     private readonly NodeDirectory _directory;
     private readonly ClusterGuard? _guard;
     private readonly NodeExchange _exchange;
@@ -48,7 +53,8 @@ public sealed partial class WiberClient : IDisposable
 
     /// <summary>Initializes a new instance from node addresses.</summary>
     /// <param name="nodes">
-    /// The base addresses of the client API of some or all nodes. The client follows redirects to a leader that is not listed.
+    /// The base addresses of the client API of some or all nodes, or of a proxy in front of them, optionally with a path prefix.
+    /// The client learns the other members.
     /// </param>
     /// <param name="options">The client options, or null to use the defaults.</param>
     /// <exception cref="SecurityFileException">The CA certificate or the token cannot be read.</exception>
@@ -63,10 +69,19 @@ public sealed partial class WiberClient : IDisposable
         ArgumentNullException.ThrowIfNull(nodes);
         _config = config;
         _options = options ?? new WiberClientOptions();
-        _directory = new NodeDirectory(nodes);
+        _nodes = [.. nodes.Select(NodeAddress.Normalize)];
+        if (_nodes.Length == 0)
+        {
+            throw new ArgumentException("at least one node address is required", nameof(nodes));
+        }
+
+        IWebProxy? proxy = ForwardProxy.Find(_options, config);
+        IEnumerable<Uri> seeds = config is { View: not null, Addresses: { } addresses } ? addresses.Select(NodeAddress.Normalize) : _nodes;
+        _routes = new ClusterRoutes(seeds, config?.View, usesSeedsOnly: proxy is not null) { IsFromFile = config is { Addresses: null } };
+        _directory = new NodeDirectory(_routes);
         _guard = config is null ? null : new ClusterGuard(config, tls, _options.ConnectTimeout / 2);
         string? token = _options.Token ?? ApiToken.FromEnvironment() ?? ClientLogin.Find(config);
-        _exchange = new NodeExchange(_options.ConnectTimeout, tls, token, _guard)
+        _exchange = new NodeExchange(_options.ConnectTimeout, tls, token, _guard, _routes, proxy)
         {
             Speaker = _options.Kafka,
         };
@@ -81,6 +96,8 @@ public sealed partial class WiberClient : IDisposable
     {
         _config = other._config;
         _options = other._options;
+        _nodes = other._nodes;
+        _routes = other._routes;
         _directory = other._directory;
         _exchange = other._exchange.WithToken(token);
         _report = other._report;
@@ -102,6 +119,9 @@ public sealed partial class WiberClient : IDisposable
     /// an unknown outcome.
     /// </summary>
     public ulong ProducerId => _window.ProducerId;
+
+    /// <summary>The cluster as its nodes last described it; null before the first response, and with nodes of older releases.</summary>
+    internal ClusterView? View => _routes.View;
 
     /// <summary>Uses a new <see cref="ProducerId"/> for later publishes. Publishes in flight keep theirs.</summary>
     public void RenewProducerId() => Interlocked.Exchange(ref _window, new PublishWindow()).Retire();
@@ -231,6 +251,12 @@ public sealed record WiberClientOptions
     /// the client uses the file specified by WIBER_CA, or else the system trust store.
     /// </summary>
     public string? CertificateAuthority { get; init; }
+
+    /// <summary>
+    /// Gets the forward proxy: <c>http://[USER:PASSWORD@]HOST:PORT</c>, the same with <c>socks5</c>, or <c>system</c> for the
+    /// system's settings, such as HTTPS_PROXY. If null, the client uses WIBER_PROXY. If empty or unset, it connects directly.
+    /// </summary>
+    public string? Proxy { get; init; }
 
     /// <summary>
     /// The Kafka cluster that who answers speaks for, and which takes messages encoded and not in JSON; null for Wiber's nodes.

@@ -134,6 +134,10 @@ public sealed record ClusterNodeStatus
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? ConfiguredUrl { get; init; }
 
+    /// <summary>Gets the address through which the client reaches the node, or null if it connects to <see cref="Url"/>.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Via { get; init; }
+
     /// <summary>
     /// Gets the reason why the node did not respond, such as another cluster using its address, or null if none is known. The
     /// text can contain local paths, so it is intended for local users.

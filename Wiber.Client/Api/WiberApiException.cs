@@ -219,10 +219,7 @@ public static class WiberErrorCodes
     /// <summary>Raised by the client: the node's certificate was not signed by the cluster's CA for that address.</summary>
     public const string Untrusted = "untrusted";
 
-    /// <summary>
-    /// Raised by the client: a node of another cluster responds at the address of a node whose data directory is on this
-    /// machine.
-    /// </summary>
+    /// <summary>A node of another cluster responds at the address. The request was not applied.</summary>
     public const string OtherCluster = "other_cluster";
 
     /// <summary>Raised by the client: no reply to a request arrived in time.</summary>

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using Wiber.Client.Api;
 using Wiber.Client.Security;
+using Wiber.Client.Transport;
 
 namespace Wiber.Client.Configuration;
 
@@ -10,7 +11,7 @@ public static class ClusterAddresses
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>Parses comma-separated addresses such as <c>https://a:9101,https://b:9101</c>.</summary>
+    /// <summary>Parses comma-separated addresses such as <c>https://a:9101,https://b:9101</c>. Each may have a path prefix.</summary>
     /// <returns>False if the text does not begin with http:// or https://, and so is a path.</returns>
     /// <exception cref="ClusterConfigException">An address is invalid.</exception>
     public static bool TryParse(string? text, [NotNullWhen(true)] out IReadOnlyList<Uri>? addresses)
@@ -26,7 +27,7 @@ public static class ClusterAddresses
         foreach (string part in text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
         {
             found.Add(Uri.TryCreate(part, UriKind.Absolute, out Uri? address)
-                && address is { Scheme: "http" or "https", PathAndQuery: "/", UserInfo: "" }
+                && address is { Scheme: "http" or "https", Query: "", Fragment: "", UserInfo: "" }
                     ? address
                     : throw new ClusterConfigException(
                         part, null, null, "not a node address; specify addresses such as https://a:9101,https://b:9101"));
@@ -50,8 +51,9 @@ public static class ClusterAddresses
     {
         ArgumentNullException.ThrowIfNull(addresses);
         options ??= new WiberClientOptions();
+        using var client = new WiberClient(addresses, options);
         (Uri Address, NodeStatus Status)[] responses =
-            await QueryAsync(addresses, options, cancellationToken).ConfigureAwait(false);
+            await QueryAsync(client, addresses, options, cancellationToken).ConfigureAwait(false);
         string text = Format(addresses);
         string[] names = [.. responses.Select(each => each.Status.Cluster ?? "wiber").Distinct()];
         if (names is not [var name])
@@ -66,12 +68,12 @@ public static class ClusterAddresses
         IEnumerable<NodeConfig> members = (responses.MaxBy(each => each.Status.CommitIndex).Status.Members ?? [])
             .Select(member => ToNode(member, addresses));
 
-        // An address that worked takes precedence over the advertised one, which may be unreachable behind NAT.
-        IEnumerable<NodeConfig> nodes = responses
-            .Select(each => ToNode(each.Status.Node, each.Address.IdnHost, each.Address.Port, [each.Address]))
-            .Concat(members);
+        // Clients reach an advertised address through the specified ones. With older nodes, the address that worked must replace it.
+        IEnumerable<NodeConfig> responders = responses.Select(each =>
+            ToNode(each.Status.Node, each.Address.IdnHost, each.Address.Port, [each.Address]) with { PathPrefix = each.Address.AbsolutePath });
+        IEnumerable<NodeConfig> nodes = client.View is null ? responders.Concat(members) : members.Concat(responders);
         var security = new SecurityOptions { Tokens = hasToken ? Path.Combine(nowhere, "tokens") : null };
-        return Create(name, nowhere, addresses, nodes, security);
+        return Create(name, nowhere, addresses, nodes, security, client.View);
     }
 
     /// <summary>Returns a discovered configuration that has been updated after a membership change.</summary>
@@ -83,20 +85,29 @@ public static class ClusterAddresses
         IReadOnlyList<Uri> addresses = config.Addresses
             ?? throw new ArgumentException("the configuration was read from a file", nameof(config));
         IEnumerable<NodeConfig> nodes = members.Select(member => config.FindNode(member.Id) ?? ToNode(member, addresses));
-        return Create(config.Name, config.DataDirectory, addresses, nodes, config.Security);
+        ClusterView? view = config.View is not { } known ? null : known with
+        {
+            Members = [.. members.Select(member => (member.Id, member.Url ?? ToNode(member, addresses).ClientUri))],
+        };
+        return Create(config.Name, config.DataDirectory, addresses, nodes, config.Security, view);
     }
 
     /// <summary>Queries all addresses, and retries until one responds or the call times out.</summary>
     private static async Task<(Uri Address, NodeStatus Status)[]> QueryAsync(
-        IReadOnlyList<Uri> addresses, WiberClientOptions options, CancellationToken cancellationToken)
+        WiberClient client, IReadOnlyList<Uri> addresses, WiberClientOptions options, CancellationToken cancellationToken)
     {
-        using var client = new WiberClient(addresses, options);
         long start = Stopwatch.GetTimestamp();
         while (true)
         {
             Task<NodeStatus>[] requests = [.. addresses.Select(address => client.GetStatusAsync(address, cancellationToken))];
             await Task.WhenAll((Task[])requests).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             cancellationToken.ThrowIfCancellationRequested();
+            if (requests.Select(request => request.Exception?.InnerException).OfType<WiberApiException>()
+                .FirstOrDefault(error => error.Code == WiberErrorCodes.OtherCluster) is { } other)
+            {
+                throw new ClusterConfigException(Format(addresses), null, null, $"the addresses belong to different clusters: {other.Detail}");
+            }
+
             if (requests.Any(request => request.IsCompletedSuccessfully))
             {
                 return [.. addresses.Zip(requests).Where(each => each.Second.IsCompletedSuccessfully)
@@ -116,17 +127,19 @@ public static class ClusterAddresses
     }
 
     private static ClusterConfig Create(
-        string name, string folder, IReadOnlyList<Uri> addresses, IEnumerable<NodeConfig> nodes, SecurityOptions security) =>
+        string name, string folder, IReadOnlyList<Uri> addresses, IEnumerable<NodeConfig> nodes, SecurityOptions security,
+        ClusterView? view) =>
         new(name, Path.Combine(folder, ClusterConfig.DefaultFileName), folder, new RaftOptions(),
             nodes.DistinctBy(node => node.Id).OrderBy(node => node.Id, StringComparer.Ordinal))
         {
             Security = security,
             Addresses = addresses,
+            View = view,
             FilePath = Format(addresses),
         };
 
     private static string Format(IEnumerable<Uri> addresses) =>
-        string.Join(',', addresses.Select(address => address.GetLeftPart(UriPartial.Authority)));
+        string.Join(',', addresses.Select(NodeAddress.Format));
 
     private static NodeConfig ToNode(ClusterMember member, IReadOnlyList<Uri> addresses) =>
         ToNode(member.Id, member.Url?.IdnHost ?? member.Host, member.Url?.Port ?? member.Port, addresses);

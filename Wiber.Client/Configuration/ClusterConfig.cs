@@ -55,6 +55,9 @@ public sealed class ClusterConfig
     /// </summary>
     public IReadOnlyList<Uri>? Addresses { get; internal init; }
 
+    /// <summary>The cluster that responded at <see cref="Addresses"/>, if it identified itself.</summary>
+    internal Transport.ClusterView? View { get; init; }
+
     /// <summary>
     /// Gets the absolute path of the root data directory. Each node uses a subdirectory named after its ID, such as <c>n1</c>.
     /// </summary>

@@ -75,8 +75,11 @@ public sealed record NodeConfig
     /// </summary>
     public string DataDirectory { get; internal init; } = "";
 
+    /// <summary>The path prefix of the proxy through which the node was discovered, or null.</summary>
+    internal string? PathPrefix { get; init; }
+
     /// <summary>Gets the base address of the client API.</summary>
-    public Uri ClientUri => new UriBuilder(Scheme, Host, Port).Uri;
+    public Uri ClientUri => new UriBuilder(Scheme, Host, Port, PathPrefix).Uri;
 
     /// <summary>Gets the base address of the peer RPC endpoint.</summary>
     public Uri PeerUri => new UriBuilder(Scheme, Host, PeerPort).Uri;

@@ -28,6 +28,9 @@ internal sealed class ClusterLinks
     /// <summary>Whether a node and <see cref="Center"/> reach each other; what nobody denies is taken for true.</summary>
     public bool IsInTouch(NodeStatus node) => Center is not null && AreInTouch(Center, node);
 
+    /// <summary>Whether a node reports a working connection to a peer.</summary>
+    public static bool IsConnected(NodeStatus node, string peer) => ViewOf(node, peer) is { IsConnected: true };
+
     /// <summary>What keeps a node and <see cref="Center"/> apart, and what to do.</summary>
     public ClusterFinding Describe(NodeStatus node, IClusterAdvice advice)
     {
@@ -98,7 +101,9 @@ internal sealed class ClusterLinks
         ViewOf(one, other) is not { IsConnected: false } && ViewOf(other, one) is not { IsConnected: false };
 
     /// <summary>What a node says of its connection to another one; null if it says nothing.</summary>
-    private static PeerView? ViewOf(NodeStatus node, NodeStatus peer)
+    private static PeerView? ViewOf(NodeStatus node, NodeStatus peer) => ViewOf(node, peer.Node);
+
+    private static PeerView? ViewOf(NodeStatus node, string peer)
     {
         if (node.Peers is not { ValueKind: JsonValueKind.Array } peers)
         {
@@ -107,7 +112,7 @@ internal sealed class ClusterLinks
 
         foreach (JsonElement each in peers.EnumerateArray())
         {
-            if (Text(each, "id") == peer.Node && each.TryGetProperty("connected", out JsonElement connected))
+            if (Text(each, "id") == peer && each.TryGetProperty("connected", out JsonElement connected))
             {
                 return new PeerView(connected.ValueKind == JsonValueKind.True, Text(each, "url"), Text(each, "problem"));
             }

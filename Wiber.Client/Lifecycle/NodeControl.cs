@@ -208,7 +208,7 @@ public sealed class NodeControl(
     /// </summary>
     private bool ProvesDown(WiberApiException error) => error.Code == WiberErrorCodes.OtherCluster
         || error.GetBaseException() is SocketException { SocketErrorCode: SocketError.ConnectionRefused }
-        || (error.Code == WiberErrorCodes.Unreachable && node.ClientUri.IsLoopback
+        || (error.Code == WiberErrorCodes.Unreachable && config.View is null && node.ClientUri.IsLoopback
             && (File.Exists(NodeFiles.Identity(node.DataDirectory)) || !PortState.IsTaken(node.Host, node.Port)));
 
     private async Task RequestAsync(string verb, string query, CancellationToken cancellationToken)

@@ -20,6 +20,9 @@ internal sealed class AttemptTimer : IDisposable
 
     private readonly CancellationTokenSource _source;
     private readonly NodeContact _node;
+
+    /// <summary>The address that the connection leads to, which is not the node's if the request is forwarded.</summary>
+    private readonly NodeContact _entry;
     private readonly TimeSpan _timeout;
     private readonly object _sync = new();
     private readonly long _start = Environment.TickCount64;
@@ -33,9 +36,11 @@ internal sealed class AttemptTimer : IDisposable
     private long _connectStart;
     private bool _isDisposed;
 
-    public AttemptTimer(HttpRequestMessage message, ApiRequest request, NodeHealth health, Uri node, CancellationToken cancellationToken)
+    public AttemptTimer(
+        HttpRequestMessage message, ApiRequest request, NodeHealth health, Uri node, Uri entry, CancellationToken cancellationToken)
     {
         _node = health[node];
+        _entry = health[entry];
         _health = health;
         _timeout = request.AttemptTimeout;
         _waitMs = (long)request.Wait.TotalMilliseconds;
@@ -81,7 +86,7 @@ internal sealed class AttemptTimer : IDisposable
         {
             await socket.ConnectAsync(addresses, context.DnsEndPoint.Port, cancellationToken).ConfigureAwait(false);
             timer?.Restart(HandshakeTime);
-            timer?._node.NoteConnection(socket, addresses);
+            timer?._entry.NoteConnection(socket, addresses);
             return socket;
         }
         catch
@@ -91,15 +96,13 @@ internal sealed class AttemptTimer : IDisposable
         }
     }
 
-    /// <summary>Records how long a connection took to open, as <see cref="SocketsHttpHandler.PlaintextStreamFilter"/>.</summary>
-    public static ValueTask<Stream> EndConnect(SocketsHttpPlaintextStreamFilterContext context, CancellationToken cancellationToken)
+    /// <summary>Records how long a connection took to open. The tunnel of a forward proxy is not timed.</summary>
+    public static void EndConnect(SocketsHttpPlaintextStreamFilterContext context)
     {
-        if (context.InitialRequestMessage.Options.TryGetValue(Key, out AttemptTimer? timer))
+        if (context.InitialRequestMessage.Options.TryGetValue(Key, out AttemptTimer? timer) && timer._connectStart != 0)
         {
             timer._node.NoteSetup(Stopwatch.GetElapsedTime(timer._connectStart));
         }
-
-        return new ValueTask<Stream>(context.PlaintextStream);
     }
 
     public void Dispose()

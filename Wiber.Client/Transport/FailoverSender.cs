@@ -36,7 +36,7 @@ internal sealed class FailoverSender(
         long start = Stopwatch.GetTimestamp();
         using var deadline = new CallTimer(request.Timeout, hasDeadline, probe, cancellationToken);
         request = request with { Call = deadline };
-        var pace = new RetryPace(directory.Nodes.Count);
+        var pace = new RetryPace(directory);
 
         // Where the search over the list stands, and the node to send to, which is another one after a redirect: a node that
         // keeps naming a dead leader must not keep the search from the rest of the list.
@@ -58,13 +58,20 @@ internal sealed class FailoverSender(
                 if (attempt.Outcome is AttemptOutcome.Answered or AttemptOutcome.Refused)
                 {
                     report?.NoteAnswer(node);
+                    directory.Outage.NoteSuccess();
                 }
 
                 if (attempt.Outcome == AttemptOutcome.Answered)
                 {
                     // The response of a stalled node is valid, but the next call is to see what the majority has.
                     bool isStalled = attempt.Headers?.NonValidated.Contains(WiberHeaders.Stalled) == true;
-                    directory.Prefer(isStalled ? _nodes.After(node, justFailed: node) : node);
+                    Uri responder = _nodes.FindResponder(node, attempt);
+                    if (responder != node && !asked.IsToForward && RouteHeaders.Read(attempt.Headers, RouteHeaders.ForwardedBy) is not null)
+                    {
+                        report?.NoteRedirect(responder);
+                    }
+
+                    directory.Prefer(isStalled ? _nodes.After(node, justFailed: node) : responder);
                     return mayBeDone ? attempt with { FollowsUnconfirmed = true } : attempt;
                 }
 
@@ -86,6 +93,10 @@ internal sealed class FailoverSender(
                         isToForward = !asked.IsToForward && _nodes.IsUnreachable(leader);
                         node = isToForward ? node : leader;
                         break;
+                    case AttemptOutcome.NotDone when attempt.Error!.Code == WiberErrorCodes.NotLeader && !asked.IsToForward:
+                        // The redirect is unusable: it would leave TLS.
+                        asked = request with { First = null, IsToForward = true };
+                        continue;
                     case AttemptOutcome.Unknown when request is { IsWrite: true, IsRepeatable: false }:
                         throw GaveUp(start, attempt.Error, mayBeDone: true);
                     case AttemptOutcome.NotDone when IsLastShut(shut, node, attempt):
@@ -109,9 +120,10 @@ internal sealed class FailoverSender(
                 // The first node was not asked to wait for a leader. The next one is, and tells of it sooner than a pause ends.
                 bool isWaitNext = request.IsWrite && asked.LeaderWait == TimeSpan.Zero
                     && attempt.Error?.Code == WiberErrorCodes.NoLeader;
-                TimeSpan pause = isWaitNext ? TimeSpan.Zero : pace.After(attempt);
                 TimeSpan left = deadline.Left;
-                if (pause >= left - (mayBeDone ? TimeSpan.Zero : TimeForAnswer(request, attempt)))
+                TimeSpan usable = left - (mayBeDone ? TimeSpan.Zero : TimeForAnswer(request, attempt));
+                TimeSpan pause = isWaitNext ? TimeSpan.Zero : pace.After(attempt, usable);
+                if (pause >= usable)
                 {
                     throw GaveUp(start, WithOther(last, other), request.IsResend || (request.IsWrite && mayBeDone));
                 }

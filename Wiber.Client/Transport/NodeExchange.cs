@@ -12,7 +12,7 @@ using Wiber.Client.Api;
 namespace Wiber.Client.Transport;
 
 /// <summary>Sends a request to one node and judges the answer. Holds the connections to all nodes.</summary>
-internal sealed class NodeExchange : IDisposable
+internal sealed partial class NodeExchange : IDisposable
 {
     /// <summary>How long a connection may take to open at most: a resolver waits 5 s before it asks its second name server.</summary>
     public static readonly TimeSpan SetupTimeMax = TimeSpan.FromSeconds(10);
@@ -37,23 +37,37 @@ internal sealed class NodeExchange : IDisposable
     /// <param name="tls">Whom to trust where TLS is spoken; null for whom the system trusts.</param>
     /// <param name="token">The API token; null or empty for none.</param>
     /// <param name="guard">Opens the connections; null if any node will do that answers.</param>
+    /// <param name="routes">Determines how each node is reached.</param>
+    /// <param name="proxy">The forward proxy, or null.</param>
     public NodeExchange(
-        TimeSpan connectTimeout, SslClientAuthenticationOptions? tls = null, string? token = null, ClusterGuard? guard = null)
-        : this(CreateHandler(connectTimeout, tls, guard), token) =>
-        _publishing = new PublishConnections(tls, _authorization, guard, Health);
+        TimeSpan connectTimeout,
+        SslClientAuthenticationOptions? tls = null,
+        string? token = null,
+        ClusterGuard? guard = null,
+        ClusterRoutes? routes = null,
+        IWebProxy? proxy = null)
+        : this(new HttpMessageInvoker(CreateHandler(connectTimeout, tls, guard, routes, proxy)), token, owner: null, routes) =>
+        _publishing = new PublishConnections(tls, _authorization, guard, Health, routes, Verifier, proxy);
 
     /// <summary>Sends through a given handler, which is disposed of with this.</summary>
     public NodeExchange(HttpMessageHandler handler, string? token = null)
-        : this(new HttpMessageInvoker(handler), token, owner: null)
+        : this(new HttpMessageInvoker(handler), token, owner: null, routes: null)
     {
     }
 
-    private NodeExchange(HttpMessageInvoker invoker, string? token, NodeExchange? owner)
+    private NodeExchange(HttpMessageInvoker invoker, string? token, NodeExchange? owner, ClusterRoutes? routes)
     {
         _invoker = invoker;
         _owner = owner;
         Health = owner?.Health ?? new NodeHealth();
         _authorization = string.IsNullOrEmpty(token) ? null : new AuthenticationHeaderValue("Bearer", token);
+        Routes = routes;
+        if (routes is not null)
+        {
+            routes.HasTokens |= HasToken;
+            Verifier = owner?.Verifier ?? new AddressVerifier(routes, (request, address) =>
+                SendAsync(request with { IsVerification = true }, address, new Route(address, null, null), CancellationToken.None));
+        }
     }
 
     /// <summary>What the requests over these connections showed about the nodes.</summary>
@@ -63,13 +77,20 @@ internal sealed class NodeExchange : IDisposable
     public string? Speaker { get; init; }
 
     /// <summary>The same connections with another token; they are closed with this one.</summary>
-    public NodeExchange WithToken(string? token) => new(_invoker, token, _owner ?? this) { Speaker = Speaker };
+    public NodeExchange WithToken(string? token) => new(_invoker, token, _owner ?? this, Routes) { Speaker = Speaker };
 
     /// <summary>Opens a WebSocket to one node.</summary>
-    public async Task<WebSocket> ConnectAsync(Uri target, CancellationToken cancellationToken)
+    public async Task<WebSocket> ConnectAsync(Uri node, string pathAndQuery, CancellationToken cancellationToken)
     {
         ThrowIfDisposed();
+        await LearnAboutAsync(node, cancellationToken).ConfigureAwait(false);
+        Route route = Routes?.Resolve(node) ?? new Route(node, null, null);
+        Uri target = new UriBuilder(NodeAddress.Append(route.Address, pathAndQuery))
+        {
+            Scheme = route.Address.Scheme == Uri.UriSchemeHttps ? Uri.UriSchemeWss : Uri.UriSchemeWs,
+        }.Uri;
         var socket = new ClientWebSocket();
+        route.AddHeaders(socket.Options.SetRequestHeader);
         socket.Options.CollectHttpResponseDetails = true;
         if (_authorization is not null)
         {
@@ -84,11 +105,20 @@ internal sealed class NodeExchange : IDisposable
         catch (Exception error) when (TransportError.IsFailedTry(error, cancellationToken))
         {
             int status = (int)socket.HttpStatusCode;
+            string? otherId = status == (int)HttpStatusCode.MisdirectedRequest
+                ? socket.HttpResponseHeaders?.GetValueOrDefault(RouteHeaders.ClusterId)?.First()
+                : null;
             socket.Dispose();
+            if (Verifier is not null && otherId != route.ClusterId
+                && await Verifier.TryReplaceAsync(route, otherId, cancellationToken).ConfigureAwait(false))
+            {
+                return await ConnectAsync(node, pathAndQuery, cancellationToken).ConfigureAwait(false);
+            }
+
             throw status == 0
                 ? Unreachable(target, error)
                 : new WiberApiException(
-                    CodeOf(status), status,
+                    otherId is null ? CodeOf(status) : WiberErrorCodes.OtherCluster, status,
                         $"{target.Authority} rejected the WebSocket request with HTTP status {status}", error);
         }
         catch (OperationCanceledException)
@@ -105,22 +135,50 @@ internal sealed class NodeExchange : IDisposable
     public PublishConnection? FindPublishConnection(Uri node)
     {
         ThrowIfDisposed();
-        return _publishing?.Find(node);
+        PublishConnection? connection = _publishing?.Find(node);
+        if (connection is not null)
+        {
+            RefreshMembers(node);
+        }
+
+        return connection;
     }
 
-    /// <summary>Sends a request once. Failures are outcomes; a cancelled token counts as silence of the node.</summary>
-    public async Task<Attempt> TryAsync(ApiRequest request, Uri node, CancellationToken cancellationToken)
+    private async Task<Attempt> SendAsync(ApiRequest request, Uri node, Route route, CancellationToken cancellationToken)
     {
         ThrowIfDisposed();
         long start = Environment.TickCount64;
-        NodeContact contact = Health[node];
-        using HttpRequestMessage message = request.ToHttp(node);
-        using var timer = new AttemptTimer(message, request, Health, node, cancellationToken);
-        message.Headers.Authorization = _authorization;
+
+        // A member whose own address fails verification may be healthy behind an entry.
+        NodeHealth health = request.IsVerification ? new NodeHealth() : Health;
+        NodeContact contact = health[node];
+        using HttpRequestMessage message = request.ToHttp(route.Address);
+        route.AddHeaders((name, value) => message.Headers.TryAddWithoutValidation(name, value));
+        using var timer = new AttemptTimer(message, request, health, node, route.Address, cancellationToken);
+        message.Headers.Authorization = request.IsVerification ? null : _authorization;
         try
         {
             HttpResponseMessage response = await _invoker.SendAsync(message, timer.Token).ConfigureAwait(false);
-            timer.NoteResponse(response);
+            Routes?.NoteResponse(route.Address, response.Headers);
+            if (FindForwardingError(request, route, response) is { } undelivered)
+            {
+                response.Dispose();
+                contact.NoteFailure();
+                Routes?.NoteFailure(route.Address);
+                return new Attempt(AttemptOutcome.NotDone) { Error = undelivered, Headers = response.Headers };
+            }
+
+            if (response.StatusCode is HttpStatusCode.MisdirectedRequest or HttpStatusCode.BadGateway)
+            {
+                // The response comes from another cluster, or from a proxy that has no node.
+                contact.NoteFailure();
+                Routes?.NoteFailure(route.Address);
+            }
+            else
+            {
+                timer.NoteResponse(response);
+            }
+
             if (request.LeavesBody && response.IsSuccessStatusCode)
             {
                 return new Attempt(AttemptOutcome.Answered) { Response = response, Headers = response.Headers };
@@ -130,7 +188,11 @@ internal sealed class NodeExchange : IDisposable
             {
                 long bodyStart = Stopwatch.GetTimestamp();
                 byte[] body = await ReadBodyAsync(response, timer.Token).ConfigureAwait(false);
-                return Judge(response, body, node, Speaker) with { BodyTime = Stopwatch.GetElapsedTime(bodyStart) };
+                return Judge(response, body, node, Speaker) with
+                {
+                    Headers = response.Headers,
+                    BodyTime = Stopwatch.GetElapsedTime(bodyStart),
+                };
             }
         }
         catch (OperationCanceledException error)
@@ -140,8 +202,13 @@ internal sealed class NodeExchange : IDisposable
                 contact.NoteSilence(start);
             }
 
+            if (contact.IsSilent)
+            {
+                Routes?.NoteFailure(route.Address);
+            }
+
             return Failed(message, new WiberApiException(
-                WiberErrorCodes.Unreachable, null, $"{node.Authority} did not respond in time", error));
+                WiberErrorCodes.Unreachable, null, $"{(route.IsIndirect ? $"{route.Node} behind " : "")}{route.Address.Authority} did not respond in time", error));
         }
         catch (Exception error) when (error is not WiberApiException)
         {
@@ -155,7 +222,10 @@ internal sealed class NodeExchange : IDisposable
                 contact.NoteFailure();
             }
 
-            return Failed(message, Unreachable(node, error));
+            // A refused connection proves that a node is down, unless it was the entry's.
+            Routes?.NoteFailure(route.Address);
+            WiberApiException failure = Unreachable(route.Address, error);
+            return Failed(message, route.IsIndirect ? new WiberApiException(failure.Code, null, failure.Detail) : failure);
         }
     }
 
@@ -173,19 +243,25 @@ internal sealed class NodeExchange : IDisposable
     private void ThrowIfDisposed() => ObjectDisposedException.ThrowIf((_owner ?? this)._isDisposed, typeof(WiberClient));
 
     private static SocketsHttpHandler CreateHandler(
-        TimeSpan connectTimeout, SslClientAuthenticationOptions? tls, ClusterGuard? guard)
+        TimeSpan connectTimeout, SslClientAuthenticationOptions? tls, ClusterGuard? guard, ClusterRoutes? routes, IWebProxy? proxy)
     {
         var handler = new SocketsHttpHandler
         {
-            // Redirects are followed by the failover, which remembers the leader; cookies and proxies have no place here.
+            // Redirects are followed by the failover, which remembers the leader.
             AllowAutoRedirect = false,
             UseCookies = false,
-            UseProxy = false,
+            UseProxy = proxy is not null,
+            Proxy = proxy,
             ConnectTimeout = connectTimeout > TimeSpan.Zero && connectTimeout < SetupTimeMax ? SetupTimeMax : connectTimeout,
             PooledConnectionIdleTimeout = TimeSpan.FromMinutes(1),
             PooledConnectionLifetime = TimeSpan.FromMinutes(5),
             ConnectCallback = guard is null ? ConnectAsync : guard.ConnectAsync,
-            PlaintextStreamFilter = AttemptTimer.EndConnect,
+            PlaintextStreamFilter = async (context, token) =>
+            {
+                Stream stream = await ConnectionCheck.RunAsync(routes, context, token).ConfigureAwait(false);
+                AttemptTimer.EndConnect(context);
+                return stream;
+            },
         };
         if (tls is not null)
         {
@@ -288,8 +364,8 @@ internal sealed class NodeExchange : IDisposable
     private static AttemptOutcome OutcomeOf(HttpStatusCode status, string? code) => status switch
     {
         _ when code == WiberErrorCodes.OutcomeUnknown => AttemptOutcome.Unknown,
-        _ when code is WiberErrorCodes.NotLeader or WiberErrorCodes.NoLeader or WiberErrorCodes.ChangeInProgress =>
-            AttemptOutcome.NotDone,
+        _ when code is WiberErrorCodes.NotLeader or WiberErrorCodes.NoLeader or WiberErrorCodes.ChangeInProgress
+            or WiberErrorCodes.OtherCluster => AttemptOutcome.NotDone,
         HttpStatusCode.ServiceUnavailable or HttpStatusCode.TooManyRequests => AttemptOutcome.NotDone,
         < HttpStatusCode.InternalServerError => AttemptOutcome.Refused,
         _ when code == WiberErrorCodes.DiskFull => AttemptOutcome.Refused,
@@ -377,6 +453,9 @@ internal sealed record ApiRequest
     /// <summary>True if a follower is to forward the request, because this client cannot reach the leader.</summary>
     public bool IsToForward { get; init; }
 
+    /// <summary>True for a request of <see cref="AddressVerifier"/>, which carries no token.</summary>
+    public bool IsVerification { get; init; }
+
     /// <summary>True if an answer is handed over with its body unread, and not read to its end first.</summary>
     public bool LeavesBody { get; init; }
 
@@ -399,7 +478,7 @@ internal sealed record ApiRequest
 
     public HttpRequestMessage ToHttp(Uri node)
     {
-        var message = new HttpRequestMessage(Method, new Uri(node, PathAndQuery));
+        var message = new HttpRequestMessage(Method, NodeAddress.Append(node, PathAndQuery));
         message.Headers.UserAgent.Add(Name);
         if (IsWrite || ContentType is not null)
         {

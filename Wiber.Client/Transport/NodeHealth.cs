@@ -44,6 +44,8 @@ internal sealed class NodeContact
     /// <summary>When the node last responded to any request, or a long transfer advanced.</summary>
     public long LastResponse => Volatile.Read(ref _lastResponse);
 
+    public bool HasResponded => LastResponse != Never;
+
     /// <summary>Whether the node has stopped responding without closing or refusing connections, so that every attempt costs a timeout.</summary>
     public bool IsSilent => _isSilent;
 

@@ -16,13 +16,41 @@ internal sealed class NodeSelector(NodeDirectory directory, NodeExchange exchang
     /// <summary>Whether requests for the leader have to go through a follower. A background check ends that state.</summary>
     public bool IsUnreachable(Uri leader)
     {
-        if (probe is null || exchange.Health[leader].FailingFor < ForwardAfter)
+        NodeContact contact = exchange.Health[leader];
+        bool isClosed = contact is { HasResponded: false, IsSilent: false } && contact.FailingFor > TimeSpan.Zero;
+        if (exchange.Routes is { View: not null } routes && (isClosed || !routes.IsKnown(leader)))
+        {
+            return true;
+        }
+
+        if (probe is null || contact.FailingFor < ForwardAfter)
         {
             return false;
         }
 
         _ = probe.CheckAsync(leader);
         return true;
+    }
+
+    /// <summary>
+    /// Returns the member that has handled a request, which is not the addressed node if that is a proxy or has forwarded it.
+    /// </summary>
+    public Uri FindResponder(Uri node, Attempt attempt)
+    {
+        if (exchange.Routes is not { } routes
+            || routes.FindAddress(RouteHeaders.Read(attempt.Headers, RouteHeaders.Node)) is not { } member
+            || member == node)
+        {
+            return node;
+        }
+
+        if (exchange.Health[member].FailingFor > TimeSpan.Zero)
+        {
+            routes.Detour(member);
+            exchange.Health[member].NoteResponse();
+        }
+
+        return member;
     }
 
     /// <summary>Returns the first node from this one on that is not known to be silent, or this one if all are.</summary>
@@ -48,18 +76,18 @@ internal sealed class NodeSelector(NodeDirectory directory, NodeExchange exchang
 /// <summary>The nodes' addresses, and the one that calls go to first: the leader as last heard of.</summary>
 internal sealed class NodeDirectory
 {
-    private readonly Uri[] _nodes;
+    private readonly ClusterRoutes _routes;
     private volatile Uri _preferred;
 
-    public NodeDirectory(IEnumerable<Uri> nodes)
+    public NodeDirectory(ClusterRoutes routes)
     {
-        _nodes = nodes.ToArray();
-        _preferred = _nodes.Length > 0
-            ? _nodes[0]
-            : throw new ArgumentException("at least one node address is required", nameof(nodes));
+        _routes = routes;
+        _preferred = routes.Seeds[0];
     }
 
-    public IReadOnlyList<Uri> Nodes => _nodes;
+    public IReadOnlyList<Uri> Nodes => _routes.ListNodes();
+
+    public OutageBackoff Outage { get; init; } = new(TimeProvider.System);
 
     public Uri Preferred => _preferred;
 
@@ -69,7 +97,8 @@ internal sealed class NodeDirectory
     public Uri After(Uri node, Uri justFailed)
     {
         // A leader that others named may not be in the list; the search then begins with the first.
-        int index = (Array.IndexOf(_nodes, node) + 1) % _nodes.Length;
-        return _nodes[index] == justFailed ? _nodes[(index + 1) % _nodes.Length] : _nodes[index];
+        Uri[] nodes = _routes.ListNodes();
+        int index = (Array.IndexOf(nodes, node) + 1) % nodes.Length;
+        return nodes[index] == justFailed ? nodes[(index + 1) % nodes.Length] : nodes[index];
     }
 }

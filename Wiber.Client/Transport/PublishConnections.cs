@@ -14,9 +14,20 @@ namespace Wiber.Client.Transport;
 /// <param name="authorization">What the client shows; null for nothing.</param>
 /// <param name="guard">Looks who is at an address; null if any node will do that answers.</param>
 /// <param name="health">Tracks the progress of the connections.</param>
+/// <param name="routes">Determines how each node is reached.</param>
+/// <param name="verifier">Verifies advertised addresses.</param>
+/// <param name="proxy">The forward proxy, or null.</param>
 internal sealed class PublishConnections(
-    SslClientAuthenticationOptions? tls, AuthenticationHeaderValue? authorization, ClusterGuard? guard, NodeHealth health) : IDisposable
+    SslClientAuthenticationOptions? tls,
+    AuthenticationHeaderValue? authorization,
+    ClusterGuard? guard,
+    NodeHealth health,
+    ClusterRoutes? routes,
+    AddressVerifier? verifier,
+    IWebProxy? proxy) : IDisposable
 {
+    private const int VerificationWaitMs = 1_000;
+
     /// <summary>A node that has no such connections may be of a later build by then.</summary>
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(10);
 
@@ -51,6 +62,12 @@ internal sealed class PublishConnections(
 
     private async Task OpenAsync(Uri node, Way way)
     {
+        if (verifier is not null)
+        {
+            // The connection keeps its route for life, so it should not be forwarded if the node is reachable.
+            await verifier.WaitAsync(node, VerificationWaitMs, CancellationToken.None).ConfigureAwait(false);
+        }
+
         using var timeout = new CancellationTokenSource(NodeExchange.SetupTimeMax);
         PublishConnection? connection = null;
         TimeSpan pause = TimeSpan.Zero;
@@ -79,7 +96,9 @@ internal sealed class PublishConnections(
         {
             AllowAutoRedirect = false,
             UseCookies = false,
-            UseProxy = false,
+            UseProxy = proxy is not null,
+            Proxy = proxy,
+            PlaintextStreamFilter = (context, token) => ConnectionCheck.RunAsync(routes, context, token),
             ConnectCallback = async (context, token) => socket = new BlockingStream(
                 guard is null
                     ? await BlockingStream.ConnectAsync(context.DnsEndPoint.Host, context.DnsEndPoint.Port, token).ConfigureAwait(false)
@@ -91,7 +110,9 @@ internal sealed class PublishConnections(
         }
 
         using var invoker = new HttpMessageInvoker(handler, disposeHandler: false);
-        using var request = new HttpRequestMessage(HttpMethod.Get, new Uri(node, PublishFrame.Path));
+        Route route = routes?.Resolve(node) ?? new Route(node, null, null);
+        using var request = new HttpRequestMessage(HttpMethod.Get, NodeAddress.Append(route.Address, PublishFrame.Path));
+        route.AddHeaders((name, value) => request.Headers.TryAddWithoutValidation(name, value));
         request.Headers.Connection.Add("Upgrade");
         request.Headers.Upgrade.Add(new ProductHeaderValue(PublishFrame.Protocol));
         request.Headers.Authorization = authorization;

@@ -51,9 +51,11 @@ internal static class NodeWebServer
             ? null
             : new KafkaPort(node, publisher, topicChanges, peers, gate, logger);
 
+        var cluster = new ClusterGate(node);
+
         // The fast path has no authentication or TLS, so either one disables it.
         var kinds = new RequestKinds();
-        PublishFastPath? fastPath = node.Security is { Tokens: null, Tls: null } ? new PublishFastPath(node, publisher, kinds.Publish) : null;
+        PublishFastPath? fastPath = node.Security is { Tokens: null, Tls: null } ? new PublishFastPath(node, cluster, publisher, kinds.Publish) : null;
 
         // The server takes the transport that was added last.
         guard.CheckRoomFor(node.Limits.Options.ConnectionsMax);
@@ -104,11 +106,14 @@ internal static class NodeWebServer
         // The seeds' paths have the same rule with an answer of their own.
         app.Use(PageAccess.HandleAsync);
         app.UseWebSockets();
+        app.Use(cluster.CheckAsync);
         app.UseMiddleware<AccessGate>(node);
+        app.Use(cluster.ListMembersAsync);
         app.Use(ConnectedClients.NoteRequest);
+        var forwarder = new LeaderForwarder(node, cluster);
+        app.Use(forwarder.ToMembers().HandleAsync);
         app.Use(StalledReads.MarkResponses(node.Stall));
         app.UseMiddleware<PackedBody>();
-        var forwarder = new LeaderForwarder(node);
         var routes = new ClientRoutes(node, proposer, gate, kinds, forwarder);
         var horizon = new LogHorizon(node.Loop, node.Broker, node.Cluster.Raft.ElectionTimeoutMsMax, node.Clocks.Clock.Read);
         var ordered = new OrderedReads(horizon, node.Limits.OrderedBytes);

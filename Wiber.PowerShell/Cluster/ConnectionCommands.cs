@@ -133,9 +133,12 @@ public sealed class ConnectWiberClusterCommand : ClusterCommand
 
     private string ResolveFile(string text) => text.StartsWith(KafkaPlace.Scheme, StringComparison.OrdinalIgnoreCase) ? text : ResolvePath(text);
 
-    /// <summary>The addresses of all members: those that were given may not be up when the others are needed.</summary>
+    /// <summary>
+    /// The addresses of all members, because the specified ones may be down later. Behind a proxy, only the specified ones are usable.
+    /// </summary>
     private static Uri[] FindAddresses(ClusterStatus status, ClusterTarget given) =>
-        status.Nodes.Any(node => node.Role is not null)
+        status.Nodes.Any(node => node.Via is not null) ? [.. given.Nodes]
+        : status.Nodes.Any(node => node.Role is not null)
         ? [.. status.Nodes.DistinctBy(node => node.Id ?? node.Url).Select(node => new Uri(node.Url))]
         : throw new WiberApiException(WiberErrorCodes.Unreachable, null, $"no node responded at {given}; "
             + "check the address, and that the nodes are running");

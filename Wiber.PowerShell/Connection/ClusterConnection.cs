@@ -124,7 +124,7 @@ internal sealed record ClusterTarget
     {
         ConfigPath = configPath;
         Nodes = nodes;
-        _text = configPath ?? string.Join(", ", nodes.Select(node => node.GetLeftPart(UriPartial.Authority)));
+        _text = configPath ?? string.Join(", ", nodes.Select(node => node.GetLeftPart(UriPartial.Path).TrimEnd('/')));
     }
 
     private ClusterTarget(KafkaPlace kafka)

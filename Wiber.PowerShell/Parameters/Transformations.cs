@@ -192,7 +192,7 @@ public sealed class NodeUriTransformationAttribute : ArgumentTransformationAttri
 
         bool hasPort = text[(text.IndexOf("://", StringComparison.Ordinal) + 1)..].TrimEnd('/').Contains(
             $":{uri.Port}", StringComparison.Ordinal);
-        uri = new UriBuilder(uri.Scheme, uri.Host, hasPort || hasScheme ? uri.Port : PortDefault).Uri;
+        uri = new UriBuilder(uri.Scheme, uri.Host, hasPort || hasScheme ? uri.Port : PortDefault, uri.AbsolutePath).Uri;
         return true;
     }
 }

@@ -55,6 +55,16 @@ internal sealed class IsolationEndpoint(NodeContext node, ILogger logger)
         return AnswerAsync(context);
     }
 
+    /// <summary>Applies the rule of this endpoint to a request that is about to be forwarded to another node.</summary>
+    public static void RequireThisMachineForFaults(HttpContext context)
+    {
+        if (context.GetEndpoint() is RouteEndpoint { RoutePattern.RawText: "/v1/isolation" or "/v1/slowdown" }
+            && !HttpMethods.IsGet(context.Request.Method))
+        {
+            RequireThisMachine(context.Connection);
+        }
+    }
+
     /// <summary>Refuses who is on another machine: those reach a node at an address that is not theirs.</summary>
     private static void RequireThisMachine(ConnectionInfo connection)
     {

@@ -4,6 +4,7 @@ using System.IO.Pipelines;
 using System.Net;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Primitives;
+using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Peers;
@@ -13,10 +14,12 @@ namespace Wiber.Node.Api.Forwarding;
 /// <summary>Takes a client's request to another node, once, and its answer back, both as they come.</summary>
 internal sealed class LeaderExchange : IDisposable
 {
+    private const int ChunkBytes = 16 * 1024;
+
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>A leader says itself after five seconds that it does not know the outcome; some requests change two things.</summary>
-    private static readonly TimeSpan AnswerTime = TimeSpan.FromSeconds(15);
+    /// <summary>How long a health check may take. On a slow link, it shares the queue with replication.</summary>
+    private static readonly TimeSpan CheckTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>A former leader that is still reachable responds within this time. A silent one must not hold the client.</summary>
     private static readonly TimeSpan ReplacedTime = TimeSpan.FromSeconds(1);
@@ -25,7 +28,7 @@ internal sealed class LeaderExchange : IDisposable
     private static readonly HashSet<string> NotPassed = new(StringComparer.OrdinalIgnoreCase)
     {
         "Connection", "Content-Length", "Date", "Expect", "Host", "Keep-Alive", "Proxy-Connection", "TE", "Trailer",
-        "Transfer-Encoding", "Upgrade",
+        "Transfer-Encoding", "Upgrade", ClusterGate.IdHeader, ClusterGate.MembersHeader,
     };
 
     private static readonly string[] TraceHeaders = ["traceparent", "tracestate"];
@@ -35,37 +38,49 @@ internal sealed class LeaderExchange : IDisposable
 
     /// <param name="self">This node.</param>
     /// <param name="connector">Opens the connections, and closes those to a node that has gone silent.</param>
-    public LeaderExchange(string self, PeerConnector connector)
+    /// <param name="checkTimeout">Replaces <see cref="CheckTimeout"/>.</param>
+    public LeaderExchange(string self, PeerConnector connector, TimeSpan? checkTimeout = null)
     {
         _self = self;
         _http = new HttpMessageInvoker(connector.CreateHandler(IdleTimeout));
+        Checks = new NodeChecks(_http, checkTimeout ?? CheckTimeout);
     }
+
+    public NodeChecks Checks { get; }
 
     /// <summary>Asks a node and passes its answer on.</summary>
     /// <param name="context">The client's request.</param>
-    /// <param name="leader">The node to ask.</param>
+    /// <param name="target">The node to ask.</param>
     /// <param name="replaced">Canceled when this node no longer regards it as the leader.</param>
     /// <returns>False if it did nothing because it does not lead, and another one can be asked.</returns>
     /// <exception cref="ProblemException">It did nothing and nobody else can be asked, or it is not known what it did.</exception>
-    public async Task<bool> TryAskAsync(HttpContext context, Uri leader, CancellationToken replaced = default)
+    public async Task<bool> TryAskAsync(HttpContext context, ForwardTarget target, CancellationToken replaced = default)
     {
         HttpRequest request = context.Request;
-        TimeSpan answerTime = AnswerTime + TimeSpan.FromMilliseconds(WaitMs(request));
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
-        patience.CancelAfter(answerTime);
-        using ForwardedBody? body = IsRead(request) ? null : new ForwardedBody(request, patience, answerTime);
+        await using var watch = new ForwardWatch(Checks, target.Address, context.RequestAborted);
+        using ForwardedBody? body = IsRead(request) ? null : new ForwardedBody(request, watch);
         try
         {
-            using HttpRequestMessage message = Describe(request, leader, body);
-            using var waiting = CancellationTokenSource.CreateLinkedTokenSource(patience.Token);
+            using HttpRequestMessage message = Describe(request, target, body);
+            using var waiting = CancellationTokenSource.CreateLinkedTokenSource(watch.Token);
             using CancellationTokenRegistration shortening = replaced.Register(() => waiting.CancelAfter(ReplacedTime));
             using HttpResponseMessage answer = await _http.SendAsync(message, waiting.Token);
-            if (answer.StatusCode == HttpStatusCode.TemporaryRedirect)
+            if (answer.StatusCode == HttpStatusCode.TemporaryRedirect && !target.IsNamed)
             {
                 return body is { IsKept: false } ? throw new ProblemException(LeaderChanged) : false;
             }
 
-            await PassOnAsync(answer, context.Response, patience, answerTime);
+            if (answer.StatusCode == HttpStatusCode.MisdirectedRequest && answer.Headers.Contains(ClusterGate.IdHeader))
+            {
+                throw new ProblemException(Problem.NoLeader() with
+                {
+                    Detail = $"{target.Id}'s address {target.Address.Authority} leads to another cluster, so the request was not applied",
+                });
+            }
+
+            await (answer.StatusCode == HttpStatusCode.SwitchingProtocols
+                ? TunnelAsync(answer, context, target, watch)
+                : PassOnAsync(answer, context.Response, target, watch));
             return true;
         }
         catch (Exception exception) when (exception is HttpRequestException or IOException or OperationCanceledException)
@@ -78,7 +93,7 @@ internal sealed class LeaderExchange : IDisposable
                 return true;
             }
 
-            throw body?.Failure ?? new ProblemException(body is { MayBeWhole: true } ? OutcomeUnknown(leader) : NotReached(leader));
+            throw body?.Failure ?? new ProblemException(body is { MayBeWhole: true } ? OutcomeUnknown(target) : NotReached(target.Address));
         }
     }
 
@@ -97,17 +112,17 @@ internal sealed class LeaderExchange : IDisposable
             $"this node cannot reach the leader at {leader.Authority}, so the request was not applied; retry shortly, or use another node",
     };
 
-    private static Problem OutcomeUnknown(Uri leader) => new(
+    private static Problem OutcomeUnknown(ForwardTarget target) => new(
         StatusCodes.Status504GatewayTimeout,
         ProblemCode.OutcomeUnknown,
-        $"the request was forwarded to the leader at {leader.Authority}, which did not respond, so it may or may not have been applied. "
+        $"the request was forwarded to {target.Id} at {target.Address.Authority}, which did not respond, so it may or may not have been applied. "
         + "You can safely retry messages that have ids, or a producer id and sequence number: they are deduplicated");
 
-    private HttpRequestMessage Describe(HttpRequest request, Uri leader, ForwardedBody? body)
+    private HttpRequestMessage Describe(HttpRequest request, ForwardTarget target, ForwardedBody? body)
     {
         var message = new HttpRequestMessage(
             new HttpMethod(request.Method),
-            new Uri(leader, request.Path.ToUriComponent() + request.QueryString.ToUriComponent()))
+            new Uri(JsonText.BaseAddress(target.Address) + request.Path.ToUriComponent() + request.QueryString.ToUriComponent()))
         {
             Content = body,
         };
@@ -121,19 +136,64 @@ internal sealed class LeaderExchange : IDisposable
             }
         }
 
+        if (target.IsNamed && request.HttpContext.Features.Get<IHttpUpgradeFeature>() is { IsUpgradableRequest: true })
+        {
+            message.Headers.Connection.Add("Upgrade");
+            message.Headers.TryAddWithoutValidation("Upgrade", request.Headers.Upgrade.AsEnumerable());
+        }
+
+        if (!target.IsNamed)
+        {
+            message.Headers.Remove(ForwardRule.NodeHeader);
+        }
+
+        if ((target.ClusterId ?? (string?)request.Headers[ClusterGate.IdHeader]) is { } cluster)
+        {
+            message.Headers.TryAddWithoutValidation(ClusterGate.IdHeader, cluster);
+        }
+
         message.Headers.Add(ForwardRule.ForwardedBy, _self);
         return message;
     }
 
-    private static async Task PassOnAsync(
-        HttpResponseMessage answer, HttpResponse response, CancellationTokenSource patience, TimeSpan answerTime)
+    private async Task PassOnAsync(HttpResponseMessage answer, HttpResponse response, ForwardTarget target, ForwardWatch watch)
     {
-        // The first piece comes before the status goes: until then the leader can break off without a false answer.
-        await using Stream from = await answer.Content.ReadAsStreamAsync(patience.Token);
-        byte[] block = new byte[16 * 1024];
-        int read = await from.ReadAsync(block, patience.Token);
+        // The status waits for the first chunk, so that a failure until then is still reported. A stream may have none for long.
+        await using Stream from = await answer.Content.ReadAsStreamAsync(watch.Token);
+        byte[] chunk = new byte[ChunkBytes];
+        bool mayBeStream = target.IsNamed && answer.Headers.TransferEncodingChunked == true;
+        int read = mayBeStream ? 0 : await from.ReadAsync(chunk, watch.Token);
         response.StatusCode = (int)answer.StatusCode;
         response.ContentLength = answer.Content.Headers.ContentLength;
+        CopyHeaders(answer, response, target);
+        if (mayBeStream || read > 0)
+        {
+            await response.Body.WriteAsync(chunk.AsMemory(0, read), watch.Token);
+            await response.Body.FlushAsync(watch.Token);
+            await CopyAsync(from, response.Body, chunk, watch, watch.Token);
+        }
+    }
+
+    /// <summary>Relays a WebSocket or a publish connection until either side closes it.</summary>
+    private async Task TunnelAsync(HttpResponseMessage answer, HttpContext context, ForwardTarget target, ForwardWatch watch)
+    {
+        await using Stream member = await answer.Content.ReadAsStreamAsync(watch.Token);
+        CopyHeaders(answer, context.Response, target);
+        context.Response.Headers.Upgrade = answer.Headers.Upgrade.ToString();
+        Stream client = await context.Features.GetRequiredFeature<IHttpUpgradeFeature>().UpgradeAsync();
+        using var closed = CancellationTokenSource.CreateLinkedTokenSource(watch.Token);
+        Task[] directions =
+        [
+            CopyAsync(client, member, new byte[ChunkBytes], watch, closed.Token),
+            CopyAsync(member, client, new byte[ChunkBytes], watch, closed.Token),
+        ];
+        await Task.WhenAny(directions);
+        await closed.CancelAsync();
+        await Task.WhenAll(directions).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    private void CopyHeaders(HttpResponseMessage answer, HttpResponse response, ForwardTarget target)
+    {
         foreach ((string name, IEnumerable<string> values) in answer.Headers.Concat(answer.Content.Headers))
         {
             if (!NotPassed.Contains(name))
@@ -142,29 +202,34 @@ internal sealed class LeaderExchange : IDisposable
             }
         }
 
-        while (read > 0)
-        {
-            // That the client takes its time does not count.
-            patience.CancelAfter(Timeout.InfiniteTimeSpan);
-            await response.Body.WriteAsync(block.AsMemory(0, read), patience.Token);
-            patience.CancelAfter(answerTime);
-            read = await from.ReadAsync(block, patience.Token);
-        }
+        response.Headers.TryAdd(ForwardRule.NodeHeader, target.Id);
+        response.Headers[ForwardRule.ForwardedBy] = _self;
     }
 
-    /// <summary>How long a request lets a node wait with its answer; what else it may say is for the leader to refuse.</summary>
-    private static long WaitMs(HttpRequest request) =>
-        uint.TryParse(request.Query["waitMs"], out uint waitMs) ? Math.Min(waitMs, ApiLimits.WaitMsMax) : 0;
+    private static async Task CopyAsync(Stream from, Stream to, byte[] chunk, ForwardWatch watch, CancellationToken cancellationToken)
+    {
+        while (await from.ReadAsync(chunk, cancellationToken) is > 0 and var read)
+        {
+            watch.NoteProgress();
+            await to.WriteAsync(chunk.AsMemory(0, read), cancellationToken);
+        }
+    }
 }
+
+/// <summary>The node that a request is forwarded to.</summary>
+/// <param name="Id">Its id.</param>
+/// <param name="Address">Its client port.</param>
+/// <param name="ClusterId">This node's cluster, which the client may not know yet; null if this node does not either.</param>
+/// <param name="IsNamed">Whether the client asked for this node instead of the leader, and so gets its redirects.</param>
+internal readonly record struct ForwardTarget(string Id, Uri Address, string? ClusterId = null, bool IsNamed = false);
 
 /// <summary>
 /// A client's body on its way to the leader, piece by piece as it comes. There is one for every request that changes something, if
 /// only an empty one: HttpClient sends a request without content again by itself when a kept connection breaks.
 /// </summary>
 /// <param name="request">The client's request.</param>
-/// <param name="patience">Ends the request to the leader.</param>
-/// <param name="leaderTime">How long the leader may take for what was sent; that the client takes its time does not count.</param>
-internal sealed class ForwardedBody(HttpRequest request, CancellationTokenSource patience, TimeSpan leaderTime) : HttpContent
+/// <param name="watch">Is notified of each chunk.</param>
+internal sealed class ForwardedBody(HttpRequest request, ForwardWatch watch) : HttpContent
 {
     /// <summary>A body up to this size can be sent to another leader, if the first one did nothing.</summary>
     private const int BytesKept = 64 * 1024;
@@ -203,6 +268,7 @@ internal sealed class ForwardedBody(HttpRequest request, CancellationTokenSource
                 foreach (ReadOnlyMemory<byte> piece in next)
                 {
                     await stream.WriteAsync(piece, cancellationToken);
+                    watch.NoteProgress();
                 }
             }
             finally
@@ -222,7 +288,6 @@ internal sealed class ForwardedBody(HttpRequest request, CancellationTokenSource
 
     private async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken)
     {
-        patience.CancelAfter(Timeout.InfiniteTimeSpan);
         try
         {
             return await request.BodyReader.ReadAsync(cancellationToken);
@@ -231,10 +296,6 @@ internal sealed class ForwardedBody(HttpRequest request, CancellationTokenSource
         {
             Failure = exception;
             throw;
-        }
-        finally
-        {
-            patience.CancelAfter(leaderTime);
         }
     }
 

@@ -13,7 +13,7 @@ namespace Wiber.Node.Api.Forwarding;
 /// Takes requests that only the leader can answer to it, for clients that would lose their token on the way there, see
 /// <see cref="ForwardRule"/>. A request goes to another node only after one has said that it did nothing, because it does not lead.
 /// </summary>
-internal sealed class LeaderForwarder(NodeContext node) : IDisposable
+internal sealed class LeaderForwarder(NodeContext node, ClusterGate cluster) : IDisposable
 {
     /// <summary>Nodes that may be taken for the leader, one after the other, for one request.</summary>
     private const int LeadersMax = 3;
@@ -29,6 +29,9 @@ internal sealed class LeaderForwarder(NodeContext node) : IDisposable
     /// <summary>An endpoint whose requests, or some of them, only the leader can answer.</summary>
     public RequestDelegate ToLeader(RequestDelegate handle) => context =>
         ForwardRule.IsForwarded(context.Request) ? HandleAsync(context, handle) : handle(context);
+
+    /// <summary>Creates a forwarder that shares this one's connections.</summary>
+    public MemberForwarder ToMembers() => new(node, cluster, _exchange);
 
     public void Dispose()
     {
@@ -74,7 +77,7 @@ internal sealed class LeaderForwarder(NodeContext node) : IDisposable
             Uri address = node.Leadership.ClientUri(leader) ?? throw new ProblemException(Problem.NoLeader());
             CancellationToken changed = node.Loop.LeaderChanged;
             CancellationToken replaced = node.Loop.Status.Leader == leader ? changed : new CancellationToken(canceled: true);
-            if (await _exchange.Value.TryAskAsync(context, address, replaced))
+            if (await _exchange.Value.TryAskAsync(context, new ForwardTarget(leader.Value, address, cluster.Id), replaced))
             {
                 return;
             }
@@ -110,8 +113,14 @@ internal sealed class LeaderForwarder(NodeContext node) : IDisposable
 /// <summary>Whose requests a node takes to the leader itself, and who is told where the leader is.</summary>
 internal static class ForwardRule
 {
-    /// <summary>Names the node that passed a request on. Nobody passes it on again.</summary>
+    /// <summary>Names the node that passed a request on. See <see cref="IsFirstHop"/> for the only second hop.</summary>
     public const string ForwardedBy = "Wiber-Forwarded-By";
+
+    /// <summary>The member that is to handle a request, or that has handled it.</summary>
+    public const string NodeHeader = "Wiber-Node";
+
+    /// <summary>The value of <see cref="NodeHeader"/> that leaves the choice to this node.</summary>
+    public const string AnyNode = "*";
 
     /// <summary>
     /// Curl and most HTTP libraries drop the token when a redirect leads to another port. Without one there is nothing to lose, and
@@ -119,14 +128,18 @@ internal static class ForwardRule
     /// reach the leader itself sends <see cref="WiberHeaders.Forward"/>.
     /// </summary>
     public static bool IsForwarded(HttpRequest request) =>
-        !request.Headers.ContainsKey(ForwardedBy)
+        (!request.Headers.ContainsKey(ForwardedBy) || IsFirstHop(request))
         && (IsOfPage(request)
             || request.Headers.ContainsKey(WiberHeaders.Forward)
+            || request.Headers[NodeHeader] == AnyNode
             || (AccessGate.ReadToken(request) is not null && !FollowsRedirectsWithToken(request)));
 
     /// <summary>Whether the user agent is Wiber.Client.</summary>
     public static bool IsWiberClient(HttpRequest request) =>
         request.Headers.UserAgent.ToString().StartsWith("Wiber.Client/", StringComparison.Ordinal);
+
+    /// <summary>A member that the client named through another node may still forward to the leader, once.</summary>
+    private static bool IsFirstHop(HttpRequest request) => request.Headers.ContainsKey(NodeHeader);
 
     /// <summary>Pages that were written for ds_messaging go to the leader themselves.</summary>
     private static bool IsOfPage(HttpRequest request) =>

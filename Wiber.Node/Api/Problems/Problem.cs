@@ -122,6 +122,9 @@ internal static class ProblemCode
     /// <summary>421: the request calls the node by a name that is not known as one of its cluster.</summary>
     public const string ForbiddenHost = "forbidden_host";
 
+    /// <summary>The request names another cluster.</summary>
+    public const string OtherCluster = "other_cluster";
+
     /// <summary>403: only from the machine that the node runs on.</summary>
     public const string LocalOnly = "local_only";
 

@@ -32,6 +32,12 @@ internal readonly ref struct PlainPost
     /// <summary>The Host header, including the port.</summary>
     public ReadOnlySpan<byte> Host { get; private init; }
 
+    /// <summary>The cluster that the request is meant for; empty for any.</summary>
+    public ReadOnlySpan<byte> ClusterId { get; private init; }
+
+    /// <summary>The member that the request is meant for; empty for any.</summary>
+    public ReadOnlySpan<byte> Node { get; private init; }
+
     /// <summary>The producer id and sequence number, or null.</summary>
     public (ulong ProducerId, ulong Sequence)? Identity { get; private init; }
 
@@ -72,6 +78,8 @@ internal readonly ref struct PlainPost
             Topic = target[..topicEnd],
             AsksQuorum = asksQuorum,
             Host = headers.Host,
+            ClusterId = headers.ClusterId,
+            Node = headers.Node,
             Identity = headers.Producer is { } producer && headers.Sequence is { } sequence ? (producer, sequence) : null,
             Body = body,
         };
@@ -118,12 +126,18 @@ internal readonly ref struct PlainPost
         UserAgent = 1 << 6,
         Accept = 1 << 7,
         AcceptEncoding = 1 << 8,
+        ClusterId = 1 << 9,
+        Node = 1 << 10,
+        Forward = 1 << 11,
+        Request = 1 << 12,
     }
 
     /// <summary>The supported headers. None may repeat: Kestrel joins repeated values, and limits the number of headers.</summary>
     private ref struct Headers
     {
         public ReadOnlySpan<byte> Host;
+        public ReadOnlySpan<byte> ClusterId;
+        public ReadOnlySpan<byte> Node;
         public ulong? ContentLength;
         public ulong? Producer;
         public ulong? Sequence;
@@ -152,6 +166,8 @@ internal readonly ref struct PlainPost
 
             return header switch
             {
+                Header.ClusterId => !(ClusterId = value).IsEmpty,
+                Header.Node => !(Node = value).IsEmpty,
                 Header.ContentLength => TryParse(value, out ContentLength),
                 Header.Producer => TryParse(value, out Producer),
                 Header.Sequence => TryParse(value, out Sequence),
@@ -171,6 +187,10 @@ internal readonly ref struct PlainPost
             : Is(name, "User-Agent"u8) ? Header.UserAgent
             : Is(name, "Accept"u8) ? Header.Accept
             : Is(name, "Accept-Encoding"u8) ? Header.AcceptEncoding
+            : Is(name, "Wiber-Cluster-Id"u8) ? Header.ClusterId
+            : Is(name, "Wiber-Node"u8) ? Header.Node
+            : Is(name, "Wiber-Forward"u8) ? Header.Forward
+            : Is(name, "Wiber-Request"u8) ? Header.Request
             : Header.None;
 
         private static bool Is(ReadOnlySpan<byte> text, ReadOnlySpan<byte> known) => Ascii.EqualsIgnoreCase(text, known);

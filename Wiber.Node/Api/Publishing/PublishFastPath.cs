@@ -7,6 +7,7 @@ using System.Text.Unicode;
 using Microsoft.AspNetCore.WebUtilities;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Connections;
+using Wiber.Node.Api.Forwarding;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
@@ -22,7 +23,7 @@ namespace Wiber.Node.Api.Publishing;
 /// (docs/internals/tuning.md). It handles a <see cref="PlainPost"/> that can be stored immediately. Every request that needs an error, a lookup
 /// or a wait goes to Kestrel and <see cref="PublishEndpoint"/>.
 /// </summary>
-internal sealed class PublishFastPath(NodeContext node, Publisher publisher, RequestKind kind) : IFastPath
+internal sealed class PublishFastPath(NodeContext node, ClusterGate cluster, Publisher publisher, RequestKind kind) : IFastPath
 {
     private const int HeadBytesMax = 256;
 
@@ -33,6 +34,8 @@ internal sealed class PublishFastPath(NodeContext node, Publisher publisher, Req
         if (!PlainPost.TryRead(received, out PlainPost post)
             || NodeActivities.AreWanted
             || node.Loop.Status.Role != Role.Leader
+            || !(post.ClusterId.IsEmpty || Ascii.Equals(post.ClusterId, cluster.Id))
+            || !(post.Node.IsEmpty || Ascii.Equals(post.Node, ForwardRule.AnyNode) || Ascii.Equals(post.Node, node.Self.Value))
             || !node.Settings.AnswersTo(new HostString(Encoding.ASCII.GetString(post.Host)).Host)
             || node.Broker.FindTopic(Encoding.ASCII.GetString(post.Topic)) is not { } topic
             || !(post.AsksQuorum || topic.Config.Acks == TopicAcks.Quorum)

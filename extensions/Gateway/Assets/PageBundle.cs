@@ -59,11 +59,11 @@ internal static partial class PageBundle
     /// <param name="version">Stands in the path of each file: other files have another one.</param>
     public static string Rewrite(string startPage, string version)
     {
-        string page = startPage.Replace($"/assets/{FirstScript}", $"/assets/{ScriptName}", StringComparison.Ordinal);
+        string page = startPage.Replace($"assets/{FirstScript}", $"assets/{ScriptName}", StringComparison.Ordinal);
         int styles = Style().Match(page).Index;
         return Style().Replace(page, "")
-            .Insert(styles, $"  <link rel=\"stylesheet\" href=\"/assets/{StyleName}\">\n")
-            .Replace("\"/assets/", $"\"/assets/{version}/", StringComparison.Ordinal);
+            .Insert(styles, $"  <link rel=\"stylesheet\" href=\"assets/{StyleName}\">\n")
+            .Replace("\"assets/", $"\"assets/{version}/", StringComparison.Ordinal);
     }
 
     private static string Resolve(string from, string path) => new Uri(new Uri($"http://host/{from}"), path).AbsolutePath[1..];
@@ -76,7 +76,7 @@ internal static partial class PageBundle
     [GeneratedRegex(@"^export (?<rest>(?:async )?(?:function\*?|class|const) (?<name>\w+))", RegexOptions.Multiline)]
     private static partial Regex Export();
 
-    [GeneratedRegex("""^ *<link rel="stylesheet" href="/assets/(?<name>[^"]+)">\n""", RegexOptions.Multiline)]
+    [GeneratedRegex("""^ *<link rel="stylesheet" href="assets/(?<name>[^"]+)">\n""", RegexOptions.Multiline)]
     private static partial Regex Style();
 
     [GeneratedRegex(@"\W")]

@@ -78,7 +78,9 @@ internal sealed class ApiProxy(GatewayContext gateway)
     /// <summary>Ends the stream when its node goes silent, so that the reader resumes at another node.</summary>
     private async Task CopyEventsAsync(HttpResponseMessage answer, HttpResponse response, CancellationToken aborted)
     {
-        var node = new Uri(answer.RequestMessage!.RequestUri!, "/");
+        // The node's base address may have a path prefix.
+        string url = answer.RequestMessage!.RequestUri!.GetLeftPart(UriPartial.Path);
+        var node = new Uri(url[..url.LastIndexOf("/v1/topics/", StringComparison.OrdinalIgnoreCase)]);
         await using var watch = new SilenceWatch(gateway.Client, node, aborted);
         try
         {

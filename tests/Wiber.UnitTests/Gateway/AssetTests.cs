@@ -120,7 +120,7 @@ public sealed partial class AssetTests
 
     private string Read(string name) => Encoding.UTF8.GetString(_assets.Find(name)!.Content);
 
-    [GeneratedRegex("""(?:href|src)="/assets/([^"]+)""")]
+    [GeneratedRegex("""(?:href|src)="assets/([^"]+)""")]
     private static partial Regex Link();
 
     [GeneratedRegex(@"from '(\.[^']+)'")]

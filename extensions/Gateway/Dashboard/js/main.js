@@ -1,5 +1,6 @@
 // Puts the page together: what is live, the sections, and what is the same in all of them.
 
+import { urlOf } from './core/api.js';
 import { parseAddress } from './core/address.js';
 import { Live } from './core/live.js';
 import { History } from './core/history.js';
@@ -23,7 +24,7 @@ import { timeSection } from './time/section.js';
 import { consensusSection } from './consensus/section.js';
 import { logsSection } from './logs/section.js';
 
-const live = new Live(`${location.protocol === 'https:' ? 'wss' : 'ws'}://${location.host}/live`);
+const live = new Live(urlOf('/live').replace(/^http/, 'ws'));
 const app = { live, history: new History(), state: null, stateSeen: 0, topics: [], topicCount: 0, topicsState: 'loading', topicsFailure: '' };
 
 document.getElementById('zone').textContent = `times in ${zoneName()}`;

@@ -34,7 +34,7 @@ public sealed class LeaderExchangeTests : IDisposable
         client.Request.Headers["Wiber-Producer"] = "7";
         client.Request.Headers.Host = "follower";
 
-        Assert.True(await _exchange.TryAskAsync(client, leader.Uri));
+        Assert.True(await _exchange.TryAskAsync(client, new("n2", leader.Uri)));
 
         FakeApiNode.Recorded recorded = Assert.Single(leader.Requests);
         Assert.Equal(("/v1/topics/a%20b?partition=1", "7", "application/json", "{}"), (recorded.Target, recorded.Producer, recorded.ContentType, recorded.Body));
@@ -65,9 +65,9 @@ public sealed class LeaderExchangeTests : IDisposable
         });
 
         // On a connection that was used before HttpClient tries again by itself.
-        Assert.True(await _exchange.TryAskAsync(Ask("GET", "/v1/topics", null), leader.Uri));
+        Assert.True(await _exchange.TryAskAsync(Ask("GET", "/v1/topics", null), new("n2", leader.Uri)));
         ProblemException error = await Assert.ThrowsAsync<ProblemException>(
-            () => _exchange.TryAskAsync(Ask(method, "/v1/topics/t", body), leader.Uri));
+            () => _exchange.TryAskAsync(Ask(method, "/v1/topics/t", body), new("n2", leader.Uri)));
 
         Assert.Equal((504, "outcome_unknown"), (error.Problem.Status, error.Problem.Code));
         Assert.Single(leader.Requests, request => request.Target == "/v1/topics/t");
@@ -83,11 +83,44 @@ public sealed class LeaderExchangeTests : IDisposable
             await Task.Delay(Timeout.Infinite, context.RequestAborted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         });
 
-        // Without the replacement, the request would wait for waitMs and 15 s more.
-        Task<bool> asking = _exchange.TryAskAsync(Ask("POST", "/v1/topics/t?waitMs=30000", "{}"), leader.Uri, replaced.Token);
+        // Without the replacement, the request would wait for as long as the leader passes health checks.
+        Task<bool> asking = _exchange.TryAskAsync(Ask("POST", "/v1/topics/t?waitMs=30000", "{}"), new("n2", leader.Uri), replaced.Token);
         ProblemException error = await Assert.ThrowsAsync<ProblemException>(() => asking.WaitAsync(TimeSpan.FromSeconds(40)));
 
         Assert.Equal("outcome_unknown", error.Problem.Code);
+    }
+
+    [Fact]
+    public async Task A_write_waits_for_as_long_as_the_leader_passes_health_checks()
+    {
+        using var exchange = new LeaderExchange("n1", new PeerConnector(tls: null), checkTimeout: TimeSpan.FromSeconds(2));
+        await using FakeApiNode leader = await FakeApiNode.StartAsync((context, _) => HangAsync(context));
+        int checks = 0;
+        leader.Health = context => Interlocked.Increment(ref checks) <= 3 ? Task.CompletedTask : HangAsync(context);
+
+        Task<bool> asking = exchange.TryAskAsync(Ask("POST", "/v1/topics/t/messages", "{}"), new("n2", leader.Uri));
+        ProblemException error = await Assert.ThrowsAsync<ProblemException>(() => asking.WaitAsync(TimeSpan.FromSeconds(60)));
+
+        Assert.Equal(("outcome_unknown", 4), (error.Problem.Code, checks));
+
+        static async Task HangAsync(HttpContext context) =>
+            await Task.Delay(Timeout.Infinite, context.RequestAborted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    [Fact]
+    public async Task A_forwarded_request_names_the_cluster_even_if_the_client_does_not()
+    {
+        await using FakeApiNode other = await FakeApiNode.StartAsync((context, _) =>
+        {
+            context.Response.Headers[ClusterGate.IdHeader] = "test/2";
+            context.Response.StatusCode = context.Request.Headers[ClusterGate.IdHeader] == "test/1" ? 421 : 200;
+            return Task.CompletedTask;
+        });
+
+        ProblemException error = await Assert.ThrowsAsync<ProblemException>(
+            () => _exchange.TryAskAsync(Ask("DELETE", "/v1/topics/t", null), new("n2", other.Uri, "test/1")));
+
+        Assert.Contains("leads to another cluster", error.Problem.Detail, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -102,7 +135,7 @@ public sealed class LeaderExchangeTests : IDisposable
             return Task.CompletedTask;
         });
 
-        await Assert.ThrowsAsync<OperationCanceledException>(() => _exchange.TryAskAsync(client, leader.Uri));
+        await Assert.ThrowsAsync<OperationCanceledException>(() => _exchange.TryAskAsync(client, new("n2", leader.Uri)));
     }
 
     [Fact]
@@ -110,7 +143,7 @@ public sealed class LeaderExchangeTests : IDisposable
     {
         var nobody = new Uri($"http://127.0.0.1:{FreePorts.Pick(1)[0]}");
         ProblemException error = await Assert.ThrowsAsync<ProblemException>(
-            () => _exchange.TryAskAsync(Ask("POST", "/v1/topics", "{}"), nobody));
+            () => _exchange.TryAskAsync(Ask("POST", "/v1/topics", "{}"), new("n2", nobody)));
 
         Assert.Equal((503, "no_leader", 1), (error.Problem.Status, error.Problem.Code, error.Problem.RetryAfterSeconds));
     }
@@ -123,8 +156,8 @@ public sealed class LeaderExchangeTests : IDisposable
         string body = new('x', 60_000);
         HttpContext client = Ask("POST", "/v1/topics/t/messages", body);
 
-        Assert.False(await _exchange.TryAskAsync(client, first.Uri));
-        Assert.True(await _exchange.TryAskAsync(client, second.Uri));
+        Assert.False(await _exchange.TryAskAsync(client, new("n2", first.Uri)));
+        Assert.True(await _exchange.TryAskAsync(client, new("n2", second.Uri)));
 
         Assert.Equal(body, Assert.Single(second.Requests).Body);
     }
@@ -135,7 +168,7 @@ public sealed class LeaderExchangeTests : IDisposable
         await using FakeApiNode leader = await FakeApiNode.StartAsync(
             (context, _) => FakeApiNode.RedirectAsync(context, new Uri("http://127.0.0.1:1")));
         ProblemException error = await Assert.ThrowsAsync<ProblemException>(
-            () => _exchange.TryAskAsync(Ask("POST", "/v1/topics/t/messages", new string('x', 1_000_000)), leader.Uri));
+            () => _exchange.TryAskAsync(Ask("POST", "/v1/topics/t/messages", new string('x', 1_000_000)), new("n2", leader.Uri)));
 
         Assert.Equal((503, "no_leader"), (error.Problem.Status, error.Problem.Code));
     }
@@ -145,7 +178,7 @@ public sealed class LeaderExchangeTests : IDisposable
     {
         await using FakeApiNode leader = await FakeApiNode.StartAsync((context, _) => FakeApiNode.StoredAsync(context));
         ProblemException error = await Assert.ThrowsAsync<ProblemException>(
-            () => _exchange.TryAskAsync(Ask("POST", "/v1/topics/t/messages", new string('x', 9_000_000)), leader.Uri));
+            () => _exchange.TryAskAsync(Ask("POST", "/v1/topics/t/messages", new string('x', 9_000_000)), new("n2", leader.Uri)));
 
         Assert.Equal((413, "too_large"), (error.Problem.Status, error.Problem.Code));
         Assert.Empty(leader.Requests);

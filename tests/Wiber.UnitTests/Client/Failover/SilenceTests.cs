@@ -35,7 +35,7 @@ public sealed class SilenceTests
         using var handler = new SilentHandler();
         using var exchange = new NodeExchange(handler);
         using var stop = new CancellationTokenSource();
-        var probe = new LivenessProbe(new NodeDirectory([own, other]), exchange, Deadline);
+        var probe = new LivenessProbe(new NodeDirectory(new ClusterRoutes([own, other])), exchange, Deadline);
         int CountChecks() => handler.Targets.Count(target => target.Port == other.Port);
 
         Task watches = Task.WhenAll(

@@ -109,7 +109,8 @@ public sealed class TransportErrorTests
 
     private static Task<byte[]> SendAsync(
         NodeExchange exchange, HttpMethod method, CancellationToken cancellationToken = default) =>
-        new FailoverSender(new NodeDirectory([Node, OtherNode]), exchange).SendAsync(Request(method), cancellationToken);
+        new FailoverSender(new NodeDirectory(new ClusterRoutes([Node, OtherNode])), exchange)
+            .SendAsync(Request(method), cancellationToken);
 
     private static ApiRequest Request(HttpMethod method) => new()
     {

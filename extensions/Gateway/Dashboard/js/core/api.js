@@ -44,6 +44,15 @@ export function remove(path) {
   return ask('DELETE', path, undefined);
 }
 
+/**
+ * Resolves a path of the gateway against the page, which a proxy may serve under a prefix.
+ * @param {string} pathAndQuery starts with a slash
+ * @returns {string}
+ */
+export function urlOf(pathAndQuery) {
+  return location.origin + location.pathname.replace(/\/[^/]*$/, '') + pathAndQuery;
+}
+
 /** A path of parts that may hold anything. */
 export function path(strings, ...parts) {
   return strings.reduce(
@@ -73,7 +82,7 @@ export function query(parameters) {
 async function ask(method, url, body, signal, read = JSON.parse, headers = {}) {
   let response;
   try {
-    response = await fetch(url, {
+    response = await fetch(urlOf(url), {
       method,
       signal,
       headers: {

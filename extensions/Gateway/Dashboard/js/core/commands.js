@@ -1,5 +1,6 @@
 // What the page does as commands: with curl, on the console and in PowerShell.
 
+import { urlOf } from './api.js';
 import { h } from './dom.js';
 import { openDialog, toast } from './dialog.js';
 import { sh } from './shell.js';
@@ -48,7 +49,7 @@ export function copyText(text) {
  * @param {string | object} [body] a string is JSON already
  */
 export function curl(method, path, body) {
-  const url = sh(location.origin + path);
+  const url = sh(urlOf(path));
   const verb = method === (body === undefined ? 'GET' : 'POST') ? '' : `-X ${method} `;
   return body !== undefined ? `curl ${verb}-H 'Content-Type: application/json' ${url} -d ${sh(typeof body === 'string' ? body : JSON.stringify(body))}`
     : method === 'GET' ? `curl ${url}`

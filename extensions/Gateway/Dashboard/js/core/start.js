@@ -15,7 +15,7 @@
   };
 
   // Without a gateway the browser would show a page of its own, which never comes back.
-  const reload = () => fetch('/healthz', { cache: 'no-store' }).then(() => location.reload(), askAgain);
+  const reload = () => fetch('healthz', { cache: 'no-store' }).then(() => location.reload(), askAgain);
 
   const isPart = element => element instanceof HTMLScriptElement
     || (element instanceof HTMLLinkElement && element.rel === 'stylesheet');

@@ -1,0 +1,42 @@
+using System.Net;
+using Wiber.Client.Configuration;
+
+namespace Wiber.Client.Transport;
+
+/// <summary>Interprets <see cref="WiberClientOptions.Proxy"/>.</summary>
+internal static class ForwardProxy
+{
+    private const string Variable = "WIBER_PROXY";
+
+    /// <summary>Returns the proxy to use, or null to connect directly.</summary>
+    /// <exception cref="ClusterConfigException">The setting is invalid.</exception>
+    public static IWebProxy? Find(WiberClientOptions options, ClusterConfig? config)
+    {
+        // The variable must not cut a shell off from its local cluster.
+        bool isLocal = config is { Addresses: null } && config.Nodes.All(node => node.ClientUri.IsLoopback);
+        string? text = options.Proxy ?? (isLocal ? null : Environment.GetEnvironmentVariable(Variable));
+        if (string.IsNullOrEmpty(text) || options.Kafka is not null)
+        {
+            return null;
+        }
+
+        if (text.Equals("system", StringComparison.OrdinalIgnoreCase))
+        {
+            return HttpClient.DefaultProxy;
+        }
+
+        if (!Uri.TryCreate(text, UriKind.Absolute, out Uri? address) || address is not { Scheme: "http" or "socks5", Port: > 0 })
+        {
+            // The value is left out, because it may contain a password.
+            throw new ClusterConfigException(
+                options.Proxy is null ? Variable : nameof(options.Proxy), null, null,
+                "not a proxy address; specify http://HOST:PORT, socks5://HOST:PORT or \"system\"");
+        }
+
+        string[] login = [.. address.UserInfo.Split(':', 2).Select(Uri.UnescapeDataString)];
+        return new WebProxy(address.GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped))
+        {
+            Credentials = login[0].Length == 0 ? null : new NetworkCredential(login[0], login.ElementAtOrDefault(1)),
+        };
+    }
+}

@@ -1,0 +1,139 @@
+using System.Net.Sockets;
+using Wiber.Client.Api;
+
+namespace Wiber.Client.Transport;
+
+internal sealed partial class NodeExchange
+{
+    /// <summary>A load balancer may pick a node that is itself partitioned from the target.</summary>
+    private const int RoutesMax = 3;
+
+    /// <summary>How long a request that could not be forwarded waits for the verification of its node's own address.</summary>
+    private const int VerificationWaitMs = 1_000;
+
+    private const int MembersRefreshMs = 5_000;
+
+    private static readonly ApiRequest MembersRequest = new()
+    {
+        Method = HttpMethod.Get,
+        PathAndQuery = "/v1/nodes",
+        Timeout = TimeSpan.FromSeconds(1),
+        AttemptTimeout = TimeSpan.FromSeconds(1),
+    };
+
+    private long _lastMembersRefresh = Environment.TickCount64;
+    private volatile bool _hasResponse;
+
+    /// <summary>Null if requests go to the specified address as they are.</summary>
+    public ClusterRoutes? Routes { get; }
+
+    public AddressVerifier? Verifier { get; }
+
+    /// <summary>
+    /// Sends a request to a node, and repeats it only if it did not get there. Failures are outcomes; a canceled token counts as
+    /// silence of the node.
+    /// </summary>
+    public async Task<Attempt> TryAsync(ApiRequest request, Uri node, CancellationToken cancellationToken)
+    {
+        if (Routes is not { } routes)
+        {
+            return await SendAsync(request, node, new Route(node, null, null), cancellationToken).ConfigureAwait(false);
+        }
+
+        await LearnAboutAsync(node, cancellationToken).ConfigureAwait(false);
+        for (int count = 1; ; count++)
+        {
+            Route route = routes.Resolve(node, isLarge: request.Body.Length >= SocketMeter.ChunkBytes);
+            Attempt attempt = await SendAsync(request, node, route, cancellationToken).ConfigureAwait(false);
+            _hasResponse |= attempt.Headers is not null;
+            if (route.IsIndirect && attempt.Error is { Status: null })
+            {
+                // The member's own address is no worse than a detour that fails.
+                routes.Detour(node, isDetoured: false);
+            }
+
+            Verifier!.Start(isUrgent: attempt.Error is { Status: null });
+            if (attempt.Error is not { } error || attempt.Outcome == AttemptOutcome.Unknown || count == RoutesMax
+                || cancellationToken.IsCancellationRequested)
+            {
+                return attempt;
+            }
+
+            if (error.Code == WiberErrorCodes.OtherCluster
+                && await Verifier.TryReplaceAsync(route, RouteHeaders.ReadClusterId(attempt.Headers), cancellationToken).ConfigureAwait(false))
+            {
+                continue;
+            }
+
+            // A call has its own failover.
+            if (request.Call is not null || !(error.Status is null || error.Code is WiberErrorCodes.LocalOnly or WiberErrorCodes.OtherCluster))
+            {
+                return attempt;
+            }
+
+            if (error.InnerException is OperationCanceledException && routes.Seeds.Contains(node))
+            {
+                return attempt;
+            }
+
+            if (route.IsIndirect && !IsRefused(error))
+            {
+                await Verifier.WaitAsync(node, VerificationWaitMs, cancellationToken).ConfigureAwait(false);
+            }
+
+            Route next = routes.Resolve(node);
+            bool mayPickAnotherEntry = route.IsIndirect && error is { Status: null, InnerException: null }
+                && (attempt.Headers is not null || next.Address != route.Address);
+            if (next.IsIndirect == route.IsIndirect && !mayPickAnotherEntry)
+            {
+                return attempt;
+            }
+        }
+    }
+
+    private static bool IsRefused(Exception error) =>
+        error.GetBaseException() is SocketException { SocketErrorCode: SocketError.ConnectionRefused };
+
+    /// <summary>Returns the error if an entry did not deliver a request, or null.</summary>
+    private static WiberApiException? FindForwardingError(ApiRequest request, Route route, HttpResponseMessage response)
+    {
+        string? state = RouteHeaders.Read(response.Headers, RouteHeaders.Unreachable);
+
+        // An entry of an older release responds itself, which only a call with failover can accept.
+        bool isOtherNode = request is { Call: null, PathAndQuery: not "/healthz" } && response.IsSuccessStatusCode
+            && RouteHeaders.Read(response.Headers, RouteHeaders.Node) != route.Node;
+        return route.IsIndirect && (state is not null || isOtherNode)
+            ? new WiberApiException(
+                WiberErrorCodes.Unreachable,
+                null,
+                $"{route.Node} cannot be reached through {route.Address.Authority}",
+                state == "down" ? new SocketException((int)SocketError.ConnectionRefused) : null)
+            : null;
+    }
+
+    /// <summary>The caller may have an advertised address from another client, and this one must recognize it as such.</summary>
+    private async ValueTask LearnAboutAsync(Uri node, CancellationToken cancellationToken)
+    {
+        if (Routes is { IsFromFile: false } routes && (routes.Id is not null || !_hasResponse) && !routes.IsKnown(node))
+        {
+            await Task.WhenAll(routes.Seeds.Select(seed => TryAsync(MembersRequest, seed, cancellationToken))).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>A publish connection has no response headers, so its client has to ask for the members.</summary>
+    private void RefreshMembers(Uri node)
+    {
+        long last = Volatile.Read(ref _lastMembersRefresh);
+        long now = Environment.TickCount64;
+        if (now - last >= MembersRefreshMs && Routes is not null && Interlocked.CompareExchange(ref _lastMembersRefresh, now, last) == last)
+        {
+            _ = RefreshMembersAsync(node);
+        }
+    }
+
+    private async Task RefreshMembersAsync(Uri node)
+    {
+        ApiRequest request = MembersRequest with { AttemptTimeout = SetupTimeMax };
+        await ((Task)TryAsync(request, node, CancellationToken.None)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+}

@@ -1,0 +1,97 @@
+using System.Globalization;
+using Wiber.Node.Api.Json;
+using Wiber.Node.Api.Problems;
+using Wiber.Node.Raft;
+using Wiber.Node.Replica;
+
+namespace Wiber.Node.Api.Forwarding;
+
+/// <summary>
+/// Rejects a request that is meant for another cluster, and describes this cluster in the response headers. Only requests with
+/// <see cref="IdHeader"/> are affected.
+/// </summary>
+internal sealed class ClusterGate(NodeContext node)
+{
+    /// <summary>The cluster that a request is meant for, or that a response comes from.</summary>
+    public const string IdHeader = "Wiber-Cluster-Id";
+
+    /// <summary>Replaces the id until the client or the node knows it.</summary>
+    public const string UnknownId = "unknown";
+
+    /// <summary>The log index of the membership, and each member as <c>ID=URL</c>, separated by spaces.</summary>
+    public const string MembersHeader = "Wiber-Members";
+
+    /// <summary>A member's address can change without a membership change.</summary>
+    private const int MembersCacheMs = 500;
+
+    private volatile CachedId? _id;
+    private volatile CachedMembers? _members;
+
+    /// <summary>The cluster's name and the id of its history, or null until this node has applied the entry that begins it.</summary>
+    public string? Id => node.Broker.HistoryId is not { } history ? null
+        : _id is { } cached && cached.History == history ? cached.Text
+        : (_id = new CachedId(history, $"{Uri.EscapeDataString(node.Cluster.Name)}/{history:x16}")).Text;
+
+    public bool IsOtherCluster(string? id) => id is not (null or UnknownId) && Id is { } own && id != own;
+
+    /// <summary>Runs before authentication, so that the error names the cluster instead of the token.</summary>
+    public Task CheckAsync(HttpContext context, RequestDelegate next)
+    {
+        if ((string?)context.Request.Headers[IdHeader] is not { } expected)
+        {
+            return next(context);
+        }
+
+        // An error clears the headers, so they are added last.
+        context.Response.OnStarting(() =>
+        {
+            context.Response.Headers[IdHeader] = Id ?? UnknownId;
+            context.Response.Headers.TryAdd(ForwardRule.NodeHeader, node.Self.Value);
+            return Task.CompletedTask;
+        });
+        return IsOtherCluster(expected)
+            ? throw new ProblemException(new Problem(
+                StatusCodes.Status421MisdirectedRequest,
+                ProblemCode.OtherCluster,
+                $"the request is for cluster {expected}, but this node belongs to another cluster, {Id}; "
+                + "check where the address leads, or reconnect to use that cluster"))
+            : next(context);
+    }
+
+    /// <summary>Runs after authentication, and skips the paths that need none.</summary>
+    public Task ListMembersAsync(HttpContext context, RequestDelegate next)
+    {
+        if (context.Request.Headers.ContainsKey(IdHeader) && context.Request.Path.StartsWithSegments("/v1"))
+        {
+            context.Response.OnStarting(() =>
+            {
+                context.Response.Headers[MembersHeader] = DescribeMembers();
+                return Task.CompletedTask;
+            });
+        }
+
+        return next(context);
+    }
+
+    private string DescribeMembers()
+    {
+        ReplicaStatus status = node.Loop.Status;
+        long now = Environment.TickCount64;
+        if (_members is { } cached && cached.Index == status.MembershipIndex && now < cached.Expiry)
+        {
+            return cached.Text;
+        }
+
+        IEnumerable<string> members =
+            from member in status.Membership.Members
+            let address = node.Addresses.ClientUri(member)
+            select $"{member.Id.Value}={JsonText.BaseAddress(new UriBuilder(address) { Host = address.IdnHost }.Uri)}";
+        string text = string.Join(' ', members.Prepend(status.MembershipIndex.Value.ToString(CultureInfo.InvariantCulture)));
+        _members = new CachedMembers(status.MembershipIndex, now + MembersCacheMs, text);
+        return text;
+    }
+
+    private sealed record CachedId(ulong History, string Text);
+
+    private sealed record CachedMembers(LogIndex Index, long Expiry, string Text);
+}

@@ -1,0 +1,70 @@
+using Wiber.Node.Api.Cluster;
+using Wiber.Node.Api.Limits;
+using Wiber.Node.Api.Problems;
+using Wiber.Node.Raft;
+
+namespace Wiber.Node.Api.Forwarding;
+
+/// <summary>
+/// Forwards any request to the member that <see cref="ForwardRule.NodeHeader"/> names, so that a client reaches every node through
+/// one address. This is client traffic, which a simulated partition does not affect.
+/// </summary>
+internal sealed class MemberForwarder(NodeContext node, ClusterGate cluster, Lazy<LeaderExchange> exchange)
+{
+    /// <summary>Marks a request that did not reach the member: <c>down</c> if it is not running, otherwise <c>unknown</c>.</summary>
+    private const string UnreachableHeader = "Wiber-Unreachable";
+
+    public Task HandleAsync(HttpContext context, RequestDelegate next)
+    {
+        string? id = context.Request.Headers[ForwardRule.NodeHeader];
+        return id is null or ForwardRule.AnyNode || id == node.Self.Value || context.Request.Headers.ContainsKey(ForwardRule.ForwardedBy)
+            ? next(context)
+            : ForwardAsync(context, id);
+    }
+
+    private async Task ForwardAsync(HttpContext context, string id)
+    {
+        // The member sees this node as the caller, and may be on the same machine.
+        IsolationEndpoint.RequireThisMachineForFaults(context);
+        Member? member = node.Loop.Status.Membership.Members.FirstOrDefault(each => each.Id.Value == id);
+        if (member is null)
+        {
+            await RejectAsync(context, $"{node.Self.Value} knows no member \"{id}\"", isDown: false);
+            return;
+        }
+
+        using LimitUse use = node.Limits.OpenForwarded();
+        Uri address = node.Addresses.ClientUri(member);
+        string failure = $"{node.Self.Value} cannot reach {id} at {address.Authority}";
+        if (!node.Peers.IsConnected(member.Id))
+        {
+            // Another cluster may have taken the address, and must not get the client's token.
+            NodeCheck check = await exchange.Value.Checks.RunAsync(address).WaitAsync(context.RequestAborted);
+            bool isDown = check.IsRefused || cluster.IsOtherCluster(check.ClusterId);
+            if (isDown || !check.HasResponded)
+            {
+                await RejectAsync(context, failure, isDown);
+                return;
+            }
+        }
+
+        // A stream would keep this node from stopping.
+        CancellationToken stopping = LeaderExchange.IsRead(context.Request) ? node.Stopping : CancellationToken.None;
+        await using CancellationTokenRegistration abort = stopping.Register(context.Abort);
+        try
+        {
+            await exchange.Value.TryAskAsync(context, new ForwardTarget(id, address, cluster.Id, IsNamed: true));
+        }
+        catch (ProblemException exception) when (exception.Problem.Code == ProblemCode.NoLeader)
+        {
+            await RejectAsync(context, failure, isDown: false);
+        }
+    }
+
+    private static Task RejectAsync(HttpContext context, string reason, bool isDown)
+    {
+        context.Response.Headers[UnreachableHeader] = isDown ? "down" : "unknown";
+        return ProblemWriter.WriteAsync(context, new Problem(
+            StatusCodes.Status503ServiceUnavailable, ProblemCode.NodeUnreachable, $"{reason}, so the request was not applied"));
+    }
+}
