@@ -10,9 +10,6 @@ internal sealed record Attempt(AttemptOutcome Outcome)
     /// <summary>The response body.</summary>
     public byte[] Answer { get; init; } = [];
 
-    /// <summary>The time from the response headers to the end of the body.</summary>
-    public TimeSpan BodyTime { get; init; }
-
     /// <summary>The position of a message that was sent over a publish connection.</summary>
     public PublishAnswer? Published { get; init; }
 

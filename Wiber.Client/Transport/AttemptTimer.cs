@@ -56,7 +56,6 @@ internal sealed class AttemptTimer : IDisposable
         {
             TrustsReplication = request.Body.Length >= SocketMeter.ChunkBytes || request.LeaderWait > TimeSpan.Zero,
         };
-        _progress.Identify(message);
         MeteredStream.Writer.Value = _progress;
         _poll = new Timer(static timer => ((AttemptTimer)timer!).Poll(), this, RequestProgress.PollMs, RequestProgress.PollMs);
     }

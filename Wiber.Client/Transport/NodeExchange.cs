@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Globalization;
 using System.Net;
 using System.Net.Http.Headers;
@@ -186,12 +185,10 @@ internal sealed partial class NodeExchange : IDisposable
 
             using (response)
             {
-                long bodyStart = Stopwatch.GetTimestamp();
                 byte[] body = await ReadBodyAsync(response, timer.Token).ConfigureAwait(false);
                 return Judge(response, body, node, Speaker) with
                 {
                     Headers = response.Headers,
-                    BodyTime = Stopwatch.GetElapsedTime(bodyStart),
                 };
             }
         }

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 
@@ -10,10 +9,6 @@ internal sealed class NodeHealth
 {
     private readonly ConcurrentDictionary<Uri, NodeContact> _nodes = new();
     private long _lastProgress;
-    private long _requests;
-
-    /// <summary>Lets a node list this client's requests in a health check.</summary>
-    public string ClientId { get; } = Random.Shared.NextInt64().ToString("x", CultureInfo.InvariantCulture);
 
     /// <summary>When a request that other calls may be queued behind last advanced or succeeded.</summary>
     public long LastProgress
@@ -23,8 +18,6 @@ internal sealed class NodeHealth
     }
 
     public NodeContact this[Uri node] => _nodes.GetOrAdd(node, static _ => new NodeContact());
-
-    public string NextRequestNumber() => Interlocked.Increment(ref _requests).ToString("x", CultureInfo.InvariantCulture);
 }
 
 /// <summary>This client's contact with one node.</summary>

@@ -7,12 +7,6 @@ namespace Wiber.Client.Transport;
 /// </summary>
 internal sealed class NodeProgress
 {
-    /// <summary>Identifies a request as <c>CLIENT-NUMBER</c>.</summary>
-    public const string RequestHeader = "Wiber-Request";
-
-    /// <summary>Lists this client's requests at the node as <c>NUMBER=COUNTER</c>. A counter changes when its request advances.</summary>
-    private const string RequestsHeader = "Wiber-Requests";
-
     private const string ReplicationHeader = "Wiber-Progress";
     private const int RefreshMs = 400;
 
@@ -20,7 +14,6 @@ internal sealed class NodeProgress
     private const int ComparableMs = 5_000;
 
     private readonly object _sync = new();
-    private Dictionary<string, (string Counter, long Changed)>? _requests;
     private string? _replication;
     private long _lastReport;
     private long _lastRefresh;
@@ -47,23 +40,12 @@ internal sealed class NodeProgress
         }
     }
 
-    /// <summary>
-    /// Returns when the node last reported progress of a request, or 0 if it has not. Returns null if the node cannot tell: behind a
-    /// load balancer, the check may reach a follower that never saw the request.
-    /// </summary>
-    public long? Find(string number)
-    {
-        lock (_sync)
-        {
-            return _requests?.GetValueOrDefault(number).Changed;
-        }
-    }
-
     public void NoteReport(HttpResponseHeaders headers)
     {
         long now = Environment.TickCount64;
-        string? replication = ValueOf(headers, ReplicationHeader);
-        string? list = ValueOf(headers, RequestsHeader);
+        string? replication = headers.NonValidated.TryGetValues(ReplicationHeader, out HeaderStringValues values)
+            ? values.ToString()
+            : null;
         lock (_sync)
         {
             bool isComparable = now - _lastReport < ComparableMs;
@@ -72,20 +54,7 @@ internal sealed class NodeProgress
                 Volatile.Write(ref _lastReplication, now);
             }
 
-            Dictionary<string, (string, long)> requests = [];
-            foreach (string entry in list?.Split(',') ?? [])
-            {
-                if (entry.Split('=') is [var number, var counter])
-                {
-                    (string? before, long changed) = _requests?.GetValueOrDefault(number) ?? default;
-                    requests[number] = (counter, isComparable && before is not null && before != counter ? now : changed);
-                }
-            }
-
-            (_requests, _replication, _lastReport) = (list is null ? null : requests, replication, now);
+            (_replication, _lastReport) = (replication, now);
         }
     }
-
-    private static string? ValueOf(HttpResponseHeaders headers, string name) =>
-        headers.NonValidated.TryGetValues(name, out HeaderStringValues values) ? values.ToString() : null;
 }

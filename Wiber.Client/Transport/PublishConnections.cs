@@ -117,7 +117,6 @@ internal sealed class PublishConnections(
         request.Headers.Upgrade.Add(new ProductHeaderValue(PublishFrame.Protocol));
         request.Headers.Authorization = authorization;
         var progress = new RequestProgress(health, node) { IsPipelined = true };
-        progress.Identify(request);
         HttpResponseMessage response = await invoker.SendAsync(request, cancellationToken).ConfigureAwait(false);
         if (response.StatusCode == HttpStatusCode.SwitchingProtocols)
         {

@@ -1,8 +1,8 @@
 namespace Wiber.Client.Transport;
 
 /// <summary>
-/// Determines when a request, or a publish connection, last made progress: bytes moved on its socket, or the node reported that it
-/// receives or replicates the request. The socket alone is not enough, because a proxy acknowledges megabytes at once.
+/// Determines when a request, or a publish connection, last made progress: bytes moved on its socket, or the node reported that
+/// replication advances.
 /// </summary>
 /// <remarks>Times are in <see cref="Environment.TickCount64"/> milliseconds. One thread at a time may poll.</remarks>
 internal sealed class RequestProgress(NodeHealth health, Uri node)
@@ -16,7 +16,6 @@ internal sealed class RequestProgress(NodeHealth health, Uri node)
     private const int IndirectMsMax = 45_000;
 
     private readonly NodeContact _contact = health[node];
-    private readonly string _number = health.NextRequestNumber();
     private volatile SocketMeter? _meter;
     private Sample _previous;
     private long _lastMoved;
@@ -27,11 +26,8 @@ internal sealed class RequestProgress(NodeHealth health, Uri node)
     /// </summary>
     public bool IsPipelined { get; init; }
 
-    /// <summary>Whether replication counts even if no node confirms that it holds the request, because a retry is costly.</summary>
+    /// <summary>Whether replication counts as progress. It does not prove that the node has the request.</summary>
     public bool TrustsReplication { get; init; }
-
-    public void Identify(HttpRequestMessage request) =>
-        request.Headers.TryAddWithoutValidation(NodeProgress.RequestHeader, $"{health.ClientId}-{_number}");
 
     public void Attach(SocketMeter meter) => _meter = meter;
 
@@ -51,11 +47,10 @@ internal sealed class RequestProgress(NodeHealth health, Uri node)
             reports.Refresh(probe, node);
         }
 
-        long? reported = reports.Find(_number);
-        long own = Math.Max(_lastMoved, reported ?? 0);
-        health.LastProgress = Math.Max(health.LastProgress, own);
-        long indirect = Math.Max(reports.LastTransfer, reported is null && TrustsReplication ? reports.LastReplication : 0);
-        return Math.Max(own, Math.Min(indirect, Math.Max(own, due) + IndirectMsMax));
+        long indirect = Math.Max(reports.LastTransfer, TrustsReplication ? reports.LastReplication : 0);
+        long last = Math.Max(_lastMoved, Math.Min(indirect, Math.Max(_lastMoved, due) + IndirectMsMax));
+        health.LastProgress = Math.Max(health.LastProgress, last);
+        return last;
     }
 
     private void PollSocket(long now)

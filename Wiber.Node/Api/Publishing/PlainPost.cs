@@ -129,7 +129,6 @@ internal readonly ref struct PlainPost
         ClusterId = 1 << 9,
         Node = 1 << 10,
         Forward = 1 << 11,
-        Request = 1 << 12,
     }
 
     /// <summary>The supported headers. None may repeat: Kestrel joins repeated values, and limits the number of headers.</summary>
@@ -190,7 +189,6 @@ internal readonly ref struct PlainPost
             : Is(name, "Wiber-Cluster-Id"u8) ? Header.ClusterId
             : Is(name, "Wiber-Node"u8) ? Header.Node
             : Is(name, "Wiber-Forward"u8) ? Header.Forward
-            : Is(name, "Wiber-Request"u8) ? Header.Request
             : Header.None;
 
         private static bool Is(ReadOnlySpan<byte> text, ReadOnlySpan<byte> known) => Ascii.EqualsIgnoreCase(text, known);
