@@ -103,6 +103,14 @@ public sealed class ConnectWiberClusterCommand : ClusterCommand
         ClusterStatus status = AskStatus(connection);
         if (connection is { Config: null, Kafka: null })
         {
+            // On a slow link, the client may still be verifying the addresses that the session needs for failover.
+            long deadline = Environment.TickCount64 + 2_000;
+            while (status.Nodes.Any(node => node.Via is not null) && Environment.TickCount64 < deadline)
+            {
+                Await(stop => Task.Delay(200, stop));
+                status = AskStatus(connection);
+            }
+
             target = ClusterTarget.OfNodes(FindAddresses(status, target));
         }
 

@@ -14,7 +14,7 @@ public sealed class SlowClientLinkTests
     [Fact]
     public async Task A_slow_response_is_fetched_once_and_only_a_deadline_ends_it()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(nodes: 1);
+        await using TestCluster cluster = await TestCluster.StartAsync(nodes: 1, profile: TestProfile.Local);
         byte[] payload = new byte[800_000];
         Random.Shared.NextBytes(payload);
         await cluster.Client.PublishAsync("t", new OutgoingMessage { Payload = payload, ContentType = "application/octet-stream" });
@@ -24,7 +24,7 @@ public sealed class SlowClientLinkTests
 
         FetchAnswer page = await client.FetchAsync("t", FetchStart.At(0));
 
-        Assert.Equal(payload, Assert.Single(page.Messages).Payload.ToArray());
+        Assert.Equal(payload, Assert.Single(page.Messages).GetBytes());
         Assert.InRange(relay.BytesDown, payload.Length, 1.4 * payload.Length);
         await Assert.ThrowsAsync<WiberApiException>(() => limited.FetchAsync("t", FetchStart.At(0)));
     }

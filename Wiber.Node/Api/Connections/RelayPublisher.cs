@@ -25,7 +25,7 @@ internal sealed class RelayPublisher(NodeContext node, Publisher publisher, Read
 
     // Who asks shows a token; this node has none of its own. Most nodes never forward, and start faster without.
     private readonly Lazy<WiberClient> _others = new(
-        () => new WiberClient(node.Cluster, new WiberClientOptions { CallTimeout = ForwardTimeout, Token = "" }));
+        () => new WiberClient(node.Cluster, new WiberClientOptions { CallTimeout = ForwardTimeout, Token = "", Proxy = "" }));
 
     /// <summary>Stores a message.</summary>
     /// <param name="topic">Its topic.</param>

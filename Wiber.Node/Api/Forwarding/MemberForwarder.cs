@@ -1,3 +1,4 @@
+using Wiber.Client.Measuring;
 using Wiber.Node.Api.Cluster;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
@@ -13,6 +14,9 @@ internal sealed class MemberForwarder(NodeContext node, ClusterGate cluster, Laz
 {
     /// <summary>Marks a request that did not reach the member: <c>down</c> if it is not running, otherwise <c>unknown</c>.</summary>
     private const string UnreachableHeader = "Wiber-Unreachable";
+
+    /// <summary>Health checks need no token, so they must not use up the limit of forwarded API requests.</summary>
+    private readonly ResourceLimit _checks = new(256);
 
     public Task HandleAsync(HttpContext context, RequestDelegate next)
     {
@@ -33,9 +37,12 @@ internal sealed class MemberForwarder(NodeContext node, ClusterGate cluster, Laz
             return;
         }
 
-        using LimitUse use = node.Limits.OpenForwarded();
+        bool isApi = context.Request.Path.StartsWithSegments("/v1");
+        using LimitUse use = isApi
+            ? node.Limits.OpenForwarded()
+            : LimitUse.TryOf(_checks, 1) ?? throw new ProblemException(Problem.Overloaded());
         Uri address = node.Addresses.ClientUri(member);
-        string failure = $"{node.Self.Value} cannot reach {id} at {address.Authority}";
+        string failure = $"{node.Self.Value} cannot reach {id}" + (isApi ? $" at {address.Authority}" : "");
         if (!node.Peers.IsConnected(member.Id))
         {
             // Another cluster may have taken the address, and must not get the client's token.

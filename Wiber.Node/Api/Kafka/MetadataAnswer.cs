@@ -29,7 +29,7 @@ internal sealed class MetadataAnswer(NodeContext node, KafkaCluster cluster, Pub
 
     // Most nodes never ask the leader to make a topic, and start faster without.
     private readonly Lazy<WiberClient> _leader = new(
-        () => new WiberClient(node.Cluster, new WiberClientOptions { CallTimeout = LeaderTimeout, Token = "" }));
+        () => new WiberClient(node.Cluster, new WiberClientOptions { CallTimeout = LeaderTimeout, Token = "", Proxy = "" }));
 
     public async ValueTask<MetadataResponse> AnswerAsync(MetadataRequest request, KafkaCall call)
     {

@@ -74,6 +74,9 @@ public sealed class RemoteManagementTests(ITestOutputHelper output)
                 StringComparison.Ordinal));
         }
 
+        // The other nodes would forward the request.
+        network.CutOneWay("n1", "n3");
+        network.CutOneWay("n2", "n3");
         network.CutOneWay(NodeNetwork.ClientHost, "n3");
         Assert.Contains("n3, which may be running", (await RunAsync(1, byFile, "down")).Errors, StringComparison.Ordinal);
         Assert.NotNull(await cluster.GetStatusAsync("n3"));
