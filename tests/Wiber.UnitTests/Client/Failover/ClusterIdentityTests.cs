@@ -92,6 +92,13 @@ public sealed class ClusterIdentityTests : IAsyncLifetime
         Assert.Equal("test/1"u8, post.ClusterId);
     }
 
+    [Theory]
+    [InlineData("http://a:1/v1/", "http://a:1/v1/topics")]
+    [InlineData("http://a:1/v1/status", "http://a:1/v1/topics")]
+    [InlineData("http://a:1/v10/", "http://a:1/v10/v1/topics")]
+    public void A_route_of_the_node_is_not_a_path_prefix(string address, string expected) =>
+        Assert.Equal(new Uri(expected), NodeAddress.Append(new Uri(address), "/v1/topics"));
+
     [Fact]
     public async Task A_forward_proxy_gets_the_request_with_its_path_prefix()
     {
