@@ -179,7 +179,7 @@ public sealed partial class RaftCore
             }
         }
 
-        return IsTransferring
+        return IsTransferring || _leaderTick + _options.HeartbeatTicks - _transitTick >= _options.TransitTicksMax
             ? 1
             : Math.Min(_options.HeartbeatTicks - _ticksSinceHeartbeat, _options.ElectionTimeoutTicksMin - _ticksSinceQuorumCheck);
     }
