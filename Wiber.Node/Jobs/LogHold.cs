@@ -4,8 +4,8 @@ using Wiber.Node.Storage;
 namespace Wiber.Node.Jobs;
 
 /// <summary>
-/// Keeps removable segments for a bounded time while a follower or a backup still needs them. A follower that lags slightly then
-/// needs no snapshot, and one that is receiving a snapshot finds the entries after it.
+/// Keeps removable segments while a follower or a backup still needs them. A follower that lags slightly then needs no snapshot,
+/// and one that is receiving a snapshot finds the entries after it.
 /// </summary>
 internal sealed class LogHold
 {
@@ -15,15 +15,17 @@ internal sealed class LogHold
     /// <summary>A follower that is down, as during an upgrade, holds at most this many sealed segments.</summary>
     private const int InactiveSegmentsMax = 2;
 
+    /// <summary>
+    /// A follower that is slower than the producers would hold the log indefinitely. It loses nothing by a release, because it
+    /// continues from the archive. A snapshot would start over, so the time restarts whenever one advances.
+    /// </summary>
     private const long FollowerMsMax = 10 * 60 * 1000;
-
-    /// <summary>A backup sends the whole archive before the log.</summary>
-    private const long BackupMsMax = 6 * 60 * 60 * 1000;
 
     /// <summary>After a burst of writes the log exceeds its size limit for a moment, which must not abort a backup.</summary>
     private const long BackupMsMin = 60 * 1000;
 
     private long? _sinceMs;
+    private long _snapshotBytes;
 
     /// <summary>Returns the last entry to remove now.</summary>
     /// <param name="removable">The last entry that this node itself does not need.</param>
@@ -36,10 +38,15 @@ internal sealed class LogHold
             .Append(needs.IsBackupRunning ? LogIndex.Zero : removable)
             .Append(removable)
             .Min();
-        _sinceMs = held < removable ? _sinceMs ?? nowMs : null;
+        long snapshotBytes = needs.Followers.Sum(follower => follower.SnapshotBytesSent ?? 0);
+        bool hasSnapshotAdvanced = snapshotBytes > _snapshotBytes && !needs.IsBackupRunning;
+        _snapshotBytes = snapshotBytes;
+        _sinceMs = held >= removable ? null : hasSnapshotAdvanced ? nowMs : _sinceMs ?? nowMs;
         long heldMs = nowMs - (_sinceMs ?? nowMs);
         bool isTooLarge = needs.RetentionBytes > 0 && needs.Segments.Sum(each => each.Bytes) >= SizeFactorMax * needs.RetentionBytes;
-        (long msMin, long msMax) = needs.IsBackupRunning ? (BackupMsMin, BackupMsMax) : (0, FollowerMsMax);
+
+        // A backup needs no time limit: it ends when its client stops reading.
+        (long msMin, long msMax) = needs.IsBackupRunning ? (BackupMsMin, long.MaxValue) : (0, FollowerMsMax);
         if (heldMs >= (isTooLarge ? msMin : msMax))
         {
             // The time starts again, so that a follower which was still fetching the archive gets another chance to finish.

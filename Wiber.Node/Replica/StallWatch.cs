@@ -20,8 +20,7 @@ internal sealed class StallWatch : IAsyncDisposable
 
     // Never disposed: readers may still hold the token, and a source without a timer owns no resources.
     private volatile CancellationTokenSource _stalled = new();
-    private LogIndex _lastApplied;
-    private ulong _lastProgress;
+    private ReplicationMark _lastMark;
     private int _checksWithoutProgress;
 
     /// <param name="status">Returns the replica's status.</param>
@@ -69,14 +68,11 @@ internal sealed class StallWatch : IAsyncDisposable
             // No other node serves readers better than a slow leader, and a leader without a majority steps down.
             bool isCurrent = status.Role == Role.Leader
                 || (status.Leader is not null && applied >= status.KnownCommitIndex);
-            bool isReceivingNext = status.ProgressCount != _lastProgress
-                && applied >= status.CommitIndex
-                && !status.AwaitsSnapshot;
-            _checksWithoutProgress = isCurrent || isReceivingNext || applied > _lastApplied
+            ReplicationMark mark = ReplicationMark.Of(status, applied);
+            _checksWithoutProgress = isCurrent || mark.HasAdvancedSince(_lastMark)
                 ? 0
                 : Math.Min(_checksWithoutProgress + failedChecks, _checksMax);
-            _lastApplied = applied;
-            _lastProgress = status.ProgressCount;
+            _lastMark = mark;
             if (_checksWithoutProgress == _checksMax)
             {
                 // The readers' callbacks run in the thread pool, outside the lock.
@@ -88,4 +84,18 @@ internal sealed class StallWatch : IAsyncDisposable
             }
         }
     }
+}
+
+/// <summary>A sample of how far a node is in receiving and applying entries.</summary>
+/// <param name="Applied">The last applied index.</param>
+/// <param name="ProgressCount">The replica's <see cref="ReplicaStatus.ProgressCount"/>.</param>
+/// <param name="AwaitsNextEntry">Whether the state machine waits only for replication.</param>
+internal readonly record struct ReplicationMark(LogIndex Applied, ulong ProgressCount, bool AwaitsNextEntry)
+{
+    public static ReplicationMark Of(ReplicaStatus status, LogIndex applied) =>
+        new(applied, status.ProgressCount, applied >= status.CommitIndex && !status.AwaitsSnapshot);
+
+    /// <summary>Whether an entry was applied, or more bytes of the next one have arrived.</summary>
+    public bool HasAdvancedSince(ReplicationMark earlier) =>
+        Applied > earlier.Applied || (AwaitsNextEntry && ProgressCount != earlier.ProgressCount);
 }

@@ -130,8 +130,7 @@ internal sealed class ChatReader(PipeReader input, TimeSpan objectTimeout, Resou
         }
     }
 
-    protected override ChatRequest TooSlow(TimeSpan limit) => new ChatRequest.Refused(
-        $"the request timed out: a JSON object must be complete within {limit.TotalSeconds} s", IsLast: true);
+    protected override ChatRequest TooSlow(string reason) => new ChatRequest.Refused($"the request timed out: {reason}", IsLast: true);
 
     protected override ChatRequest TooLong(int limit) => new ChatRequest.Refused(
         $"the JSON object exceeds the limit of {limit} bytes", IsLast: true);

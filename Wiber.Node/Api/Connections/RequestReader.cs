@@ -5,11 +5,11 @@ using Wiber.Client.Measuring;
 namespace Wiber.Node.Api.Connections;
 
 /// <summary>
-/// Reads the requests of a connection, one behind the other. One that was begun must end soon and be of bounded size: many that
-/// never do would take the node's memory.
+/// Reads the requests of a connection in order. An incomplete request must keep arriving and has a size limit, because many stalled
+/// requests would use up the node's memory.
 /// </summary>
 /// <param name="input">What the client sends.</param>
-/// <param name="requestTimeout">A request that was begun must end within this time.</param>
+/// <param name="requestTimeout">How long an incomplete request may make no progress.</param>
 /// <param name="bytesMax">Bytes of a request that is not whole yet.</param>
 /// <param name="memory">Where they are counted together with those of all other requests.</param>
 internal abstract class RequestReader<TRequest>(
@@ -22,7 +22,7 @@ internal abstract class RequestReader<TRequest>(
     public async Task<TRequest?> ReadAsync(CancellationToken ended)
     {
         using var slow = CancellationTokenSource.CreateLinkedTokenSource(ended);
-        bool isBegun = false;
+        var progress = new ProgressTimeout(slow, requestTimeout);
         long held = 0;
         try
         {
@@ -35,7 +35,7 @@ internal abstract class RequestReader<TRequest>(
                 }
                 catch (OperationCanceledException) when (slow.IsCancellationRequested && !ended.IsCancellationRequested)
                 {
-                    return TooSlow(requestTimeout);
+                    return TooSlow(ProgressTimeout.Describe(requestTimeout));
                 }
 
                 ReadOnlySequence<byte> buffer = result.Buffer;
@@ -64,10 +64,9 @@ internal abstract class RequestReader<TRequest>(
 
                 held = Math.Max(held, buffer.Length);
                 input.AdvanceTo(buffer.Start, buffer.End);
-                if (!isBegun && !buffer.IsEmpty)
+                if (held > 0)
                 {
-                    isBegun = true;
-                    slow.CancelAfter(requestTimeout);
+                    progress.Report(held);
                 }
             }
         }
@@ -82,8 +81,8 @@ internal abstract class RequestReader<TRequest>(
     /// </summary>
     protected abstract TRequest? TryTake(ref ReadOnlySequence<byte> buffer);
 
-    /// <summary>What to do about a request that did not end in time.</summary>
-    protected abstract TRequest TooSlow(TimeSpan limit);
+    /// <summary>Creates the rejection of a request that has stopped arriving.</summary>
+    protected abstract TRequest TooSlow(string reason);
 
     /// <summary>What to do about a request that is too long.</summary>
     protected abstract TRequest TooLong(int limit);

@@ -51,16 +51,13 @@ internal sealed class PackedBody(RequestDelegate next)
 }
 
 /// <summary>
-/// Reads on for a moment, and throws away what comes, when a request was answered before its body had come: a client that is cut
-/// off while it still sends sees a broken connection, and not what was answered.
+/// Discards the rest of a body when the response was sent before it had arrived. A client that is disconnected while it still
+/// sends sees a broken connection instead of the response.
 /// </summary>
 internal sealed class LingeringClose(RequestDelegate next)
 {
     /// <summary>Bytes of a body after which the connection is cut.</summary>
     public const long BytesMax = 1024L * 1024 * 1024;
-
-    /// <summary>How long a client may go on with its body after it was answered.</summary>
-    private static readonly TimeSpan TimeMax = TimeSpan.FromSeconds(30);
 
     private static readonly TimeSpan Silence = TimeSpan.FromSeconds(5);
 
@@ -85,20 +82,20 @@ internal sealed class LingeringClose(RequestDelegate next)
 
     /// <summary>Reads what a client still sends, and throws it away.</summary>
     /// <param name="input">What it sends.</param>
-    /// <param name="silence">A client that sends nothing for so long has done so.</param>
+    /// <param name="silence">How long the client may make no progress.</param>
     /// <param name="ended">Ends the reading.</param>
-    /// <returns>Whether it came to its end; else the client is silent, or goes on for too long.</returns>
+    /// <returns>Whether the input ended; false if the client stalled or exceeded <see cref="BytesMax"/>.</returns>
     /// <exception cref="OperationCanceledException">It was ended.</exception>
     public static async Task<bool> TryReadAwayAsync(PipeReader input, TimeSpan silence, CancellationToken ended)
     {
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(ended);
-        long deadline = Environment.TickCount64 + (long)TimeMax.TotalMilliseconds;
+        using var stalled = CancellationTokenSource.CreateLinkedTokenSource(ended);
+        var progress = new ProgressTimeout(stalled, silence);
         try
         {
-            for (long bytes = 0; bytes < BytesMax && Environment.TickCount64 < deadline;)
+            for (long bytes = 0; bytes < BytesMax;)
             {
-                patience.CancelAfter(silence);
-                ReadResult read = await input.ReadAsync(patience.Token);
+                progress.Report(bytes);
+                ReadResult read = await input.ReadAsync(stalled.Token);
                 bytes += read.Buffer.Length;
                 input.AdvanceTo(read.Buffer.End);
                 if (read.IsCompleted)

@@ -93,8 +93,7 @@ internal sealed class KafkaRequestReader(PipeReader input, TimeSpan requestTimeo
         return request;
     }
 
-    protected override KafkaRequest TooSlow(TimeSpan limit) => new(
-        $"the request timed out: it was not complete within {limit.TotalSeconds} s");
+    protected override KafkaRequest TooSlow(string reason) => new($"the request timed out: {reason}");
 
     protected override KafkaRequest TooLong(int limit) => new($"the request exceeds the limit of {limit} bytes");
 

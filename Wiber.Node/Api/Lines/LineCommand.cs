@@ -148,8 +148,7 @@ internal sealed class LineReader(PipeReader input, TimeSpan lineTimeout, Resourc
         return command;
     }
 
-    protected override LineCommand TooSlow(TimeSpan limit) => new LineCommand.Refused(
-        $"too_slow a line must be complete within {limit.TotalSeconds} s", IsLast: true);
+    protected override LineCommand TooSlow(string reason) => new LineCommand.Refused($"too_slow {reason}", IsLast: true);
 
     protected override LineCommand TooLong(int limit) => new LineCommand.Refused(
         $"line_too_long the limit is {limit} bytes", IsLast: true);

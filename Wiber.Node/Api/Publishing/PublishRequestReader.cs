@@ -43,8 +43,8 @@ internal sealed class PublishRequestReader(PipeReader input, TimeSpan requestTim
         return requests.Count > 0 ? new PipelinedRequests(requests) : null;
     }
 
-    protected override PipelinedRequests TooSlow(TimeSpan limit) =>
-        Faulty([], 0, Problem.InvalidArgument($"the request timed out: it was not complete within {limit.TotalSeconds:0} s"));
+    protected override PipelinedRequests TooSlow(string reason) =>
+        Faulty([], 0, Problem.InvalidArgument($"the request timed out: {reason}"));
 
     protected override PipelinedRequests TooLong(int limit) =>
         Faulty([], 0, Problem.TooLarge($"the request exceeds the limit of {limit} bytes"));

@@ -48,15 +48,15 @@ internal sealed class ReadGate(ReplicaLoop loop, Leadership leadership, Applier 
     /// Waits until this node has applied everything that was acknowledged before. A node that began to lead a moment ago may not
     /// have, and must not say that something does not exist before it has looked again.
     /// </summary>
-    /// <exception cref="ProblemException">It could not be confirmed in time.</exception>
-    public Task ConfirmAsync(CancellationToken aborted) => ConfirmAsync(ApiLimits.ReadTimeoutMs, aborted);
+    /// <exception cref="ProblemException">The leader did not confirm the read, or replication stopped advancing.</exception>
+    public Task ConfirmAsync(CancellationToken aborted) => ConfirmAsync(ApiLimits.ReadTimeoutMs, waitsWhileAdvancing: true, aborted);
 
     /// <summary>As <see cref="ConfirmAsync(CancellationToken)"/> does; false if it could not be confirmed soon.</summary>
     public async Task<bool> TryConfirmAsync(CancellationToken aborted)
     {
         try
         {
-            await ConfirmAsync(ApiLimits.PositionTimeoutMs, aborted);
+            await ConfirmAsync(ApiLimits.PositionTimeoutMs, waitsWhileAdvancing: false, aborted);
             return true;
         }
         catch (ProblemException)
@@ -65,24 +65,33 @@ internal sealed class ReadGate(ReplicaLoop loop, Leadership leadership, Applier 
         }
     }
 
-    private async Task ConfirmAsync(int timeoutMs, CancellationToken aborted)
+    private async Task ConfirmAsync(int timeoutMs, bool waitsWhileAdvancing, CancellationToken aborted)
     {
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(aborted, stopping);
-        timeout.CancelAfter(timeoutMs);
         var read = new PendingRead();
         if (!loop.TryBring(new ReplicaEvent.ReadRequested(read)))
         {
             throw new ProblemException(Problem.Overloaded() with { Detail = "the node is overloaded; retry shortly" });
         }
 
-        try
+        ReplicationMark mark = ReplicationMark.Of(loop.Status, applier.AppliedIndex);
+        while (true)
         {
-            LogIndex index = await read.Task.WaitAsync(timeout.Token) ?? throw new ProblemException(NotConfirmed());
-            await applier.Signal.WaitAsync(index, timeout.Token);
-        }
-        catch (OperationCanceledException) when (!aborted.IsCancellationRequested)
-        {
-            throw new ProblemException(NotConfirmed());
+            using var timeout = CancellationTokenSource.CreateLinkedTokenSource(aborted, stopping);
+            timeout.CancelAfter(timeoutMs);
+            try
+            {
+                LogIndex index = await read.Task.WaitAsync(timeout.Token) ?? throw new ProblemException(NotConfirmed());
+                await applier.Signal.WaitAsync(index, timeout.Token);
+                return;
+            }
+            catch (OperationCanceledException) when (!aborted.IsCancellationRequested)
+            {
+                (ReplicationMark before, mark) = (mark, ReplicationMark.Of(loop.Status, applier.AppliedIndex));
+                if (!waitsWhileAdvancing || stopping.IsCancellationRequested || !mark.HasAdvancedSince(before))
+                {
+                    throw new ProblemException(NotConfirmed());
+                }
+            }
         }
     }
 

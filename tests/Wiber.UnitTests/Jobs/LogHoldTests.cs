@@ -4,7 +4,7 @@ using Wiber.Node.Storage;
 
 namespace Wiber.UnitTests.Jobs;
 
-/// <summary>Followers and backups hold removable segments, but only for a bounded time and size.</summary>
+/// <summary>Followers and backups hold removable segments, within limits of time and size.</summary>
 public sealed class LogHoldTests
 {
     private const long MinuteMs = 60_000;
@@ -43,15 +43,29 @@ public sealed class LogHoldTests
         Assert.Equal([0UL, 0UL, 400UL, 0UL], limits);
     }
 
+    [Fact]
+    public void A_snapshot_holds_the_log_for_as_long_as_it_advances()
+    {
+        ulong[] limits =
+        [
+            .. new (long Minute, long Sent)[] { (0, 1), (9, 2), (18, 3), (27, 3), (28, 3) }.Select(step => _hold.Limit(
+                Removable,
+                Nobody with { Followers = [new FollowerStatus(new NodeId("n2"), LogIndex.Zero, true, step.Sent, 100)] },
+                step.Minute * MinuteMs).Value),
+        ];
+
+        Assert.Equal([0UL, 0UL, 0UL, 0UL, 400UL], limits);
+    }
+
     [Theory]
-    [InlineData(0, 360)]
-    [InlineData(1000, 1)]
-    public void A_backup_holds_the_log_for_hours_or_for_a_minute_above_the_size_limit(long retentionBytes, long minutes)
+    [InlineData(0, 10_000, 0)]
+    [InlineData(1000, 1, 400)]
+    public void A_backup_holds_the_log_until_it_ends_or_for_a_minute_above_the_size_limit(long retentionBytes, long minutes, ulong limit)
     {
         LogNeeds needs = Nobody with { IsBackupRunning = true, RetentionBytes = retentionBytes };
 
         Assert.Equal(LogIndex.Zero, _hold.Limit(Removable, needs, 0));
         Assert.Equal(LogIndex.Zero, _hold.Limit(Removable, needs, (minutes * MinuteMs) - 1));
-        Assert.Equal(Removable, _hold.Limit(Removable, needs, minutes * MinuteMs));
+        Assert.Equal(new LogIndex(limit), _hold.Limit(Removable, needs, minutes * MinuteMs));
     }
 }

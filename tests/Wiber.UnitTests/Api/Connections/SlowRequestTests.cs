@@ -1,0 +1,54 @@
+using System.Diagnostics;
+using System.IO.Pipelines;
+using Wiber.Client.Measuring;
+using Wiber.Node.Api.Json;
+using Wiber.Node.Api.Lines;
+
+namespace Wiber.UnitTests.Api.Connections;
+
+/// <summary>Goal: a request times out when it stops arriving, not because it takes long. Method: a pipe with a slow writer.</summary>
+public sealed class SlowRequestTests
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
+
+    // The writer's thread runs the reader, so a busy thread pool cannot delay the restart of its timer.
+    private readonly Pipe _pipe = new(new PipeOptions(readerScheduler: PipeScheduler.Inline, useSynchronizationContext: false));
+
+    [Theory]
+    [InlineData(1_000, false)]
+    [InlineData(1, true)]
+    public async Task A_request_may_take_longer_than_the_timeout_unless_it_only_trickles(int chunkBytes, bool isRejected)
+    {
+        Task<LineCommand?> reading = new LineReader(_pipe.Reader, Timeout, new ResourceLimit(1 << 20)).ReadAsync(CancellationToken.None);
+
+        await Task.Factory.StartNew(() => SendSlowly(chunkBytes, reading), TaskCreationOptions.LongRunning);
+
+        Assert.Equal(isRejected, await reading is LineCommand.Refused refused && refused.Reason.StartsWith("too_slow", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData(1_000, true)]
+    [InlineData(1, false)]
+    public async Task A_rejected_body_is_discarded_to_its_end_unless_it_only_trickles(int chunkBytes, bool isComplete)
+    {
+        Task<bool> reading = LingeringClose.TryReadAwayAsync(_pipe.Reader, Timeout, CancellationToken.None);
+
+        await Task.Factory.StartNew(() => SendSlowly(chunkBytes, reading), TaskCreationOptions.LongRunning);
+
+        Assert.Equal(isComplete, await reading);
+    }
+
+    /// <summary>Sends large chunks for longer than the timeout, and single bytes until the reader gives up.</summary>
+    private void SendSlowly(int chunkBytes, Task reading)
+    {
+        Stream output = _pipe.Writer.AsStream();
+        TimeSpan duration = chunkBytes > 1 ? Timeout * 1.25 : TimeSpan.FromMinutes(1);
+        for (var clock = Stopwatch.StartNew(); clock.Elapsed < duration && !reading.IsCompleted; Thread.Sleep(100))
+        {
+            output.Write(Enumerable.Repeat((byte)'x', chunkBytes).ToArray());
+        }
+
+        output.Write("\n"u8);
+        output.Dispose();
+    }
+}
