@@ -83,6 +83,7 @@ public sealed partial class WiberClient
                 .Select(node => node with
                 {
                     Via = FindEntry(node),
+                    CatchUp = CatchUpStatus.Of(Array.Find(all, answer => answer.Node == node.Id), leader),
                     Configured = node.Configured || (_config is null && _nodes.Any(IsAlias)),
                     Member = members?.Any(member => member.Id == node.Id),
                     Problem = refusals.GetValueOrDefault(new Uri(node.Url)) is { } refusal ? Describe(refusal) : null,

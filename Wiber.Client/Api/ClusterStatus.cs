@@ -110,6 +110,10 @@ public sealed record ClusterNodeStatus
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public NodeSlowdown? Slowdown { get; init; }
 
+    /// <summary>Gets the progress of a node that is catching up, or null if it is current or there is no leader.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public CatchUpStatus? CatchUp { get; init; }
+
     /// <summary>Gets a value indicating whether the node's disk is full. See <see cref="NodeStatus.DiskFull"/>.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public bool? DiskFull { get; init; }
@@ -196,6 +200,10 @@ public sealed record NodeStatus
     /// <summary>Gets the slowdown that was requested for the node, or null if there is none.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public NodeSlowdown? Slowdown { get; init; }
+
+    /// <summary>Gets the rate of replicated data from other nodes in the last 5 seconds, or null from an older node.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public long? ReceivedBytesPerSecond { get; init; }
 
     /// <summary>Gets true while the node cannot store anything because its disk is full; otherwise, null.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]

@@ -13,6 +13,9 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
     /// <summary>A node that lacks so many entries is told of.</summary>
     private const long LagMax = 1_000;
 
+    /// <summary>A few large entries on a slow link are a lag too.</summary>
+    private const long LagMsMax = 10_000;
+
     private const long UsPerMs = 1_000;
 
     /// <summary>Nobody wants to read a longer distance in milliseconds.</summary>
@@ -286,13 +289,14 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
     private IEnumerable<ClusterFinding> CheckLag()
     {
         long end = answers.Count == 0 ? 0 : answers.Max(answer => answer.CommitIndex);
-        NodeStatus[] behind = answers.Where(answer => end - answer.AppliedIndex > LagMax).ToArray();
+        NodeStatus[] behind = [.. answers.Where(answer =>
+            end - answer.AppliedIndex > LagMax || CatchUpOf(answer) is { RemainingMs: null or > LagMsMax })];
         foreach (NodeStatus node in behind)
         {
             yield return ClusterFinding.Warning(
                 "Lag",
                 node.Node,
-                $"{end - node.AppliedIndex} committed entries behind",
+                $"{end - node.AppliedIndex} committed entries behind{(CatchUpOf(node) is { } catchUp ? $"; {catchUp}" : "")}",
                 $"The node catches up automatically; if it makes no progress: {advice.ShowLog(node.Node)}");
         }
 
@@ -301,6 +305,8 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
             yield return ClusterFinding.Ok("Lag", _cluster, "no node is lagging");
         }
     }
+
+    private CatchUpStatus? CatchUpOf(NodeStatus node) => status.Nodes.FirstOrDefault(each => each.Id == node.Node)?.CatchUp;
 
     /// <summary>Who has applied the same entries has the same hash over them.</summary>
     private IEnumerable<ClusterFinding> CheckAgreement()

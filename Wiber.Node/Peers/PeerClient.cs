@@ -143,12 +143,13 @@ internal sealed partial class PeerClient : IDisposable
 
     /// <summary>Requests a page of archived messages.</summary>
     /// <exception cref="PeerAnswerException">The node is unreachable, or cannot serve the request.</exception>
-    public async Task<byte[]> FetchArchiveAsync(Uri peer, NodeId id, byte[] body, int bytesMax, CancellationToken cancellationToken)
+    public async Task<byte[]> FetchArchiveAsync(
+        Uri peer, NodeId id, byte[] body, int bytesMax, ReceiveRate rate, CancellationToken cancellationToken)
     {
         using var request = new HttpRequestMessage(HttpMethod.Post, new Uri(peer, PeerProtocol.ArchivePath));
         request.Content = new ByteArrayContent(body);
         request.Headers.Add(PeerProtocol.ToDiskHeader, id.Disk.ToString(CultureInfo.InvariantCulture));
-        return await ExchangeBytesAsync(request, bytesMax, cancellationToken);
+        return await ExchangeBytesAsync(request, bytesMax, rate, cancellationToken);
     }
 
     /// <summary>Forwards a Kafka request with its client's token, and returns the body of the response.</summary>
@@ -163,12 +164,13 @@ internal sealed partial class PeerClient : IDisposable
             request.Headers.TryAddWithoutValidation(PeerProtocol.ClientTokenHeader, token);
         }
 
-        return await ExchangeBytesAsync(request, bytesMax, cancellationToken);
+        return await ExchangeBytesAsync(request, bytesMax, rate: null, cancellationToken);
     }
 
     public void Dispose() => _http.Dispose();
 
-    private async Task<byte[]> ExchangeBytesAsync(HttpRequestMessage request, int bytesMax, CancellationToken cancellationToken)
+    private async Task<byte[]> ExchangeBytesAsync(
+        HttpRequestMessage request, int bytesMax, ReceiveRate? rate, CancellationToken cancellationToken)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         _secret?.WriteTo(request);
@@ -183,7 +185,9 @@ internal sealed partial class PeerClient : IDisposable
             {
                 // The timeout restarts with every read, so it does not depend on the size of the body.
                 timeout.CancelAfter(AnswerTimeout);
-                read += await stream.ReadAtLeastAsync(body.AsMemory(read), 1, cancellationToken: timeout.Token);
+                int bytes = await stream.ReadAtLeastAsync(body.AsMemory(read), 1, cancellationToken: timeout.Token);
+                rate?.Add(bytes, Environment.TickCount64);
+                read += bytes;
             }
 
             return body;

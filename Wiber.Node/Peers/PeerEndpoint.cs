@@ -129,7 +129,7 @@ internal sealed class PeerEndpoint(
         NodeId from = stream.Hello.From;
         try
         {
-            List<RaftMessage> messages = stream.Read(group);
+            List<RaftMessage> messages = stream.Read(group, network.Received);
             if (stream != main && main.IsClosing)
             {
                 // A late heartbeat would make this node follow a leader that it has seen disconnect.

@@ -65,6 +65,9 @@ internal sealed class PeerNetwork : IAsyncDisposable
     /// <summary>What comes and goes, and whom this node is cut off from.</summary>
     public PeerTraffic Traffic { get; }
 
+    /// <summary>The rate of replicated data from all peers.</summary>
+    public ReceiveRate Received { get; } = new();
+
     /// <summary>The timeouts that detect silent connections.</summary>
     public PeerLiveness Liveness { get; }
 

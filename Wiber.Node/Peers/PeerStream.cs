@@ -36,14 +36,14 @@ internal sealed class PeerStream(PeerHello hello, PeerInput input, PeerConnectio
 
     /// <summary>Waits for a message, and returns it with the complete ones after it; none at the end of the stream.</summary>
     /// <exception cref="PeerFrameException">The bytes are not a frame.</exception>
-    public List<RaftMessage> Read(uint group)
+    public List<RaftMessage> Read(uint group, ReceiveRate rate)
     {
         waiting?.Write(Continue);
         waiting = null;
         var messages = new List<RaftMessage>();
         while ((messages.Count == 0 || HasWholeFrame(group)) && (_payload ??= ReadHeader(group)) is { } payload)
         {
-            messages.Add(ReadPayload(payload, group));
+            messages.Add(ReadPayload(payload, group, rate));
         }
 
         return messages;
@@ -62,13 +62,14 @@ internal sealed class PeerStream(PeerHello hello, PeerInput input, PeerConnectio
             : throw EndedWithin;
     }
 
-    private RaftMessage ReadPayload(byte[] payload, uint group)
+    private RaftMessage ReadPayload(byte[] payload, uint group, ReceiveRate rate)
     {
         long start = Stopwatch.GetTimestamp();
         while (_payloadRead < payload.Length)
         {
             int read = input.ReadSome(payload.AsSpan(_payloadRead));
             _payloadRead += read > 0 ? read : throw EndedWithin;
+            rate.Add(read, Environment.TickCount64);
             if (_payloadRead < payload.Length
                 && Stopwatch.GetElapsedTime(start) >= ReportInterval
                 && PeerFrame.ReadIncomplete(_header) is { } arriving)

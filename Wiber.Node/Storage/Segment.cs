@@ -176,6 +176,10 @@ internal readonly record struct SegmentExtent(LogIndex First, LogIndex Last, lon
 internal readonly record struct SegmentSpan(Segment Segment, LogIndex Last, long End)
 {
     public LogIndex First => Segment.First;
+
+    /// <summary>The size of the records after an entry. A segment that has not been read yet counts whole.</summary>
+    public long BytesAfter(LogIndex index) => index >= Last || Last < First ? 0
+        : End - (index >= First && Segment.IsChecked ? Segment.Positions.PositionOf(index.Next) : SegmentHeader.Bytes);
 }
 
 /// <summary>

@@ -64,6 +64,9 @@ public sealed class WiberNode
     /// <summary>The delay and rate that Limit-WiberNode set; null if there are none.</summary>
     public NodeSlowdown? Slowdown { get; init; }
 
+    /// <summary>The remaining bytes, the rate and the time left while the node is catching up; otherwise, null.</summary>
+    public CatchUpStatus? CatchUp { get; init; }
+
     /// <summary>Base address of its client API.</summary>
     public required Uri Uri { get; init; }
 
@@ -104,6 +107,7 @@ public sealed class WiberNode
         Storage = node.Storage,
         IsolatedFrom = node.IsolatedFrom,
         Slowdown = node.Slowdown,
+        CatchUp = node.CatchUp,
         Uri = new Uri(node.Url),
         ProcessId = node.Pid,
         IsMember = node.Member,

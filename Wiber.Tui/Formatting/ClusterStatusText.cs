@@ -80,6 +80,7 @@ internal static class ClusterStatusText
 
     private static IEnumerable<string> Notes(ClusterStatus status) => status.FindProblems()
         .Concat(status.Nodes.Select(node => status.DescribeArchive(node.Id)).OfType<string>())
+        .Concat(status.Nodes.Where(node => node.CatchUp is not null).Select(node => $"{node.Id} is catching up: {node.CatchUp}"))
         .Concat(status.Nodes
             .Where(node => !node.Configured)
             .Select(node => $"{node.Id} is a member of the cluster but is not in cluster.toml"))

@@ -25,12 +25,14 @@ internal static class StatusVerb
             includes the Kafka bootstrap servers. The exit code is 0 regardless of the state of the cluster.
 
             DISK is the size of the node's log and archive, LIVE the part that holds readable messages, and RECLAIMABLE the rest,
-            which wiber reclaim frees. A node that is fetching or repairing its archive is listed below the table.
+            which wiber reclaim frees. A node that is catching up is listed below the table with its rate and the time left, as is one
+            that is repairing its archive.
 
             With --json: {"cluster", "leader", "term", "kafka", "nodes": [{"id", "url", "pid", "state": "up|down|suspended", "version",
             "role", "term", "commitIndex", "appliedIndex", "lastLogIndex", "clock", "commitLatency", "isolatedFrom", "member",
             "configured", "problem", "disk", "storage"}]}. Unknown values are null.
-            "kafka" is present only if nodes have a kafka_port, and a node's "slowdown" only after wiber slow.
+            "kafka" is present only if nodes have a kafka_port, a node's "slowdown" only after wiber slow, and its "catchUp"
+            {"remainingBytes", "bytesPerSecond", "remainingMs"} only while it is catching up.
 
             Examples:
               wiber status

@@ -31,6 +31,7 @@ internal sealed class StatusEndpoint(NodeContext node)
         json.WriteNumber("appliedIndex"u8, applied.Index.Value);
         json.WriteNumber("lastLogIndex"u8, Math.Max(status.LastIndex.Value, applied.Index.Value));
         json.WriteBoolean("awaitsSnapshot"u8, status.AwaitsSnapshot);
+        json.WriteNumber("receivedBytesPerSecond"u8, node.Peers.Received.Measure(Environment.TickCount64));
         if (node.IsDiskFull())
         {
             json.WriteBoolean("diskFull"u8, true);
@@ -132,6 +133,7 @@ internal sealed class StatusEndpoint(NodeContext node)
             foreach (FollowerStatus follower in status.Followers.Where(each => each.Id == peer.Id))
             {
                 json.WriteNumber("matchIndex"u8, follower.Match.Value);
+                json.WriteNumber("lagBytes"u8, node.Usage.MeasureLag(follower, status.CommitIndex));
                 if (follower.SnapshotBytesSent is { } sent)
                 {
                     json.WriteNumber("snapshotBytesSent"u8, sent);

@@ -45,7 +45,8 @@ internal sealed class ArchivePeers(
         try
         {
             byte[] body = client
-                .FetchArchiveAsync(address.Peers, peer, ArchivePage.EncodeRequest(request), ArchivePage.BytesMax, cancellationToken)
+                .FetchArchiveAsync(
+                    address.Peers, peer, ArchivePage.EncodeRequest(request), ArchivePage.BytesMax, network.Received, cancellationToken)
                 .GetAwaiter().GetResult();
             return ArchivePage.Decode(body);
         }

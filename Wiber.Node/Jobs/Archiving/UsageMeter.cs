@@ -42,6 +42,11 @@ internal sealed class UsageMeter(MessageBroker broker, LogStore log, Archiver ar
         }
     }
 
+    /// <summary>The bytes of a snapshot and of committed entries that a follower of this node has yet to acknowledge.</summary>
+    public long MeasureLag(FollowerStatus follower, LogIndex commitIndex) =>
+        ((follower.SnapshotBytesTotal - follower.SnapshotBytesSent) ?? 0)
+        + Math.Max(0, log.Spans.Sum(span => span.BytesAfter(follower.Match) - span.BytesAfter(commitIndex)));
+
     public void Start() => _timer = new Timer(_ => Measure(), null, TimeSpan.Zero, Interval);
 
     public ValueTask DisposeAsync() => _timer?.DisposeAsync() ?? ValueTask.CompletedTask;

@@ -17,7 +17,7 @@ namespace Wiber.UnitTests.Api.OpenApi;
 public sealed partial class OpenApiSchemaTests(SingleNode node) : IClassFixture<SingleNode>
 {
     // Made by the client from the answers of several nodes.
-    private static readonly Type[] ClientOnly = [typeof(ClusterStatus), typeof(ClusterNodeStatus)];
+    private static readonly Type[] ClientOnly = [typeof(ClusterStatus), typeof(ClusterNodeStatus), typeof(CatchUpStatus)];
 
     // What the client library has no property for: it reads the first as raw JSON, ignores the second, and reads or writes the
     // others by hand.
