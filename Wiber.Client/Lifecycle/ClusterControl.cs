@@ -224,6 +224,9 @@ public sealed class ClusterWait(WiberClient client, Action<string> tell)
     /// <summary>Whether the selected nodes must also have a complete archive.</summary>
     internal bool RequiresArchives { get; init; }
 
+    /// <summary>Whether the timeout restarts while a selected node that is catching up receives data.</summary>
+    internal bool RestartsOnProgress { get; init; }
+
     /// <summary>Waits until a leader is ready.</summary>
     /// <param name="timeout">The maximum time to wait.</param>
     /// <param name="cancellationToken">The token to cancel the operation.</param>
@@ -256,6 +259,11 @@ public sealed class ClusterWait(WiberClient client, Action<string> tell)
             }
 
             tell(missing);
+            if (RestartsOnProgress && status.Nodes.Any(node => isWanted(node) && node.CatchUp?.BytesPerSecond > 0))
+            {
+                start = Stopwatch.GetTimestamp();
+            }
+
             if (Stopwatch.GetElapsedTime(start) >= timeout)
             {
                 throw new TimeoutException($"the cluster is not ready after {timeout.TotalSeconds:0.#} s: {missing}");

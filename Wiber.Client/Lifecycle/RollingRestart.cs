@@ -67,7 +67,7 @@ public sealed class RollingRestart(
     {
         try
         {
-            return await new ClusterWait(client, tell) { RequiresArchives = true }
+            return await new ClusterWait(client, tell) { RequiresArchives = true, RestartsOnProgress = _options.NodeDeadline is null }
                 .WaitAsync(_options.NodeTimeout, node => node.Member != false, cancellationToken).ConfigureAwait(false);
         }
         catch (TimeoutException error)
@@ -159,11 +159,21 @@ public sealed record RollingRestartOptions
     /// </summary>
     public string? Command { get; init; }
 
-    /// <summary>Gets how long the cluster may take to recover after each node. The default is 2 minutes.</summary>
-    public TimeSpan NodeTimeout { get; init; } = TimeSpan.FromMinutes(2);
+    /// <summary>
+    /// Gets how long the cluster may take to recover after each node. A value that you set is a deadline. The default is 2 minutes,
+    /// which restart while a node that is catching up receives data.
+    /// </summary>
+    public TimeSpan NodeTimeout
+    {
+        get => NodeDeadline ?? TimeSpan.FromMinutes(2);
+        init => NodeDeadline = value;
+    }
 
     /// <summary>Gets the process options, or null to use the defaults.</summary>
     public NodeProcessOptions? Process { get; init; }
+
+    /// <summary>The value of <see cref="NodeTimeout"/> if the caller set it.</summary>
+    internal TimeSpan? NodeDeadline { get; private init; }
 }
 
 /// <summary>Represents a node that was restarted and has caught up.</summary>

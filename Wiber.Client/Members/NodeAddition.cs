@@ -251,16 +251,18 @@ public sealed class NodeAddition(ClusterConfig config, WiberClientOptions option
                 return role;
             }
 
-            if (status?.Storage is { IsComplete: false } && Stopwatch.GetElapsedTime(reportedAt) >= ReportInterval
-                && (await client.GetClusterStatusAsync(cancellationToken).ConfigureAwait(false))
-                    .DescribeArchive(node.Id) is { } fetching)
+            if (status is { Storage.IsComplete: false } or { ReceivedBytesPerSecond: > 0 }
+                && Stopwatch.GetElapsedTime(reportedAt) >= ReportInterval)
             {
-                tell(fetching);
+                ReportProgress(await client.GetClusterStatusAsync(cancellationToken).ConfigureAwait(false), node.Id);
                 reportedAt = Stopwatch.GetTimestamp();
             }
 
             CatchUpPosition now = seen.Next(member?.Role, status);
-            movedAt = now == seen ? movedAt : Stopwatch.GetTimestamp();
+
+            // A snapshot or a large entry changes the position only when it is complete.
+            bool isReceiving = status is { Storage.IsComplete: true, ReceivedBytesPerSecond: > 0 };
+            movedAt = now == seen && !isReceiving ? movedAt : Stopwatch.GetTimestamp();
             seen = now;
             if (Stopwatch.GetElapsedTime(movedAt) > StandstillMax)
             {
@@ -270,6 +272,19 @@ public sealed class NodeAddition(ClusterConfig config, WiberClientOptions option
             }
 
             await Task.Delay(PollInterval, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    private void ReportProgress(ClusterStatus status, string id)
+    {
+        CatchUpStatus? catchUp = status.Nodes.FirstOrDefault(node => node.Id == id)?.CatchUp;
+        if (status.DescribeArchive(id) is { } fetching)
+        {
+            tell(catchUp is null ? fetching : $"{fetching}; {catchUp}");
+        }
+        else if (catchUp is not null)
+        {
+            tell($"{id} is catching up: {catchUp}");
         }
     }
 

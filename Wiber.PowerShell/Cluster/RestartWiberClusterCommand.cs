@@ -44,6 +44,7 @@ public sealed class RestartWiberClusterCommand : ClusterCommand
 
     /// <summary>
     /// Specifies how long the cluster may take to recover after each node, in seconds or as a duration such as 2m.
+    /// The default is extended while a node is catching up.
     /// </summary>
     [Parameter]
     [DurationTransformation]
@@ -65,7 +66,12 @@ public sealed class RestartWiberClusterCommand : ClusterCommand
             return;
         }
 
-        var options = new RollingRestartOptions { Nodes = ids, Command = Command, NodeTimeout = (TimeSpan)NodeTimeout };
+        var options = new RollingRestartOptions { Nodes = ids, Command = Command };
+        if (MyInvocation.BoundParameters.ContainsKey(nameof(NodeTimeout)))
+        {
+            options = options with { NodeTimeout = (TimeSpan)NodeTimeout };
+        }
+
         var restart = new RollingRestart(config, connection.Client, text => Progress("Rolling restart", text), options);
         IReadOnlyList<RestartedNode> nodes = Await(restart.RunAsync);
         if (PassThru)

@@ -44,9 +44,9 @@ internal static class RestartVerb
         };
         var patience = new Option<double>("--node-timeout")
         {
-            Description = "With --rolling: how many seconds to wait for the cluster to recover after each restart. Default: 120.",
+            Description = "With --rolling: how many seconds to wait for the cluster to recover after each restart. "
+                + "Default: 120, or longer while a node is catching up.",
             HelpName = "SECONDS",
-            DefaultValueFactory = _ => 120,
             CustomParser = NumberRule.Seconds("--node-timeout", 1, 86_400),
         };
         verb.Arguments.Add(nodes);
@@ -60,13 +60,18 @@ internal static class RestartVerb
             ClusterConfig config = await context.LoadClusterAsync();
             NodeConfig[] named = [.. (context.Arguments.GetValue(nodes) ?? []).Select(id => CommandContext.FindNode(config, id))];
             string? with = context.Arguments.GetValue(command);
+            var options = new RollingRestartOptions
+            {
+                Nodes = named.Length == 0 ? null : [.. named.Select(node => node.Id)],
+                Command = with,
+            };
+            if (context.Arguments.GetResult(patience) is not null)
+            {
+                options = options with { NodeTimeout = TimeSpan.FromSeconds(context.Arguments.GetValue(patience)) };
+            }
+
             return context.Arguments.GetValue(rolling)
-                ? await RollAsync(context, config, new RollingRestartOptions
-                {
-                    Nodes = named.Length == 0 ? null : [.. named.Select(node => node.Id)],
-                    Command = with,
-                    NodeTimeout = TimeSpan.FromSeconds(context.Arguments.GetValue(patience)),
-                })
+                ? await RollAsync(context, config, options)
                 : named is [var only] && with is null
                     ? await RestartAsync(context, config, only)
                     : throw new CommandException(

@@ -1,5 +1,8 @@
 using System.Text.Json;
+using Wiber.Client;
 using Wiber.Client.Api;
+using Wiber.Client.Lifecycle;
+using Wiber.UnitTests.Client.Failover;
 
 namespace Wiber.UnitTests.Client;
 
@@ -36,5 +39,27 @@ public sealed class CatchUpStatusTests
         };
 
         Assert.Equal(expected, CatchUpStatus.Of(follower, leader)?.ToString());
+    }
+
+    [Theory]
+    [InlineData(1_000, true, false)]
+    [InlineData(1_000, false, true)]
+    [InlineData(0, true, true)]
+    public async Task A_default_wait_continues_while_the_follower_receives_data(long rate, bool restartsOnProgress, bool timesOut)
+    {
+        int polls = 0;
+        await using FakeApiNode leader = await FakeApiNode.StartAsync((context, _) => FakeApiNode.JsonAsync(
+            context, """{"node":"n1","role":"leader","term":1,"commitIndex":9,"appliedIndex":9,"peers":[{"id":"n2","lagBytes":1000000}]}"""));
+        await using FakeApiNode follower = await FakeApiNode.StartAsync((context, _) => FakeApiNode.JsonAsync(
+            context,
+            $$"""
+            {"node":"n2","role":"follower","term":1,"leader":"n1","appliedIndex":{{(++polls < 20 ? 1 : 9)}},"receivedBytesPerSecond":{{rate}}}
+            """));
+        using var client = new WiberClient([leader.Uri, follower.Uri], new WiberClientOptions { StatusTimeout = TimeSpan.FromSeconds(30) });
+        var wait = new ClusterWait(client, _ => { }) { RestartsOnProgress = restartsOnProgress };
+
+        Exception? error = await Record.ExceptionAsync(() => wait.WaitAsync(TimeSpan.FromMilliseconds(500), _ => true, CancellationToken.None));
+
+        Assert.Equal(timesOut ? typeof(TimeoutException) : null, error?.GetType());
     }
 }
