@@ -286,7 +286,7 @@ internal sealed class PublishConnection : IDisposable
         response.Headers.RetryAfter = answer.RetryAfterSeconds > 0
             ? new RetryConditionHeaderValue(TimeSpan.FromSeconds(answer.RetryAfterSeconds))
             : null;
-        return NodeExchange.Judge(
+        return NodeResponse.Judge(
             response, frame[(PublishFrame.AnswerHeaderBytes - PublishFrame.LengthBytes)..].ToArray(), _node);
     }
 
