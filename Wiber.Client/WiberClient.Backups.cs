@@ -128,6 +128,9 @@ public sealed partial class WiberClient
             {
                 patience.CancelAfter(BackupIdlePatience);
                 read = await ReadAsync(body, buffer, source, patience.Token).ConfigureAwait(false);
+
+                // A slow target is not a silent node.
+                patience.CancelAfter(Timeout.InfiniteTimeSpan);
                 await target.WriteAsync(buffer.AsMemory(0, read), cancellationToken).ConfigureAwait(false);
                 report(copied += read);
             }

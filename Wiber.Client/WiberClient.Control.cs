@@ -15,6 +15,9 @@ public sealed partial class WiberClient
         await SendToNodeAsync(node, Change(HttpMethod.Post, PathOf(node, action), default), cancellationToken)
             .ConfigureAwait(false);
 
+    /// <inheritdoc cref="ClusterRoutes.FindEntryMember"/>
+    internal string? FindEntryMember(NodeConfig node) => _routes.FindEntryMember(node.ClientUri);
+
     internal async Task<LogStream> OpenLogAsync(NodeConfig node, string query, CancellationToken cancellationToken)
     {
         ApiRequest request = Get(PathOf(node, $"log?{query}"), TimeSpan.Zero) with { LeavesBody = true };

@@ -181,6 +181,7 @@ public sealed partial class WiberClient : IDisposable
         // The Kafka bridge is the only node. A retry would restart its wait for a lost broker.
         AttemptTimeout = (_options.Kafka is null ? _options.AttemptTimeout : _options.CallTimeout) + waiting,
         Wait = waiting,
+        IsBridged = _options.Kafka is not null,
         Limit = waiting > TimeSpan.Zero ? null : _readLimit,
     };
 }
@@ -195,7 +196,7 @@ public sealed record WiberClientOptions
     /// </summary>
     public TimeSpan CallTimeout
     {
-        get => Deadline ?? TimeSpan.FromSeconds(10);
+        get => Deadline ?? IdleTimeout;
         init => Deadline = value;
     }
 
@@ -265,6 +266,14 @@ public sealed record WiberClientOptions
 
     /// <summary>The value of <see cref="CallTimeout"/> if the caller set it.</summary>
     internal TimeSpan? Deadline { get; private init; }
+
+    private TimeSpan IdleTimeout { get; init; } = TimeSpan.FromSeconds(10);
+
+    /// <summary>
+    /// Returns a copy whose calls fail after this time without progress. It replaces a deadline in <see cref="CallTimeout"/>.
+    /// </summary>
+    /// <param name="timeout">How long a call, including all retries, may make no progress.</param>
+    public WiberClientOptions WithIdleTimeout(TimeSpan timeout) => this with { Deadline = null, IdleTimeout = timeout };
 
     /// <summary>Returns the type name only, because the options include a secret.</summary>
     public override string ToString() => nameof(WiberClientOptions);

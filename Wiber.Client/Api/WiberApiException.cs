@@ -78,6 +78,9 @@ public sealed class WiberApiException : Exception
         init => _localDetail = value;
     }
 
+    /// <summary>Whether the address through which the node is reached refused or closed the connection.</summary>
+    internal bool IsEntryClosed { get; init; }
+
     /// <summary>Gets the message for local users, including <see cref="LocalDetail"/>.</summary>
     public string LocalMessage => LocalDetail is null ? Message : $"{Detail}, {LocalDetail} ({Code})";
 

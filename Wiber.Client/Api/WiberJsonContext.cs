@@ -91,6 +91,12 @@ public static class WiberHeaders
     /// </summary>
     public const string Stalled = "Wiber-Stalled";
 
+    /// <summary>
+    /// On <c>GET /healthz</c>, requests a progress report. The response has the header only while uploads or replication advance.
+    /// Its value is how many milliseconds the leader has held its oldest write.
+    /// </summary>
+    public const string Progress = "Wiber-Progress";
+
     /// <summary>On a batch fetch response, the offset to fetch next.</summary>
     public const string NextOffset = "Wiber-Next-Offset";
 

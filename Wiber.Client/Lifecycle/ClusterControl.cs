@@ -106,6 +106,7 @@ public sealed class ClusterControl(ClusterConfig config, NodeProcessOptions? opt
 
     /// <summary>
     /// Stops all nodes wherever they run, as <see cref="NodeControl"/> does: the followers concurrently, and the leader last.
+    /// If the client reaches nodes through another one, they stop one at a time, and that node last.
     /// </summary>
     /// <param name="client">A client of the cluster.</param>
     /// <param name="leader">The ID of the leader, or null.</param>
@@ -114,8 +115,9 @@ public sealed class ClusterControl(ClusterConfig config, NodeProcessOptions? opt
     public async Task<IReadOnlyList<StoppedNode>> StopEverywhereAsync(
         WiberClient client, string? leader, CancellationToken cancellationToken)
     {
+        ArgumentNullException.ThrowIfNull(client);
         var results = new List<(StoppedNode? Stopped, NodeControlException? Error)>();
-        foreach (IEnumerable<NodeConfig> group in OrderToStop(leader))
+        foreach (IEnumerable<NodeConfig> group in OrderToStop(client, leader))
         {
             results.AddRange(await Task.WhenAll(group.Select(TryStopAsync)).ConfigureAwait(false));
         }
@@ -188,6 +190,15 @@ public sealed class ClusterControl(ClusterConfig config, NodeProcessOptions? opt
 
     private IEnumerable<IEnumerable<NodeConfig>> OrderToStop(string? leader) =>
         config.Nodes.GroupBy(node => node.Id == leader).OrderBy(group => group.Key);
+
+    /// <summary>A load balancer may pick any node for each request, so concurrent stops would break each other's route.</summary>
+    private IEnumerable<IEnumerable<NodeConfig>> OrderToStop(WiberClient client, string? leader)
+    {
+        HashSet<string> entries = [.. config.Nodes.Select(client.FindEntryMember).OfType<string>()];
+        return entries.Count == 0
+            ? OrderToStop(leader)
+            : config.Nodes.OrderBy(node => (entries.Contains(node.Id), node.Id == leader)).Chunk(1);
+    }
 
     private static bool IsReady(ClusterStatus status) =>
         status.Nodes.Any(

@@ -199,9 +199,13 @@ public sealed class NodeControl(
         }
         catch (WiberApiException error)
         {
-            return ProvesDown(error);
+            // No other node is left to confirm the stop of an entry. Its proxy reports that, or its port forward closes the connection.
+            return ProvesDown(error) || (connect().FindEntryMember(node) == node.Id && IsEntryGone(error));
         }
     }
+
+    private static bool IsEntryGone(WiberApiException error) =>
+        error is { Code: "http_502" or "http_503" } or { Code: WiberErrorCodes.Unreachable, IsEntryClosed: true };
 
     /// <summary>
     /// Silence proves nothing about another host. A local node is down if its folder has no process or its port is free.

@@ -4,25 +4,41 @@ using Wiber.Client.Api;
 namespace Wiber.Client.Logs;
 
 /// <summary>The response of <c>GET /v1/nodes/{id}/log</c>: one <see cref="LogChunk"/> per line.</summary>
-internal sealed class LogStream(Uri node, HttpResponseMessage response) : IDisposable
+internal sealed class LogStream(Uri node, HttpResponseMessage response, TimeSpan? silenceMax = null) : IDisposable
 {
     /// <summary>A node sends an empty chunk every two seconds.</summary>
     private static readonly TimeSpan SilenceMax = TimeSpan.FromSeconds(10);
 
-    private StreamReader? _reader;
+    private byte[] _buffer = new byte[16 * 1024];
+    private int _length;
+    private Stream? _body;
 
     /// <summary>Returns the next chunk, or null at the end of the response.</summary>
     /// <exception cref="WiberApiException">The connection was lost or is silent.</exception>
     public async Task<LogChunk?> ReadAsync(CancellationToken cancellationToken)
     {
         using var silence = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        silence.CancelAfter(SilenceMax);
         try
         {
-            _reader ??= new StreamReader(await response.Content.ReadAsStreamAsync(silence.Token).ConfigureAwait(false));
-            return await _reader.ReadLineAsync(silence.Token).ConfigureAwait(false) is { } line
-                ? JsonSerializer.Deserialize(line, WiberJsonContext.Default.LogChunk)
-                : null;
+            _body ??= await response.Content.ReadAsStreamAsync(cancellationToken).ConfigureAwait(false);
+            int end;
+            while ((end = Array.IndexOf(_buffer, (byte)'\n', 0, _length)) < 0)
+            {
+                Array.Resize(ref _buffer, _length == _buffer.Length ? _length * 2 : _buffer.Length);
+                silence.CancelAfter(silenceMax ?? SilenceMax);
+                int read = await _body.ReadAsync(_buffer.AsMemory(_length), silence.Token).ConfigureAwait(false);
+                if (read == 0 && _length == 0)
+                {
+                    return null;
+                }
+
+                _length += read > 0 ? read : throw new EndOfStreamException();
+            }
+
+            LogChunk? chunk = JsonSerializer.Deserialize(_buffer.AsSpan(0, end), WiberJsonContext.Default.LogChunk);
+            _length -= end + 1;
+            Array.Copy(_buffer, end + 1, _buffer, 0, _length);
+            return chunk;
         }
         catch (Exception error) when (error is IOException or HttpRequestException or OperationCanceledException)
         {
@@ -38,7 +54,7 @@ internal sealed class LogStream(Uri node, HttpResponseMessage response) : IDispo
 
     public void Dispose()
     {
-        _reader?.Dispose();
+        _body?.Dispose();
         response.Dispose();
     }
 }

@@ -9,9 +9,6 @@ namespace Wiber.Client.Mirroring;
 /// </summary>
 public sealed class MirroredPartition
 {
-    /// <summary>Leaves room for headers below the size limit of a request.</summary>
-    private const int BatchBytesMax = 4 << 20;
-
     /// <summary>The approximate size of a copy without its payload.</summary>
     private const int OverheadBytes = 96;
 
@@ -151,7 +148,7 @@ public sealed class MirroredPartition
         MirrorCheckpoint before = _checkpoint;
         var copies = new List<OutgoingMessage>(Math.Min(messages.Length - first, _batchMessagesMax));
         (int end, int bytes) = (first, 0);
-        for (; end < messages.Length && end - first < _batchMessagesMax && bytes < BatchBytesMax; end++)
+        for (; end < messages.Length && end - first < _batchMessagesMax && bytes < _writer.BatchBytes; end++)
         {
             CopyMark? mark = MirrorCopy.FindMark(messages[end]);
             if (mark is null || !await _returned.SkipAsync(messages[end], mark, cancellationToken).ConfigureAwait(false))

@@ -11,6 +11,9 @@ internal sealed class PartitionWriter(PartitionPair pair, CheckpointLog log, Mir
 {
     private const int CheckpointBytes = 1_024;
 
+    /// <summary>Leaves room for headers below the size limit of a request.</summary>
+    private const int BatchBytesMax = 4 << 20;
+
     /// <summary>Without transactions, the checkpoint topic may be uncompacted.</summary>
     private const long SaveIntervalMs = 1_000;
 
@@ -22,6 +25,9 @@ internal sealed class PartitionWriter(PartitionPair pair, CheckpointLog log, Mir
     private int _generation;
 
     public bool IsTransactional => _transactions is not null;
+
+    /// <summary>The size at which a batch is full.</summary>
+    public int BatchBytes => Math.Min(BatchBytesMax, _transactions?.BytesWanted ?? BatchBytesMax);
 
     /// <summary>Stores a checkpoint without copies, unless it is stored already.</summary>
     public async Task SaveAsync(MirrorCheckpoint checkpoint, CancellationToken cancellationToken)

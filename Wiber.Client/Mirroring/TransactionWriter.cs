@@ -12,6 +12,10 @@ internal sealed class TransactionWriter
 {
     private const int WritesMax = 32;
     private const int BytesMax = 6 << 20;
+    private const int BytesMin = 256 << 10;
+
+    /// <summary>Kafka aborts a transaction after 30 s even if its bytes keep arriving, so the size follows the rate.</summary>
+    private const int CommitMsWanted = 5_000;
 
     private static readonly TimeSpan AbortBackoff = TimeSpan.FromMilliseconds(200);
 
@@ -19,15 +23,24 @@ internal sealed class TransactionWriter
     private readonly ConcurrentQueue<Write> _queue = new();
     private readonly SemaphoreSlim _turn = new(1);
     private TransactionEpoch _epoch;
+    private volatile int _bytesWanted;
 
     /// <summary>Set while the outcome of a commit is unknown. Another commit in its epoch would count as a resend.</summary>
     private bool _isInDoubt;
 
     private TransactionWriter(MirrorContext context, string id, TransactionEpoch epoch) =>
-        (_context, Id, _epoch) = (context, id, epoch);
+        (_context, Id, _epoch, _bytesWanted) = (context, id, epoch, context.Target.IsKafka ? BytesMin : BytesMax);
 
     /// <summary>The transactional id.</summary>
     public string Id { get; }
+
+    /// <summary>How many bytes the next transaction should have at most.</summary>
+    public int BytesWanted => _bytesWanted;
+
+    /// <summary>Returns the size for the next transaction. The duration of a small one shows only the latency.</summary>
+    public static int NextSize(int wanted, int sent, long elapsedMs) => sent < wanted / 2 && elapsedMs < CommitMsWanted
+        ? wanted
+        : (int)Math.Clamp((long)sent * CommitMsWanted / Math.Max(elapsedMs, 1), BytesMin, BytesMax);
 
     /// <summary>Takes over a transactional id. Returns null if the target has no transactions, or does not permit them.</summary>
     /// <param name="context">The mirror.</param>
@@ -101,13 +114,19 @@ internal sealed class TransactionWriter
 
         var writes = new List<Write>();
         while (writes.Count < WritesMax && _queue.TryPeek(out Write? next)
-            && (writes.Count == 0 || writes.Sum(each => each.Bytes) + next.Bytes <= BytesMax) && _queue.TryDequeue(out next))
+            && (writes.Count == 0 || writes.Sum(each => each.Bytes) + next.Bytes <= _bytesWanted) && _queue.TryDequeue(out next))
         {
             writes.Add(next);
         }
 
         _isInDoubt = true;
+        long start = Environment.TickCount64;
         WiberApiException? error = await TryCommitAsync(writes, cancellationToken).ConfigureAwait(false);
+        if (_context.Target.IsKafka && error is null)
+        {
+            _bytesWanted = NextSize(_bytesWanted, writes.Sum(each => each.Bytes), Environment.TickCount64 - start);
+        }
+
         foreach (Write write in writes)
         {
             // Each write is retried alone to find the one that was rejected.

@@ -58,6 +58,9 @@ internal sealed record ApiRequest
     /// <summary>True for a request of <see cref="AddressVerifier"/>, which carries no token.</summary>
     public bool IsVerification { get; init; }
 
+    /// <summary>True for a read through the Kafka bridge, which waits for a transfer that this client cannot see.</summary>
+    public bool IsBridged { get; init; }
+
     /// <summary>True if an answer is handed over with its body unread, and not read to its end first.</summary>
     public bool LeavesBody { get; init; }
 

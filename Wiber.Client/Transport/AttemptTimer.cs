@@ -50,12 +50,7 @@ internal sealed class AttemptTimer : IDisposable
         _source.CancelAfter(_timeout);
         _expiry = _start + (long)_timeout.TotalMilliseconds;
         message.Options.Set(Key, this);
-
-        // Only a repeated write has a leader wait.
-        _progress = new RequestProgress(health, node)
-        {
-            TrustsReplication = request.Body.Length >= SocketMeter.ChunkBytes || request.LeaderWait > TimeSpan.Zero,
-        };
+        _progress = new RequestProgress(health, node) { IgnoresReports = request.Call is null || !(request.IsWrite || request.IsBridged) };
         MeteredStream.Writer.Value = _progress;
         _poll = new Timer(static timer => ((AttemptTimer)timer!).Poll(), this, RequestProgress.PollMs, RequestProgress.PollMs);
     }

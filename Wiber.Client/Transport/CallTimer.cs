@@ -60,7 +60,7 @@ internal sealed class CallTimer : IDisposable
         }
         else if (request.IsWrite && !_isDeadline && Environment.TickCount64 - _start < OverloadMsMax)
         {
-            long replicated = health[node].Progress.LastReplication;
+            long replicated = health[node].Progress.LastReport;
             health.LastProgress = Math.Max(health.LastProgress, replicated);
             Restart(replicated);
             if (Environment.TickCount64 - _start >= QueueCheckMs)

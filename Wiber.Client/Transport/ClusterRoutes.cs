@@ -129,6 +129,15 @@ internal sealed class ClusterRoutes
         }
     }
 
+    /// <summary>Returns the member that last responded at the entry for a node, or null if the node is reached directly.</summary>
+    public string? FindEntryMember(Uri node)
+    {
+        lock (_sync)
+        {
+            return Resolve(node) is { IsIndirect: true } route ? Find(route.Address)!.Responder : null;
+        }
+    }
+
     /// <summary>Learns from a response, which verifies an advertised address if it comes from the expected member.</summary>
     public void NoteResponse(Uri address, HttpResponseHeaders headers)
     {

@@ -18,6 +18,9 @@ internal sealed class LivenessProbe(NodeDirectory directory, NodeExchange exchan
     /// <summary>A reader or a producer leaves up to two idle connections to a node: one for its requests and one for checks.</summary>
     private const int ExtraChecksMax = 2;
 
+    /// <summary>A follower asks its leader for a progress report, so liveness checks must not share that request.</summary>
+    private const int ProgressRound = -1;
+
     /// <summary>The delay before the first check of a node without a recent response, and before other nodes are checked.</summary>
     private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(250);
 
@@ -33,6 +36,8 @@ internal sealed class LivenessProbe(NodeDirectory directory, NodeExchange exchan
         Timeout = TimeSpan.FromSeconds(5),
         AttemptTimeout = TimeSpan.FromSeconds(5),
     };
+
+    private static readonly ApiRequest ProgressCheck = Check with { Headers = new Dictionary<string, string> { [WiberHeaders.Progress] = "true" } };
 
     private readonly Dictionary<(Uri Node, int Round), Task<bool>> _checks = [];
 
@@ -75,6 +80,9 @@ internal sealed class LivenessProbe(NodeDirectory directory, NodeExchange exchan
     /// <returns>Whether the node responded.</returns>
     public Task<bool> CheckAsync(Uri node) => CheckAsync(node, round: 0);
 
+    /// <summary>Requests a report for <see cref="NodeProgress"/>, unless a request is in flight. Never throws.</summary>
+    public Task RequestProgressAsync(Uri node) => CheckAsync(node, ProgressRound);
+
     /// <summary>All overdue attempts share the check of a round, which limits the checks in flight per node.</summary>
     private Task<bool> CheckAsync(Uri node, int round)
     {
@@ -82,7 +90,7 @@ internal sealed class LivenessProbe(NodeDirectory directory, NodeExchange exchan
         {
             return _checks.TryGetValue((node, round), out Task<bool>? check) && !check.IsCompleted
                 ? check
-                : _checks[(node, round)] = Task.Run(() => SendCheckAsync(node));
+                : _checks[(node, round)] = Task.Run(() => SendCheckAsync(node, round == ProgressRound ? ProgressCheck : Check));
         }
     }
 
@@ -169,12 +177,12 @@ internal sealed class LivenessProbe(NodeDirectory directory, NodeExchange exchan
         return check.IsCompleted && await check.ConfigureAwait(false);
     }
 
-    private async Task<bool> SendCheckAsync(Uri node)
+    private async Task<bool> SendCheckAsync(Uri node, ApiRequest check)
     {
         long start = Environment.TickCount64;
         try
         {
-            if (await exchange.TryAsync(Check, node, CancellationToken.None).ConfigureAwait(false) is { Headers: { } headers })
+            if (await exchange.TryAsync(check, node, CancellationToken.None).ConfigureAwait(false) is { Headers: { } headers })
             {
                 exchange.Health[node].Progress.NoteReport(headers);
             }

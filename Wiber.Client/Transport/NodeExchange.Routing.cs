@@ -111,6 +111,15 @@ internal sealed partial class NodeExchange
             : null;
     }
 
+    /// <summary>A read that was sent before any seed had responded could not name its cluster, so no node has checked it.</summary>
+    private WiberApiException? FindOtherCluster(ApiRequest request, Route route, HttpResponseMessage response) =>
+        route.ClusterId is null && !request.IsWrite && Routes?.Id is { } own && RouteHeaders.ReadClusterId(response.Headers) is { } id && id != own
+            ? new WiberApiException(
+                WiberErrorCodes.OtherCluster,
+                null,
+                $"{route.Address.Authority} belongs to cluster {id}, but another address to cluster {own}; specify the addresses of one cluster")
+            : null;
+
     /// <summary>The caller may have an advertised address from another client, and this one must recognize it as such.</summary>
     private async ValueTask LearnAboutAsync(Uri node, CancellationToken cancellationToken)
     {

@@ -103,7 +103,7 @@ internal sealed partial class NodeExchange : IDisposable
         {
             HttpResponseMessage response = await _invoker.SendAsync(message, timer.Token).ConfigureAwait(false);
             Routes?.NoteResponse(route.Address, response.Headers);
-            if (FindForwardingError(request, route, response) is { } undelivered)
+            if ((FindForwardingError(request, route, response) ?? FindOtherCluster(request, route, response)) is { } undelivered)
             {
                 response.Dispose();
                 contact.NoteFailure();
@@ -166,7 +166,9 @@ internal sealed partial class NodeExchange : IDisposable
             // A refused connection proves that a node is down, unless it was the entry's.
             Routes?.NoteFailure(route.Address);
             WiberApiException failure = NodeResponse.Unreachable(route.Address, error);
-            return Failed(message, route.IsIndirect ? new WiberApiException(failure.Code, null, failure.Detail) : failure);
+            bool isClosed = error.GetBaseException() is IOException
+                or SocketException { SocketErrorCode: SocketError.ConnectionRefused or SocketError.ConnectionReset };
+            return Failed(message, route.IsIndirect ? new WiberApiException(failure.Code, null, failure.Detail) { IsEntryClosed = isClosed } : failure);
         }
     }
 

@@ -1,4 +1,6 @@
+using System.Globalization;
 using System.Net.Http.Headers;
+using Wiber.Client.Api;
 
 namespace Wiber.Client.Transport;
 
@@ -7,20 +9,17 @@ namespace Wiber.Client.Transport;
 /// </summary>
 internal sealed class NodeProgress
 {
-    private const string ReplicationHeader = "Wiber-Progress";
     private const int RefreshMs = 400;
 
-    /// <summary>A difference from an older report does not show that anything advances now.</summary>
-    private const int ComparableMs = 5_000;
+    /// <summary>How much later than the client the leader may begin to count the age of a write.</summary>
+    private const int SlackMs = 2_000;
 
-    private readonly object _sync = new();
-    private string? _replication;
-    private long _lastReport;
+    private volatile Report _last = new(0, 0);
     private long _lastRefresh;
-    private long _lastReplication;
     private long _lastTransfer;
 
-    public long LastReplication => Volatile.Read(ref _lastReplication);
+    /// <summary>When the node last reported that writes advance, whether or not they are slow.</summary>
+    public long LastReport => _last.Time;
 
     /// <summary>When a long transfer to or from the node last advanced. Other requests may be queued behind it on the link.</summary>
     public long LastTransfer
@@ -36,25 +35,25 @@ internal sealed class NodeProgress
         if (probe is not null && now - Volatile.Read(ref _lastRefresh) >= RefreshMs)
         {
             Volatile.Write(ref _lastRefresh, now);
-            _ = probe.CheckAsync(node);
+            _ = probe.RequestProgressAsync(node);
         }
     }
 
     public void NoteReport(HttpResponseHeaders headers)
     {
-        long now = Environment.TickCount64;
-        string? replication = headers.NonValidated.TryGetValues(ReplicationHeader, out HeaderStringValues values)
-            ? values.ToString()
-            : null;
-        lock (_sync)
+        if (long.TryParse(RouteHeaders.Read(headers, WiberHeaders.Progress), CultureInfo.InvariantCulture, out long ageMs))
         {
-            bool isComparable = now - _lastReport < ComparableMs;
-            if (isComparable && replication is not null && _replication is not null && replication != _replication)
-            {
-                Volatile.Write(ref _lastReplication, now);
-            }
-
-            (_replication, _lastReport) = (replication, now);
+            _last = new Report(Environment.TickCount64, ageMs);
         }
     }
+
+    /// <summary>
+    /// Returns the time of the last report if it can explain a write's wait, or else 0. A leader that holds no write of about that
+    /// age does not have this one, whose connection is therefore dead.
+    /// </summary>
+    /// <param name="quietSince">When the write's own connection last moved.</param>
+    public long FindHeld(long quietSince) =>
+        _last is { AgeMs: > 0 } last && (last.Time - quietSince - SlackMs) / 2 <= last.AgeMs ? last.Time : 0;
+
+    private sealed record Report(long Time, long AgeMs);
 }

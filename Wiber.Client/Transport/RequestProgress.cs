@@ -2,7 +2,7 @@ namespace Wiber.Client.Transport;
 
 /// <summary>
 /// Determines when a request, or a publish connection, last made progress: bytes moved on its socket, or the node reported that
-/// replication advances.
+/// the writes which it holds advance.
 /// </summary>
 /// <remarks>Times are in <see cref="Environment.TickCount64"/> milliseconds. One thread at a time may poll.</remarks>
 internal sealed class RequestProgress(NodeHealth health, Uri node)
@@ -12,7 +12,7 @@ internal sealed class RequestProgress(NodeHealth health, Uri node)
     /// <summary>How long a request may be quiet before the node is asked about it.</summary>
     private const int QuietMs = 700;
 
-    /// <summary>How long the progress of other requests keeps this one waiting, whose own connection may be dead.</summary>
+    /// <summary>How long the transfers of other requests keep this one waiting, whose own connection may be dead.</summary>
     private const int IndirectMsMax = 45_000;
 
     private readonly NodeContact _contact = health[node];
@@ -26,8 +26,8 @@ internal sealed class RequestProgress(NodeHealth health, Uri node)
     /// </summary>
     public bool IsPipelined { get; init; }
 
-    /// <summary>Whether replication counts as progress. It does not prove that the node has the request.</summary>
-    public bool TrustsReplication { get; init; }
+    /// <summary>Whether the node's reports do not apply, because the request does not wait for replication.</summary>
+    public bool IgnoresReports { get; init; }
 
     public void Attach(SocketMeter meter) => _meter = meter;
 
@@ -42,13 +42,14 @@ internal sealed class RequestProgress(NodeHealth health, Uri node)
         long now = Environment.TickCount64;
         PollSocket(now);
         NodeProgress reports = _contact.Progress;
-        if (now - Math.Max(due, _lastMoved) >= QuietMs)
+        long quietSince = Math.Max(due, _lastMoved);
+        if (now - quietSince >= QuietMs && !IgnoresReports)
         {
             reports.Refresh(probe, node);
         }
 
-        long indirect = Math.Max(reports.LastTransfer, TrustsReplication ? reports.LastReplication : 0);
-        long last = Math.Max(_lastMoved, Math.Min(indirect, Math.Max(_lastMoved, due) + IndirectMsMax));
+        long transferred = Math.Max(_lastMoved, Math.Min(reports.LastTransfer, quietSince + IndirectMsMax));
+        long last = Math.Max(transferred, IgnoresReports ? 0 : reports.FindHeld(quietSince));
         health.LastProgress = Math.Max(health.LastProgress, last);
         return last;
     }

@@ -112,6 +112,7 @@ internal static class NodeWebServer
         app.Use(ConnectedClients.NoteRequest);
         var forwarder = new LeaderForwarder(node, cluster);
         app.Use(forwarder.ToMembers().HandleAsync);
+        app.Use(forwarder.CreateProgressReporter().HandleAsync);
         app.Use(StalledReads.MarkResponses(node.Stall));
         app.UseMiddleware<PackedBody>();
         var routes = new ClientRoutes(node, proposer, gate, kinds, forwarder);

@@ -98,20 +98,18 @@ public sealed class ConnectWiberClusterCommand : ClusterCommand
                 "-Uri and -Config cannot be used together", "Specify only one of them.", Config);
         }
 
-        ClusterTarget target = Uri is null ? Target : ClusterTarget.OfNodes(Uri);
+        ClusterTarget target = Uri is null ? Target with { Discovered = null } : ClusterTarget.OfNodes(Uri);
         using ClusterConnection connection = ClusterConnection.Open(target, ClientOptions);
         ClusterStatus status = AskStatus(connection);
         if (connection is { Config: null, Kafka: null })
         {
-            // On a slow link, the client may still be verifying the addresses that the session needs for failover.
-            long deadline = Environment.TickCount64 + 2_000;
-            while (status.Nodes.Any(node => node.Via is not null) && Environment.TickCount64 < deadline)
+            if (status.Nodes.All(node => node.Role is null))
             {
-                Await(stop => Task.Delay(200, stop));
-                status = AskStatus(connection);
+                throw new WiberApiException(
+                    WiberErrorCodes.Unreachable, null, $"no node responded at {target}; check the address, and that the nodes are running");
             }
 
-            target = ClusterTarget.OfNodes(FindAddresses(status, target));
+            target = target with { Discovered = Await(connection.DiscoverAsync) };
         }
 
         Session.Current = target;
@@ -140,16 +138,6 @@ public sealed class ConnectWiberClusterCommand : ClusterCommand
     }
 
     private string ResolveFile(string text) => text.StartsWith(KafkaPlace.Scheme, StringComparison.OrdinalIgnoreCase) ? text : ResolvePath(text);
-
-    /// <summary>
-    /// The addresses of all members, because the specified ones may be down later. Behind a proxy, only the specified ones are usable.
-    /// </summary>
-    private static Uri[] FindAddresses(ClusterStatus status, ClusterTarget given) =>
-        status.Nodes.Any(node => node.Via is not null) ? [.. given.Nodes]
-        : status.Nodes.Any(node => node.Role is not null)
-        ? [.. status.Nodes.DistinctBy(node => node.Id ?? node.Url).Select(node => new Uri(node.Url))]
-        : throw new WiberApiException(WiberErrorCodes.Unreachable, null, $"no node responded at {given}; "
-            + "check the address, and that the nodes are running");
 }
 
 /// <summary>Disconnects the session from its cluster.</summary>

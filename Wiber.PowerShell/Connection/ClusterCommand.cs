@@ -64,6 +64,7 @@ public abstract class ClusterCommand : WiberCommand
             {
                 _target = string.IsNullOrEmpty(Config)
                     ? FindTarget(Session.Current, CurrentFolder)
+                    : Session.Current is { Discovered: not null } connected && connected.ToString() == Config ? connected
                     : ClusterTarget.Read(Config, ResolvePath);
                 _targetConfig = Config;
             }

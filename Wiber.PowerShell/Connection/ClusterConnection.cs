@@ -71,7 +71,9 @@ internal sealed class ClusterConnection : IDisposable
     /// <exception cref="CommandException">It is a Kafka cluster.</exception>
     public async Task<ClusterConfig> DiscoverAsync(CancellationToken cancellationToken) => Config is not null || Kafka is not null
         ? RequireConfig()
-        : _discovered ??= await ClusterAddresses.DiscoverAsync(_target.Nodes, Options, cancellationToken);
+        : _discovered ??= _target.Discovered is { } known
+            ? ClusterAddresses.WithMembers(known, await FindMembersAsync(known, cancellationToken))
+            : await ClusterAddresses.DiscoverAsync(_target.Nodes, Options, cancellationToken);
 
     /// <summary>The nodes whose ids match one of the patterns, in the order of the file.</summary>
     /// <exception cref="CommandException">There is none of a plain id.</exception>
@@ -109,9 +111,18 @@ internal sealed class ClusterConnection : IDisposable
 
     public void Dispose() => Client.Dispose();
 
+    /// <summary>The specified addresses may be down by now, and there may be no leader to ask.</summary>
+    private async Task<IReadOnlyList<ClusterMember>> FindMembersAsync(ClusterConfig known, CancellationToken cancellationToken)
+    {
+        ClusterStatus status = await Client.GetClusterStatusAsync(cancellationToken);
+        string? newest = status.Nodes.Where(node => node.Role is not null).MaxBy(node => node.CommitIndex)?.Url;
+        return (await Client.GetStatusAsync(newest is null ? known.Nodes[0].ClientUri : new Uri(newest), cancellationToken)).Members ?? [];
+    }
+
     private WiberClient CreateClient(WiberClientOptions options) =>
         Config is not null ? new WiberClient(Config, options)
         : Kafka is not null ? KafkaBridges.Find(Kafka).Connect(options)
+        : _target.Discovered is { } discovered ? new WiberClient(discovered, options)
         : new WiberClient(_target.Nodes, options);
 }
 
@@ -143,6 +154,12 @@ internal sealed record ClusterTarget
     /// <summary>Addresses of its nodes, if there is no file.</summary>
     public IReadOnlyList<Uri> Nodes { get; }
 
+    /// <summary>
+    /// The cluster's id and members when the session connected, for failover. Unlike <see cref="Nodes"/>, these addresses get no token
+    /// until they have reported that id.
+    /// </summary>
+    public ClusterConfig? Discovered { get; init; }
+
     public static ClusterTarget OfConfig(string path) => new(Path.GetFullPath(path), []);
 
     public static ClusterTarget OfNodes(IReadOnlyList<Uri> nodes) => new(null, nodes);
@@ -171,8 +188,8 @@ internal sealed record ClusterTarget
     /// <summary>The file, or the addresses.</summary>
     public override string ToString() => _text;
 
-    /// <summary>True for the same file, or the same addresses.</summary>
-    public bool Equals(ClusterTarget? other) => other?._text == _text;
+    /// <summary>True for the same file, or the same addresses and discovery.</summary>
+    public bool Equals(ClusterTarget? other) => other?._text == _text && ReferenceEquals(other.Discovered, Discovered);
 
     /// <inheritdoc/>
     public override int GetHashCode() => _text.GetHashCode(StringComparison.Ordinal);

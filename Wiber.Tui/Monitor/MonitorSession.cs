@@ -37,7 +37,7 @@ internal sealed class MonitorSession(ClusterConfig config, MonitorOptions option
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         using var client = new WiberClient(config, options.Client);
         using var polling = new WiberClient(
-            config, options.Client with { CallTimeout = PollTimeout, AttemptTimeout = PollTimeout / 2 });
+            config, options.Client.WithIdleTimeout(PollTimeout) with { AttemptTimeout = PollTimeout / 2 });
         var roster = new NodeRoster(config, polling, _queue, _time, GuardAsync);
         var effects = new EffectRunner(roster, client, _queue);
 

@@ -132,6 +132,7 @@ internal sealed class BridgeServer : IAsyncDisposable
 
     private Task RouteAsync(HttpContext context, string[] path) => (context.Request.Method, path) switch
     {
+        ("GET", ["healthz"]) => HandleHealthAsync(context),
         ("GET", ["v1", "status"]) => HandleStatusAsync(context),
         ("GET", ["v1", "brokers"]) => HandleBrokersAsync(context),
         ("GET", ["v1", "topics"]) => _topics.ListAsync(context),
@@ -159,6 +160,13 @@ internal sealed class BridgeServer : IAsyncDisposable
         ("DELETE", ["v1", "groups", var group, "members", var member]) => _members.LeaveAsync(context, group, member),
         _ => throw BridgeProblem.NeedsWiber("Apache Kafka does not support this operation; it requires a Wiber cluster"),
     };
+
+    /// <summary>A connection on loopback does not die silently, so the reported age covers every request.</summary>
+    private Task HandleHealthAsync(HttpContext context)
+    {
+        context.Response.Headers[WiberHeaders.Progress] = _kafka.IsTransferring ? $"{int.MaxValue}" : null;
+        return Task.CompletedTask;
+    }
 
     /// <summary>A cluster that answers counts as one node that leads.</summary>
     private async Task HandleStatusAsync(HttpContext context)

@@ -9,11 +9,14 @@ internal sealed class KafkaConnection : IDisposable
     /// <summary>What went wrong longer ago than this is no reason for what goes wrong now.</summary>
     private static readonly TimeSpan FaultAgeMax = TimeSpan.FromSeconds(30);
 
+    private static readonly Dictionary<string, string> Statistics = new() { ["statistics.interval.ms"] = $"{TransferWatch.IntervalMs}" };
+
     private readonly Dictionary<string, string> _settings;
     private readonly IConsumer<byte[], byte[]> _reader;
     private readonly IAdminClient _topics;
     private readonly Lock _faultGate = new();
     private (Error Error, long At)? _fault;
+    private long _lastTransfer = long.MinValue / 2;
 
     /// <param name="brokers">Some of its brokers.</param>
     /// <param name="settings">Settings of librdkafka, which have the last word.</param>
@@ -40,6 +43,13 @@ internal sealed class KafkaConnection : IDisposable
     /// <summary>Asks and changes what a cluster has.</summary>
     public IAdminClient Admin { get; }
 
+    /// <summary>Whether a long transfer to or from a broker is advancing.</summary>
+    public bool IsTransferring => Environment.TickCount64 - Volatile.Read(ref _lastTransfer) < 3 * TransferWatch.IntervalMs;
+
+    /// <summary>A builder of consumers whose fetches count for <see cref="IsTransferring"/>. They must be polled continuously.</summary>
+    public ConsumerBuilder<byte[], byte[]> CreateWatchedConsumer(IEnumerable<KeyValuePair<string, string>> own) =>
+        CreateConsumer(own.Concat(Statistics)).SetStatisticsHandler(WatchTransfers());
+
     /// <summary>A builder of consumers.</summary>
     /// <param name="own">What a consumer needs, whatever the user's settings say.</param>
     public ConsumerBuilder<byte[], byte[]> CreateConsumer(IEnumerable<KeyValuePair<string, string>> own) =>
@@ -55,7 +65,8 @@ internal sealed class KafkaConnection : IDisposable
         IEnumerable<KeyValuePair<string, string>> defaults,
         IEnumerable<KeyValuePair<string, string>> own,
         Action<IProducer<byte[]?, byte[]?>> onFatal) =>
-        new ProducerBuilder<byte[]?, byte[]?>(Merge(Merge(new Dictionary<string, string>(defaults), _settings), own))
+        new ProducerBuilder<byte[]?, byte[]?>(Merge(Merge(new Dictionary<string, string>(defaults), _settings), own.Concat(Statistics)))
+            .SetStatisticsHandler(WatchTransfers())
             .SetErrorHandler((producer, error) =>
             {
                 Note(error);
@@ -116,6 +127,12 @@ internal sealed class KafkaConnection : IDisposable
         }
 
         return merged;
+    }
+
+    private Action<IClient, string> WatchTransfers()
+    {
+        var watch = new TransferWatch(() => Volatile.Write(ref _lastTransfer, Environment.TickCount64));
+        return (_, statistics) => watch.Read(statistics);
     }
 
     private void Note(Error error)

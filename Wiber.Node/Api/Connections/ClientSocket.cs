@@ -55,6 +55,7 @@ internal sealed class ClientSocket : DefaultConnectionContext, IConnectionSocket
     private bool _isShutDown;
     private volatile bool _isInputClosed;
     private long _busySince;
+    private long _lastInput;
     private int _receives;
     private int _receiveBytes = ReceiveBytesMin;
 
@@ -110,12 +111,16 @@ internal sealed class ClientSocket : DefaultConnectionContext, IConnectionSocket
         await _lending.Sending.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
+    /// <summary>When bytes last entered the input pipe, in <see cref="Environment.TickCount64"/> milliseconds.</summary>
+    public long LastInput => Volatile.Read(ref _lastInput);
+
     /// <summary>
     /// Flushes the bytes of the last receive into the input pipe, whose reader continues inline. Returns false if the client or the
     /// reader has closed its side.
     /// </summary>
     public async Task<bool> PassAsync(int received)
     {
+        Volatile.Write(ref _lastInput, Environment.TickCount64);
         FastPath?.OnPassedToKestrel(_input.GetSpan()[..received]);
         _input.Advance(received);
         return received > 0 && await _input.FlushAsync() is { IsCompleted: false, IsCanceled: false };

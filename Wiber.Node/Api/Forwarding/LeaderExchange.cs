@@ -1,11 +1,8 @@
-using System.Buffers;
 using System.Diagnostics;
-using System.IO.Pipelines;
 using System.Net;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Primitives;
 using Wiber.Node.Api.Json;
-using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Peers;
 
@@ -38,12 +35,15 @@ internal sealed class LeaderExchange : IDisposable
 
     /// <param name="self">This node.</param>
     /// <param name="connector">Opens the connections, and closes those to a node that has gone silent.</param>
+    /// <param name="clusterId">Returns this node's cluster, or null while it is unknown.</param>
     /// <param name="checkTimeout">Replaces <see cref="CheckTimeout"/>.</param>
-    public LeaderExchange(string self, PeerConnector connector, TimeSpan? checkTimeout = null)
+    public LeaderExchange(string self, PeerConnector connector, Func<string?> clusterId, TimeSpan? checkTimeout = null)
     {
         _self = self;
-        _http = new HttpMessageInvoker(connector.CreateHandler(IdleTimeout));
-        Checks = new NodeChecks(_http, checkTimeout ?? CheckTimeout);
+        SocketsHttpHandler handler = connector.CreateHandler(IdleTimeout);
+        handler.PlaintextStreamFilter = (context, token) => ClusterHandshake.RunAsync(context.PlaintextStream, clusterId(), token);
+        _http = new HttpMessageInvoker(handler);
+        Checks = new NodeChecks(self, _http, checkTimeout ?? CheckTimeout);
     }
 
     public NodeChecks Checks { get; }
@@ -72,10 +72,7 @@ internal sealed class LeaderExchange : IDisposable
 
             if (answer.StatusCode == HttpStatusCode.MisdirectedRequest && answer.Headers.Contains(ClusterGate.IdHeader))
             {
-                throw new ProblemException(Problem.NoLeader() with
-                {
-                    Detail = $"{target.Id}'s address {target.Address.Authority} leads to another cluster, so the request was not applied",
-                });
+                throw new ProblemException(OtherCluster(target));
             }
 
             await (answer.StatusCode == HttpStatusCode.SwitchingProtocols
@@ -93,7 +90,10 @@ internal sealed class LeaderExchange : IDisposable
                 return true;
             }
 
-            throw body?.Failure ?? new ProblemException(body is { MayBeWhole: true } ? OutcomeUnknown(target) : NotReached(target.Address));
+            throw body?.Failure ?? new ProblemException(
+                exception.GetBaseException() is OtherClusterException ? OtherCluster(target)
+                : body is { MayBeWhole: true } ? OutcomeUnknown(target)
+                : NotReached(target.Address));
         }
     }
 
@@ -110,6 +110,11 @@ internal sealed class LeaderExchange : IDisposable
     {
         Detail =
             $"this node cannot reach the leader at {leader.Authority}, so the request was not applied; retry shortly, or use another node",
+    };
+
+    private static Problem OtherCluster(ForwardTarget target) => Problem.NoLeader() with
+    {
+        Detail = $"{target.Id}'s address {target.Address.Authority} leads to another cluster, so the request was not applied",
     };
 
     private static Problem OutcomeUnknown(ForwardTarget target) => new(
@@ -222,89 +227,3 @@ internal sealed class LeaderExchange : IDisposable
 /// <param name="ClusterId">This node's cluster, which the client may not know yet; null if this node does not either.</param>
 /// <param name="IsNamed">Whether the client asked for this node instead of the leader, and so gets its redirects.</param>
 internal readonly record struct ForwardTarget(string Id, Uri Address, string? ClusterId = null, bool IsNamed = false);
-
-/// <summary>
-/// A client's body on its way to the leader, piece by piece as it comes. There is one for every request that changes something, if
-/// only an empty one: HttpClient sends a request without content again by itself when a kept connection breaks.
-/// </summary>
-/// <param name="request">The client's request.</param>
-/// <param name="watch">Is notified of each chunk.</param>
-internal sealed class ForwardedBody(HttpRequest request, ForwardWatch watch) : HttpContent
-{
-    /// <summary>A body up to this size can be sent to another leader, if the first one did nothing.</summary>
-    private const int BytesKept = 64 * 1024;
-
-    /// <summary>Whether the leader may have all of it; as long as it does not, it can have done nothing.</summary>
-    public bool MayBeWhole { get; private set; }
-
-    /// <summary>Whether all of it can be read from the request again.</summary>
-    public bool IsKept { get; private set; } = true;
-
-    /// <summary>What was wrong with the body, and not with the leader.</summary>
-    public Exception? Failure { get; private set; }
-
-    /// <summary>Whether a request has a body that could have been read.</summary>
-    public static bool IsIn(HttpRequest request) =>
-        request.HttpContext.Features.Get<IHttpRequestBodyDetectionFeature>()?.CanHaveBody ?? true;
-
-    protected override Task SerializeToStreamAsync(Stream stream, TransportContext? context) =>
-        SerializeToStreamAsync(stream, context, CancellationToken.None);
-
-    protected override async Task SerializeToStreamAsync(
-        Stream stream, TransportContext? context, CancellationToken cancellationToken)
-    {
-        long sent = 0;
-        ReadResult read;
-        do
-        {
-            read = await ReadAsync(cancellationToken);
-            ReadOnlySequence<byte> next = IsKept ? read.Buffer.Slice(sent) : read.Buffer;
-            sent += next.Length;
-            IsKept = sent <= BytesKept;
-            MayBeWhole = read.IsCompleted || sent == request.ContentLength;
-            try
-            {
-                RequireSize(sent);
-                foreach (ReadOnlyMemory<byte> piece in next)
-                {
-                    await stream.WriteAsync(piece, cancellationToken);
-                    watch.NoteProgress();
-                }
-            }
-            finally
-            {
-                request.BodyReader.AdvanceTo(IsKept ? read.Buffer.Start : read.Buffer.End, read.Buffer.End);
-            }
-        }
-        while (!read.IsCompleted);
-    }
-
-    protected override bool TryComputeLength(out long length)
-    {
-        long? known = IsIn(request) ? request.ContentLength : 0;
-        length = known ?? 0;
-        return known is not null;
-    }
-
-    private async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken)
-    {
-        try
-        {
-            return await request.BodyReader.ReadAsync(cancellationToken);
-        }
-        catch (IOException exception)
-        {
-            Failure = exception;
-            throw;
-        }
-    }
-
-    private void RequireSize(long bytes)
-    {
-        if (bytes > ApiLimits.BodyBytesMax)
-        {
-            Failure = new ProblemException(Problem.TooLarge($"the request body exceeds the limit of {ApiLimits.BodyBytesMax} bytes"));
-            throw Failure;
-        }
-    }
-}

@@ -24,7 +24,7 @@ internal sealed class LeaderForwarder(NodeContext node, ClusterGate cluster) : I
     private static readonly TimeSpan StatusPoll = TimeSpan.FromMilliseconds(10);
 
     // Most nodes never forward, and start faster without.
-    private readonly Lazy<LeaderExchange> _exchange = new(() => new LeaderExchange(node.Self.Value, node.Peers.Connector));
+    private readonly Lazy<LeaderExchange> _exchange = new(() => new LeaderExchange(node.Self.Value, node.Peers.Connector, () => cluster.Id));
 
     /// <summary>An endpoint whose requests, or some of them, only the leader can answer.</summary>
     public RequestDelegate ToLeader(RequestDelegate handle) => context =>
@@ -32,6 +32,9 @@ internal sealed class LeaderForwarder(NodeContext node, ClusterGate cluster) : I
 
     /// <summary>Creates a forwarder that shares this one's connections.</summary>
     public MemberForwarder ToMembers() => new(node, cluster, _exchange);
+
+    /// <summary>Creates a reporter that shares this forwarder's connections.</summary>
+    public ProgressReporter CreateProgressReporter() => new(node, _exchange);
 
     public void Dispose()
     {

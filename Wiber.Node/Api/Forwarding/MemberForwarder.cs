@@ -45,12 +45,11 @@ internal sealed class MemberForwarder(NodeContext node, ClusterGate cluster, Laz
         string failure = $"{node.Self.Value} cannot reach {id}" + (isApi ? $" at {address.Authority}" : "");
         if (!node.Peers.IsConnected(member.Id))
         {
-            // Another cluster may have taken the address, and must not get the client's token.
+            // Only this node can tell the client whether the member is down or silent.
             NodeCheck check = await exchange.Value.Checks.RunAsync(address).WaitAsync(context.RequestAborted);
-            bool isDown = check.IsRefused || cluster.IsOtherCluster(check.ClusterId);
-            if (isDown || !check.HasResponded)
+            if (!check.HasResponded)
             {
-                await RejectAsync(context, failure, isDown);
+                await RejectAsync(context, failure, check.IsDown);
                 return;
             }
         }

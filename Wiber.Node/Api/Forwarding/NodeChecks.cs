@@ -1,9 +1,10 @@
 using System.Net.Sockets;
+using WiberHeaders = Wiber.Client.Api.WiberHeaders;
 
 namespace Wiber.Node.Api.Forwarding;
 
 /// <summary>Sends health checks to the client ports of other nodes. Callers share a check that is in flight.</summary>
-internal sealed class NodeChecks(HttpMessageInvoker http, TimeSpan timeout)
+internal sealed class NodeChecks(string self, HttpMessageInvoker http, TimeSpan timeout)
 {
     private readonly Dictionary<Uri, Task<NodeCheck>> _inFlight = [];
 
@@ -21,17 +22,18 @@ internal sealed class NodeChecks(HttpMessageInvoker http, TimeSpan timeout)
     {
         using var expiry = new CancellationTokenSource(timeout);
         using var request = new HttpRequestMessage(HttpMethod.Get, new Uri(node, "/healthz"));
-        request.Headers.Add(ClusterGate.IdHeader, ClusterGate.UnknownId);
+        request.Headers.Add(WiberHeaders.Progress, "true");
+        request.Headers.Add(ForwardRule.ForwardedBy, self);
         try
         {
             using HttpResponseMessage response = await http.SendAsync(request, expiry.Token);
-            response.Headers.TryGetValues(ClusterGate.IdHeader, out IEnumerable<string>? ids);
-            return new NodeCheck(HasResponded: true, IsRefused: false, ids?.First());
+            response.Headers.TryGetValues(WiberHeaders.Progress, out IEnumerable<string>? progress);
+            return new NodeCheck(HasResponded: true, IsDown: false, progress?.First());
         }
         catch (Exception error) when (error is HttpRequestException or IOException or OperationCanceledException)
         {
-            bool isRefused = error.GetBaseException() is SocketException { SocketErrorCode: SocketError.ConnectionRefused };
-            return new NodeCheck(HasResponded: false, isRefused, ClusterId: null);
+            bool isDown = error.GetBaseException() is OtherClusterException or SocketException { SocketErrorCode: SocketError.ConnectionRefused };
+            return new NodeCheck(HasResponded: false, isDown, Progress: null);
         }
         finally
         {
@@ -44,4 +46,4 @@ internal sealed class NodeChecks(HttpMessageInvoker http, TimeSpan timeout)
 }
 
 /// <summary>The result of a health check.</summary>
-internal readonly record struct NodeCheck(bool HasResponded, bool IsRefused, string? ClusterId);
+internal readonly record struct NodeCheck(bool HasResponded, bool IsDown, string? Progress);

@@ -39,13 +39,7 @@ internal sealed class MetricsEndpoint(MetricRegistry metrics)
 internal sealed class HealthEndpoints(
     ReplicaLoop loop, Applier applier, PeerNetwork peers, Archiver archiver, MessageBroker broker)
 {
-    /// <summary>The header lets a waiting client tell a slow link between nodes from a node that does nothing.</summary>
-    public Task HandleHealthAsync(HttpContext context)
-    {
-        ulong progress = loop.Status.ProgressCount + applier.AppliedIndex.Value;
-        context.Response.Headers["Wiber-Progress"] = progress.ToString(CultureInfo.InvariantCulture);
-        return context.Response.WriteAsync("ok\n", context.RequestAborted);
-    }
+    public static Task HandleHealthAsync(HttpContext context) => context.Response.WriteAsync("ok\n", context.RequestAborted);
 
     public Task HandleReadyAsync(HttpContext context)
     {

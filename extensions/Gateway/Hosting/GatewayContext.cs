@@ -27,7 +27,7 @@ internal sealed class GatewayContext : IAsyncDisposable
         Cluster = options.Cluster;
         Client = new WiberClient(options.Cluster, options.Client);
         Poller = new WiberClient(
-            options.Cluster, options.Client with { CallTimeout = PollTimeout, AttemptTimeout = PollTimeout / 2 });
+            options.Cluster, options.Client.WithIdleTimeout(PollTimeout) with { AttemptTimeout = PollTimeout / 2 });
         Follower = new WiberClient(options.Cluster, options.Client with { ReceiveInterval = FollowInterval });
     }
 
@@ -156,7 +156,7 @@ internal sealed class GatewaySecurity : IAsyncDisposable
     }
 
     private static GatewayLogins OpenLogins(GatewayOptions options, string path) => new(
-        new WiberClient(options.Cluster, options.Client with { CallTimeout = TimeSpan.FromSeconds(2), Report = null }),
+        new WiberClient(options.Cluster, options.Client.WithIdleTimeout(TimeSpan.FromSeconds(2)) with { Report = null }),
         File.Exists(path) ? TokenStore.Open(path, line => Console.Error.WriteLine($"gateway: {line}")) : null);
 
     private static ServerCertificate LoadCertificate(TlsOptions tls)

@@ -110,6 +110,9 @@ internal sealed class TextSocket(WebSocket socket) : IDisposable
 {
     private const int ReceivedBytesMax = 64 * 1024;
 
+    /// <summary>Each fragment restarts the timeout, and lets a keep-alive ping pass.</summary>
+    private const int FragmentBytes = 32 * 1024;
+
     private static readonly TimeSpan SendPatience = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan ClosePatience = TimeSpan.FromSeconds(2);
 
@@ -123,8 +126,14 @@ internal sealed class TextSocket(WebSocket socket) : IDisposable
         try
         {
             using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-            patience.CancelAfter(SendPatience);
-            await socket.SendAsync(text, WebSocketMessageType.Text, endOfMessage: true, patience.Token);
+            do
+            {
+                ReadOnlyMemory<byte> fragment = text[..Math.Min(text.Length, FragmentBytes)];
+                text = text[fragment.Length..];
+                patience.CancelAfter(SendPatience);
+                await socket.SendAsync(fragment, WebSocketMessageType.Text, endOfMessage: text.IsEmpty, patience.Token);
+            }
+            while (!text.IsEmpty);
         }
         finally
         {

@@ -22,7 +22,7 @@ internal sealed class FeedConsumer : IDisposable
 
     public FeedConsumer(KafkaConnection kafka)
     {
-        _consumer = kafka.CreateConsumer(new Dictionary<string, string>
+        _consumer = kafka.CreateWatchedConsumer(new Dictionary<string, string>
         {
             // The client asks for a name; partitions that are assigned by hand have no group.
             ["group.id"] = "wiber-reader",

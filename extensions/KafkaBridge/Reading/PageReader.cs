@@ -100,7 +100,8 @@ internal sealed class PageReader(KafkaConnection kafka, TopicOffsets offsets, Fe
                 isComplete = isKnown;
                 if (!isKnown && found.Count == 0 && looked == 0)
                 {
-                    throw BridgeProblem.Silent(kafka);
+                    start = kafka.IsTransferring ? Environment.TickCount64 : throw BridgeProblem.Silent(kafka);
+                    continue;
                 }
 
                 break;

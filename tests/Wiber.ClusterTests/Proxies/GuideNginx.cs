@@ -19,7 +19,10 @@ internal sealed class GuideNginx : IAsyncDisposable
     private readonly string _folder = Directory.CreateTempSubdirectory("wiber-nginx-").FullName;
     private readonly Process _process;
 
-    public GuideNginx(ClusterConfig cluster, Uri gateway)
+    /// <param name="cluster">The cluster.</param>
+    /// <param name="gateway">The gateway's address.</param>
+    /// <param name="onlyNode">The only node that gets requests; null for all.</param>
+    public GuideNginx(ClusterConfig cluster, Uri gateway, string? onlyNode = null)
     {
         using (CertificateMaker maker = CertificateMaker.Open(_folder, "proxy"))
         {
@@ -34,6 +37,8 @@ internal sealed class GuideNginx : IAsyncDisposable
             ("/etc/nginx/wiber/ca.pem", cluster.Tls!.Authority),
             ("/etc/nginx/wiber", _folder),
             .. cluster.Nodes.Select((node, i) => ($"192.0.2.{i + 1}:9101", node.ClientUri.Authority)),
+            .. cluster.Nodes.Where(node => onlyNode is not null && node.Id != onlyNode)
+                .Select(node => ($"server {node.ClientUri.Authority}", $"server {node.ClientUri.Authority} down")),
         ];
         foreach ((string old, string replacement) in replacements)
         {

@@ -4,6 +4,7 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Diagnostics;
+using Wiber.Client.Lifecycle;
 using Wiber.Client.Processes;
 using Wiber.Client.Security;
 using Wiber.Gateway.Hosting;
@@ -66,6 +67,31 @@ public sealed class NginxTests
         await cluster.Node(leader).KillAsync();
         Assert.Equal(published, (await client.PublishAsync("single", OutgoingMessage.Text("x"))).Offset);
         Assert.Equal(leader, Assert.Single((await client.GetClusterStatusAsync()).Nodes, node => node.State == "down").Id);
+    }
+
+    [ProgramFact("nginx")]
+    public async Task A_cluster_stops_through_one_follower()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(
+            raft: new RaftOptions { ElectionTimeoutMsMin = 2_000, ElectionTimeoutMsMax = 3_000 },
+            security: TestSecurity.OfNetwork(),
+            prepare: GuideNginx.IssueCertificatesAsync,
+            profile: TestProfile.Local);
+        await cluster.WaitForCatchUpAsync();
+        string leader = await cluster.WaitForLeaderAsync();
+        string[] followers = [.. cluster.NodeIds.Where(id => id != leader)];
+        await using var nginx = new GuideNginx(cluster.Config, gateway: new Uri("http://127.0.0.1:1"), onlyNode: followers[0]);
+        await nginx.WaitUntilListeningAsync();
+        var options = new WiberClientOptions { Token = cluster.AdminToken, CertificateAuthority = nginx.Authority, StatusTimeout = Deadline };
+        ClusterConfig config = await ClusterAddresses.DiscoverAsync([new Uri(nginx.Uri, "/wiber")], options);
+        using var client = new WiberClient(config, options);
+        ClusterStatus? status = await ClusterControl.FindStatusToStopAsync(client, CancellationToken.None);
+
+        IReadOnlyList<StoppedNode> stopped = await new ClusterControl(config).StopEverywhereAsync(client, status?.Leader, CancellationToken.None);
+
+        Assert.Equal([followers[1], leader, followers[0]], stopped.Select(each => each.Node.Id));
+        await TestCluster.WaitUntilAsync(
+            () => Task.FromResult(cluster.NodeIds.All(id => cluster.Node(id).GetState().State == NodeRunState.Down)), "all processes to exit");
     }
 
     private static async Task AssertSingleUploadsAsync(GuideNginx nginx, WiberClientOptions options)

@@ -14,7 +14,7 @@ namespace Wiber.UnitTests.Api.Forwarding;
 /// </summary>
 public sealed class LeaderExchangeTests : IDisposable
 {
-    private readonly LeaderExchange _exchange = new("n1", new PeerConnector(tls: null));
+    private readonly LeaderExchange _exchange = new("n1", new PeerConnector(tls: null), () => null);
 
     public void Dispose() => _exchange.Dispose();
 
@@ -93,7 +93,7 @@ public sealed class LeaderExchangeTests : IDisposable
     [Fact]
     public async Task A_write_waits_for_as_long_as_the_leader_passes_health_checks()
     {
-        using var exchange = new LeaderExchange("n1", new PeerConnector(tls: null), checkTimeout: TimeSpan.FromSeconds(2));
+        using var exchange = new LeaderExchange("n1", new PeerConnector(tls: null), () => null, checkTimeout: TimeSpan.FromSeconds(2));
         await using FakeApiNode leader = await FakeApiNode.StartAsync((context, _) => HangAsync(context));
         int checks = 0;
         leader.Health = context => Interlocked.Increment(ref checks) <= 3 ? Task.CompletedTask : HangAsync(context);
@@ -105,6 +105,21 @@ public sealed class LeaderExchangeTests : IDisposable
 
         static async Task HangAsync(HttpContext context) =>
             await Task.Delay(Timeout.Infinite, context.RequestAborted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    [Fact]
+    public async Task Another_cluster_at_the_address_of_a_member_gets_no_token()
+    {
+        using var exchange = new LeaderExchange("n1", new PeerConnector(tls: null), () => "test/1");
+        await using FakeApiNode other = await FakeApiNode.StartAsync();
+        other.Health = context => Task.FromResult(context.Response.StatusCode = context.Request.Headers[ClusterGate.IdHeader] == "test/1" ? 421 : 200);
+
+        ProblemException error = await Assert.ThrowsAsync<ProblemException>(
+            () => exchange.TryAskAsync(Ask("DELETE", "/v1/topics/t", null), new("n2", other.Uri, "test/1")));
+
+        Assert.Contains("leads to another cluster", error.Problem.Detail, StringComparison.Ordinal);
+        Assert.Empty(other.Requests);
+        Assert.True((await exchange.Checks.RunAsync(other.Uri)).IsDown);
     }
 
     [Fact]

@@ -63,6 +63,28 @@ public sealed class ClusterIdentityTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task The_addresses_of_two_clusters_with_the_same_name_are_not_merged()
+    {
+        // Both requests are sent before the client knows an id, so neither node can reject its own.
+        _clusters["n2"] = "test/2";
+        var both = new TaskCompletionSource();
+        int arrived = 0;
+        (_n1.Answer, _n2.Answer) = ((context, _) => RespondTogetherAsync(context, "n1"), (context, _) => RespondTogetherAsync(context, "n2"));
+
+        ClusterConfigException error =
+            await Assert.ThrowsAsync<ClusterConfigException>(() => ClusterAddresses.DiscoverAsync([_n1.Uri, _n2.Uri], Options));
+
+        Assert.Contains("different clusters", error.Message, StringComparison.Ordinal);
+
+        async Task RespondTogetherAsync(HttpContext context, string id)
+        {
+            _ = Interlocked.Increment(ref arrived) == 2 && both.TrySetResult();
+            await both.Task.WaitAsync(context.RequestAborted);
+            await RespondAsync(context, id);
+        }
+    }
+
+    [Fact]
     public async Task A_port_forward_at_the_address_of_another_member_reaches_both()
     {
         // Each node now advertises the address at which the other one responds.
