@@ -23,6 +23,16 @@ internal static class NodeResponse
         }
 
         return cause is WiberApiException known ? known
+            : cause is HttpRequestException
+            {
+                HttpRequestError: HttpRequestError.ProxyTunnelError,
+                StatusCode: HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden or HttpStatusCode.ProxyAuthenticationRequired,
+            } denial ? new WiberApiException(
+                WiberErrorCodes.Forbidden,
+                null,
+                $"the forward proxy denied the connection to {node.Authority} with HTTP status {(int?)denial.StatusCode}; "
+                    + "check the proxy's user and password, and that it allows this port",
+                error)
             : cause is AuthenticationException ? new WiberApiException(
                 WiberErrorCodes.Untrusted, null, $"the certificate of {node.Authority} is not trusted: {cause.Message}", error)
             : new WiberApiException(

@@ -134,6 +134,17 @@ public sealed class ClusterIdentityTests : IAsyncLifetime
         Assert.Throws<ClusterConfigException>(() => new WiberClient([address], Options with { Proxy = "proxy:3128" }));
     }
 
+    [Fact]
+    public async Task A_denial_by_the_forward_proxy_is_not_retried()
+    {
+        _n1.Answer = (context, _) => Task.FromResult(context.Response.StatusCode = StatusCodes.Status403Forbidden);
+        using var client = new WiberClient([new Uri($"https://{_n2.Uri.Authority}")], Options with { Proxy = _n1.Uri.ToString() });
+
+        WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(() => client.GetTopicsAsync());
+
+        Assert.StartsWith("the forward proxy denied", error.Detail, StringComparison.Ordinal);
+    }
+
     private async Task<FakeApiNode> StartAsync(string id, int port = 0)
     {
         FakeApiNode node = await FakeApiNode.StartAsync((context, _) => RespondAsync(context, id), port);
