@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
