@@ -73,7 +73,7 @@ internal static class JsonAnswer
         byte[] block = new byte[16 * 1024];
         int read;
         HeldBody? held = context.Features.Get<HeldBody>();
-        while ((read = await source.ReadAsync(block, context.RequestAborted)) > 0)
+        while ((read = await IdleRead.ReadAsync(source, block, IdleRead.Timeout, context.RequestAborted)) > 0)
         {
             held?.Take(read);
             body.Write(block, 0, read);

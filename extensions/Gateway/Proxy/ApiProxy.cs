@@ -131,7 +131,7 @@ internal sealed class ApiProxy(GatewayContext gateway)
         byte[] block = new byte[32 * 1024];
         int read;
         await response.Body.FlushAsync(cancellationToken);
-        while ((read = await from.ReadAsync(block, cancellationToken)) > 0)
+        while ((read = await IdleRead.ReadAsync(from, block, IdleRead.Timeout, cancellationToken)) > 0)
         {
             await response.Body.WriteAsync(block.AsMemory(0, read), cancellationToken);
             await response.Body.FlushAsync(cancellationToken);
