@@ -109,7 +109,7 @@ public sealed class ConnectWiberClusterCommand : ClusterCommand
                     WiberErrorCodes.Unreachable, null, $"no node responded at {target}; check the address, and that the nodes are running");
             }
 
-            target = target with { Discovered = Await(connection.DiscoverAsync) };
+            target = ClusterTarget.OfNodes(FindAddresses(status, target)) with { Discovered = Await(connection.DiscoverAsync) };
         }
 
         Session.Current = target;
@@ -138,6 +138,14 @@ public sealed class ConnectWiberClusterCommand : ClusterCommand
     }
 
     private string ResolveFile(string text) => text.StartsWith(KafkaPlace.Scheme, StringComparison.OrdinalIgnoreCase) ? text : ResolvePath(text);
+
+    /// <summary>
+    /// The addresses for the Config property, which scripts pass to other sessions: those of all members, because the specified ones
+    /// may be down later. Behind a proxy, only the specified ones are usable.
+    /// </summary>
+    private static Uri[] FindAddresses(ClusterStatus status, ClusterTarget given) => status.Nodes.Any(node => node.Via is not null)
+        ? [.. given.Nodes]
+        : [.. status.Nodes.DistinctBy(node => node.Id ?? node.Url).Select(node => new Uri(node.Url))];
 }
 
 /// <summary>Disconnects the session from its cluster.</summary>

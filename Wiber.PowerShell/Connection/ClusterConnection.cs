@@ -155,8 +155,8 @@ internal sealed record ClusterTarget
     public IReadOnlyList<Uri> Nodes { get; }
 
     /// <summary>
-    /// The cluster's id and members when the session connected, for failover. Unlike <see cref="Nodes"/>, these addresses get no token
-    /// until they have reported that id.
+    /// The cluster's id and members when the session connected. It takes precedence over <see cref="Nodes"/>, so an address that was
+    /// learned gets no token until it has reported that id.
     /// </summary>
     public ClusterConfig? Discovered { get; init; }
 

@@ -369,9 +369,6 @@ Describe 'A connection' {
         Connect-WiberCluster -Uri $given.Uri
         try {
             Get-WiberNode | Should -HaveCount 3
-
-            # A learned address that counted as specified would get the token before it is verified.
-            [uri] (Get-WiberCluster).Config | Should -Be ([uri] $given.Uri)
             Stop-WiberNode $given.Id -Config $cluster.Config -Force
             Send-WiberMessage remote 'without the one that was given'
             (Get-WiberCluster | Get-WiberCluster).UpCount | Should -Be 2
