@@ -93,7 +93,7 @@ public static class WiberHeaders
 
     /// <summary>
     /// On <c>GET /healthz</c>, requests a progress report. The response has the header only while uploads or replication advance.
-    /// Its value is how many milliseconds the leader has held its oldest write.
+    /// Its value is two ages in milliseconds: that of the leader's oldest write, and that of its oldest unapplied log entry.
     /// </summary>
     public const string Progress = "Wiber-Progress";
 

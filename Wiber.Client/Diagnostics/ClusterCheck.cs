@@ -290,7 +290,7 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
     {
         long end = answers.Count == 0 ? 0 : answers.Max(answer => answer.CommitIndex);
         NodeStatus[] behind = [.. answers.Where(answer =>
-            end - answer.AppliedIndex > LagMax || CatchUpOf(answer) is { RemainingMs: null or > LagMsMax })];
+            end - answer.AppliedIndex > LagMax || (end > answer.AppliedIndex && CatchUpOf(answer) is { RemainingMs: null or > LagMsMax }))];
         foreach (NodeStatus node in behind)
         {
             yield return ClusterFinding.Warning(

@@ -235,7 +235,7 @@ public sealed class ClusterWait(WiberClient client, Action<string> tell)
     /// <summary>Whether the selected nodes must also have a complete archive.</summary>
     internal bool RequiresArchives { get; init; }
 
-    /// <summary>Whether the timeout restarts while a selected node that is catching up receives data.</summary>
+    /// <summary>Whether the timeout restarts whenever a selected node gets closer to the goal than it has been.</summary>
     internal bool RestartsOnProgress { get; init; }
 
     /// <summary>Waits until a leader is ready.</summary>
@@ -257,6 +257,7 @@ public sealed class ClusterWait(WiberClient client, Action<string> tell)
         TimeSpan timeout, Func<ClusterNodeStatus, bool> isWanted, CancellationToken cancellationToken)
     {
         long? goal = null;
+        Dictionary<string, (long Entries, long Bytes)> closest = [];
         long start = Stopwatch.GetTimestamp();
         while (true)
         {
@@ -270,7 +271,7 @@ public sealed class ClusterWait(WiberClient client, Action<string> tell)
             }
 
             tell(missing);
-            if (RestartsOnProgress && status.Nodes.Any(node => isWanted(node) && node.CatchUp?.BytesPerSecond > 0))
+            if (RestartsOnProgress && status.Nodes.Where(isWanted).Count(node => HasAdvanced(node, goal, closest)) > 0)
             {
                 start = Stopwatch.GetTimestamp();
             }
@@ -309,6 +310,19 @@ public sealed class ClusterWait(WiberClient client, Action<string> tell)
             })
             .ToArray();
         return behind.Length == 0 ? null : string.Join(", ", behind);
+    }
+
+    /// <summary>Records the least distance of a node from the goal, so that a transfer that keeps starting over is not progress.</summary>
+    private static bool HasAdvanced(ClusterNodeStatus node, long? goal, Dictionary<string, (long Entries, long Bytes)> closest)
+    {
+        if (goal - node.AppliedIndex is not { } entries || (entries <= 0 && node.Storage is not { IsComplete: false }))
+        {
+            return false;
+        }
+
+        (long Entries, long Bytes) before = closest.GetValueOrDefault(node.Url, (long.MaxValue, long.MaxValue));
+        closest[node.Url] = (Math.Clamp(entries, 0, before.Entries), Math.Min(node.CatchUp?.RemainingBytes ?? long.MaxValue, before.Bytes));
+        return closest[node.Url] != before;
     }
 
     private string? FindIncomplete(ClusterStatus status, Func<ClusterNodeStatus, bool> isWanted) => RequiresArchives

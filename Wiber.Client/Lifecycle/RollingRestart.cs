@@ -161,7 +161,7 @@ public sealed record RollingRestartOptions
 
     /// <summary>
     /// Gets how long the cluster may take to recover after each node. A value that you set is a deadline. The default is 2 minutes,
-    /// which restart while a node that is catching up receives data.
+    /// which restart whenever a node that is catching up makes progress.
     /// </summary>
     public TimeSpan NodeTimeout
     {

@@ -251,18 +251,16 @@ public sealed class NodeAddition(ClusterConfig config, WiberClientOptions option
                 return role;
             }
 
+            CatchUpStatus? catchUp = null;
             if (status is { Storage.IsComplete: false } or { ReceivedBytesPerSecond: > 0 }
                 && Stopwatch.GetElapsedTime(reportedAt) >= ReportInterval)
             {
-                ReportProgress(await client.GetClusterStatusAsync(cancellationToken).ConfigureAwait(false), node.Id);
+                catchUp = ReportProgress(await client.GetClusterStatusAsync(cancellationToken).ConfigureAwait(false), node.Id);
                 reportedAt = Stopwatch.GetTimestamp();
             }
 
-            CatchUpPosition now = seen.Next(member?.Role, status);
-
-            // A snapshot or a large entry changes the position only when it is complete.
-            bool isReceiving = status is { Storage.IsComplete: true, ReceivedBytesPerSecond: > 0 };
-            movedAt = now == seen && !isReceiving ? movedAt : Stopwatch.GetTimestamp();
+            CatchUpPosition now = seen.Next(member?.Role, status, catchUp);
+            movedAt = now == seen ? movedAt : Stopwatch.GetTimestamp();
             seen = now;
             if (Stopwatch.GetElapsedTime(movedAt) > StandstillMax)
             {
@@ -275,7 +273,7 @@ public sealed class NodeAddition(ClusterConfig config, WiberClientOptions option
         }
     }
 
-    private void ReportProgress(ClusterStatus status, string id)
+    private CatchUpStatus? ReportProgress(ClusterStatus status, string id)
     {
         CatchUpStatus? catchUp = status.Nodes.FirstOrDefault(node => node.Id == id)?.CatchUp;
         if (status.DescribeArchive(id) is { } fetching)
@@ -286,6 +284,8 @@ public sealed class NodeAddition(ClusterConfig config, WiberClientOptions option
         {
             tell($"{id} is catching up: {catchUp}");
         }
+
+        return catchUp;
     }
 
     private static async Task<NodeStatus?> TryGetStatusAsync(
@@ -304,14 +304,15 @@ public sealed class NodeAddition(ClusterConfig config, WiberClientOptions option
 }
 
 /// <summary>How far a new node is. Any change counts as progress.</summary>
-internal readonly record struct CatchUpPosition(string? Role, long LastIndex, long AppliedIndex, long ArchiveBytesMax)
+internal readonly record struct CatchUpPosition(string? Role, long LastIndex, long AppliedIndex, long ArchiveBytesMax, long? RemainingBytesMin)
 {
-    /// <summary>A fetch that keeps failing and starting over is not progress, so only the highest size counts.</summary>
-    public CatchUpPosition Next(string? role, NodeStatus? status) => new(
+    /// <summary>A fetch that keeps failing and starting over is not progress, so only the best sizes count.</summary>
+    public CatchUpPosition Next(string? role, NodeStatus? status, CatchUpStatus? catchUp = null) => new(
         role,
         status?.LastLogIndex ?? 0,
         status?.AppliedIndex ?? 0,
-        Math.Max(ArchiveBytesMax, status?.Storage is { } storage ? storage.ArchiveBytes + storage.FetchedBytes : 0));
+        Math.Max(ArchiveBytesMax, status?.Storage is { } storage ? storage.ArchiveBytes + storage.FetchedBytes : 0),
+        catchUp is null || catchUp.RemainingBytes >= RemainingBytesMin ? RemainingBytesMin : catchUp.RemainingBytes);
 }
 
 /// <summary>Specifies the node for <see cref="NodeAddition"/> to add.</summary>

@@ -50,7 +50,11 @@ internal sealed class AttemptTimer : IDisposable
         _source.CancelAfter(_timeout);
         _expiry = _start + (long)_timeout.TotalMilliseconds;
         message.Options.Set(Key, this);
-        _progress = new RequestProgress(health, node) { IgnoresReports = request.Call is null || !(request.IsWrite || request.IsBridged) };
+        _progress = new RequestProgress(health, node)
+        {
+            IgnoresReports = request.Call is null || !(request.IsWrite || request.IsBridged),
+            BodyBytes = message.Content?.Headers.ContentLength ?? 0,
+        };
         MeteredStream.Writer.Value = _progress;
         _poll = new Timer(static timer => ((AttemptTimer)timer!).Poll(), this, RequestProgress.PollMs, RequestProgress.PollMs);
     }

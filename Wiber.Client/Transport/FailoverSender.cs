@@ -216,10 +216,10 @@ internal sealed class FailoverSender(
     }
 
     /// <summary>
-    /// Whether no node of the list has a certificate that is trusted, or is of this cluster: waiting does not make one better.
+    /// Whether every node is untrusted, belongs to another cluster, or is denied by the forward proxy. A retry changes none of that.
     /// </summary>
     private bool IsLastShut(HashSet<Uri> shut, Uri node, Attempt attempt) =>
-        attempt.Error!.Code is WiberErrorCodes.Untrusted or WiberErrorCodes.OtherCluster
+        attempt.Error is { Code: WiberErrorCodes.Untrusted or WiberErrorCodes.OtherCluster } or { Code: WiberErrorCodes.Forbidden, Status: null }
         && shut.Add(node) && directory.Nodes.All(shut.Contains);
 
     /// <summary>Whatever else failed, that another cluster has the address of a node is what its user can mend.</summary>

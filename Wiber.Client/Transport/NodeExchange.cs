@@ -220,7 +220,6 @@ internal sealed partial class NodeExchange : IDisposable
     private static Attempt Failed(HttpRequestMessage message, WiberApiException error)
     {
         bool maybeDone = message.Content is RequestBody { WasStarted: true };
-        bool isDenied = error.Code == WiberErrorCodes.Forbidden;
-        return new Attempt(maybeDone ? AttemptOutcome.Unknown : isDenied ? AttemptOutcome.Refused : AttemptOutcome.NotDone) { Error = error };
+        return new Attempt(maybeDone ? AttemptOutcome.Unknown : AttemptOutcome.NotDone) { Error = error };
     }
 }

@@ -14,7 +14,13 @@ internal sealed class NodeProgress
     /// <summary>How much later than the client the leader may begin to count the age of a write.</summary>
     private const int SlackMs = 2_000;
 
-    private volatile Report _last = new(0, 0);
+    /// <summary>The leader does not track a smaller upload.</summary>
+    private const int UploadBytesMin = 16 * 1024;
+
+    /// <summary>How long a proxy may take to pass on a body that it has buffered. The upload may also be another client's.</summary>
+    private const int UploadMsMax = 600_000;
+
+    private volatile Report _last = new(0, 0, 0);
     private long _lastRefresh;
     private long _lastTransfer;
 
@@ -41,9 +47,11 @@ internal sealed class NodeProgress
 
     public void NoteReport(HttpResponseHeaders headers)
     {
-        if (long.TryParse(RouteHeaders.Read(headers, WiberHeaders.Progress), CultureInfo.InvariantCulture, out long ageMs))
+        if (RouteHeaders.Read(headers, WiberHeaders.Progress)?.Split(' ') is [var write, var entry]
+            && long.TryParse(write, CultureInfo.InvariantCulture, out long writeMs)
+            && long.TryParse(entry, CultureInfo.InvariantCulture, out long entryMs))
         {
-            _last = new Report(Environment.TickCount64, ageMs);
+            _last = new Report(Environment.TickCount64, writeMs, entryMs);
         }
     }
 
@@ -52,8 +60,14 @@ internal sealed class NodeProgress
     /// age does not have this one, whose connection is therefore dead.
     /// </summary>
     /// <param name="quietSince">When the write's own connection last moved.</param>
-    public long FindHeld(long quietSince) =>
-        _last is { AgeMs: > 0 } last && (last.Time - quietSince - SlackMs) / 2 <= last.AgeMs ? last.Time : 0;
+    /// <param name="bodyBytes">The size of the write. The uploads of other clients cannot explain the wait of a small one.</param>
+    public long FindHeld(long quietSince, long bodyBytes)
+    {
+        Report last = _last;
+        long waitedMs = last.Time - quietSince;
+        long ageMs = bodyBytes >= UploadBytesMin && waitedMs < UploadMsMax ? last.WriteAgeMs : last.EntryAgeMs;
+        return ageMs > 0 && (waitedMs - SlackMs) / 2 <= ageMs ? last.Time : 0;
+    }
 
-    private sealed record Report(long Time, long AgeMs);
+    private sealed record Report(long Time, long WriteAgeMs, long EntryAgeMs);
 }

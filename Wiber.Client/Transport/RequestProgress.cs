@@ -29,6 +29,9 @@ internal sealed class RequestProgress(NodeHealth health, Uri node)
     /// <summary>Whether the node's reports do not apply, because the request does not wait for replication.</summary>
     public bool IgnoresReports { get; init; }
 
+    /// <summary>The size of the request's body; 0 for a publish connection, which no proxy buffers.</summary>
+    public long BodyBytes { get; init; }
+
     public void Attach(SocketMeter meter) => _meter = meter;
 
     /// <summary>Records a response on a publish connection, which frees a slot for a queued call.</summary>
@@ -49,7 +52,7 @@ internal sealed class RequestProgress(NodeHealth health, Uri node)
         }
 
         long transferred = Math.Max(_lastMoved, Math.Min(reports.LastTransfer, quietSince + IndirectMsMax));
-        long last = Math.Max(transferred, IgnoresReports ? 0 : reports.FindHeld(quietSince));
+        long last = Math.Max(transferred, IgnoresReports ? 0 : reports.FindHeld(quietSince, BodyBytes));
         health.LastProgress = Math.Max(health.LastProgress, last);
         return last;
     }

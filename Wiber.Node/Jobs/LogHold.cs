@@ -40,7 +40,9 @@ internal sealed class LogHold
             .Min();
         long snapshotBytes = needs.Followers.Sum(follower => follower.SnapshotBytesSent ?? 0);
         bool hasSnapshotAdvanced = snapshotBytes > _snapshotBytes && !needs.IsBackupRunning;
-        _snapshotBytes = snapshotBytes;
+
+        // A snapshot that starts over has not advanced until it is past its earlier attempt.
+        _snapshotBytes = held >= removable ? 0 : Math.Max(_snapshotBytes, snapshotBytes);
         _sinceMs = held >= removable ? null : hasSnapshotAdvanced ? nowMs : _sinceMs ?? nowMs;
         long heldMs = nowMs - (_sinceMs ?? nowMs);
         bool isTooLarge = needs.RetentionBytes > 0 && needs.Segments.Sum(each => each.Bytes) >= SizeFactorMax * needs.RetentionBytes;
@@ -50,7 +52,7 @@ internal sealed class LogHold
         if (heldMs >= (isTooLarge ? msMin : msMax))
         {
             // The time starts again, so that a follower which was still fetching the archive gets another chance to finish.
-            _sinceMs = null;
+            (_sinceMs, _snapshotBytes) = (null, 0);
             return removable;
         }
 

@@ -164,7 +164,7 @@ internal sealed class BridgeServer : IAsyncDisposable
     /// <summary>A connection on loopback does not die silently, so the reported age covers every request.</summary>
     private Task HandleHealthAsync(HttpContext context)
     {
-        context.Response.Headers[WiberHeaders.Progress] = _kafka.IsTransferring ? $"{int.MaxValue}" : null;
+        context.Response.Headers[WiberHeaders.Progress] = _kafka.Transfers.IsTransferring ? $"{int.MaxValue} {int.MaxValue}" : null;
         return Task.CompletedTask;
     }
 

@@ -16,7 +16,6 @@ internal sealed class KafkaConnection : IDisposable
     private readonly IAdminClient _topics;
     private readonly Lock _faultGate = new();
     private (Error Error, long At)? _fault;
-    private long _lastTransfer = long.MinValue / 2;
 
     /// <param name="brokers">Some of its brokers.</param>
     /// <param name="settings">Settings of librdkafka, which have the last word.</param>
@@ -43,12 +42,12 @@ internal sealed class KafkaConnection : IDisposable
     /// <summary>Asks and changes what a cluster has.</summary>
     public IAdminClient Admin { get; }
 
-    /// <summary>Whether a long transfer to or from a broker is advancing.</summary>
-    public bool IsTransferring => Environment.TickCount64 - Volatile.Read(ref _lastTransfer) < 3 * TransferWatch.IntervalMs;
+    /// <summary>The long transfers of all producers and watched consumers.</summary>
+    public TransferWatch Transfers { get; } = new();
 
-    /// <summary>A builder of consumers whose fetches count for <see cref="IsTransferring"/>. They must be polled continuously.</summary>
-    public ConsumerBuilder<byte[], byte[]> CreateWatchedConsumer(IEnumerable<KeyValuePair<string, string>> own) =>
-        CreateConsumer(own.Concat(Statistics)).SetStatisticsHandler(WatchTransfers());
+    /// <summary>A builder of consumers that report their fetches to a watch. They must be polled continuously.</summary>
+    public ConsumerBuilder<byte[], byte[]> CreateWatchedConsumer(IEnumerable<KeyValuePair<string, string>> own, TransferWatch watch) =>
+        CreateConsumer(own.Concat(Statistics)).SetStatisticsHandler(ReportTo(watch));
 
     /// <summary>A builder of consumers.</summary>
     /// <param name="own">What a consumer needs, whatever the user's settings say.</param>
@@ -66,7 +65,7 @@ internal sealed class KafkaConnection : IDisposable
         IEnumerable<KeyValuePair<string, string>> own,
         Action<IProducer<byte[]?, byte[]?>> onFatal) =>
         new ProducerBuilder<byte[]?, byte[]?>(Merge(Merge(new Dictionary<string, string>(defaults), _settings), own.Concat(Statistics)))
-            .SetStatisticsHandler(WatchTransfers())
+            .SetStatisticsHandler(ReportTo(new TransferWatch(Transfers)))
             .SetErrorHandler((producer, error) =>
             {
                 Note(error);
@@ -129,11 +128,7 @@ internal sealed class KafkaConnection : IDisposable
         return merged;
     }
 
-    private Action<IClient, string> WatchTransfers()
-    {
-        var watch = new TransferWatch(() => Volatile.Write(ref _lastTransfer, Environment.TickCount64));
-        return (_, statistics) => watch.Read(statistics);
-    }
+    private static Action<IClient, string> ReportTo(TransferWatch watch) => (_, statistics) => watch.Read(statistics);
 
     private void Note(Error error)
     {

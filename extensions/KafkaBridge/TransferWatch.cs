@@ -6,8 +6,8 @@ namespace Wiber.Kafka;
 /// Detects from the statistics of one librdkafka client that a long transfer advances. The client itself reports only complete
 /// responses, and one fetch can take many seconds on a slow link.
 /// </summary>
-/// <param name="onProgress">Is called for each interval with progress.</param>
-internal sealed class TransferWatch(Action onProgress)
+/// <param name="all">Also records this client's progress; it watches no client of its own.</param>
+internal sealed class TransferWatch(TransferWatch? all = null)
 {
     public const int IntervalMs = 500;
 
@@ -16,6 +16,9 @@ internal sealed class TransferWatch(Action onProgress)
 
     private readonly Dictionary<string, Counters> _brokers = [];
     private long _queued;
+    private long _lastProgress = long.MinValue / 2;
+
+    public bool IsTransferring => Environment.TickCount64 - Volatile.Read(ref _lastProgress) < 3 * IntervalMs;
 
     /// <summary>Compares a statistics document with the previous one; see STATISTICS.md of librdkafka.</summary>
     public void Read(string statistics)
@@ -40,9 +43,12 @@ internal sealed class TransferWatch(Action onProgress)
 
         if (hasMoved)
         {
-            onProgress();
+            NoteProgress();
+            all?.NoteProgress();
         }
     }
+
+    private void NoteProgress() => Volatile.Write(ref _lastProgress, Environment.TickCount64);
 
     private readonly record struct Counters(long Responses, long SentBytes, long Retries);
 }

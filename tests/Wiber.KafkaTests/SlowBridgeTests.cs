@@ -28,11 +28,18 @@ public sealed class SlowBridgeTests
         using ShapedRelay link = relay!;
         byte[] payload = new byte[900_000];
         Random.Shared.NextBytes(payload);
-        await cluster.Client.PublishAsync("t", new OutgoingMessage { Payload = payload, ContentType = "application/octet-stream" });
+        await cluster.Client.PublishAsync("t", OutgoingMessage.Text("small"));
         using KafkaBridge bridge = await KafkaBridge.StartAsync(new KafkaPlace(link.Uri.Authority));
         using WiberClient client = bridge.Connect(new WiberClientOptions().WithIdleTimeout(TimeSpan.FromSeconds(5)));
 
-        FetchAnswer page = await client.FetchAsync("t", FetchStart.At(0));
+        // On a busy machine, connecting to the broker could use up the timeout.
+        using (WiberClient patient = bridge.Connect(new WiberClientOptions { CallTimeout = TimeSpan.FromMinutes(1) }))
+        {
+            await patient.FetchAsync("t", FetchStart.At(0));
+        }
+
+        await cluster.Client.PublishAsync("t", new OutgoingMessage { Payload = payload, ContentType = "application/octet-stream" });
+        FetchAnswer page = await client.FetchAsync("t", FetchStart.At(1));
 
         Assert.Equal(payload, Assert.Single(page.Messages).GetBytes());
         Assert.InRange(link.BytesDown, payload.Length, payload.Length * 1.1);

@@ -133,7 +133,13 @@ internal sealed class StatusEndpoint(NodeContext node)
             foreach (FollowerStatus follower in status.Followers.Where(each => each.Id == peer.Id))
             {
                 json.WriteNumber("matchIndex"u8, follower.Match.Value);
-                json.WriteNumber("lagBytes"u8, node.Usage.MeasureLag(follower, status.CommitIndex));
+
+                // A new leader does not know the log of a follower that has not replied yet.
+                if (follower.IsActive || follower.Match > LogIndex.Zero)
+                {
+                    json.WriteNumber("lagBytes"u8, node.Usage.MeasureLag(follower, status.CommitIndex));
+                }
+
                 if (follower.SnapshotBytesSent is { } sent)
                 {
                     json.WriteNumber("snapshotBytesSent"u8, sent);

@@ -21,9 +21,11 @@ namespace Wiber.Node.Api.Connections;
 /// </summary>
 internal sealed class RelayPublisher(NodeContext node, Publisher publisher, ReadGate gate) : IDisposable
 {
+    private static readonly TimeSpan ForwardTimeout = TimeSpan.FromSeconds(5);
+
     // Who asks shows a token; this node has none of its own. Most nodes never forward, and start faster without.
     private readonly Lazy<WiberClient> _others = new(
-        () => new WiberClient(node.Cluster, new WiberClientOptions { Token = "", Proxy = "" }));
+        () => new WiberClient(node.Cluster, new WiberClientOptions { Token = "", Proxy = "" }.WithIdleTimeout(ForwardTimeout)));
 
     /// <summary>Stores a message.</summary>
     /// <param name="topic">Its topic.</param>

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Microsoft.AspNetCore.Connections.Features;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Replica;
@@ -14,6 +13,9 @@ internal sealed class ProgressReporter(NodeContext node, Lazy<LeaderExchange> ex
 {
     /// <summary>A smaller body arrives within a client's timeout on any usable link.</summary>
     private const int UploadBytesMin = 16 * 1024;
+
+    /// <summary>Health checks need no token, so they must not cause more traffic between the nodes than one check in this time.</summary>
+    private const int LeaderReportMsMin = 200;
 
     /// <summary>How long a slow check of the leader stands in for the next one.</summary>
     private const int LeaderReportMsMax = 2_000;
@@ -56,12 +58,17 @@ internal sealed class ProgressReporter(NodeContext node, Lazy<LeaderExchange> ex
         if (status.Leader == node.Self)
         {
             var log = new LogSample(Environment.TickCount64, status.LastIndex.Value, node.Applier.AppliedIndex.Value, status.ProgressCount);
-            context.Response.Headers[WiberHeaders.Progress] = _backlog.FindAge(log)?.ToString(CultureInfo.InvariantCulture);
+            context.Response.Headers[WiberHeaders.Progress] =
+                _backlog.FindAges(log) is var (write, entry) ? FormattableString.Invariant($"{write} {entry}") : null;
         }
         else if (status.Leader is { } leader && node.Leadership.ClientUri(leader) is { } address
             && !context.Request.Headers.ContainsKey(ForwardRule.ForwardedBy))
         {
-            await AskLeaderAsync(address).WaitAsync(LeaderWait).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (_leaderReport is not { } recent || Environment.TickCount64 - recent.Time >= LeaderReportMsMin)
+            {
+                await AskLeaderAsync(address).WaitAsync(LeaderWait).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+
             context.Response.Headers[WiberHeaders.Progress] =
                 _leaderReport is { } last && Environment.TickCount64 - last.Time <= LeaderReportMsMax ? last.Progress : null;
         }

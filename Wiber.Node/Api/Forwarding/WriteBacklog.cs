@@ -34,16 +34,17 @@ internal sealed class WriteBacklog
 
     public void Remove(Upload upload) => _uploads.TryRemove(upload, out _);
 
-    /// <summary>Returns the age: 0 if writes complete promptly, and null if nothing advances.</summary>
-    public long? FindAge(LogSample log)
+    /// <summary>Returns the age of the oldest write and of the oldest log entry: 0 if they complete promptly. Null if nothing advances.</summary>
+    public (long Write, long Entry)? FindAges(LogSample log)
     {
         long? logAge = FindLogAge(log);
         long idleMsMax = logAge > 0 ? logAge.Value + SamplingErrorMs : ArrivingMs;
-        return _uploads.Keys
+        long? age = _uploads.Select(each => each.Key)
             .Where(upload => log.Time - upload.LastInput() <= idleMsMax && log.Time - upload.Start >= SampleMs)
             .Select(upload => (long?)(log.Time - upload.Start))
             .Append(logAge)
             .Max();
+        return age is null ? null : (age.Value, logAge ?? 0);
     }
 
     private long? FindLogAge(LogSample log)

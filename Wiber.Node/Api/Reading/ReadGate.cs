@@ -49,14 +49,14 @@ internal sealed class ReadGate(ReplicaLoop loop, Leadership leadership, Applier 
     /// have, and must not say that something does not exist before it has looked again.
     /// </summary>
     /// <exception cref="ProblemException">The leader did not confirm the read, or replication stopped advancing.</exception>
-    public Task ConfirmAsync(CancellationToken aborted) => ConfirmAsync(ApiLimits.ReadTimeoutMs, waitsWhileAdvancing: true, aborted);
+    public Task ConfirmAsync(CancellationToken aborted) => ConfirmAsync(ApiLimits.ReadTimeoutMs, ApiLimits.WaitMsMax, aborted);
 
     /// <summary>As <see cref="ConfirmAsync(CancellationToken)"/> does; false if it could not be confirmed soon.</summary>
     public async Task<bool> TryConfirmAsync(CancellationToken aborted)
     {
         try
         {
-            await ConfirmAsync(ApiLimits.PositionTimeoutMs, waitsWhileAdvancing: false, aborted);
+            await ConfirmAsync(ApiLimits.PositionTimeoutMs, ApiLimits.PositionTimeoutMs, aborted);
             return true;
         }
         catch (ProblemException)
@@ -65,7 +65,8 @@ internal sealed class ReadGate(ReplicaLoop loop, Leadership leadership, Applier 
         }
     }
 
-    private async Task ConfirmAsync(int timeoutMs, bool waitsWhileAdvancing, CancellationToken aborted)
+    /// <summary>The total is limited, because the leader can serve the reader sooner than a follower that is minutes behind.</summary>
+    private async Task ConfirmAsync(int timeoutMs, int totalMsMax, CancellationToken aborted)
     {
         var read = new PendingRead();
         if (!loop.TryBring(new ReplicaEvent.ReadRequested(read)))
@@ -74,7 +75,7 @@ internal sealed class ReadGate(ReplicaLoop loop, Leadership leadership, Applier 
         }
 
         ReplicationMark mark = ReplicationMark.Of(loop.Status, applier.AppliedIndex);
-        while (true)
+        for (int totalMs = timeoutMs; ; totalMs += timeoutMs)
         {
             using var timeout = CancellationTokenSource.CreateLinkedTokenSource(aborted, stopping);
             timeout.CancelAfter(timeoutMs);
@@ -87,7 +88,7 @@ internal sealed class ReadGate(ReplicaLoop loop, Leadership leadership, Applier 
             catch (OperationCanceledException) when (!aborted.IsCancellationRequested)
             {
                 (ReplicationMark before, mark) = (mark, ReplicationMark.Of(loop.Status, applier.AppliedIndex));
-                if (!waitsWhileAdvancing || stopping.IsCancellationRequested || !mark.HasAdvancedSince(before))
+                if (totalMs >= totalMsMax || stopping.IsCancellationRequested || !mark.HasAdvancedSince(before))
                 {
                     throw new ProblemException(NotConfirmed());
                 }

@@ -22,7 +22,8 @@ internal sealed class FeedConsumer : IDisposable
 
     public FeedConsumer(KafkaConnection kafka)
     {
-        _consumer = kafka.CreateWatchedConsumer(new Dictionary<string, string>
+        Transfers = new TransferWatch(kafka.Transfers);
+        var settings = new Dictionary<string, string>
         {
             // The client asks for a name; partitions that are assigned by hand have no group.
             ["group.id"] = "wiber-reader",
@@ -35,10 +36,14 @@ internal sealed class FeedConsumer : IDisposable
 
             // Where nothing is, the broker says so after this time.
             ["fetch.wait.max.ms"] = "100",
-        }).Build();
+        };
+        _consumer = kafka.CreateWatchedConsumer(settings, Transfers).Build();
         _polling = new Thread(Poll) { IsBackground = true, Name = "Kafka messages" };
         _polling.Start();
     }
+
+    /// <summary>The fetches of this consumer.</summary>
+    public TransferWatch Transfers { get; }
 
     /// <summary>Whether nobody reads from it.</summary>
     public bool IsFree => _feeds.IsEmpty;

@@ -100,7 +100,9 @@ internal sealed class PageReader(KafkaConnection kafka, TopicOffsets offsets, Fe
                 isComplete = isKnown;
                 if (!isKnown && found.Count == 0 && looked == 0)
                 {
-                    start = kafka.IsTransferring ? Environment.TickCount64 : throw BridgeProblem.Silent(kafka);
+                    start = rented.Exists(feed => feed.Consumer.Transfers.IsTransferring)
+                        ? Environment.TickCount64
+                        : throw BridgeProblem.Silent(kafka);
                     continue;
                 }
 

@@ -45,15 +45,19 @@ public sealed class CatchUpStatusTests
     [InlineData(1_000, true, false)]
     [InlineData(1_000, false, true)]
     [InlineData(0, true, true)]
-    public async Task A_default_wait_continues_while_the_follower_receives_data(long rate, bool restartsOnProgress, bool timesOut)
+    public async Task A_default_wait_continues_while_the_follower_gets_closer(long bytesPerPoll, bool restartsOnProgress, bool timesOut)
     {
         int polls = 0;
+        long lagBytes = MiB;
         await using FakeApiNode leader = await FakeApiNode.StartAsync((context, _) => FakeApiNode.JsonAsync(
-            context, """{"node":"n1","role":"leader","term":1,"commitIndex":9,"appliedIndex":9,"peers":[{"id":"n2","lagBytes":1000000}]}"""));
+            context,
+            $$"""
+            {"node":"n1","role":"leader","term":1,"commitIndex":9,"appliedIndex":9,"peers":[{"id":"n2","lagBytes":{{lagBytes -= bytesPerPoll}}}]}
+            """));
         await using FakeApiNode follower = await FakeApiNode.StartAsync((context, _) => FakeApiNode.JsonAsync(
             context,
             $$"""
-            {"node":"n2","role":"follower","term":1,"leader":"n1","appliedIndex":{{(++polls < 20 ? 1 : 9)}},"receivedBytesPerSecond":{{rate}}}
+            {"node":"n2","role":"follower","term":1,"leader":"n1","appliedIndex":{{(++polls < 20 ? 1 : 9)}},"receivedBytesPerSecond":1000}
             """));
         using var client = new WiberClient([leader.Uri, follower.Uri], new WiberClientOptions { StatusTimeout = TimeSpan.FromSeconds(30) });
         var wait = new ClusterWait(client, _ => { }) { RestartsOnProgress = restartsOnProgress };

@@ -48,7 +48,7 @@ public sealed class LogHoldTests
     {
         ulong[] limits =
         [
-            .. new (long Minute, long Sent)[] { (0, 1), (9, 2), (18, 3), (27, 3), (28, 3) }.Select(step => _hold.Limit(
+            .. new (long Minute, long Sent)[] { (0, 1), (9, 2), (18, 3), (27, 1), (28, 3) }.Select(step => _hold.Limit(
                 Removable,
                 Nobody with { Followers = [new FollowerStatus(new NodeId("n2"), LogIndex.Zero, true, step.Sent, 100)] },
                 step.Minute * MinuteMs).Value),

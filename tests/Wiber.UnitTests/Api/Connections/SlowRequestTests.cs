@@ -38,11 +38,22 @@ public sealed class SlowRequestTests
         Assert.Equal(isComplete, await reading);
     }
 
-    /// <summary>Sends large chunks for longer than the timeout, and single bytes until the reader gives up.</summary>
+    [Fact]
+    public async Task A_trickle_cannot_hold_a_large_buffer()
+    {
+        Task<LineCommand?> reading = new LineReader(_pipe.Reader, Timeout, new ResourceLimit(2 << 20)).ReadAsync(CancellationToken.None);
+        await _pipe.Writer.WriteAsync(new byte[900_000]);
+
+        await Task.Factory.StartNew(() => SendSlowly(chunkBytes: 100, reading), TaskCreationOptions.LongRunning);
+
+        Assert.StartsWith("too_slow", Assert.IsType<LineCommand.Refused>(await reading).Reason, StringComparison.Ordinal);
+    }
+
+    /// <summary>Sends large chunks for longer than the timeout, and small ones until the reader gives up.</summary>
     private void SendSlowly(int chunkBytes, Task reading)
     {
         Stream output = _pipe.Writer.AsStream();
-        TimeSpan duration = chunkBytes > 1 ? Timeout * 1.25 : TimeSpan.FromMinutes(1);
+        TimeSpan duration = chunkBytes > 100 ? Timeout * 1.25 : TimeSpan.FromMinutes(1);
         for (var clock = Stopwatch.StartNew(); clock.Elapsed < duration && !reading.IsCompleted; Thread.Sleep(100))
         {
             output.Write(Enumerable.Repeat((byte)'x', chunkBytes).ToArray());

@@ -25,7 +25,7 @@ public sealed class LineReaderTests
         var refused = Assert.IsType<LineCommand.Refused>(await ReadAsync(reader));
 
         Assert.True(refused.IsLast);
-        Assert.Equal("too_slow less than 240 bytes per second arrived for 0.05 s", refused.Reason);
+        Assert.Equal("too_slow its bytes stopped arriving, or arrived too slowly, for 0.05 s", refused.Reason);
     }
 
     [Fact]

@@ -92,6 +92,9 @@ public sealed class ArchiveClientTests
         CatchUpPosition position = default(CatchUpPosition).Next("joining", Fetched(1 << 20));
         Assert.NotEqual(position, position.Next("joining", Fetched(2 << 20)));
         Assert.Equal(position, position.Next("joining", Fetched(0)).Next("joining", Fetched(1 << 20)));
+        position = position.Next("joining", Fetched(0), new CatchUpStatus { RemainingBytes = 9 });
+        Assert.NotEqual(position, position.Next("joining", Fetched(0), new CatchUpStatus { RemainingBytes = 8 }));
+        Assert.Equal(position, position.Next("joining", Fetched(0), new CatchUpStatus { RemainingBytes = 10 }));
         Assert.Equal(
             "n4 is fetching the archive: 1.0 MiB of about 30 MiB",
             Cluster(Node("n1", new StorageStatus { ArchiveBytes = 30 << 20 }), Node("n4", Fetched(1 << 20).Storage))

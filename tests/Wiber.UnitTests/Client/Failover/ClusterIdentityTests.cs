@@ -135,14 +135,15 @@ public sealed class ClusterIdentityTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_denial_by_the_forward_proxy_is_not_retried()
+    public async Task A_denial_by_the_forward_proxy_fails_the_call_once_every_address_was_tried()
     {
         _n1.Answer = (context, _) => Task.FromResult(context.Response.StatusCode = StatusCodes.Status403Forbidden);
-        using var client = new WiberClient([new Uri($"https://{_n2.Uri.Authority}")], Options with { Proxy = _n1.Uri.ToString() });
+        using var client = new WiberClient(
+            [new Uri($"https://{_n2.Uri.Authority}"), new Uri($"https://localhost:{_n2.Uri.Port}")], Options with { Proxy = _n1.Uri.ToString() });
 
         WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(() => client.GetTopicsAsync());
 
-        Assert.StartsWith("the forward proxy denied", error.Detail, StringComparison.Ordinal);
+        Assert.StartsWith("the forward proxy denied the connection to localhost", error.Detail, StringComparison.Ordinal);
     }
 
     private async Task<FakeApiNode> StartAsync(string id, int port = 0)

@@ -15,12 +15,12 @@ public sealed class ProgressTests
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(60);
 
     [Theory]
-    [InlineData("5000", 1)]
-    [InlineData("0", 2)]
-    public async Task A_small_write_is_resent_only_if_the_leader_holds_no_write(string ageMs, int requests)
+    [InlineData("5000 5000", 1)]
+    [InlineData("5000 0", 2)]
+    public async Task A_small_write_is_resent_only_if_the_leader_holds_no_entry(string ages, int requests)
     {
         await using FakeApiNode node = await FakeApiNode.StartAsync();
-        node.Health = context => Task.FromResult(context.Response.Headers[WiberHeaders.Progress] = ageMs);
+        node.Health = context => Task.FromResult(context.Response.Headers[WiberHeaders.Progress] = ages);
         node.Answer = async (context, _) =>
         {
             await Task.Delay(node.Requests.Count > 1 ? TimeSpan.Zero : requests == 1 ? Timeout * 1.5 : Deadline, context.RequestAborted);
@@ -34,17 +34,19 @@ public sealed class ProgressTests
     }
 
     [Theory]
-    [InlineData(300_000, 290_000, true)]
-    [InlineData(300_000, 20_000, false)]
-    public void A_report_explains_any_wait_of_about_its_age(long waitedMs, long ageMs, bool isHeld)
+    [InlineData(300_000, "290000 0", true)]
+    [InlineData(300_000, "20000 0", false)]
+    [InlineData(900_000, "890000 0", false)]
+    [InlineData(900_000, "890000 890000", true)]
+    public void A_report_explains_a_wait_of_about_its_age(long waitedMs, string ages, bool isHeld)
     {
         var progress = new NodeProgress();
         using var response = new HttpResponseMessage();
-        response.Headers.Add(WiberHeaders.Progress, $"{ageMs}");
+        response.Headers.Add(WiberHeaders.Progress, ages);
 
         progress.NoteReport(response.Headers);
 
-        Assert.Equal(isHeld, progress.FindHeld(Environment.TickCount64 - waitedMs) > 0);
+        Assert.Equal(isHeld, progress.FindHeld(Environment.TickCount64 - waitedMs, bodyBytes: 1 << 20) > 0);
     }
 
     [Fact]
