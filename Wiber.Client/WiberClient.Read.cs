@@ -4,6 +4,7 @@ using System.Net.WebSockets;
 using System.Runtime.CompilerServices;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
+using Wiber.Client.Reading;
 using Wiber.Client.Transport;
 
 namespace Wiber.Client;
@@ -12,12 +13,9 @@ public sealed partial class WiberClient
 {
     private static readonly Dictionary<string, string> NewestBatches = new() { ["Accept"] = BatchFrame.NewestMediaType };
 
-    private static readonly Dictionary<string, string> EncodedMessages = new()
-    {
-        ["Accept"] = $"{StoredMessageFrame.MediaType}, application/json",
-    };
+    private static readonly Dictionary<string, string> EncodedMessages = AcceptEncoded("");
 
-    /// <summary>Messages of one answer while receiving.</summary>
+    /// <summary>Messages per page while receiving on a fast link.</summary>
     private const int ReceiveLimit = 1000;
 
     /// <summary>How long a node holds a question for messages that are not there yet, while receiving.</summary>
@@ -46,7 +44,7 @@ public sealed partial class WiberClient
     /// <param name="order">The options for timestamp order, or null for log order.</param>
     /// <param name="cancellationToken">The token to cancel the operation.</param>
     /// <exception cref="WiberApiException">The request was rejected, or no node responded in time.</exception>
-    public async Task<FetchAnswer> FetchAsync(
+    public Task<FetchAnswer> FetchAsync(
         string topic,
         FetchStart start,
         int limit = 100,
@@ -55,16 +53,30 @@ public sealed partial class WiberClient
         MessageFilter? filter = null,
         ReadConsistency consistency = ReadConsistency.Local,
         TimestampOrder? order = null,
+        CancellationToken cancellationToken = default) =>
+        FetchPageAsync(
+            topic, new PageRequest(start, limit, Wait: wait ?? TimeSpan.Zero), partition, filter, consistency, order, cancellationToken);
+
+    internal async Task<FetchAnswer> FetchPageAsync(
+        string topic,
+        PageRequest page,
+        int? partition,
+        MessageFilter? filter = null,
+        ReadConsistency consistency = ReadConsistency.Local,
+        TimestampOrder? order = null,
         CancellationToken cancellationToken = default)
     {
-        TimeSpan waiting = wait ?? TimeSpan.Zero;
+        (FetchStart start, int limit, int? bytesMax, TimeSpan waiting) = page;
+        Dictionary<string, string> accept = bytesMax is null
+            ? EncodedMessages
+            : AcceptEncoded(string.Create(CultureInfo.InvariantCulture, $";bytes={bytesMax}"));
         string limitPart = start.IsLast
             ? ""
             : string.Create(CultureInfo.InvariantCulture, $"&limit={limit}&waitMs={(long)waiting.TotalMilliseconds}");
         string partitionPart = partition is null ? "" : string.Create(CultureInfo.InvariantCulture, $"&partition={partition}");
         string query = $"{start}{limitPart}{partitionPart}{filter?.ToQuery()}{Query(consistency)}{order?.ToQuery()}";
         byte[] answer = await _sender.SendAsync(
-            Get($"{TopicPath(topic)}/messages?{query}", waiting) with { Headers = EncodedMessages },
+            Get($"{TopicPath(topic)}/messages?{query}", waiting) with { Headers = accept },
             cancellationToken).ConfigureAwait(false);
         return ReadMessages(topic, answer);
     }
@@ -101,6 +113,7 @@ public sealed partial class WiberClient
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         TopicPosition? position = null;
+        await using PageReader pages = OpenPages(topic, partition, filter, order: null, cancellationToken);
 
         // The first answer tells where `earliest` or `latest` is, so it must not wait for a message that may not come.
         TimeSpan wait = TimeSpan.Zero;
@@ -108,8 +121,7 @@ public sealed partial class WiberClient
         {
             long asked = Environment.TickCount64;
             FetchStart from = position is null ? start : FetchStart.At(position);
-            if (await FetchIfThereAsync(topic, from, wait, partition, filter, null, waitsForMajority, cancellationToken)
-                .ConfigureAwait(false) is not { } answer)
+            if (await FetchIfThereAsync(pages, from, wait, waitsForMajority, cancellationToken).ConfigureAwait(false) is not { } answer)
             {
                 (start, wait) = (start.InNewTopic(), ReceiveWait);
                 continue;
@@ -118,6 +130,7 @@ public sealed partial class WiberClient
             var before = position ?? new TopicPosition();
             TopicPosition answered = answer.GetPosition(partition);
             before.Enter(answered);
+            pages.Prefetch(FetchStart.At(answered));
             foreach (Message message in answer.Messages)
             {
                 // A node that is behind or in error must not lead back.
@@ -167,11 +180,11 @@ public sealed partial class WiberClient
         [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(order);
+        await using PageReader pages = OpenPages(topic, partition, filter, order, cancellationToken);
         TimeSpan wait = TimeSpan.Zero;
         while (true)
         {
-            if (await FetchIfThereAsync(topic, start, wait, partition, filter, order, waitsForMajority: true, cancellationToken)
-                .ConfigureAwait(false) is not { } answer)
+            if (await FetchIfThereAsync(pages, start, wait, waitsForMajority: true, cancellationToken).ConfigureAwait(false) is not { } answer)
             {
                 (start, wait) = (start.InNewTopic(), ReceiveWait);
                 continue;
@@ -198,9 +211,7 @@ public sealed partial class WiberClient
     /// </summary>
     internal async Task<FetchAnswer> FetchSurelyAsync(
         string topic,
-        FetchStart start,
-        int limit,
-        TimeSpan? wait = null,
+        PageRequest page,
         int? partition = null,
         MessageFilter? filter = null,
         ReadConsistency consistency = ReadConsistency.Local,
@@ -208,7 +219,7 @@ public sealed partial class WiberClient
         CancellationToken cancellationToken = default)
     {
         Task<FetchAnswer> FetchAsync(ReadConsistency asked) =>
-            this.FetchAsync(topic, start, limit, wait, partition, filter, asked, order, cancellationToken);
+            FetchPageAsync(topic, page, partition, filter, asked, order, cancellationToken);
 
         try
         {
@@ -242,33 +253,38 @@ public sealed partial class WiberClient
     /// timestamps.
     /// </summary>
     /// <exception cref="WiberApiException">It is damaged.</exception>
-    internal static FetchAnswer ReadMessages(string topic, ReadOnlySpan<byte> answer) =>
-        EncodedAnswer.TryTakeDocument(ref answer, out ReadOnlySpan<byte> document)
+    internal static FetchAnswer ReadMessages(string topic, ReadOnlySpan<byte> answer)
+    {
+        ReadOnlySpan<byte> frames = answer;
+        return EncodedAnswer.TryTakeDocument(ref frames, out ReadOnlySpan<byte> document)
             ? Read(document, WiberJsonContext.Default.FetchAnswer) with
             {
-                Messages = EncodedAnswer.ReadMessages(topic, answer) ?? throw NotOfThisApi(null),
+                Messages = EncodedAnswer.ReadMessages(topic, frames, answer[0] == EncodedAnswer.RunsMark) ?? throw NotOfThisApi(null),
+                ResponseBytes = answer.Length,
             }
-            : Read(answer, WiberJsonContext.Default.FetchAnswer);
+            : Read(answer, WiberJsonContext.Default.FetchAnswer) with { ResponseBytes = answer.Length };
+    }
+
+    private static Dictionary<string, string> AcceptEncoded(string parameters) =>
+        new() { ["Accept"] = $"{StoredMessageFrame.MediaType};runs=true{parameters}, application/json" };
+
+    private PageReader OpenPages(
+        string topic, int? partition, MessageFilter? filter, TimestampOrder? order, CancellationToken cancellationToken) => new(
+            (page, token) => FetchSurelyAsync(topic, page, partition, filter, order: order, cancellationToken: token),
+            FitToDeadline(TransferSizer.DownloadTarget),
+            ReceiveLimit,
+            readers: 1,
+            cancellationToken);
 
     /// <summary>Reads once while receiving; nothing if there is no such topic.</summary>
     private async Task<FetchAnswer?> FetchIfThereAsync(
-        string topic,
-        FetchStart start,
-        TimeSpan wait,
-        int? partition,
-        MessageFilter? filter,
-        TimestampOrder? order,
-        bool waitsForMajority,
-        CancellationToken cancellationToken)
+        PageReader pages, FetchStart start, TimeSpan wait, bool waitsForMajority, CancellationToken cancellationToken)
     {
         while (true)
         {
             try
             {
-                return await WaitForClusterAsync(
-                    () => FetchSurelyAsync(
-                        topic, start, ReceiveLimit, wait, partition, filter, order: order, cancellationToken: cancellationToken),
-                    cancellationToken).ConfigureAwait(false);
+                return await WaitForClusterAsync(() => pages.FetchAsync(start, wait), cancellationToken).ConfigureAwait(false);
             }
             catch (WiberApiException error) when (error.Code == WiberErrorCodes.UnknownTopic)
             {

@@ -123,6 +123,13 @@ public sealed partial class WiberClient : IDisposable
     /// <summary>The cluster as its nodes last described it; null before the first response, and with nodes of older releases.</summary>
     internal ClusterView? View => _routes.View;
 
+    /// <summary>When a request of this client last advanced, in <see cref="Environment.TickCount64"/> milliseconds.</summary>
+    internal long LastProgress => _exchange.Health.LastProgress;
+
+    /// <summary>Shortens the target duration of a transfer so that it fits well within a deadline that the caller set.</summary>
+    internal TimeSpan FitToDeadline(TimeSpan target) =>
+        _options.Deadline / 4 is { Ticks: > 0 } share && share < target ? share : target;
+
     /// <summary>Uses a new <see cref="ProducerId"/> for later publishes. Publishes in flight keep theirs.</summary>
     public void RenewProducerId() => Interlocked.Exchange(ref _window, new PublishWindow()).Retire();
 

@@ -183,11 +183,14 @@ internal sealed class EncodedMessage(byte[] frame)
 /// <summary>Reads the answer of a node in which messages are encoded, see <see cref="StoredMessageFrame"/>.</summary>
 internal static class EncodedAnswer
 {
+    /// <summary>The first byte of a response that omits the frame headers within a run of consecutive messages.</summary>
+    public const byte RunsMark = StoredMessageFrame.Mark + 1;
+
     /// <summary>Takes the JSON document off an answer; false if it is JSON as a whole, or damaged.</summary>
     public static bool TryTakeDocument(ref ReadOnlySpan<byte> answer, out ReadOnlySpan<byte> document)
     {
         document = default;
-        if (answer.Length < StoredMessageFrame.MarkBytes || answer[0] != StoredMessageFrame.Mark)
+        if (answer.Length < StoredMessageFrame.MarkBytes || answer[0] is not (StoredMessageFrame.Mark or RunsMark))
         {
             return false;
         }
@@ -205,24 +208,32 @@ internal static class EncodedAnswer
     }
 
     /// <summary>Reads the messages behind it; null if one is damaged.</summary>
-    public static List<Message>? ReadMessages(string topic, ReadOnlySpan<byte> frames)
+    public static List<Message>? ReadMessages(string topic, ReadOnlySpan<byte> frames, bool hasRuns)
     {
         var messages = new List<Message>();
+        StoredMessageFrame stored = default;
         while (!frames.IsEmpty)
         {
-            if (frames.Length < StoredMessageFrame.HeaderBytes)
+            int runBytes = 0;
+            if ((hasRuns && Varint.Read(ref frames, out runBytes) != MessageBatchError.None)
+                || (runBytes == 0 ? frames.Length < StoredMessageFrame.HeaderBytes : messages.Count == 0))
             {
                 return null;
             }
 
-            StoredMessageFrame stored = StoredMessageFrame.Read(frames);
-            ReadOnlySpan<byte> rest = frames[StoredMessageFrame.HeaderBytes..];
+            stored = runBytes == 0 ? StoredMessageFrame.Read(frames) : stored with
+            {
+                MessageBytes = runBytes, Offset = stored.Offset + 1, HybridTime = stored.HybridTime + 1, Position = stored.Position + 1,
+            };
+            ReadOnlySpan<byte> rest = runBytes == 0 ? frames[StoredMessageFrame.HeaderBytes..] : frames;
             if ((uint)stored.MessageBytes > rest.Length || !CanBeDecoded(stored, rest[..stored.MessageBytes]))
             {
                 return null;
             }
 
-            byte[] frame = frames[..(StoredMessageFrame.HeaderBytes + stored.MessageBytes)].ToArray();
+            byte[] frame = new byte[StoredMessageFrame.HeaderBytes + stored.MessageBytes];
+            stored.Write(frame);
+            rest[..stored.MessageBytes].CopyTo(frame.AsSpan(StoredMessageFrame.HeaderBytes));
             messages.Add(new Message(topic, stored.Partition, stored.Offset, new EncodedMessage(frame)));
             frames = rest[stored.MessageBytes..];
         }

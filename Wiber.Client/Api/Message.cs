@@ -339,6 +339,9 @@ public sealed record FetchAnswer
     /// <summary>Gets the number of messages held in the reordering window of a timestamp-ordered read.</summary>
     public int Held { get; init; }
 
+    /// <summary>The size of the response body.</summary>
+    internal int ResponseBytes { get; init; }
+
     /// <summary>
     /// Returns the position to fetch next. For a timestamp-ordered read, this is the position up to which everything was
     /// delivered; continue such a read with <see cref="Cursor"/>.

@@ -41,13 +41,14 @@ public sealed class GroupConsumer : IAsyncDisposable
         bool isParallel = options.Parallel > 1;
         _partitions = new OwnedPartitions(isParallel);
         _committer = new OffsetCommitter(requests, options, _partitions);
-        var fetcher = new PartitionFetcher(client, options.Start, _partitions, _fetched.Writer);
+        var stalls = new StallWatch(options, _stop.Token);
+        var fetcher = new PartitionFetcher(client, options.Start, _partitions, _fetched.Writer, stalls);
         _attempts = new AttemptCounter(requests, options, _partitions, _committer, fetcher, _stop.Token);
         _handout = new MessageHandout(_fetched.Reader, _partitions, _committer, _attempts, Group, options.Delivery);
         _parallel = isParallel ? new ParallelHandler(_fetched.Reader, _partitions, _attempts, Group, options.Parallel) : null;
-        _queue = options.Queue ? new QueueWorker(client, requests, options, _attempts.Report) : null;
+        _queue = options.Queue ? new QueueWorker(client, requests, options, stalls, _attempts.Report) : null;
         _keeper = new MembershipKeeper(
-            requests, joined, options.SessionTimeout, _partitions, fetcher, _committer, _attempts, _queue);
+            requests, joined, options.SessionTimeout, _partitions, fetcher, _committer, _attempts, _queue, stalls);
         _idle = new IdleMemberWatch(client, requests, options, _partitions);
     }
 
@@ -117,7 +118,9 @@ public sealed class GroupConsumer : IAsyncDisposable
         }
 
         consumer._keeping = Task.WhenAll(
-            consumer.RunAsync(consumer._keeper.KeepAsync), consumer.RunAsync(consumer._idle.WatchAsync));
+            consumer.RunAsync(consumer._keeper.KeepAsync),
+            consumer.RunAsync(consumer._keeper.KeepAliveAsync),
+            consumer.RunAsync(consumer._idle.WatchAsync));
         return consumer;
     }
 
@@ -428,6 +431,14 @@ public sealed record GroupConsumerOptions
     /// thread, even before <see cref="GroupConsumer.JoinAsync"/> returns. It is never called in a queue.
     /// </summary>
     public Action? OnNoPartitions { get; init; }
+
+    /// <summary>
+    /// Gets a callback that receives the reason when the consumer is stalled, and null when it has recovered. A consumer is
+    /// stalled when its fetches, leases, heartbeats or commits have failed for half of <see cref="SessionTimeout"/>; it keeps
+    /// retrying. One that has nothing to read, or whose response is still arriving, is not stalled. The callback can run on any
+    /// thread, and must not block or throw.
+    /// </summary>
+    public Action<string?>? OnStall { get; init; }
 
     /// <summary>Refuses what no consumer can do.</summary>
     /// <exception cref="ArgumentException">It cannot.</exception>

@@ -18,12 +18,17 @@ internal sealed class MembershipKeeper(
     PartitionFetcher fetcher,
     OffsetCommitter committer,
     AttemptCounter attempts,
-    QueueWorker? queue)
+    QueueWorker? queue,
+    StallWatch stalls)
 {
     private const int BeatsPerSession = 3;
 
-    private GroupAssignment _assignment = joined;
-    private bool _mustJoin;
+    /// <summary>The share of the session timeout after which a heartbeat is overdue. Two intervals still fit into a session.</summary>
+    private const double OverdueShare = 0.4;
+
+    private volatile GroupAssignment _assignment = joined;
+    private volatile bool _mustJoin;
+    private long _lastBeat = Stopwatch.GetTimestamp();
 
     /// <summary>Begins with partitions that are new, and ends with those that are gone.</summary>
     /// <param name="assignment">What a node says that the consumer has.</param>
@@ -52,6 +57,7 @@ internal sealed class MembershipKeeper(
         long lastCommit = Environment.TickCount64;
         while (true)
         {
+            long start = Stopwatch.GetTimestamp();
             try
             {
                 if (_mustJoin)
@@ -68,6 +74,8 @@ internal sealed class MembershipKeeper(
                     lastCommit = Environment.TickCount64;
                     await committer.CommitAsync(stopping).ConfigureAwait(false);
                 }
+
+                stalls.Clear(this);
             }
             catch (WiberApiException error) when (GroupErrors.IsGivenUp(error) || error.IsTransient)
             {
@@ -77,8 +85,43 @@ internal sealed class MembershipKeeper(
                     queue?.EndSession();
                     _mustJoin = true;
                 }
+                else
+                {
+                    stalls.NoteFailure(this, start, "send heartbeats or commits", error.Message);
+                }
 
                 await Task.Delay(RequestLimits.RetryPause, stopping).ConfigureAwait(false);
+            }
+        }
+    }
+
+    /// <summary>
+    /// Sends a heartbeat whenever <see cref="KeepAsync"/> is overdue, because it waits for a slow commit, or for a response that is
+    /// queued behind fetched data.
+    /// </summary>
+    /// <exception cref="OperationCanceledException">It was stopped.</exception>
+    public async Task KeepAliveAsync(CancellationToken stopping)
+    {
+        TimeSpan interval = sessionTimeout * OverdueShare;
+        while (true)
+        {
+            TimeSpan left = interval - Stopwatch.GetElapsedTime(Volatile.Read(ref _lastBeat));
+            if (left > TimeSpan.Zero || _mustJoin)
+            {
+                await Task.Delay(left > TimeSpan.Zero ? left + TimeSpan.FromMilliseconds(1) : interval, stopping).ConfigureAwait(false);
+                continue;
+            }
+
+            // The node counts the request's arrival, so the next one must not wait for this response either.
+            using var next = CancellationTokenSource.CreateLinkedTokenSource(stopping);
+            next.CancelAfter(interval);
+            try
+            {
+                await SendHeartbeatAsync(released: null, TimeSpan.Zero, next.Token).ConfigureAwait(false);
+            }
+            catch (Exception error) when (error is WiberApiException or OperationCanceledException)
+            {
+                // Only KeepAsync acts on assignments and errors.
             }
         }
     }
@@ -122,16 +165,23 @@ internal sealed class MembershipKeeper(
             await pause.CancelAsync().ConfigureAwait(false);
         }
 
-        var heartbeat = new GroupHeartbeat
-        {
-            JoinedAt = _assignment.JoinedAt,
-            Generation = _assignment.Generation,
-            Released = released.Length > 0 ? released : null,
-        };
         wait = ending.Length + released.Length > 0 ? TimeSpan.Zero : wait;
-        long sentAt = Stopwatch.GetTimestamp();
-        Take(await requests.HeartbeatAsync(heartbeat, wait, stopping).ConfigureAwait(false), stopping);
-        queue?.ConfirmSession(sentAt);
+        Take(await SendHeartbeatAsync(released.Length > 0 ? released : null, wait, stopping).ConfigureAwait(false), stopping);
+    }
+
+    private Task<GroupAssignment> SendHeartbeatAsync(PartitionRef[]? released, TimeSpan wait, CancellationToken cancellationToken)
+    {
+        Volatile.Write(ref _lastBeat, Stopwatch.GetTimestamp());
+
+        // The timer is read before the assignment, so that a response never confirms a later session.
+        return queue?.Timer.ConfirmAsync(SendAsync) ?? SendAsync();
+
+        Task<GroupAssignment> SendAsync()
+        {
+            GroupAssignment known = _assignment;
+            var heartbeat = new GroupHeartbeat { JoinedAt = known.JoinedAt, Generation = known.Generation, Released = released };
+            return requests.HeartbeatAsync(heartbeat, wait, cancellationToken);
+        }
     }
 
     /// <summary>Commits and drops partitions that have no message in flight.</summary>

@@ -20,6 +20,17 @@ internal sealed class OwnedPartitions(bool isParallel = false)
     /// </summary>
     public object Gate { get; } = new();
 
+    public int Count
+    {
+        get
+        {
+            lock (Gate)
+            {
+                return _partitions.Count;
+            }
+        }
+    }
+
     /// <summary>All of them, as they are now.</summary>
     public OwnedPartition[] ToArray()
     {

@@ -1,4 +1,5 @@
 using Wiber.Client.Api;
+using Wiber.Client.Messages;
 using Wiber.Client.Publishing;
 
 namespace Wiber.Client.Importing;
@@ -26,8 +27,8 @@ internal sealed class ChunkJoiner(bool hasPartition)
     private long _messages;
     private long _bytes;
 
-    /// <summary>The longest expected duration of a request. On a slow link, a large request would exceed its timeout.</summary>
-    public TimeSpan DurationMax { get; init; } = TimeSpan.FromMilliseconds(250);
+    /// <summary>How long a request should take.</summary>
+    public TimeSpan DurationMax { get; init; } = TransferSizer.UploadTarget;
 
     /// <summary>Sets the limits of the next request from the previous one.</summary>
     /// <param name="summary">

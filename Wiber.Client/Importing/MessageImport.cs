@@ -1,5 +1,6 @@
 using System.Text.Unicode;
 using Wiber.Client.Api;
+using Wiber.Client.Messages;
 using Wiber.Client.Text;
 
 namespace Wiber.Client.Importing;
@@ -73,7 +74,7 @@ public sealed class MessageImport(string topic)
         var sender = new LineSender(
             (messages, token) => client.PublishAsync(topic, messages, Acks, Partition, token), format, acknowledged)
         {
-            Joiner = new ChunkJoiner(hasPartition: Partition is not null),
+            Joiner = new ChunkJoiner(hasPartition: Partition is not null) { DurationMax = client.FitToDeadline(TransferSizer.UploadTarget) },
         };
         return sender.SendAsync(input, new LineChunkOptions { Linger = Linger }, cancellationToken);
     }

@@ -13,6 +13,9 @@ namespace Wiber.Client.Messages;
 /// 40 u64 log index             48 u32 position       52 u16 clock bound (see <see cref="Messages.ClockBound"/>)
 /// 54 the message, as <see cref="MessageView"/> reads it
 /// </code>
+/// If the media type in <c>Accept</c> has the parameter <c>runs</c>, a node may start with <see cref="Mark"/> + 1 and put a varint
+/// before each message: 0 if a frame follows, or the size of a message without a frame header. Such a message is the next one of
+/// the previous message's batch, so its offset, hybrid time and position are higher by one.
 /// </summary>
 public readonly ref struct StoredMessageFrame
 {

@@ -1,5 +1,7 @@
+using System.Diagnostics;
 using System.Threading.Channels;
 using Wiber.Client.Api;
+using Wiber.Client.Messages;
 
 namespace Wiber.Client.Publishing;
 
@@ -11,12 +13,16 @@ namespace Wiber.Client.Publishing;
 /// <remarks>
 /// Only one request is in flight, because nodes store a producer's requests in the order of their arrival: a retry would be
 /// overtaken. If a request is rejected because of its content, its items are resent one by one, so that only the invalid ones
-/// fail.
+/// fail. Within the limits of the options, the size of a request follows the measured rate, so that it takes about a second.
 /// </remarks>
 /// <typeparam name="TState">The caller's value for an item, which is returned with the item's result.</typeparam>
 public sealed class MessageBatcher<TState> : IAsyncDisposable
 {
+    /// <summary>Half of a node's limit, because the size of a message is an estimate.</summary>
+    private const int RequestSizeMax = MessageBatchLimits.BatchBytesMax / 2;
+
     private readonly Channel<Item> _queue;
+    private readonly TransferSizer _sizer;
     private readonly CancellationTokenSource _stop;
     private readonly Func<IReadOnlyList<OutgoingMessage>, CancellationToken, Task<IReadOnlyList<PublishAnswer>>> _publish;
     private readonly Func<BatchResult<TState>, ValueTask> _report;
@@ -47,6 +53,7 @@ public sealed class MessageBatcher<TState> : IAsyncDisposable
         _publish = publish;
         _report = report;
         _options = options;
+        _sizer = new TransferSizer(options.RequestDuration, TransferSizer.FirstBytes, Math.Max(RequestSizeMax, options.RequestBytesMax));
         _queue = Channel.CreateBounded<Item>(
             new BoundedChannelOptions(options.QueuedMax)
             {
@@ -160,12 +167,14 @@ public sealed class MessageBatcher<TState> : IAsyncDisposable
     /// <summary>Dequeues either a flush, which it returns, or the items of the next request.</summary>
     private TaskCompletionSource? Collect(List<Item> request)
     {
-        (int count, long bytes) = (0, 0);
+        (int count, long bytes, long size) = (0, 0, 0);
         while (_queue.Reader.TryPeek(out Item next))
         {
             count += next.Messages.Count;
             bytes += next.Bytes;
-            if (request.Count > 0 && !(count <= _options.RequestMessagesMax && bytes <= _options.RequestBytesMax && Joins(next)))
+            size += next.Size;
+            bool fits = count <= _options.RequestMessagesMax && bytes <= _options.RequestBytesMax && size <= _sizer.Bytes;
+            if (request.Count > 0 && !(fits && Joins(next)))
             {
                 break;
             }
@@ -200,7 +209,9 @@ public sealed class MessageBatcher<TState> : IAsyncDisposable
         try
         {
             _stop.Token.ThrowIfCancellationRequested();
+            long sentAt = Stopwatch.GetTimestamp();
             result = new BatchResult<TState>(states, await _publish(messages, _stop.Token).ConfigureAwait(false), null);
+            _sizer.NoteTransfer(request.Sum(item => item.Size), Stopwatch.GetElapsedTime(sentAt));
         }
         catch (Exception error)
             when (request.Count > 1
@@ -215,6 +226,7 @@ public sealed class MessageBatcher<TState> : IAsyncDisposable
         }
         catch (Exception error)
         {
+            _sizer.NoteFailure();
             result = new BatchResult<TState>(states, [], error);
         }
 
@@ -225,10 +237,17 @@ public sealed class MessageBatcher<TState> : IAsyncDisposable
     private readonly record struct Item(
         IReadOnlyList<OutgoingMessage> Messages, long Bytes, TState State, TaskCompletionSource? Flushed = null)
     {
+        /// <summary>The approximate size in a request, which includes more than the payloads.</summary>
+        public long Size { get; private init; } = Bytes;
+
         public static Item Of(OutgoingMessage message, TState state)
         {
             ArgumentNullException.ThrowIfNull(message);
-            return new Item([message], message.Payload.Length, state);
+            long fields = (message.Id?.Length ?? 0) + (message.Key?.Length ?? message.KeyBytes?.Length ?? 0)
+                + (message.Sender?.Length ?? 0) + (message.Recipient?.Length ?? 0) + (message.ContentType?.Length ?? 0)
+                + (message.Headers?.Sum(header => header.Key.Length + header.Value?.Length) ?? 0)
+                + (message.HeaderList?.Sum(header => header.Name?.Length + (header.Bytes?.Length ?? header.Value?.Length)) ?? 0);
+            return new Item([message], message.Payload.Length, state) { Size = message.Payload.Length + fields };
         }
     }
 }
@@ -244,6 +263,9 @@ public sealed class MessageBatcherOptions(int queuedMax, int requestMessagesMax,
     /// caller. This saves two thread switches, but a continuation that blocks then stops the batcher. The default is false.
     /// </summary>
     public bool AllowSynchronousContinuations { get; init; }
+
+    /// <summary>How long a request should take.</summary>
+    internal TimeSpan RequestDuration { get; init; } = TransferSizer.UploadTarget;
 
     internal int QueuedMax => queuedMax;
 

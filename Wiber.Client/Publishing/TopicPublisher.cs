@@ -1,4 +1,5 @@
 using Wiber.Client.Api;
+using Wiber.Client.Messages;
 
 namespace Wiber.Client.Publishing;
 
@@ -10,7 +11,8 @@ namespace Wiber.Client.Publishing;
 public sealed class TopicPublisher : IAsyncDisposable
 {
     private readonly MessageBatcher<TaskCompletionSource<PublishAnswer>> _batcher;
-    private readonly TimeSpan _closeTimeout;
+    private readonly TopicPublisherOptions _options;
+    private readonly WiberClient? _client;
 
     /// <summary>Initializes a new instance for a topic.</summary>
     /// <param name="client">The client that sends the requests. It must outlive the publisher.</param>
@@ -19,19 +21,24 @@ public sealed class TopicPublisher : IAsyncDisposable
     public TopicPublisher(WiberClient client, string topic, TopicPublisherOptions? options = null)
         : this(
             (messages, token) => client.PublishAsync(topic, messages, options?.Acks, options?.Partition, token),
-            options ?? new TopicPublisherOptions())
+            options ?? new TopicPublisherOptions(),
+            client)
     {
     }
 
     internal TopicPublisher(
         Func<IReadOnlyList<OutgoingMessage>, CancellationToken, Task<IReadOnlyList<PublishAnswer>>> publish,
-        TopicPublisherOptions options)
+        TopicPublisherOptions options,
+        WiberClient? client = null)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(options.WaitingMax, 1);
         ArgumentOutOfRangeException.ThrowIfLessThan(options.RequestMessagesMax, 1);
         ArgumentOutOfRangeException.ThrowIfLessThan(options.RequestBytesMax, 1);
-        _closeTimeout = options.ClosePatience;
-        var limits = new MessageBatcherOptions(options.WaitingMax, options.RequestMessagesMax, options.RequestBytesMax);
+        (_options, _client) = (options, client);
+        var limits = new MessageBatcherOptions(options.WaitingMax, options.RequestMessagesMax, options.RequestBytesMax)
+        {
+            RequestDuration = client?.FitToDeadline(TransferSizer.UploadTarget) ?? TransferSizer.UploadTarget,
+        };
         _batcher = new MessageBatcher<TaskCompletionSource<PublishAnswer>>(publish, Complete, limits);
     }
 
@@ -75,7 +82,16 @@ public sealed class TopicPublisher : IAsyncDisposable
     /// </summary>
     public async ValueTask DisposeAsync()
     {
-        await _batcher.CompleteAsync(_closeTimeout).ConfigureAwait(false);
+        long start = Environment.TickCount64;
+        Task completed = _batcher.CompleteAsync(_options.CloseDeadline ?? Timeout.InfiniteTimeSpan);
+        TimeSpan left = _options.CloseDeadline is null ? _options.CloseIdleMax : Timeout.InfiniteTimeSpan;
+        do
+        {
+            await completed.WaitAsync(left).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            left = _options.CloseIdleMax - TimeSpan.FromMilliseconds(Environment.TickCount64 - Math.Max(start, _client?.LastProgress ?? 0));
+        }
+        while (!completed.IsCompleted && left > TimeSpan.Zero);
+
         await _batcher.DisposeAsync().ConfigureAwait(false);
     }
 
@@ -118,12 +134,24 @@ public sealed record TopicPublisherOptions
     /// <summary>Gets the maximum number of queued messages. Further calls wait for space. The default is 10,000.</summary>
     public int WaitingMax { get; init; } = 10_000;
 
-    /// <summary>Gets the maximum number of messages per request. The default is 1,000.</summary>
-    public int RequestMessagesMax { get; init; } = 1_000;
+    /// <summary>Gets the maximum number of messages per request. The default is 5,000.</summary>
+    public int RequestMessagesMax { get; init; } = 5_000;
 
     /// <summary>Gets the maximum payload bytes per request. A larger message is sent alone. The default is 1 MiB.</summary>
     public int RequestBytesMax { get; init; } = 1024 * 1024;
 
-    /// <summary>Gets how long disposal waits for queued messages to be acknowledged. The default is 10 seconds.</summary>
-    public TimeSpan ClosePatience { get; init; } = TimeSpan.FromSeconds(10);
+    /// <summary>
+    /// Gets how long disposal waits for queued messages to be acknowledged. A value that you set is a deadline. By default,
+    /// disposal waits until the client has made no progress for 10 seconds.
+    /// </summary>
+    public TimeSpan ClosePatience
+    {
+        get => CloseDeadline ?? CloseIdleMax;
+        init => CloseDeadline = value;
+    }
+
+    /// <summary>The value of <see cref="ClosePatience"/> if the caller set it.</summary>
+    internal TimeSpan? CloseDeadline { get; private init; }
+
+    internal TimeSpan CloseIdleMax { get; init; } = TimeSpan.FromSeconds(10);
 }

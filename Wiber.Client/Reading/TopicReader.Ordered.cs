@@ -17,10 +17,11 @@ public sealed partial class TopicReader
         FetchStart start, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         TopicPosition end = (await source.FetchAsync(FetchStart.Latest, 1, cancellationToken).ConfigureAwait(false)).GetPosition();
+        await using PageReader pages = OpenPages(cancellationToken);
         long lastProgress = Environment.TickCount64;
         while (true)
         {
-            FetchAnswer answer = await source.FetchAsync(start, FetchLimit, cancellationToken).ConfigureAwait(false);
+            FetchAnswer answer = await pages.FetchAsync(start).ConfigureAwait(false);
             foreach (Message message in answer.Messages.Where(end.HasPassed))
             {
                 yield return message;
@@ -54,12 +55,13 @@ public sealed partial class TopicReader
         FetchStart start, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         string? told = null;
+        await using PageReader pages = OpenPages(cancellationToken);
         while (true)
         {
             FetchAnswer? answer = null;
             try
             {
-                answer = await source.FetchAsync(start, FetchLimit, cancellationToken).ConfigureAwait(false);
+                answer = await pages.FetchAsync(start).ConfigureAwait(false);
                 told = null;
             }
             catch (WiberApiException error) when (MayPass(error))

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Wiber.Client.Api;
+using Wiber.Client.Messages;
 
 namespace Wiber.Client.Reading;
 
@@ -24,12 +25,18 @@ public sealed partial class TopicReader(IMessageSource source, Action<string> re
         TopicPosition end = latest.GetPosition();
         var position = new TopicPosition();
         FetchStart next = start;
+        await using PageReader pages = OpenPages(cancellationToken);
         long lastProgress = Environment.TickCount64;
         while (true)
         {
-            FetchAnswer answer = await source.FetchAsync(next, FetchLimit, cancellationToken).ConfigureAwait(false);
+            FetchAnswer answer = await pages.FetchAsync(next).ConfigureAwait(false);
             TopicPosition answered = answer.GetPosition();
             position.Enter(answered);
+            if (!answered.HasReached(end))
+            {
+                pages.Prefetch(FetchStart.At(answered));
+            }
+
             foreach (Message message in answer.Messages)
             {
                 // Another node may answer than before; none may lead back, and what came after the end is not asked for.
@@ -137,6 +144,17 @@ public sealed partial class TopicReader(IMessageSource source, Action<string> re
     private static bool MayPass(WiberApiException error) =>
         error.IsTransient || error.Code == WiberErrorCodes.UnknownTopic;
 
+    private PageReader OpenPages(CancellationToken cancellationToken)
+    {
+        var cluster = source as ClusterSource;
+        return new PageReader(
+            (page, token) => cluster?.FetchPageAsync(page, token) ?? source.FetchAsync(page.Start, page.Limit, token),
+            cluster?.PageDuration ?? TransferSizer.DownloadTarget,
+            FetchLimit,
+            readers: 1,
+            cancellationToken);
+    }
+
     /// <summary>The position that a start means now, and what was told last.</summary>
     private async Task<(TopicPosition Position, string? Told)> FindAsync(FetchStart start, CancellationToken cancellationToken)
     {
@@ -207,17 +225,14 @@ public sealed class ClusterSource(
     TimestampOrder? order = null)
     : IMessageSource
 {
+    internal TimeSpan PageDuration => client.FitToDeadline(TransferSizer.DownloadTarget);
+
     public Task<FetchAnswer> FetchAsync(FetchStart start, int limit, CancellationToken cancellationToken) =>
-        client.FetchSurelyAsync(
-            topic,
-            start,
-            limit,
-            partition: partition,
-            filter: filter,
-            consistency: consistency,
-            order: order,
-            cancellationToken: cancellationToken);
+        FetchPageAsync(new PageRequest(start, limit), cancellationToken);
 
     public IAsyncEnumerable<Message> ReceiveAsync(FetchStart start, CancellationToken cancellationToken) =>
         client.ReceiveAsync(topic, start, partition, filter, waitsForMajority: false, cancellationToken);
+
+    internal Task<FetchAnswer> FetchPageAsync(PageRequest page, CancellationToken cancellationToken) =>
+        client.FetchSurelyAsync(topic, page, partition, filter, consistency, order, cancellationToken);
 }

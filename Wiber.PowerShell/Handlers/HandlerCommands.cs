@@ -166,6 +166,7 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
             TimeLimit = (TimeSpan?)TimeLimit,
             OnFailure = failures.Add,
             OnNoPartitions = idle.Raise,
+            OnStall = reason => failures.Stall = reason,
             Retry = new RetryOptions
             {
                 Attempts = Attempts,
@@ -242,6 +243,11 @@ public sealed class GetWiberHandlerCommand : WiberCommand
         foreach (HandlerRun run in HandlerList.Find(Session.Id).Where(each => pattern.IsMatch(each.Topic)))
         {
             run.Idle.WriteOnce(this);
+            if (run.Stall is { } stall)
+            {
+                WriteWarning($"handler {run.Id} of topic {run.Topic}: {stall}");
+            }
+
             WriteObject(Await(run.DescribeAsync));
         }
     }

@@ -67,6 +67,9 @@ internal sealed class HandlerRun
     /// <summary>The warning that the handler has no partition.</summary>
     public required PendingWarning Idle { get; init; }
 
+    /// <summary>Why the running handler's consumer is stalled, or null.</summary>
+    public string? Stall => _handling.IsCompleted ? null : _failures.Stall;
+
     /// <summary>What it did so far.</summary>
     /// <param name="cancellationToken">Gives up asking for the lag.</param>
     public async Task<WiberHandler> DescribeAsync(CancellationToken cancellationToken)
@@ -95,7 +98,7 @@ internal sealed class HandlerRun
             Failures = _failures.Count,
             DeadLetters = _failures.DeadLetters,
             Lag = lag,
-            LastError = _handling.Exception?.InnerException?.Message ?? _failures.LastReason,
+            LastError = _handling.Exception?.InnerException?.Message ?? Stall ?? _failures.LastReason,
             Warnings = _script.Warnings.ToArray(),
             Output = _script.Output.ToArray(),
             Parallel = _settings.Parallel,
@@ -167,6 +170,9 @@ internal sealed class HandlerFailures
     private long _count;
     private long _deadLetters;
     private volatile string? _lastReason;
+
+    /// <summary>Why the consumer is stalled, or null.</summary>
+    public string? Stall { get; set; }
 
     public long Count => Interlocked.Read(ref _count);
 

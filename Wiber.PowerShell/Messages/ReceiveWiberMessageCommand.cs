@@ -241,6 +241,7 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
             CommitInterval = ManualCommit ? null : TimeSpan.FromSeconds(1),
             BeforeCommit = token => OpenSenders.FlushAsync(_session, token),
             OnNoPartitions = () => Warn(ConsumerRules.NoPartitionsWarning(name, topic)),
+            OnStall = reason => Warn(reason ?? "the consumer has recovered"),
         };
         GroupConsumer consumer = Await(token => GroupConsumer.JoinAsync(connection.Client, name, options, token));
         Detail($"member {consumer.Member} of {(options.Queue ? "queue" : "group")} {name}");

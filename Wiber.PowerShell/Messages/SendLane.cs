@@ -11,7 +11,7 @@ namespace Wiber.PowerShell.Messages;
 internal sealed class SendLane : IAsyncDisposable
 {
     private static readonly MessageBatcherOptions Limits =
-        new(queuedMax: 8_192, requestMessagesMax: 2_000, requestBytesMax: 512 * 1024)
+        new(queuedMax: 8_192, requestMessagesMax: 5_000, requestBytesMax: 1024 * 1024)
         {
             AllowSynchronousContinuations = true,
         };

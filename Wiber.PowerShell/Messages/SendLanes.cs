@@ -16,9 +16,6 @@ internal sealed class SendLanes(Guid session, Acks? acks, CancellationToken canc
 
     private const int LanesMax = 1_024;
 
-    /// <summary>How long a pipeline that fails waits for what is still on its way.</summary>
-    private static readonly TimeSpan DrainPatience = TimeSpan.FromSeconds(10);
-
     private readonly Dictionary<(string Cluster, string Topic, int? Partition), SendLane> _lanes = [];
 
     /// <summary>All lanes.</summary>
@@ -71,7 +68,8 @@ internal sealed class SendLanes(Guid session, Acks? acks, CancellationToken canc
     {
         if (!cancellationToken.IsCancellationRequested)
         {
-            Task.WhenAll(_lanes.Values.Select(lane => lane.Batcher.CompleteAsync(DrainPatience))).GetAwaiter().GetResult();
+            // A request that makes no progress fails, which ends its lane.
+            Task.WhenAll(_lanes.Values.Select(lane => lane.Batcher.CompleteAsync(Timeout.InfiniteTimeSpan))).GetAwaiter().GetResult();
         }
 
         foreach (SendLane lane in _lanes.Values)

@@ -126,7 +126,10 @@ internal static class PipelineEnd
 /// </summary>
 internal static class IdleEnd
 {
-    private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan LookIntervalMin = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>The interval grows with the wait, because the requests share a slow link with the download that causes it.</summary>
+    private static readonly TimeSpan LookIntervalMax = TimeSpan.FromSeconds(1);
 
     /// <summary>Goes through a sequence until it is idle.</summary>
     /// <param name="open">Begins the sequence; its token ends a wait for the next.</param>
@@ -166,7 +169,9 @@ internal static class IdleEnd
         long start = Stopwatch.GetTimestamp();
         while (!next.IsCompleted)
         {
-            TimeSpan wait = isEnd is null ? idleMax ?? Timeout.InfiniteTimeSpan : LookInterval;
+            TimeSpan wait = isEnd is null
+                ? idleMax ?? Timeout.InfiniteTimeSpan
+                : TimeSpan.FromTicks(Math.Clamp(Stopwatch.GetElapsedTime(start).Ticks, LookIntervalMin.Ticks, LookIntervalMax.Ticks));
             using var tick = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
             Task first = await Task.WhenAny(next, Task.Delay(wait, tick.Token)).ConfigureAwait(false);
             await tick.CancelAsync().ConfigureAwait(false);
@@ -201,9 +206,19 @@ internal static class IdleEnd
         CancellationTokenSource ending,
         CancellationToken cancellationToken)
     {
+        using var asking = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         try
         {
-            return isEnd is not null && await isEnd(cancellationToken).ConfigureAwait(false) && !next.IsCompleted;
+            // An item that arrives meanwhile must not wait for the result.
+            Task<bool> result = isEnd?.Invoke(asking.Token) ?? Task.FromResult(false);
+            if (await Task.WhenAny(result, next).ConfigureAwait(false) == result)
+            {
+                return await result.ConfigureAwait(false) && !next.IsCompleted;
+            }
+
+            await asking.CancelAsync().ConfigureAwait(false);
+            await ((Task)result).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            return false;
         }
         catch
         {

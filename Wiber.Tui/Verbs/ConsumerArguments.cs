@@ -56,6 +56,7 @@ internal sealed class ConsumerArguments
         OnNoPartitions = () => context.Error.WriteLine(
             $"wiber: this member is idle, because other members of group {FindName(context.Arguments)} own all partitions of "
             + $"{topic}; add partitions, or use --queue instead of --group to share a partition between workers"),
+        OnStall = reason => context.Error.WriteLine($"wiber: {reason ?? "the consumer has recovered"}"),
     };
 
     /// <summary>Describes a consumer that has joined.</summary>

@@ -106,6 +106,7 @@ internal sealed class ConsumerService<T> : IHostedLifecycleService
         GroupConsumerOptions options = _consumer.Options.OfGroup(_consumer.Topic) with
         {
             OnFailure = Report,
+            OnStall = ReportStall,
             OnNoPartitions = () => _logger.LogWarning(
                 "This consumer is idle, because other members of group {Group} own all partitions of {Topic}. Add partitions, "
                 + "or set WiberConsumerOptions.Queue to share a partition between workers",
@@ -123,6 +124,7 @@ internal sealed class ConsumerService<T> : IHostedLifecycleService
         finally
         {
             await consumer.CloseAsync(LeavePatience).ConfigureAwait(false);
+            _states.SetStall(this, _consumer.Topic, _consumer.Group, reason: null);
         }
     }
 
@@ -155,6 +157,17 @@ internal sealed class ConsumerService<T> : IHostedLifecycleService
     }
 
     private static string PlaceOf(Message message) => $"{message.Topic}[{message.Partition}]@{message.Offset}";
+
+    private void ReportStall(string? reason)
+    {
+        _states.SetStall(this, _consumer.Topic, _consumer.Group, reason);
+        _logger.Log(
+            reason is null ? LogLevel.Information : LogLevel.Warning,
+            "Consuming {Topic} in group {Group}: {State}",
+            _consumer.Topic,
+            _consumer.Group,
+            reason ?? "the consumer has recovered");
+    }
 
     private void Report(MessageFailure failure)
     {

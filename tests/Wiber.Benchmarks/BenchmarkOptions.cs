@@ -41,6 +41,11 @@ internal sealed record BenchmarkOptions
                                      (300000,3000000)
           --short                    all cases in about three minutes: --cases all --seconds 1.5 --lines 300000
 
+        Or it measures the CLI, the module and the library on slow links, each as a ratio to kcat. A cell has as many payloads as its
+        link carries in --seconds.
+
+          --links N,...              the rates of the links in Mbit/s, such as 10,1; each has a round trip of 50 ms
+
         Environment variables:
 
           WIBER_NODE                 the wiber-node to measure, such as a native one (that of the build)
@@ -79,6 +84,9 @@ internal sealed record BenchmarkOptions
     public IReadOnlyList<string> Cases { get; init; } = [];
 
     public IReadOnlyList<long> Lines { get; init; } = [300_000, 3_000_000];
+
+    /// <summary>The rates of the slow links to measure instead of the workloads.</summary>
+    public IReadOnlyList<double> LinkMegabits { get; init; } = [];
 
     public int Kills { get; init; } = 5;
 
@@ -144,6 +152,7 @@ internal sealed record BenchmarkOptions
                 "--rate" => options with { Rate = Number(name, value, 1, 100_000) },
                 "--cases" => options with { Cases = value == "all" ? EverydayCase.Ids : Choices(name, value, EverydayCase.Ids) },
                 "--lines" => options with { Lines = [.. value.Split(',').Select(count => (long)Number(name, count, 2, 100_000_000))] },
+                "--links" => options with { LinkMegabits = [.. value.Split(',').Select(rate => Number(name, rate, 0.1, 100))] },
                 "--kills" => options with { Kills = (int)Number(name, value, 1, 100) },
                 "--markdown" => options with { MarkdownFile = value },
                 _ => throw new ArgumentException($"there is no option {name}"),

@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using Wiber.Benchmarks;
 using Wiber.Benchmarks.Everyday;
 using Wiber.Benchmarks.Floor;
+using Wiber.Benchmarks.Links;
 using Wiber.Benchmarks.Reports;
 using Wiber.Benchmarks.Systems;
 using Wiber.Benchmarks.Systems.Etcd;
@@ -40,7 +41,7 @@ IBenchmarkSystem[] known =
 var systems = new List<IBenchmarkSystem>();
 var skipped = new List<string>();
 foreach (IBenchmarkSystem system in known.Where(
-    system => options.Cases.Count == 0 && options.Systems.Contains(system.Name) && options.Workloads.Any(system.Measures)))
+    system => options is { Cases: [], LinkMegabits: [] } && options.Systems.Contains(system.Name) && options.Workloads.Any(system.Measures)))
 {
     if (system.FindObstacle() is { } obstacle)
     {
@@ -65,6 +66,11 @@ using PosixSignalRegistration interrupt = PosixSignalRegistration.Create(PosixSi
 using PosixSignalRegistration terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
 try
 {
+    if (options.LinkMegabits.Count > 0)
+    {
+        return await LinkRun.RunAsync(options, stop.Token);
+    }
+
     if (options.Cases.Count > 0)
     {
         return await EverydayRun.RunAsync(options, string.Join(' ', args), wiber.IsNative, stop.Token);

@@ -11,7 +11,7 @@ namespace Wiber.Client.Consuming.Queues;
 internal sealed class JobBuffer(int slots)
 {
     private readonly object _gate = new();
-    private readonly Queue<LeasedJob> _jobs = new();
+    private readonly Queue<(LeasedJob Job, Deadline StartBy)> _jobs = new();
     private readonly Queue<TaskCompletionSource> _takers = new();
     private readonly PrefetchLimit _prefetch = new(slots);
     private TaskCompletionSource? _demand;
@@ -60,10 +60,10 @@ internal sealed class JobBuffer(int slots)
                 }
 
                 ReleaseIfExpired();
-                if (_jobs.TryDequeue(out LeasedJob? job))
+                if (_jobs.TryDequeue(out var next))
                 {
                     SignalDemand();
-                    return job;
+                    return next.Job;
                 }
 
                 added = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -99,19 +99,33 @@ internal sealed class JobBuffer(int slots)
         }
     }
 
-    public void Add(IEnumerable<LeasedJob> jobs)
+    /// <summary>Adds the jobs of a lease. Those that wait too long for a slot are released to the other workers.</summary>
+    /// <param name="jobs">The jobs.</param>
+    /// <param name="download">How long they took to arrive, which a release would cost again.</param>
+    public void Add(IEnumerable<LeasedJob> jobs, TimeSpan download)
     {
+        TimeSpan waitMax;
         lock (_gate)
         {
+            waitMax = _prefetch.WaitMax + download;
+            Deadline startBy = Deadline.After(waitMax);
             foreach (LeasedJob job in jobs)
             {
-                _jobs.Enqueue(job);
+                _jobs.Enqueue((job, startBy));
             }
 
             WakeTakers();
         }
 
-        _ = ExpireLaterAsync();
+        _ = ExpireLaterAsync(waitMax);
+    }
+
+    public void RecordRoundTrip(TimeSpan duration)
+    {
+        lock (_gate)
+        {
+            _prefetch.RecordRoundTrip(duration);
+        }
     }
 
     public void RecordDuration(TimeSpan duration)
@@ -158,10 +172,10 @@ internal sealed class JobBuffer(int slots)
         }
     }
 
-    private async Task ExpireLaterAsync()
+    private async Task ExpireLaterAsync(TimeSpan waitMax)
     {
         // The margin covers the resolution of the timer.
-        await Task.Delay(LeasedJob.WaitMax * 1.1).ConfigureAwait(false);
+        await Task.Delay(waitMax * 1.1).ConfigureAwait(false);
         lock (_gate)
         {
             ReleaseIfExpired();
@@ -171,12 +185,12 @@ internal sealed class JobBuffer(int slots)
     /// <summary>Releases every job if the oldest has expired, because the later ones would wait even longer.</summary>
     private void ReleaseIfExpired()
     {
-        if (_jobs.TryPeek(out LeasedJob? oldest) && (oldest.StartBy.HasPassed || !oldest.IsHeld))
+        if (_jobs.TryPeek(out var oldest) && (oldest.StartBy.HasPassed || !oldest.Job.IsHeld))
         {
             _prefetch.Reset();
-            while (_jobs.TryDequeue(out LeasedJob? job))
+            while (_jobs.TryDequeue(out var next))
             {
-                job.Session.Results.Release(job);
+                next.Job.Session.Results.Release(next.Job);
             }
 
             SignalDemand();
@@ -190,22 +204,10 @@ internal sealed class JobBuffer(int slots)
 /// <param name="TopicNumber">Distinguishes the topic from a later one with the same name.</param>
 /// <param name="Attempt">The number of this attempt, starting at 1.</param>
 /// <param name="IsSuspect">Whether a worker crashed while it held the job, which the node therefore leased alone.</param>
-/// <param name="StartBy">When the job has waited <see cref="WaitMax"/>.</param>
-/// <param name="ConfirmedUntil">The earliest time at which the node could expire the session and lease the job again.</param>
-internal sealed record LeasedJob(
-    Message Message,
-    QueueSession Session,
-    int TopicNumber,
-    int Attempt,
-    bool IsSuspect,
-    Deadline StartBy,
-    Deadline ConfirmedUntil)
+internal sealed record LeasedJob(Message Message, QueueSession Session, int TopicNumber, int Attempt, bool IsSuspect)
 {
-    /// <summary>How long a prefetched job may wait for a slot before it is released to the other workers.</summary>
-    public static readonly TimeSpan WaitMax = TimeSpan.FromMilliseconds(500);
-
     /// <summary>Whether it is certain that no other worker has received the job, so that it may start.</summary>
-    public bool IsHeld => !Session.Ended.IsCancellationRequested && !ConfirmedUntil.HasPassed;
+    public bool IsHeld => !Session.Ended.IsCancellationRequested && Session.Timer.IsConfirmed;
 }
 
 /// <summary>

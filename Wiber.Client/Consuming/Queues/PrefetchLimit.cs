@@ -1,8 +1,8 @@
 namespace Wiber.Client.Consuming.Queues;
 
 /// <summary>
-/// Decides how many jobs a worker leases beyond its free slots: as many as it finishes in <see cref="HorizonMs"/>, judging by a
-/// moving average of their duration. Not thread-safe.
+/// Decides how many jobs a worker leases beyond its free slots: as many as it finishes within a horizon, judging by a moving
+/// average of their duration. The horizon covers a few round trips to the cluster. Not thread-safe.
 /// </summary>
 /// <param name="slots">The number of jobs that the worker runs at once.</param>
 internal sealed class PrefetchLimit(int slots)
@@ -10,25 +10,40 @@ internal sealed class PrefetchLimit(int slots)
     /// <summary>Two full leases, so that one is in flight while the other is processed.</summary>
     public const int JobsMax = 2_000;
 
-    private const double HorizonMs = 50;
+    private const double HorizonMsMin = 50;
+    private const double HorizonMsMax = 500;
+    private const int RoundTripsPerHorizon = 4;
+    private const int HorizonsPerWait = 10;
     private const double SampleWeight = 1.0 / 16;
 
     /// <summary>Bounds how long one very slow job is remembered.</summary>
     private const double SampleMsMax = 1_000;
 
     private double _averageMs;
+    private double? _roundTripMs;
 
     // Slow start: one fast job is no evidence for the next thousand.
     private int _samples;
 
     public int Count { get; private set; }
 
+    /// <summary>How long a prefetched job may wait for a slot.</summary>
+    public TimeSpan WaitMax => TimeSpan.FromMilliseconds(HorizonsPerWait * HorizonMs);
+
+    private double HorizonMs => Math.Clamp(RoundTripsPerHorizon * (_roundTripMs ?? 0), HorizonMsMin, HorizonMsMax);
+
+    /// <summary>Records the duration of a small request. The shortest counts, because others were queued behind data.</summary>
+    public void RecordRoundTrip(TimeSpan duration) => _roundTripMs = Math.Min(duration.TotalMilliseconds, _roundTripMs ?? double.MaxValue);
+
     public void Record(TimeSpan duration)
     {
         double sample = Math.Min(duration.TotalMilliseconds, SampleMsMax);
         _averageMs = _samples == 0 ? sample : _averageMs + ((sample - _averageMs) * SampleWeight);
         _samples = Math.Min(_samples + 1, JobsMax);
-        Count = (int)Math.Min(_samples, slots * Math.Floor(HorizonMs / _averageMs));
+
+        // Each step of the slow start costs a round trip, so a distant worker takes larger ones.
+        double ramp = Math.Min(JobsMax, _samples * HorizonMs / HorizonMsMin);
+        Count = (int)Math.Min(ramp, slots * Math.Floor(HorizonMs / _averageMs));
     }
 
     /// <summary>Forgets the measurements, because they do not predict the next jobs.</summary>

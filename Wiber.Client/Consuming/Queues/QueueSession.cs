@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
+using Wiber.Client.Messages;
 
 namespace Wiber.Client.Consuming.Queues;
 
@@ -10,9 +11,10 @@ namespace Wiber.Client.Consuming.Queues;
 internal sealed class QueueSession
 {
     private const int LeaseMax = 1_000;
+    private const int LeaseBytesMax = 4 << 20;
 
     /// <summary>
-    /// The share of the session timeout, from the sending of a lease request, in which its jobs may start. The node counts from
+    /// The share of the session timeout, from the sending of a confirmed request, in which jobs may start. The node counts from
     /// the request's arrival; the rest allows for clock drift.
     /// </summary>
     private const double ConfirmedShare = 0.9;
@@ -21,30 +23,40 @@ internal sealed class QueueSession
     private static readonly TimeSpan EmptyPause = TimeSpan.FromMilliseconds(10);
 
     private readonly object _gate = new();
+    private readonly WiberClient _client;
     private readonly MemberRequests _requests;
+    private readonly StallWatch _stalls;
     private readonly JobBuffer _buffer;
     private readonly LeaseRequest _template;
     private readonly TimeSpan _timeout;
     private readonly Func<FailedJob, CancellationToken, Task> _reportCrashed;
     private long _lastLease;
 
+    // Whether the current or next request is likely to download jobs. It does not wait, so its duration measures the link.
+    private volatile bool _expectsJobs = true;
+
     /// <summary>Starts leasing and reporting.</summary>
+    /// <param name="client">The client.</param>
     /// <param name="requests">The member's requests.</param>
     /// <param name="options">The consumer's options.</param>
     /// <param name="joinedAt">Identifies the membership.</param>
     /// <param name="buffer">Receives the jobs, and any error that stops the consumer.</param>
+    /// <param name="stalls">Receives the failures of lease requests.</param>
     /// <param name="reportCrashed">Receives the jobs that the node dead-lettered because they crashed their workers.</param>
     /// <param name="ended">Canceled when the membership has ended.</param>
     public QueueSession(
+        WiberClient client,
         MemberRequests requests,
         GroupConsumerOptions options,
         long joinedAt,
         JobBuffer buffer,
+        StallWatch stalls,
         Func<FailedJob, CancellationToken, Task> reportCrashed,
         CancellationToken ended)
     {
         RetryOptions retry = options.Retry ?? new RetryOptions { Attempts = null };
         (_requests, _buffer, _reportCrashed, _timeout, Ended) = (requests, buffer, reportCrashed, options.SessionTimeout, ended);
+        (_client, _stalls) = (client, stalls);
         _template = new LeaseRequest
         {
             JoinedAt = joinedAt,
@@ -82,18 +94,28 @@ internal sealed class QueueSession
     public async Task<LeaseResponse> SendAsync(LeaseRequest request, TimeSpan wait, CancellationToken cancellationToken)
     {
         long sentAt = Stopwatch.GetTimestamp();
-        Deadline confirmedUntil = Deadline.After(_timeout * ConfirmedShare);
-        LeaseResponse lease = await _requests.LeaseAsync(request, wait, cancellationToken).ConfigureAwait(false);
-        Timer.Confirm(sentAt);
-        Deadline startBy = Deadline.After(LeasedJob.WaitMax);
+        LeaseResponse lease = await Timer.ConfirmAsync(() => _requests.LeaseAsync(request, wait, cancellationToken)).ConfigureAwait(false);
+        TimeSpan duration = Stopwatch.GetElapsedTime(sentAt);
+        if (request.Max == 0)
+        {
+            _buffer.RecordRoundTrip(duration);
+        }
+
+        // A download can outlast its own confirmation. Releasing its jobs would only repeat it, and a heartbeat follows shortly.
+        while (lease.Messages.Count > 0 && !Timer.IsConfirmed && !Ended.IsCancellationRequested)
+        {
+            await Task.Delay(EmptyPause, cancellationToken).ConfigureAwait(false);
+        }
+
         lock (_gate)
         {
             // Concurrent requests can return the same lease.
             if (lease.Lease > _lastLease)
             {
                 Volatile.Write(ref _lastLease, lease.Lease);
-                _buffer.Add(lease.Messages.Select((message, i) => new LeasedJob(
-                    message, this, lease.TopicNumber!.Value, lease.Attempts[i], lease.Alone, startBy, confirmedUntil)));
+                _buffer.Add(
+                    lease.Messages.Select((message, i) => new LeasedJob(message, this, lease.TopicNumber!.Value, lease.Attempts[i], lease.Alone)),
+                    download: duration > wait ? duration - wait : TimeSpan.Zero);
             }
         }
 
@@ -101,7 +123,7 @@ internal sealed class QueueSession
         {
             if (failed.Dead is not null && request.Failed?.Any(each => IsSameJob(each, failed)) != true)
             {
-                await _reportCrashed(failed, cancellationToken).ConfigureAwait(false);
+                await _reportCrashed(failed, Ended).ConfigureAwait(false);
             }
         }
 
@@ -109,14 +131,25 @@ internal sealed class QueueSession
     }
 
     /// <summary>Determines whether the queue has no job for a free slot, after applying all results.</summary>
-    public async Task<bool> IsDrainedAsync(WiberClient client, CancellationToken cancellationToken)
+    public async Task<bool> IsDrainedAsync(CancellationToken cancellationToken)
     {
+        // The node would respond to a second request with the same lease, which would then be downloaded twice.
+        for (long lease = Volatile.Read(ref _lastLease); _expectsJobs;)
+        {
+            if (!_buffer.IsStarved || lease != Volatile.Read(ref _lastLease) || Completion.IsCompleted)
+            {
+                return false;
+            }
+
+            await Task.Delay(EmptyPause, cancellationToken).ConfigureAwait(false);
+        }
+
         try
         {
             await Results.FlushAsync(cancellationToken).ConfigureAwait(false);
-            GroupDescription queue = await client.GetGroupAsync(_requests.Group, cancellationToken).ConfigureAwait(false);
+            GroupDescription queue = await _client.GetGroupAsync(_requests.Group, cancellationToken).ConfigureAwait(false);
             LeaseRequest request = CreateRequest() with { Max = 1 };
-            if (!_buffer.IsStarved)
+            if (!_buffer.IsStarved || _expectsJobs)
             {
                 return false;
             }
@@ -147,6 +180,7 @@ internal sealed class QueueSession
         catch (OperationCanceledException) when (Ended.IsCancellationRequested)
         {
             // The node releases the jobs of a session that has ended.
+            _stalls.Clear(this);
         }
         catch (Exception error)
         {
@@ -156,13 +190,28 @@ internal sealed class QueueSession
 
     private async Task LeaseOnDemandAsync()
     {
+        var sizer = new TransferSizer(_client.FitToDeadline(TransferSizer.DownloadTarget), TransferSizer.FirstBytes, LeaseBytesMax);
+
+        // Until a lease has shown the size of the jobs, they count as large.
+        int jobBytes = LeaseBytesMax;
         while (true)
         {
             int demand = await _buffer.WaitForDemandAsync(Ended).ConfigureAwait(false);
+            LeaseRequest request = CreateRequest() with { Max = Math.Clamp(sizer.Bytes / jobBytes, 1, Math.Min(demand, LeaseMax)) };
+            TimeSpan wait = _expectsJobs ? TimeSpan.Zero : PollWait;
+            long sentAt = Stopwatch.GetTimestamp();
             try
             {
-                LeaseRequest request = CreateRequest() with { Max = Math.Min(demand, LeaseMax) };
-                if (await SendAsync(request, PollWait, Ended).ConfigureAwait(false) is { Messages.Count: 0 })
+                LeaseResponse lease = await SendAsync(request, wait, Ended).ConfigureAwait(false);
+                _stalls.Clear(this);
+                if (lease.Messages.Count > 0)
+                {
+                    sizer.NoteTransfer(lease.ResponseBytes, Stopwatch.GetElapsedTime(sentAt), wait);
+                    jobBytes = Math.Max(1, lease.ResponseBytes / lease.Messages.Count);
+                }
+
+                _expectsJobs = lease.Messages.Count > 0 && sizer.IsSlow;
+                if (lease.Messages.Count == 0 && wait > TimeSpan.Zero)
                 {
                     _buffer.ResetPrefetch();
                     await Task.Delay(EmptyPause, Ended).ConfigureAwait(false);
@@ -170,6 +219,9 @@ internal sealed class QueueSession
             }
             catch (WiberApiException error) when (IsRetriable(error))
             {
+                _expectsJobs = false;
+                sizer.NoteFailure();
+                _stalls.NoteFailure(this, sentAt, "lease jobs", error.Message);
                 await Task.Delay(RequestLimits.RetryPause, Ended).ConfigureAwait(false);
             }
         }

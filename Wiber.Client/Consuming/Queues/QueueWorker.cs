@@ -10,7 +10,7 @@ namespace Wiber.Client.Consuming.Queues;
 /// failure or a release. The node keeps key order, enforces backoff and counts attempts.
 /// </summary>
 internal sealed class QueueWorker(
-    WiberClient client, MemberRequests requests, GroupConsumerOptions options, Action<MessageFailure> report)
+    WiberClient client, MemberRequests requests, GroupConsumerOptions options, StallWatch stalls, Action<MessageFailure> report)
 {
     private const string SessionLost = "the worker's session expired, so the job was returned to the queue";
     private const string Unconfirmed = "the cluster was unreachable for the session timeout, so the job was canceled to keep key order";
@@ -23,6 +23,9 @@ internal sealed class QueueWorker(
     // The job that ReceiveAsync delivered last, until it has a result.
     private RunningJob? _current;
 
+    /// <summary>The timer of the latest session, which heartbeats confirm.</summary>
+    public SessionTimer Timer => _session!.Timer;
+
     /// <summary>Starts a session, unless one is open. Do not call it concurrently with <see cref="EndSession"/>.</summary>
     public void BeginSession(long joinedAt)
     {
@@ -30,12 +33,9 @@ internal sealed class QueueWorker(
         {
             // Not disposed: running jobs may still link to its token, and it has no timer.
             _sessionEnd = new CancellationTokenSource();
-            _session = new QueueSession(requests, options, joinedAt, _buffer, ReportCrashedAsync, _sessionEnd.Token);
+            _session = new QueueSession(client, requests, options, joinedAt, _buffer, stalls, ReportCrashedAsync, _sessionEnd.Token);
         }
     }
-
-    /// <summary>Records the response to a heartbeat that was sent at this <see cref="Stopwatch"/> timestamp.</summary>
-    public void ConfirmSession(long sentAt) => _session!.Timer.Confirm(sentAt);
 
     /// <summary>Discards the unsent results and cancels the running jobs, which other workers now receive.</summary>
     /// <param name="error">The error that stops the consumer, or null if it will rejoin.</param>
@@ -117,7 +117,7 @@ internal sealed class QueueWorker(
         return running.Job.Session.Results.FlushAsync(cancellationToken);
     }
 
-    public Task<bool> IsDrainedAsync(CancellationToken cancellationToken) => _session!.IsDrainedAsync(client, cancellationToken);
+    public Task<bool> IsDrainedAsync(CancellationToken cancellationToken) => _session!.IsDrainedAsync(cancellationToken);
 
     /// <summary>Sends the remaining results. Leaving the group then releases all other jobs.</summary>
     public async Task CloseAsync(CancellationToken cancellationToken)

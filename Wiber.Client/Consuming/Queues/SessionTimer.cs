@@ -1,5 +1,3 @@
-using System.Diagnostics;
-
 namespace Wiber.Client.Consuming.Queues;
 
 /// <summary>Signals when the cluster has not confirmed a session for so long that it may have expired. Thread-safe.</summary>
@@ -10,23 +8,39 @@ internal sealed class SessionTimer(TimeSpan validity)
 
     // Not disposed: running jobs may still link to its token, and its timer ends by itself.
     private volatile CancellationTokenSource _elapsed = new();
-    private long _sentAt;
+    private Deadline _confirmedUntil;
 
     /// <summary>Gets a token that is canceled when the confirmations stop. A later confirmation replaces it.</summary>
     public CancellationToken Elapsed => _elapsed.Token;
 
-    /// <summary>Records the successful response to a request that was sent at this <see cref="Stopwatch"/> timestamp.</summary>
-    public void Confirm(long sentAt)
+    /// <summary>Whether it is certain that the session has not expired, and so still holds all of its jobs.</summary>
+    public bool IsConfirmed
     {
-        lock (_gate)
+        get
         {
-            TimeSpan left = validity - Stopwatch.GetElapsedTime(sentAt);
-            if (sentAt > _sentAt && left > TimeSpan.Zero)
+            lock (_gate)
             {
-                _sentAt = sentAt;
-                _elapsed = _elapsed.IsCancellationRequested ? new CancellationTokenSource() : _elapsed;
-                _elapsed.CancelAfter(left);
+                return !_confirmedUntil.HasPassed;
             }
         }
+    }
+
+    /// <summary>Sends a request of the session, and records a successful response as a confirmation.</summary>
+    public async Task<T> ConfirmAsync<T>(Func<Task<T>> send)
+    {
+        Deadline until = Deadline.After(validity);
+        T response = await send().ConfigureAwait(false);
+        lock (_gate)
+        {
+            long leftMs = until.TickCount - Environment.TickCount64;
+            if (until.TickCount >= _confirmedUntil.TickCount && leftMs > 0)
+            {
+                _confirmedUntil = until;
+                _elapsed = _elapsed.IsCancellationRequested ? new CancellationTokenSource() : _elapsed;
+                _elapsed.CancelAfter(TimeSpan.FromMilliseconds(leftMs));
+            }
+        }
+
+        return response;
     }
 }

@@ -77,7 +77,7 @@ internal sealed class OrderedFetch(NodeContext node, OrderedReads reads)
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(aborted, node.Stopping, stalled);
         long deadline = Environment.TickCount64 + query.WaitMs;
         int readsLeft = ReadsMax;
-        while (!TryFill(feed, messages, query.Limit) && readsLeft > 0)
+        while (!TryFill(feed, messages, query) && readsLeft > 0)
         {
             int leftMs = (int)Math.Max(0, deadline - Environment.TickCount64);
             bool isToWait = feed.IsCaughtUp && messages.Count == 0 && leftMs > 0;
@@ -95,10 +95,10 @@ internal sealed class OrderedFetch(NodeContext node, OrderedReads reads)
     }
 
     /// <summary>Takes what can go out; true if the answer is full.</summary>
-    private static bool TryFill(OrderedFeed feed, List<OrderedMessage> messages, int limit)
+    private static bool TryFill(OrderedFeed feed, List<OrderedMessage> messages, FetchQuery query)
     {
         long bytes = messages.Sum(each => (long)each.Message.Bytes);
-        while (messages.Count < limit && bytes < ApiLimits.AnswerBytesMax)
+        while (messages.Count < query.Limit && bytes < query.BytesMax)
         {
             if (feed.TryTake() is not { } message)
             {

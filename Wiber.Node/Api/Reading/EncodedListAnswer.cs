@@ -1,8 +1,11 @@
 using System.Buffers;
 using System.Buffers.Binary;
+using System.Globalization;
 using System.Text.Json;
+using Microsoft.Net.Http.Headers;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Json;
+using Wiber.Node.Api.Limits;
 using Wiber.Node.Broker.Reading;
 
 namespace Wiber.Node.Api.Reading;
@@ -13,9 +16,19 @@ namespace Wiber.Node.Api.Reading;
 /// </summary>
 internal static class EncodedListAnswer
 {
+    private const byte RunsMark = StoredMessageFrame.Mark + 1;
+
     /// <summary>Whether a client asks for it. Programs that know JSON only do not.</summary>
-    public static bool IsWanted(HttpRequest request) =>
-        request.GetTypedHeaders().Accept.Any(type => type.MediaType == StoredMessageFrame.MediaType);
+    public static bool IsWanted(HttpRequest request) => FindAccepted(request) is not null;
+
+    /// <summary>
+    /// The size at which a page ends. Clients specify it as a parameter of the media type, because older nodes reject an unknown
+    /// query parameter. It is a preference, so an invalid value is ignored.
+    /// </summary>
+    public static int ReadBytesMax(HttpRequest request) =>
+        int.TryParse(FindParameter(request, "bytes")?.Value.Value, NumberStyles.None, CultureInfo.InvariantCulture, out int bytes)
+            ? Math.Clamp(bytes, 1, ApiLimits.AnswerBytesMax)
+            : ApiLimits.AnswerBytesMax;
 
     /// <param name="response">Where to write it.</param>
     /// <param name="messages">The messages.</param>
@@ -23,22 +36,59 @@ internal static class EncodedListAnswer
     public static async Task WriteAsync(
         HttpResponse response, IReadOnlyList<StoredMessage> messages, Action<Utf8JsonWriter> writeEnd)
     {
-        byte[] head = WriteHead(writeEnd);
-        long bytes = head.Length + messages.Sum(message => (long)StoredMessageFrame.HeaderBytes + message.Bytes);
+        bool hasRuns = FindParameter(response.HttpContext.Request, "runs") is not null;
+        byte[] head = WriteHead(hasRuns ? RunsMark : StoredMessageFrame.Mark, writeEnd);
+        byte[] prefix = new byte[1 + StoredMessageFrame.HeaderBytes];
+        long bytes = head.Length;
+        for (int i = 0; i < messages.Count; i++)
+        {
+            bytes += WritePrefix(messages, i, hasRuns, prefix) + messages[i].Bytes;
+        }
+
         response.ContentType = StoredMessageFrame.MediaType;
         response.ContentLength = bytes;
         var body = new PiecedBody(response, bytes);
         await body.WriteAsync(head);
-        byte[] frame = new byte[StoredMessageFrame.HeaderBytes];
-        foreach (StoredMessage message in messages)
+        for (int i = 0; i < messages.Count; i++)
         {
-            WriteFrame(message, frame);
-            await body.WriteAsync(frame);
-            await body.WriteAsync(message.Encoded);
+            await body.WriteAsync(prefix.AsMemory(0, WritePrefix(messages, i, hasRuns, prefix)));
+            await body.WriteAsync(messages[i].Encoded);
         }
     }
 
-    private static byte[] WriteHead(Action<Utf8JsonWriter> writeEnd)
+    private static MediaTypeHeaderValue? FindAccepted(HttpRequest request) =>
+        request.GetTypedHeaders().Accept.FirstOrDefault(type => type.MediaType == StoredMessageFrame.MediaType);
+
+    private static NameValueHeaderValue? FindParameter(HttpRequest request, string name) =>
+        NameValueHeaderValue.Find(FindAccepted(request)?.Parameters, name);
+
+    /// <summary>Writes what precedes a message, and returns its size.</summary>
+    private static int WritePrefix(IReadOnlyList<StoredMessage> messages, int index, bool hasRuns, Span<byte> target)
+    {
+        StoredMessage message = messages[index];
+        if (!hasRuns || index == 0 || !IsNext(messages[index - 1], message))
+        {
+            int start = hasRuns ? 1 : 0;
+            target[0] = 0;
+            WriteFrame(message, target[start..]);
+            return start + StoredMessageFrame.HeaderBytes;
+        }
+
+        int length = 0;
+        uint rest = (uint)message.Bytes;
+        for (; rest >= 0x80; rest >>= 7)
+        {
+            target[length++] = (byte)(rest | 0x80);
+        }
+
+        target[length] = (byte)rest;
+        return length + 1;
+    }
+
+    private static bool IsNext(StoredMessage previous, StoredMessage message) =>
+        message.Entry.Index == previous.Entry.Index && message.Position == previous.Position + 1 && message.Offset == previous.Offset + 1;
+
+    private static byte[] WriteHead(byte mark, Action<Utf8JsonWriter> writeEnd)
     {
         var head = new ArrayBufferWriter<byte>();
         head.Write(new byte[StoredMessageFrame.MarkBytes]);
@@ -52,7 +102,7 @@ internal static class EncodedListAnswer
         }
 
         byte[] written = head.WrittenSpan.ToArray();
-        written[0] = StoredMessageFrame.Mark;
+        written[0] = mark;
         BinaryPrimitives.WriteInt32LittleEndian(written.AsSpan(1), written.Length - StoredMessageFrame.MarkBytes);
         return written;
     }

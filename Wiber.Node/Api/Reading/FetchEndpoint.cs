@@ -89,7 +89,7 @@ internal sealed class FetchEndpoint(NodeContext node, ReadGate gate, OrderedRead
             Partition = query.Partition,
             Filter = query.Filter,
             MessagesMax = query.Last ?? query.Limit,
-            BytesMax = ApiLimits.AnswerBytesMax,
+            BytesMax = query.BytesMax,
         };
         if (query.Last is not null)
         {
@@ -156,6 +156,9 @@ internal sealed record FetchQuery
 
     public required int Limit { get; init; }
 
+    /// <summary>The size of the messages at which the page ends. It has at least one message.</summary>
+    public required int BytesMax { get; init; }
+
     public required int WaitMs { get; init; }
 
     public required string Consistency { get; init; }
@@ -193,6 +196,7 @@ internal sealed record FetchQuery
             Before = ReadBefore(request, last is not null),
             Filter = FilterQuery.Read(request, last is not null && start.Kind == StartKind.Time ? start.Value : null),
             Limit = (int)(Query.Number(request, "limit", 1, ApiLimits.MessagesMax) ?? ApiLimits.MessagesDefault),
+            BytesMax = EncodedListAnswer.ReadBytesMax(request),
             WaitMs = (int)(Query.Number(request, "waitMs", 0, ApiLimits.WaitMsMax) ?? 0),
             Consistency = Query.Choice(request, "consistency", ReadGate.Local, ReadGate.Leader, ReadGate.Linearizable),
         };

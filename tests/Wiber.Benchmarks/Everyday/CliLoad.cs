@@ -19,6 +19,18 @@ internal sealed class CliLoad(int payloadBytes, TimeSpan duration)
     private const int Keys = 5_000;
     private const int KeyedPartitions = 100;
 
+    /// <summary>The program and the arguments that start the CLI.</summary>
+    public static string[] Command
+    {
+        get
+        {
+            ProcessStartInfo cli = Environment.GetEnvironmentVariable("WIBER_CONSOLE") is { Length: > 0 } named
+                ? new ProcessStartInfo(named)
+                : ConsoleExecutable.CreateStart();
+            return [cli.FileName, .. cli.ArgumentList];
+        }
+    }
+
     /// <summary>Times <c>wiber send --ndjson</c> with a file as its input, less the time that it takes for one line.</summary>
     public async Task<double> SendAsync(WiberCluster cluster, long count, LineField field, CancellationToken cancellationToken)
     {
@@ -61,14 +73,10 @@ internal sealed class CliLoad(int payloadBytes, TimeSpan duration)
 
     private static Task<string> RunAsync(WiberCluster cluster, string input, string[] arguments, CancellationToken cancellationToken)
     {
-        ProcessStartInfo cli = Environment.GetEnvironmentVariable("WIBER_CONSOLE") is { Length: > 0 } named
-            ? new ProcessStartInfo(named)
-            : ConsoleExecutable.CreateStart();
-
         // With a pipe, this process would compete for the CPU while it copies the input.
         return ServerProcess.RunAsync(
             "/bin/sh",
-            ["-c", "exec \"$@\" < \"$0\"", input, cli.FileName, .. cli.ArgumentList, .. arguments, "--config", cluster.Config.FilePath],
+            ["-c", "exec \"$@\" < \"$0\"", input, .. Command, .. arguments, "--config", cluster.Config.FilePath],
             cancellationToken);
     }
 

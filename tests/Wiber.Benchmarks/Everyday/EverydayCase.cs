@@ -65,7 +65,7 @@ internal sealed record EverydayCase(string Id, CaseSide Measured, CaseSide Basel
             new(name, wiber, (cluster, token) => measure((WiberCluster)cluster, token));
 
         CaseSide Script(string name, Func<WiberCluster, CancellationToken, Task<double>> measure) =>
-            OfWiber(name, measure) with { Obstacle = module.Obstacle };
+            OfWiber(name, measure) with { Obstacle = ModuleLoad.Obstacle };
 
         CaseSide Send(string input, long count, LineField field) =>
             OfWiber($"`wiber send --ndjson`, {input}", (cluster, token) => cli.SendAsync(cluster, count, field, token));

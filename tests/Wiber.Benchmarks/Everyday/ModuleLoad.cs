@@ -47,12 +47,12 @@ internal sealed class ModuleLoad(int payloadBytes, TimeSpan duration, long store
         $rate
         """;
 
-    private readonly string? _pwsh = Variable("WIBER_PWSH") ?? ServerProcess.Find("pwsh");
+    public static string? Pwsh { get; } = Variable("WIBER_PWSH") ?? ServerProcess.Find("pwsh");
 
-    private readonly string _module = Variable("WIBER_MODULE") ?? typeof(ModuleLoad).Assembly
+    public static string Module { get; } = Variable("WIBER_MODULE") ?? typeof(ModuleLoad).Assembly
         .GetCustomAttributes<AssemblyMetadataAttribute>().Single(each => each.Key == "Module").Value!;
 
-    public string? Obstacle => _pwsh is null ? "pwsh is not on the PATH, and WIBER_PWSH is not set" : null;
+    public static string? Obstacle => Pwsh is null ? "pwsh is not on the PATH, and WIBER_PWSH is not set" : null;
 
     public Task<double> SendInLoopAsync(WiberCluster cluster, CancellationToken cancellationToken) =>
         RunAsync(cluster, SendInLoop, stored: 0, cancellationToken);
@@ -88,11 +88,11 @@ internal sealed class ModuleLoad(int payloadBytes, TimeSpan duration, long store
         var environment = new Dictionary<string, string>
         {
             ["WIBER_CONFIG"] = cluster.Config.FilePath,
-            ["WIBER_MODULE"] = _module,
+            ["WIBER_MODULE"] = Module,
             ["POWERSHELL_TELEMETRY_OPTOUT"] = "1",
         };
         return double.Parse(
-            await ServerProcess.RunAsync(_pwsh!, ["-NoProfile", "-NonInteractive", "-Command", command], cancellationToken, environment),
+            await ServerProcess.RunAsync(Pwsh!, ["-NoProfile", "-NonInteractive", "-Command", command], cancellationToken, environment),
             CultureInfo.InvariantCulture);
     }
 }

@@ -92,19 +92,21 @@ public sealed class EncodedMessageTests(SingleNode node) : IClassFixture<SingleN
         });
     }
 
-    [Fact]
-    public async Task Damage_is_an_answer_that_cannot_be_read()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Damage_is_an_answer_that_cannot_be_read(bool hasRuns)
     {
-        await _client.PublishAsync("damaged", OutgoingMessage.Text("x"));
-        using var request = new HttpRequestMessage(HttpMethod.Get, "/v1/topics/damaged/messages");
-        request.Headers.Add("Accept", StoredMessageFrame.MediaType);
+        await _client.PublishAsync($"damaged-{hasRuns}", [OutgoingMessage.Text("x"), OutgoingMessage.Text(new string('y', 200))]);
+        using var request = new HttpRequestMessage(HttpMethod.Get, $"/v1/topics/damaged-{hasRuns}/messages");
+        request.Headers.Add("Accept", StoredMessageFrame.MediaType + (hasRuns ? ";runs=true" : ""));
         using HttpResponseMessage response = await node.Http.SendAsync(request);
         byte[] whole = await response.Content.ReadAsByteArrayAsync();
 
         for (int length = 0; length <= whole.Length; length++)
         {
             ReadOnlySpan<byte> rest = whole.AsSpan(0, length);
-            bool isWhole = EncodedAnswer.TryTakeDocument(ref rest, out _) && EncodedAnswer.ReadMessages("damaged", rest) is [_];
+            bool isWhole = EncodedAnswer.TryTakeDocument(ref rest, out _) && EncodedAnswer.ReadMessages("damaged", rest, hasRuns) is [_, _];
             Assert.Equal(length == whole.Length, isWhole);
         }
     }

@@ -1,0 +1,121 @@
+using System.Diagnostics;
+using System.Threading.Channels;
+using Wiber.Client.Api;
+using Wiber.Client.Messages;
+using Wiber.Client.Reading;
+
+namespace Wiber.Client.Consuming;
+
+/// <summary>Fetches the messages of partitions while they are the consumer's.</summary>
+internal sealed class PartitionFetcher(
+    WiberClient client, FetchStart firstStart, OwnedPartitions partitions, ChannelWriter<FetchedMessage> fetched, StallWatch stalls)
+{
+    private const int FetchLimit = 500;
+
+    /// <summary>Fetches from a partition until it ends. An error that does not pass ends the whole consumer.</summary>
+    public async Task FetchAsync(OwnedPartition owned)
+    {
+        FetchStart start = owned.Start is { } place ? FetchStart.At(place) : firstStart;
+        TimeSpan wait = TimeSpan.Zero;
+
+        // A node that is behind names an end that the group is past already; it must not lead back there.
+        long next = owned.Start ?? 0;
+        (string topic, int partition) = (owned.Partition.Topic, owned.Partition.Partition);
+        try
+        {
+            await using var pages = new PageReader(
+                (page, token) => client.FetchPageAsync(topic, page, partition, cancellationToken: token),
+                client.FitToDeadline(TransferSizer.DownloadTarget),
+                FetchLimit,
+                readers: Math.Max(1, partitions.Count),
+                owned.Stop.Token);
+            await owned.Before.WaitAsync(owned.Stop.Token).ConfigureAwait(false);
+            while (true)
+            {
+                long sentAt = Stopwatch.GetTimestamp();
+                try
+                {
+                    FetchAnswer answer = await pages.FetchAsync(start, wait).ConfigureAwait(false);
+                    if (answer.GetPosition().TopicNumber is { } number && number != owned.Id.TopicNumber)
+                    {
+                        // The topic was recreated, which the next heartbeat reports, or the node lags.
+                        await BackOffAsync(sentAt, "the node has another topic of that name").ConfigureAwait(false);
+                        continue;
+                    }
+
+                    stalls.Clear(owned);
+                    pages.Prefetch(FetchStart.At(Math.Max(next, answer.NextOffset)).InHistory(answer.History));
+                    Message[] messages = [.. answer.Messages.Where(message => message.Offset >= next)];
+                    lock (partitions.Gate)
+                    {
+                        owned.Begin(answer.Messages.Count > 0 ? answer.Messages[0].Offset : answer.NextOffset);
+                        if (messages.Length > 0)
+                        {
+                            owned.NoteFetching(messages[^1].Offset);
+                        }
+                    }
+
+                    foreach (Message message in messages)
+                    {
+                        if (owned.Window is { } window)
+                        {
+                            await window.WaitForRoomAsync(owned.Stop.Token).ConfigureAwait(false);
+                        }
+
+                        message.Origin = owned.Origin;
+                        await fetched.WriteAsync(new FetchedMessage(owned, message), owned.Stop.Token).ConfigureAwait(false);
+                        next = message.Offset + 1;
+                    }
+
+                    // Which place the first answer begins at is fixed by it, so that a retry cannot pass over anything.
+                    next = Math.Max(next, answer.NextOffset);
+                    lock (partitions.Gate)
+                    {
+                        owned.NoteFetched(next);
+                    }
+
+                    start = FetchStart.At(next).InHistory(answer.History);
+                    wait = RequestLimits.WaitMax;
+                }
+                catch (WiberApiException error) when (error.IsTransient || GroupErrors.IsNotThereYet(error))
+                {
+                    await BackOffAsync(sentAt, error.Message).ConfigureAwait(false);
+                }
+            }
+        }
+        catch (WiberApiException error) when (error.Code == WiberErrorCodes.UnknownPosition)
+        {
+            // The cluster was restored or recreated. The next assignment has the group's offset.
+            partitions.Drop(each => each == owned);
+        }
+        catch (Exception error) when (error is OperationCanceledException or ChannelClosedException)
+        {
+            // The partition is not this consumer's any more.
+        }
+        catch (Exception error)
+        {
+            fetched.TryComplete(error);
+            return;
+        }
+
+        stalls.Clear(owned);
+
+        Task BackOffAsync(long sentAt, string cause)
+        {
+            stalls.NoteFailure(owned, sentAt, $"fetch from {topic}/{partition}", cause);
+            return Task.Delay(RequestLimits.RetryPause, owned.Stop.Token);
+        }
+    }
+}
+
+/// <summary>A message that was fetched and waits to be handed out.</summary>
+internal readonly record struct FetchedMessage(OwnedPartition Owner, Message Message)
+{
+    /// <summary>
+    /// Whether a group is to have it; not if another one gave it up, and it was sent back to that: this one had it before.
+    /// </summary>
+    public bool IsFor(string group) =>
+        Message.FindHeader(DeadLetterHeaders.SentBackTo) is not { } addressee
+        || addressee == group
+        || (Message.FindHeader(DeadLetterHeaders.SentBackTopic) is { } topic && topic != Message.Topic);
+}

@@ -1,0 +1,108 @@
+using System.Diagnostics;
+using Wiber.Client.Api;
+using Wiber.Client.Messages;
+
+namespace Wiber.Client.Reading;
+
+/// <summary>
+/// Fetches the consecutive pages of one read. Their size follows the measured rate, and on a slow link the next page is fetched
+/// while the caller processes the current one. Not thread-safe.
+/// </summary>
+internal sealed class PageReader : IAsyncDisposable
+{
+    private const int FirstBytesMin = 4 * 1024;
+    private const int BytesMaxMin = 1 << 20;
+
+    private readonly Func<PageRequest, CancellationToken, Task<FetchAnswer>> _fetch;
+    private readonly CancellationToken _cancellationToken;
+    private readonly TransferSizer _sizer;
+    private readonly int _messagesMin;
+    private readonly int _messagesMax;
+    private int _messages;
+    private bool _hasBacklog;
+    private (FetchStart Start, Task<FetchAnswer> Page, CancellationTokenSource Cancel)? _prefetch;
+
+    /// <param name="fetch">Fetches one page.</param>
+    /// <param name="target">How long a page should take.</param>
+    /// <param name="messages">The number of messages per page on a fast link.</param>
+    /// <param name="readers">The number of reads that share the link and the memory.</param>
+    /// <param name="cancellationToken">Ends the read.</param>
+    public PageReader(
+        Func<PageRequest, CancellationToken, Task<FetchAnswer>> fetch,
+        TimeSpan target,
+        int messages,
+        int readers,
+        CancellationToken cancellationToken)
+    {
+        (_fetch, _cancellationToken) = (fetch, cancellationToken);
+        (_messages, _messagesMin, _messagesMax) = (messages, messages, Math.Max(messages, MessageBatchLimits.MessagesMax / readers));
+        _sizer = new TransferSizer(
+            target,
+            Math.Max(FirstBytesMin, TransferSizer.FirstBytes / readers),
+            Math.Max(BytesMaxMin, MessageBatchLimits.BatchBytesMax / readers));
+    }
+
+    /// <summary>Returns the page at a position.</summary>
+    public async Task<FetchAnswer> FetchAsync(FetchStart start, TimeSpan wait = default)
+    {
+        // The error of a prefetch may be outdated by now.
+        if (_prefetch is not { Page.IsFaulted: false } prefetch || prefetch.Start != start)
+        {
+            await CancelPrefetchAsync().ConfigureAwait(false);
+            return await MeasureAsync(start, wait, _cancellationToken).ConfigureAwait(false);
+        }
+
+        _prefetch = null;
+        using (prefetch.Cancel)
+        {
+            return await prefetch.Page.ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Announces the position that the caller will probably request next.</summary>
+    public void Prefetch(FetchStart start)
+    {
+        if (_hasBacklog && _sizer.IsSlow)
+        {
+            var cancel = CancellationTokenSource.CreateLinkedTokenSource(_cancellationToken);
+            _prefetch = (start, MeasureAsync(start, TimeSpan.Zero, cancel.Token), cancel);
+        }
+    }
+
+    public ValueTask DisposeAsync() => CancelPrefetchAsync();
+
+    private async ValueTask CancelPrefetchAsync()
+    {
+        if (_prefetch is (_, Task page, var cancel))
+        {
+            _prefetch = null;
+            await cancel.CancelAsync().ConfigureAwait(false);
+            await page.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            cancel.Dispose();
+        }
+    }
+
+    private async Task<FetchAnswer> MeasureAsync(FetchStart start, TimeSpan wait, CancellationToken cancellationToken)
+    {
+        long sentAt = Stopwatch.GetTimestamp();
+        FetchAnswer page;
+        try
+        {
+            page = await _fetch(new PageRequest(start, _messages, _sizer.Bytes, wait), cancellationToken).ConfigureAwait(false);
+        }
+        catch (WiberApiException)
+        {
+            _sizer.NoteFailure();
+            _messages = _messagesMin;
+            throw;
+        }
+
+        _hasBacklog = page.Complete is false;
+        _sizer.NoteTransfer(page.ResponseBytes, Stopwatch.GetElapsedTime(sentAt), _hasBacklog ? TimeSpan.Zero : wait);
+        _messages = _sizer.IsSlow ? (int)Math.Clamp(page.Messages.Count * _sizer.Growth, _messagesMin, _messagesMax) : _messagesMin;
+        return page;
+    }
+}
+
+/// <summary>The start and the limits of a page. Nodes of older releases and the Kafka bridge ignore the limit of bytes.</summary>
+internal readonly record struct PageRequest(FetchStart Start, int Limit, int? BytesMax = null, TimeSpan Wait = default);
