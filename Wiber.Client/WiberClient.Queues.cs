@@ -50,7 +50,7 @@ public sealed partial class WiberClient
 
     private static LeaseResponse ReadLease(ReadOnlySpan<byte> body)
     {
-        (int bytes, bool hasRuns) = (body.Length, body is [EncodedAnswer.RunsMark, ..]);
+        bool hasRuns = body is [EncodedAnswer.RunsMark, ..];
         bool isEncoded = EncodedAnswer.TryTakeDocument(ref body, out ReadOnlySpan<byte> document);
         LeaseResponse lease = Read(isEncoded ? document : body, WiberJsonContext.Default.LeaseResponse);
         if (isEncoded && lease.Topic is { } topic)
@@ -58,7 +58,7 @@ public sealed partial class WiberClient
             lease = lease with { Messages = EncodedAnswer.ReadMessages(topic, body, hasRuns) ?? throw NotOfThisApi(null) };
         }
 
-        return lease.Messages.Count == lease.Attempts.Count ? lease with { ResponseBytes = bytes } : throw NotOfThisApi(null);
+        return lease.Messages.Count == lease.Attempts.Count ? lease : throw NotOfThisApi(null);
     }
 
     private static WiberApiException NeedsUpgrade(WiberApiException error, string feature) => new(

@@ -260,9 +260,8 @@ public sealed partial class WiberClient
             ? Read(document, WiberJsonContext.Default.FetchAnswer) with
             {
                 Messages = EncodedAnswer.ReadMessages(topic, frames, answer[0] == EncodedAnswer.RunsMark) ?? throw NotOfThisApi(null),
-                ResponseBytes = answer.Length,
             }
-            : Read(answer, WiberJsonContext.Default.FetchAnswer) with { ResponseBytes = answer.Length };
+            : Read(answer, WiberJsonContext.Default.FetchAnswer);
     }
 
     private static Dictionary<string, string> AcceptEncoded(string parameters) =>
@@ -271,7 +270,7 @@ public sealed partial class WiberClient
     private PageReader OpenPages(
         string topic, int? partition, MessageFilter? filter, TimestampOrder? order, CancellationToken cancellationToken) => new(
             (page, token) => FetchSurelyAsync(topic, page, partition, filter, order: order, cancellationToken: token),
-            FitToDeadline(TransferSizer.DownloadTarget),
+            TransferDuration,
             ReceiveLimit,
             readers: 1,
             cancellationToken);

@@ -4,6 +4,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
+using Wiber.Client.Messages;
 using Wiber.Client.Security;
 using Wiber.Client.Transport;
 
@@ -126,9 +127,9 @@ public sealed partial class WiberClient : IDisposable
     /// <summary>When a request of this client last advanced, in <see cref="Environment.TickCount64"/> milliseconds.</summary>
     internal long LastProgress => _exchange.Health.LastProgress;
 
-    /// <summary>Shortens the target duration of a transfer so that it fits well within a deadline that the caller set.</summary>
-    internal TimeSpan FitToDeadline(TimeSpan target) =>
-        _options.Deadline / 4 is { Ticks: > 0 } share && share < target ? share : target;
+    /// <summary>How long a page, lease or batch should take. It fits well within a deadline that the caller set.</summary>
+    internal TimeSpan TransferDuration =>
+        _options.Deadline / 4 is { Ticks: > 0 } share && share < TransferSizer.Target ? share : TransferSizer.Target;
 
     /// <summary>Uses a new <see cref="ProducerId"/> for later publishes. Publishes in flight keep theirs.</summary>
     public void RenewProducerId() => Interlocked.Exchange(ref _window, new PublishWindow()).Retire();

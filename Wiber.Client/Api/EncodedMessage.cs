@@ -54,6 +54,8 @@ internal sealed class EncodedMessage(byte[] frame)
 
     public string? ContentType => FindText(Open(), MessageFields.ContentType, Open().ContentType);
 
+    public int Size => frame.Length - StoredMessageFrame.HeaderBytes;
+
     public bool IsPayloadNull => Open().IsPayloadNull;
 
     public bool HasHeaders => Open().Has(MessageFields.Headers);

@@ -32,6 +32,9 @@ public sealed record Message
         (Origin, Timer) = (original.Origin, original.Timer);
     }
 
+    /// <summary>The stored size, or for a message that came as JSON an estimate of it.</summary>
+    internal int Size => _encoded?.Size ?? (Payload.ValueKind == JsonValueKind.Undefined ? 1 : Payload.GetRawText().Length);
+
     /// <summary>Gets the topic.</summary>
     public required string Topic { get; init; }
 
@@ -338,9 +341,6 @@ public sealed record FetchAnswer
 
     /// <summary>Gets the number of messages held in the reordering window of a timestamp-ordered read.</summary>
     public int Held { get; init; }
-
-    /// <summary>The size of the response body.</summary>
-    internal int ResponseBytes { get; init; }
 
     /// <summary>
     /// Returns the position to fetch next. For a timestamp-ordered read, this is the position up to which everything was

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Threading.Channels;
 using Wiber.Client.Api;
-using Wiber.Client.Messages;
 using Wiber.Client.Reading;
 
 namespace Wiber.Client.Consuming;
@@ -25,7 +24,7 @@ internal sealed class PartitionFetcher(
         {
             await using var pages = new PageReader(
                 (page, token) => client.FetchPageAsync(topic, page, partition, cancellationToken: token),
-                client.FitToDeadline(TransferSizer.DownloadTarget),
+                client.TransferDuration,
                 FetchLimit,
                 readers: Math.Max(1, partitions.Count),
                 owned.Stop.Token);

@@ -28,7 +28,7 @@ internal sealed class ChunkJoiner(bool hasPartition)
     private long _bytes;
 
     /// <summary>How long a request should take.</summary>
-    public TimeSpan DurationMax { get; init; } = TransferSizer.UploadTarget;
+    public TimeSpan DurationMax { get; init; } = TransferSizer.Target;
 
     /// <summary>Sets the limits of the next request from the previous one.</summary>
     /// <param name="summary">
@@ -45,9 +45,16 @@ internal sealed class ChunkJoiner(bool hasPartition)
             return;
         }
 
+        double growth = DurationMax / duration;
+
+        // On a link too slow to reach the limit of a request, saving round trips matters more than the size of an entry.
+        if (summary.RequestBytes * growth > Limits.RequestBytesMax)
+        {
+            double bytesMax = Math.Min(Limits.RequestBytesMax, (double)EntryBytesMax * summary.Count / summary.LargestBatchCount);
+            growth = bytesMax / summary.RequestBytes;
+        }
+
         // Both limits apply, because the size of a line omits the fields of the template.
-        double bytesMax = Math.Min(Limits.RequestBytesMax, (double)EntryBytesMax * summary.Count / summary.LargestBatchCount);
-        double growth = Math.Min(DurationMax / duration, bytesMax / summary.RequestBytes);
         (_messagesMax, _bytesMax) = (summary.Count * growth, summary.RequestBytes * growth);
     }
 

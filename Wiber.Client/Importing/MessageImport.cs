@@ -1,6 +1,5 @@
 using System.Text.Unicode;
 using Wiber.Client.Api;
-using Wiber.Client.Messages;
 using Wiber.Client.Text;
 
 namespace Wiber.Client.Importing;
@@ -74,7 +73,7 @@ public sealed class MessageImport(string topic)
         var sender = new LineSender(
             (messages, token) => client.PublishAsync(topic, messages, Acks, Partition, token), format, acknowledged)
         {
-            Joiner = new ChunkJoiner(hasPartition: Partition is not null) { DurationMax = client.FitToDeadline(TransferSizer.UploadTarget) },
+            Joiner = new ChunkJoiner(hasPartition: Partition is not null) { DurationMax = client.TransferDuration },
         };
         return sender.SendAsync(input, new LineChunkOptions { Linger = Linger }, cancellationToken);
     }

@@ -12,10 +12,7 @@ internal sealed class TransferSizer(TimeSpan target, int bytesMin, int bytesMax)
     /// <summary>Half a second at 1 Mbit/s.</summary>
     public const int FirstBytes = 64 * 1024;
 
-    public static readonly TimeSpan DownloadTarget = TimeSpan.FromSeconds(2);
-
-    /// <summary>Shorter than a download, because the sender of a new message waits for two requests.</summary>
-    public static readonly TimeSpan UploadTarget = TimeSpan.FromSeconds(1);
+    public static readonly TimeSpan Target = TimeSpan.FromSeconds(2);
 
     /// <summary>A small transfer may have passed within the burst allowance of a rate limiter.</summary>
     private const double GrowthMax = 16;

@@ -13,7 +13,7 @@ namespace Wiber.Client.Publishing;
 /// <remarks>
 /// Only one request is in flight, because nodes store a producer's requests in the order of their arrival: a retry would be
 /// overtaken. If a request is rejected because of its content, its items are resent one by one, so that only the invalid ones
-/// fail. Within the limits of the options, the size of a request follows the measured rate, so that it takes about a second.
+/// fail.
 /// </remarks>
 /// <typeparam name="TState">The caller's value for an item, which is returned with the item's result.</typeparam>
 public sealed class MessageBatcher<TState> : IAsyncDisposable
@@ -22,7 +22,7 @@ public sealed class MessageBatcher<TState> : IAsyncDisposable
     private const int RequestSizeMax = MessageBatchLimits.BatchBytesMax / 2;
 
     private readonly Channel<Item> _queue;
-    private readonly TransferSizer _sizer;
+    private readonly TransferSizer? _sizer;
     private readonly CancellationTokenSource _stop;
     private readonly Func<IReadOnlyList<OutgoingMessage>, CancellationToken, Task<IReadOnlyList<PublishAnswer>>> _publish;
     private readonly Func<BatchResult<TState>, ValueTask> _report;
@@ -53,7 +53,7 @@ public sealed class MessageBatcher<TState> : IAsyncDisposable
         _publish = publish;
         _report = report;
         _options = options;
-        _sizer = new TransferSizer(options.RequestDuration, TransferSizer.FirstBytes, Math.Max(RequestSizeMax, options.RequestBytesMax));
+        _sizer = options.RequestDuration is { } duration ? new TransferSizer(duration, TransferSizer.FirstBytes, RequestSizeMax) : null;
         _queue = Channel.CreateBounded<Item>(
             new BoundedChannelOptions(options.QueuedMax)
             {
@@ -167,14 +167,17 @@ public sealed class MessageBatcher<TState> : IAsyncDisposable
     /// <summary>Dequeues either a flush, which it returns, or the items of the next request.</summary>
     private TaskCompletionSource? Collect(List<Item> request)
     {
+        // Large log entries make the reads of single messages expensive, so only a link of low bandwidth gets more bytes.
+        int countMax = _sizer is { IsSlow: true } ? MessageBatchLimits.MessagesMax : _options.RequestMessagesMax;
+        int bytesMax = _sizer is { IsSlow: true, Bytes: < RequestSizeMax } ? RequestSizeMax : _options.RequestBytesMax;
+        long sizeMax = _sizer?.Bytes ?? long.MaxValue;
         (int count, long bytes, long size) = (0, 0, 0);
         while (_queue.Reader.TryPeek(out Item next))
         {
             count += next.Messages.Count;
             bytes += next.Bytes;
             size += next.Size;
-            bool fits = count <= _options.RequestMessagesMax && bytes <= _options.RequestBytesMax && size <= _sizer.Bytes;
-            if (request.Count > 0 && !(fits && Joins(next)))
+            if (request.Count > 0 && !(count <= countMax && bytes <= bytesMax && size <= sizeMax && Joins(next)))
             {
                 break;
             }
@@ -211,7 +214,7 @@ public sealed class MessageBatcher<TState> : IAsyncDisposable
             _stop.Token.ThrowIfCancellationRequested();
             long sentAt = Stopwatch.GetTimestamp();
             result = new BatchResult<TState>(states, await _publish(messages, _stop.Token).ConfigureAwait(false), null);
-            _sizer.NoteTransfer(request.Sum(item => item.Size), Stopwatch.GetElapsedTime(sentAt));
+            _sizer?.NoteTransfer(request.Sum(item => item.Size), Stopwatch.GetElapsedTime(sentAt));
         }
         catch (Exception error)
             when (request.Count > 1
@@ -226,7 +229,7 @@ public sealed class MessageBatcher<TState> : IAsyncDisposable
         }
         catch (Exception error)
         {
-            _sizer.NoteFailure();
+            _sizer?.NoteFailure();
             result = new BatchResult<TState>(states, [], error);
         }
 
@@ -264,8 +267,11 @@ public sealed class MessageBatcherOptions(int queuedMax, int requestMessagesMax,
     /// </summary>
     public bool AllowSynchronousContinuations { get; init; }
 
-    /// <summary>How long a request should take.</summary>
-    internal TimeSpan RequestDuration { get; init; } = TransferSizer.UploadTarget;
+    /// <summary>
+    /// Gets how long a request should take, or null (the default) for fixed limits. With a value, the size of a request follows the
+    /// measured rate. On a slow link it can exceed the limits, up to 10,000 messages and 4 MiB.
+    /// </summary>
+    public TimeSpan? RequestDuration { get; init; }
 
     internal int QueuedMax => queuedMax;
 

@@ -1,5 +1,4 @@
 using Wiber.Client.Api;
-using Wiber.Client.Messages;
 
 namespace Wiber.Client.Publishing;
 
@@ -37,7 +36,7 @@ public sealed class TopicPublisher : IAsyncDisposable
         (_options, _client) = (options, client);
         var limits = new MessageBatcherOptions(options.WaitingMax, options.RequestMessagesMax, options.RequestBytesMax)
         {
-            RequestDuration = client?.FitToDeadline(TransferSizer.UploadTarget) ?? TransferSizer.UploadTarget,
+            RequestDuration = options.HasFixedLimits ? null : client?.TransferDuration,
         };
         _batcher = new MessageBatcher<TaskCompletionSource<PublishAnswer>>(publish, Complete, limits);
     }
@@ -125,6 +124,9 @@ public sealed class TopicPublisher : IAsyncDisposable
 /// <summary>Specifies the acknowledgement level and limits of a <see cref="TopicPublisher"/>.</summary>
 public sealed record TopicPublisherOptions
 {
+    private readonly int? _requestMessagesMax;
+    private readonly int? _requestBytesMax;
+
     /// <summary>Gets the acknowledgement level, or null to use the topic's setting.</summary>
     public Acks? Acks { get; init; }
 
@@ -134,11 +136,22 @@ public sealed record TopicPublisherOptions
     /// <summary>Gets the maximum number of queued messages. Further calls wait for space. The default is 10,000.</summary>
     public int WaitingMax { get; init; } = 10_000;
 
-    /// <summary>Gets the maximum number of messages per request. The default is 5,000.</summary>
-    public int RequestMessagesMax { get; init; } = 5_000;
+    /// <summary>
+    /// Gets the maximum number of messages per request. The default is 1,000. Unless you set this or <see cref="RequestBytesMax"/>,
+    /// requests on a slow link are sized to take about 2 seconds instead, with up to 10,000 messages and 4 MiB.
+    /// </summary>
+    public int RequestMessagesMax
+    {
+        get => _requestMessagesMax ?? 1_000;
+        init => _requestMessagesMax = value;
+    }
 
     /// <summary>Gets the maximum payload bytes per request. A larger message is sent alone. The default is 1 MiB.</summary>
-    public int RequestBytesMax { get; init; } = 1024 * 1024;
+    public int RequestBytesMax
+    {
+        get => _requestBytesMax ?? 1024 * 1024;
+        init => _requestBytesMax = value;
+    }
 
     /// <summary>
     /// Gets how long disposal waits for queued messages to be acknowledged. A value that you set is a deadline. By default,
@@ -149,6 +162,8 @@ public sealed record TopicPublisherOptions
         get => CloseDeadline ?? CloseIdleMax;
         init => CloseDeadline = value;
     }
+
+    internal bool HasFixedLimits => (_requestMessagesMax ?? _requestBytesMax) is not null;
 
     /// <summary>The value of <see cref="ClosePatience"/> if the caller set it.</summary>
     internal TimeSpan? CloseDeadline { get; private init; }

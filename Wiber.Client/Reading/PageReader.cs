@@ -98,7 +98,8 @@ internal sealed class PageReader : IAsyncDisposable
         }
 
         _hasBacklog = page.Complete is false;
-        _sizer.NoteTransfer(page.ResponseBytes, Stopwatch.GetElapsedTime(sentAt), _hasBacklog ? TimeSpan.Zero : wait);
+        long bytes = page.Messages.Sum(message => (long)message.Size);
+        _sizer.NoteTransfer(bytes, Stopwatch.GetElapsedTime(sentAt), _hasBacklog ? TimeSpan.Zero : wait);
         _messages = _sizer.IsSlow ? (int)Math.Clamp(page.Messages.Count * _sizer.Growth, _messagesMin, _messagesMax) : _messagesMin;
         return page;
     }

@@ -149,7 +149,7 @@ public sealed partial class TopicReader(IMessageSource source, Action<string> re
         var cluster = source as ClusterSource;
         return new PageReader(
             (page, token) => cluster?.FetchPageAsync(page, token) ?? source.FetchAsync(page.Start, page.Limit, token),
-            cluster?.PageDuration ?? TransferSizer.DownloadTarget,
+            cluster?.PageDuration ?? TransferSizer.Target,
             FetchLimit,
             readers: 1,
             cancellationToken);
@@ -225,7 +225,7 @@ public sealed class ClusterSource(
     TimestampOrder? order = null)
     : IMessageSource
 {
-    internal TimeSpan PageDuration => client.FitToDeadline(TransferSizer.DownloadTarget);
+    internal TimeSpan PageDuration => client.TransferDuration;
 
     public Task<FetchAnswer> FetchAsync(FetchStart start, int limit, CancellationToken cancellationToken) =>
         FetchPageAsync(new PageRequest(start, limit), cancellationToken);

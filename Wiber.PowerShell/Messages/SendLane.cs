@@ -10,12 +10,6 @@ namespace Wiber.PowerShell.Messages;
 /// </summary>
 internal sealed class SendLane : IAsyncDisposable
 {
-    private static readonly MessageBatcherOptions Limits =
-        new(queuedMax: 8_192, requestMessagesMax: 5_000, requestBytesMax: 1024 * 1024)
-        {
-            AllowSynchronousContinuations = true,
-        };
-
     private readonly ConcurrentQueue<SendOutcome> _outcomes = new();
     private Exception? _refusal;
     private long _acknowledged;
@@ -23,13 +17,20 @@ internal sealed class SendLane : IAsyncDisposable
     /// <param name="cluster">The cluster, as -Config takes it.</param>
     /// <param name="publish">Sends one request.</param>
     /// <param name="cancellationToken">Ends the lane.</param>
+    /// <param name="requestDuration">How long a request should take, or null for fixed limits.</param>
     public SendLane(
         string cluster,
         Func<IReadOnlyList<OutgoingMessage>, CancellationToken, Task<IReadOnlyList<PublishAnswer>>> publish,
-        CancellationToken cancellationToken)
+        CancellationToken cancellationToken,
+        TimeSpan? requestDuration = null)
     {
         Cluster = cluster;
-        Batcher = new MessageBatcher<object?>(publish, Record, Limits, cancellationToken);
+        var limits = new MessageBatcherOptions(queuedMax: 8_192, requestMessagesMax: 2_000, requestBytesMax: 512 * 1024)
+        {
+            AllowSynchronousContinuations = true,
+            RequestDuration = requestDuration,
+        };
+        Batcher = new MessageBatcher<object?>(publish, Record, limits, cancellationToken);
     }
 
     public string Cluster { get; }

@@ -16,6 +16,9 @@ internal sealed class SendLanes(Guid session, Acks? acks, CancellationToken canc
 
     private const int LanesMax = 1_024;
 
+    /// <summary>How long a request should take on a slow link, unless -RequestTimeout is too short for that.</summary>
+    private static readonly TimeSpan RequestDuration = TimeSpan.FromSeconds(2);
+
     private readonly Dictionary<(string Cluster, string Topic, int? Partition), SendLane> _lanes = [];
 
     /// <summary>All lanes.</summary>
@@ -54,7 +57,8 @@ internal sealed class SendLanes(Guid session, Acks? acks, CancellationToken canc
                 (_, _, [var only]) => [await connection.Client.PublishAsync(topic, only, acks, partition, token).ConfigureAwait(false)],
                 _ => await connection.Client.PublishAsync(topic, messages, acks, partition, token).ConfigureAwait(false),
             },
-            cancellationToken);
+            cancellationToken,
+            TimeSpan.FromTicks(Math.Min(RequestDuration.Ticks, connection.Options.CallTimeout.Ticks / 4)));
         OpenSenders.Add(session, lane);
         _lanes.Add(key, lane);
         return lane;

@@ -35,9 +35,6 @@ public sealed record LeaseResponse
 
     /// <summary>Gets the acknowledged or started jobs that are unfinished and that the member does not hold.</summary>
     public required IReadOnlyList<JobRange> Refused { get; init; }
-
-    /// <summary>The size of the response body.</summary>
-    internal int ResponseBytes { get; init; }
 }
 
 /// <summary>Represents the outcome of a failed attempt at a job.</summary>

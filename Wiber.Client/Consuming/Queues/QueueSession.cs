@@ -190,7 +190,7 @@ internal sealed class QueueSession
 
     private async Task LeaseOnDemandAsync()
     {
-        var sizer = new TransferSizer(_client.FitToDeadline(TransferSizer.DownloadTarget), TransferSizer.FirstBytes, LeaseBytesMax);
+        var sizer = new TransferSizer(_client.TransferDuration, TransferSizer.FirstBytes, LeaseBytesMax);
 
         // Until a lease has shown the size of the jobs, they count as large.
         int jobBytes = LeaseBytesMax;
@@ -206,8 +206,9 @@ internal sealed class QueueSession
                 _stalls.Clear(this);
                 if (lease.Messages.Count > 0)
                 {
-                    sizer.NoteTransfer(lease.ResponseBytes, Stopwatch.GetElapsedTime(sentAt), wait);
-                    jobBytes = Math.Max(1, lease.ResponseBytes / lease.Messages.Count);
+                    int bytes = lease.Messages.Sum(message => message.Size);
+                    sizer.NoteTransfer(bytes, Stopwatch.GetElapsedTime(sentAt), wait);
+                    jobBytes = bytes / lease.Messages.Count;
                 }
 
                 _expectsJobs = lease.Messages.Count > 0 && sizer.IsSlow;

@@ -60,6 +60,20 @@ public sealed class IdleEndTests
     }
 
     [Fact]
+    public async Task An_item_does_not_wait_for_a_slow_check_for_the_end()
+    {
+        int[] read = await ReadAsync(null, async token =>
+        {
+            _items.Writer.TryWrite(1);
+            _items.Writer.TryComplete();
+            await Task.Delay(Timeout.Infinite, token);
+            return true;
+        });
+
+        Assert.Equal([1], read);
+    }
+
+    [Fact]
     public async Task A_failure_to_ask_comes_out_when_the_sequence_has_ended()
     {
         await Assert.ThrowsAsync<InvalidOperationException>(

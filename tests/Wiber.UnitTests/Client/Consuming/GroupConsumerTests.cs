@@ -326,6 +326,26 @@ public sealed class GroupConsumerTests : IAsyncLifetime
         Assert.Equal([2L, 3L], await ReceiveAsync(consumer, 2));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Heartbeats_continue_while_a_response_is_delayed(bool isCommit)
+    {
+        var delayed = new TaskCompletionSource();
+        Node.Next(isCommit ? GroupRequest.Commit : GroupRequest.Heartbeat, context =>
+        {
+            delayed.SetResult();
+            return Task.Delay(Timeout.Infinite, context.RequestAborted);
+        });
+        TimeSpan never = TimeSpan.FromMinutes(10);
+        _client!.Dispose();
+        _client = new WiberClient([Node.Uri], new WiberClientOptions { CallTimeout = never, AttemptTimeout = never });
+        await using GroupConsumer consumer = await JoinAsync(Quick, sessionTimeout: TimeSpan.FromSeconds(1));
+        await delayed.Task.WaitAsync(_deadline.Token);
+
+        await Node.PassAsync(GroupRequest.Heartbeat, 3);
+    }
+
     private Task<GroupConsumer> JoinAsync(
         TimeSpan? interval,
         Delivery delivery = Delivery.AtLeastOnce,

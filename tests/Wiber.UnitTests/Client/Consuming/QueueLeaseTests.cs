@@ -16,6 +16,11 @@ public sealed class QueueLeaseTests
     private const string Assignment =
         """{"group":"q","member":"m","joinedAt":1,"generation":1,"sessionTimeoutMs":1000,"partitions":[],"queue":true}""";
 
+    private const string Description = """
+        {"group":"q","state":"stable","generation":1,"lag":1,"members":[],"partitions":[],
+         "jobs":{"waiting":1,"running":0,"retrying":0,"dead":0}}
+        """;
+
     private static readonly GroupConsumerOptions Options = new()
     {
         Topics = ["t"],
@@ -40,13 +45,29 @@ public sealed class QueueLeaseTests
     }
 
     [Fact]
-    public async Task A_job_that_arrives_after_the_session_could_have_expired_is_released_without_starting()
+    public void A_distant_worker_prefetches_for_several_round_trips()
     {
-        var released = new TaskCompletionSource<LeaseRequest>();
+        var prefetch = new PrefetchLimit(slots: 1);
+        prefetch.RecordRoundTrip(TimeSpan.FromMilliseconds(50));
+        prefetch.RecordRoundTrip(TimeSpan.FromSeconds(2));
+        for (int job = 0; job < 100; job++)
+        {
+            prefetch.Record(TimeSpan.FromMilliseconds(10));
+        }
+
+        Assert.Equal((20, TimeSpan.FromSeconds(2)), (prefetch.Count, prefetch.WaitMax));
+    }
+
+    [Fact]
+    public async Task A_job_that_arrives_after_the_session_could_have_expired_starts_once_a_heartbeat_confirms_it()
+    {
+        var arrived = new TaskCompletionSource();
+        var confirmed = new TaskCompletionSource();
         await using FakeApiNode node = await FakeApiNode.StartAsync(async (context, body) =>
         {
             if (!context.Request.Path.Value!.EndsWith("/leases", StringComparison.Ordinal))
             {
+                await (HttpMethods.IsPut(context.Request.Method) ? Task.CompletedTask : confirmed.Task);
                 await Task.Delay(20);
                 await FakeApiNode.JsonAsync(context, Assignment);
                 return;
@@ -54,23 +75,51 @@ public sealed class QueueLeaseTests
 
             LeaseRequest request = JsonSerializer.Deserialize(body, WiberJsonContext.Default.LeaseRequest)!;
             bool isFirst = request is { After: 0, Max: > 0 };
-            if (request is not { Released: null, Acknowledged: null })
-            {
-                released.TrySetResult(request);
-            }
-
             await Task.Delay(isFirst ? Options.SessionTimeout : TimeSpan.FromMilliseconds(20));
             await RespondAsync(context, isFirst ? 7 : request.After, hasJob: isFirst);
+            arrived.TrySetResult();
         });
         using var client = new WiberClient([node.Uri]);
         await using GroupConsumer worker = await GroupConsumer.JoinAsync(client, "q", Options);
-        var started = new ConcurrentQueue<Message>();
-        _ = worker.HandleAsync((message, _) => Task.Run(() => started.Enqueue(message), CancellationToken.None));
+        ValueTask<Message> first = worker.ReceiveAsync().FirstAsync();
 
-        LeaseRequest result = await released.Task.WaitAsync(TimeSpan.FromSeconds(30));
+        await arrived.Task.WaitAsync(TimeSpan.FromSeconds(30));
+        await Task.Delay(300);
+        bool hasStartedEarly = first.IsCompleted;
+        confirmed.SetResult();
 
-        Assert.Empty(started);
-        Assert.Equal((7, 5), (result.After, Assert.Single(result.Released!).Offset));
+        Assert.False(hasStartedEarly);
+        Assert.Equal(5, (await first.AsTask().WaitAsync(TimeSpan.FromSeconds(30))).Offset);
+    }
+
+    [Fact]
+    public async Task Large_jobs_are_leased_one_by_one_on_a_slow_link_and_a_check_for_the_end_repeats_none()
+    {
+        var leases = new ConcurrentQueue<LeaseRequest>();
+        await using FakeApiNode node = await FakeApiNode.StartAsync(async (context, body) =>
+        {
+            if (!context.Request.Path.Value!.EndsWith("/leases", StringComparison.Ordinal))
+            {
+                await Task.Delay(20);
+                await FakeApiNode.JsonAsync(context, HttpMethods.IsGet(context.Request.Method) ? Description : Assignment);
+                return;
+            }
+
+            LeaseRequest request = JsonSerializer.Deserialize(body, WiberJsonContext.Default.LeaseRequest)!;
+            leases.Enqueue(request);
+            await Task.Delay(request.After == 0 ? 1_100 : 20);
+            await RespondAsync(context, 7, hasJob: request.After == 0, payloadBytes: 100_000);
+        });
+        using var client = new WiberClient([node.Uri]);
+        await using GroupConsumer worker = await GroupConsumer.JoinAsync(
+            client, "q", Options with { Parallel = 8, SessionTimeout = TimeSpan.FromMinutes(1) });
+        _ = worker.HandleAsync((_, stop) => Task.Delay(Timeout.Infinite, stop));
+        await ScriptedGroupNode.WaitAsync(() => !leases.IsEmpty, "the first lease");
+
+        await worker.IsQueueDrainedAsync();
+        await ScriptedGroupNode.WaitAsync(() => leases.Count > 1, "the second lease");
+
+        Assert.Equal([(0, 1), (7, 1)], leases.Take(2).Select(each => (each.After, each.Max)));
     }
 
     [Fact]
@@ -129,25 +178,21 @@ public sealed class QueueLeaseTests
     [Fact]
     public async Task A_queue_is_not_drained_while_the_node_reads_jobs_for_another_request()
     {
-        const string Description = """
-            {"group":"q","state":"stable","generation":1,"lag":1,"members":[],"partitions":[],
-             "jobs":{"waiting":1,"running":0,"retrying":0,"dead":0}}
-            """;
         var firstLease = new TaskCompletionSource();
         await using FakeApiNode node = await FakeApiNode.StartAsync(async (context, _) =>
         {
+            bool waits = context.Request.Query["waitMs"] != "0";
             if (!context.Request.Path.Value!.EndsWith("/leases", StringComparison.Ordinal))
             {
                 await Task.Delay(20);
                 await FakeApiNode.JsonAsync(context, HttpMethods.IsGet(context.Request.Method) ? Description : Assignment);
             }
-            else if (firstLease.TrySetResult())
+            else if (waits && firstLease.TrySetResult())
             {
                 await Task.Delay(Timeout.Infinite, context.RequestAborted);
             }
             else
             {
-                bool waits = context.Request.Query["waitMs"] != "0";
                 await RespondAsync(context, waits ? 7 : 0, hasJob: waits);
             }
         });
@@ -190,10 +235,13 @@ public sealed class QueueLeaseTests
         Assert.Equal(WiberErrorCodes.NeedsWiber, error.Code);
     }
 
-    private static Task RespondAsync(HttpContext context, long lease, bool hasJob)
+    private static Task RespondAsync(HttpContext context, long lease, bool hasJob, int payloadBytes = 1)
     {
         string jobs = hasJob
-            ? """ "messages":[{"topic":"t","partition":0,"offset":5,"payload":"x"}],"attempts":[1],"topic":"t","topicNumber":0 """
+            ? $$"""
+                "messages":[{"topic":"t","partition":0,"offset":5,"payload":"{{new string('x', payloadBytes)}}"}],
+                "attempts":[1],"topic":"t","topicNumber":0
+                """
             : """ "messages":[],"attempts":[] """;
         return FakeApiNode.JsonAsync(context, $$"""{"lease":{{lease}},{{jobs}},"failed":[],"refused":[]}""");
     }

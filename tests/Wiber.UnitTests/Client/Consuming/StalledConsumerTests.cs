@@ -1,0 +1,114 @@
+using System.Collections.Concurrent;
+using System.Text.Json;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
+using Wiber.Client;
+using Wiber.Client.Api;
+using Wiber.Client.Consuming;
+using Wiber.Client.Hosting;
+using Wiber.Testing;
+using Wiber.UnitTests.Api.OpenApi;
+using Wiber.UnitTests.Client.Failover;
+
+namespace Wiber.UnitTests.Client.Consuming;
+
+/// <summary>A consumer reports when it cannot fetch, and only then. A proxy before a real node fails or delays its requests.</summary>
+public sealed class StalledConsumerTests(SingleNode node) : IClassFixture<SingleNode>
+{
+    private static readonly TimeSpan SessionTimeout = TimeSpan.FromSeconds(2);
+
+    private volatile bool _rejectsFetches = true;
+    private TimeSpan _fetchDelay;
+
+    [Theory]
+    [InlineData(false, "fetch from stalled-False/0")]
+    [InlineData(true, "lease jobs")]
+    public async Task A_consumer_that_cannot_fetch_reports_the_stall_and_the_recovery(bool isQueue, string action)
+    {
+        var reports = new ConcurrentQueue<string?>();
+        await using FakeApiNode proxy = await StartProxyAsync($"stalled-{isQueue}");
+        using var client = new WiberClient([proxy.Uri], new WiberClientOptions { CallTimeout = TimeSpan.FromSeconds(2) });
+        await using GroupConsumer consumer = await JoinAsync(client, $"stalled-{isQueue}", isQueue, reports);
+        ValueTask<Message> first = consumer.ReceiveAsync().FirstAsync();
+
+        await ScriptedGroupNode.WaitAsync(() => !reports.IsEmpty, "the stall");
+        _rejectsFetches = false;
+        await ScriptedGroupNode.WaitAsync(() => reports.Last() is null, "the recovery");
+
+        Assert.Equal(0, (await first).Offset);
+        Assert.Matches($"unable to {action} for .*said overloaded", reports.First());
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_consumer_that_is_slow_or_idle_is_not_stalled(bool isQueue)
+    {
+        (_rejectsFetches, _fetchDelay) = (false, SessionTimeout * 0.6);
+        var reports = new ConcurrentQueue<string?>();
+        await using FakeApiNode proxy = await StartProxyAsync($"slow-{isQueue}");
+        using var client = new WiberClient([proxy.Uri]);
+        await using GroupConsumer consumer = await JoinAsync(client, $"slow-{isQueue}", isQueue, reports);
+        int received = 0;
+        _ = consumer.HandleAsync((_, _) => Task.FromResult(Interlocked.Increment(ref received)));
+
+        await ScriptedGroupNode.WaitAsync(() => Volatile.Read(ref received) > 0, "the message");
+        await Task.Delay(SessionTimeout * 0.6);
+
+        Assert.Empty(reports);
+    }
+
+    [Fact]
+    public async Task The_health_check_fails_while_a_hosted_consumer_is_stalled()
+    {
+        await using FakeApiNode proxy = await StartProxyAsync("hosted");
+        var builder = new HostApplicationBuilder(new HostApplicationBuilderSettings { DisableDefaults = true });
+        builder.Configuration["ConnectionStrings:wiber"] = proxy.Uri.ToString();
+        builder.AddWiber(configure: options => options with { CallTimeout = TimeSpan.FromSeconds(2) })
+            .UseJson(JsonSerializerOptions.Web);
+        builder.Services.AddWiberConsumer<string>(
+            "hosted", "hosted", (_, _, _) => Task.CompletedTask, new() { SessionTimeout = SessionTimeout });
+        using IHost host = builder.Build();
+        await host.StartAsync();
+
+        await WaitForHealthAsync(HealthStatus.Unhealthy, "hosted (topic hosted): the consumer is stalled");
+        _rejectsFetches = false;
+        await WaitForHealthAsync(HealthStatus.Healthy, "is the leader");
+        await host.StopAsync();
+
+        Task WaitForHealthAsync(HealthStatus status, string description) => TestCluster.WaitUntilAsync(
+            async () => (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync()).Entries["wiber"] is var entry
+                && entry.Status == status && entry.Description!.Contains(description, StringComparison.Ordinal),
+            $"the status {status}");
+    }
+
+    private static Task<GroupConsumer> JoinAsync(WiberClient client, string name, bool isQueue, ConcurrentQueue<string?> reports) =>
+        GroupConsumer.JoinAsync(
+            client, name, new() { Topics = [name], Queue = isQueue, SessionTimeout = SessionTimeout, OnStall = reports.Enqueue });
+
+    /// <summary>Stores one message. The proxy drops the response headers, so that clients do not learn the node's address.</summary>
+    private async Task<FakeApiNode> StartProxyAsync(string topic)
+    {
+        using var direct = new WiberClient([node.Http.BaseAddress!]);
+        await direct.PublishAsync(topic, OutgoingMessage.Text("\"x\""));
+        return await FakeApiNode.StartAsync(async (context, body) =>
+        {
+            bool isFetch = context.Request.Path.Value!.Split('/')[^1] is "messages" or "leases";
+            if (isFetch && _rejectsFetches)
+            {
+                await FakeApiNode.ProblemAsync(context, 503, "overloaded");
+                return;
+            }
+
+            using var request = new HttpRequestMessage(new HttpMethod(context.Request.Method), context.Request.Path + context.Request.QueryString)
+            {
+                Content = body.Length == 0 ? null : new StringContent(body, null, "application/json"),
+            };
+            using HttpResponseMessage response = await node.Http.SendAsync(request, context.RequestAborted);
+            await Task.Delay(isFetch ? _fetchDelay : TimeSpan.Zero, context.RequestAborted);
+            context.Response.StatusCode = (int)response.StatusCode;
+            await response.Content.CopyToAsync(context.Response.Body);
+        });
+    }
+}
