@@ -31,8 +31,13 @@ public sealed partial class WiberClient
     /// <exception cref="WiberApiException">
     /// The request was rejected, or was not confirmed in time, in which case it is safe to repeat it unchanged.
     /// </exception>
-    public async Task<LeaseResponse> LeaseAsync(
-        string group, string member, LeaseRequest lease, TimeSpan wait = default, CancellationToken cancellationToken = default)
+    public Task<LeaseResponse> LeaseAsync(
+        string group, string member, LeaseRequest lease, TimeSpan wait = default, CancellationToken cancellationToken = default) =>
+        LeaseAsync(group, member, lease, wait, acceptsPartial: false, cancellationToken);
+
+    /// <summary>Leases jobs. A partial lease has only its first message; the other jobs are at the following offsets.</summary>
+    internal async Task<LeaseResponse> LeaseAsync(
+        string group, string member, LeaseRequest lease, TimeSpan wait, bool acceptsPartial, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(lease);
         string query = string.Create(CultureInfo.InvariantCulture, $"waitMs={(long)wait.TotalMilliseconds}");
@@ -43,9 +48,11 @@ public sealed partial class WiberClient
             Timeout = request.Timeout + wait,
             AttemptTimeout = request.AttemptTimeout + wait,
             Wait = wait,
-            Headers = EncodedMessages,
+            Headers = acceptsPartial ? AcceptEncoded(";partial=true") : EncodedMessages,
         };
-        return ReadLease(await _sender.SendAsync(request, cancellationToken).ConfigureAwait(false));
+        LeaseResponse response = ReadLease(await _sender.SendAsync(request, cancellationToken).ConfigureAwait(false));
+        bool isPartial = acceptsPartial && response is { Messages.Count: 1, Attempts.Count: > 1 };
+        return isPartial || response.Messages.Count == response.Attempts.Count ? response : throw NotOfThisApi(null);
     }
 
     private static LeaseResponse ReadLease(ReadOnlySpan<byte> body)
@@ -58,7 +65,7 @@ public sealed partial class WiberClient
             lease = lease with { Messages = EncodedAnswer.ReadMessages(topic, body, hasRuns) ?? throw NotOfThisApi(null) };
         }
 
-        return lease.Messages.Count == lease.Attempts.Count ? lease : throw NotOfThisApi(null);
+        return lease;
     }
 
     private static WiberApiException NeedsUpgrade(WiberApiException error, string feature) => new(

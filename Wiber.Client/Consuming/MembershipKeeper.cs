@@ -229,8 +229,8 @@ internal sealed class MemberRequests(WiberClient client, string group, GroupCons
         client.CountAttemptAsync(Group, attempt with { Member = Member }, cancellationToken);
 
     /// <exception cref="WiberApiException">The request was rejected, or was not confirmed in time.</exception>
-    public Task<LeaseResponse> LeaseAsync(LeaseRequest lease, TimeSpan wait, CancellationToken cancellationToken) =>
-        client.LeaseAsync(Group, Member, lease, wait, cancellationToken);
+    public Task<LeaseResponse> LeaseAsync(LeaseRequest lease, TimeSpan wait, bool acceptsPartial, CancellationToken cancellationToken) =>
+        client.LeaseAsync(Group, Member, lease, wait, acceptsPartial, cancellationToken);
 
     /// <exception cref="WiberApiException">Another one has its name, or it was not confirmed in time.</exception>
     public Task LeaveAsync(long joinedAt, CancellationToken cancellationToken) =>

@@ -17,23 +17,36 @@ internal sealed class JobBuffer(int slots)
     private TaskCompletionSource? _demand;
     private ExceptionDispatchInfo? _error;
     private int _freeSlots;
+    private int _expected;
     private bool _isCompleted;
 
-    /// <summary>Whether a slot is free and no job is buffered for it.</summary>
+    /// <summary>Whether a slot is free and no job is buffered or expected for it.</summary>
     public bool IsStarved
     {
         get
         {
             lock (_gate)
             {
-                return _freeSlots > 0 && _jobs.Count == 0;
+                return _freeSlots > 0 && _jobs.Count + _expected == 0;
+            }
+        }
+    }
+
+    /// <inheritdoc cref="PrefetchLimit.IsDistant"/>
+    public bool IsDistant
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _prefetch.IsDistant;
             }
         }
     }
 
     /// <summary>Refills only below half of the prefetch limit, so that leases stay large.</summary>
-    private int Demand => !_isCompleted && _jobs.Count < _freeSlots + ((_prefetch.Count + 1) / 2)
-        ? _freeSlots + _prefetch.Count - _jobs.Count
+    private int Demand => !_isCompleted && _jobs.Count + _expected < _freeSlots + ((_prefetch.Count + 1) / 2)
+        ? _freeSlots + _prefetch.Count - _jobs.Count - _expected
         : 0;
 
     /// <summary>Waits for a job that may start. The caller counts as a free slot meanwhile.</summary>
@@ -96,6 +109,16 @@ internal sealed class JobBuffer(int slots)
             }
 
             await changed.WaitAsync(cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Changes the number of jobs that are leased but have not been added yet.</summary>
+    public void Expect(int change)
+    {
+        lock (_gate)
+        {
+            _expected += change;
+            SignalDemand();
         }
     }
 

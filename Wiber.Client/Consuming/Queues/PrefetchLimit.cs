@@ -30,6 +30,9 @@ internal sealed class PrefetchLimit(int slots)
     /// <summary>How long a prefetched job may wait for a slot.</summary>
     public TimeSpan WaitMax => TimeSpan.FromMilliseconds(HorizonsPerWait * HorizonMs);
 
+    /// <summary>Whether the round trip to the cluster is long enough to extend the horizon.</summary>
+    public bool IsDistant => HorizonMs > HorizonMsMin;
+
     private double HorizonMs => Math.Clamp(RoundTripsPerHorizon * (_roundTripMs ?? 0), HorizonMsMin, HorizonMsMax);
 
     /// <summary>Records the duration of a small request. The shortest counts, because others were queued behind data.</summary>

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
-using Wiber.Client.Messages;
 
 namespace Wiber.Client.Consuming.Queues;
 
@@ -10,9 +9,6 @@ namespace Wiber.Client.Consuming.Queues;
 /// </summary>
 internal sealed class QueueSession
 {
-    private const int LeaseMax = 1_000;
-    private const int LeaseBytesMax = 4 << 20;
-
     /// <summary>
     /// The share of the session timeout, from the sending of a confirmed request, in which jobs may start. The node counts from
     /// the request's arrival; the rest allows for clock drift.
@@ -27,6 +23,7 @@ internal sealed class QueueSession
     private readonly MemberRequests _requests;
     private readonly StallWatch _stalls;
     private readonly JobBuffer _buffer;
+    private readonly LeaseReceiver _receiver;
     private readonly LeaseRequest _template;
     private readonly TimeSpan _timeout;
     private readonly Func<FailedJob, CancellationToken, Task> _reportCrashed;
@@ -56,7 +53,7 @@ internal sealed class QueueSession
     {
         RetryOptions retry = options.Retry ?? new RetryOptions { Attempts = null };
         (_requests, _buffer, _reportCrashed, _timeout, Ended) = (requests, buffer, reportCrashed, options.SessionTimeout, ended);
-        (_client, _stalls) = (client, stalls);
+        (_client, _stalls, _receiver) = (client, stalls, new LeaseReceiver(client, this, buffer));
         _template = new LeaseRequest
         {
             JoinedAt = joinedAt,
@@ -68,7 +65,7 @@ internal sealed class QueueSession
         };
         Timer = new SessionTimer(_timeout * ConfirmedShare);
         Results = new JobReporter(this, options.BeforeCommit);
-        Completion = Task.WhenAll(RunAsync(LeaseOnDemandAsync), RunAsync(Results.RunAsync));
+        Completion = RunAsync();
     }
 
     public CancellationToken Ended { get; }
@@ -94,17 +91,12 @@ internal sealed class QueueSession
     public async Task<LeaseResponse> SendAsync(LeaseRequest request, TimeSpan wait, CancellationToken cancellationToken)
     {
         long sentAt = Stopwatch.GetTimestamp();
-        LeaseResponse lease = await Timer.ConfirmAsync(() => _requests.LeaseAsync(request, wait, cancellationToken)).ConfigureAwait(false);
+        LeaseResponse lease = await Timer.ConfirmAsync(
+            () => _requests.LeaseAsync(request, wait, _receiver.AcceptsPartial(request), cancellationToken)).ConfigureAwait(false);
         TimeSpan duration = Stopwatch.GetElapsedTime(sentAt);
         if (request.Max == 0)
         {
             _buffer.RecordRoundTrip(duration);
-        }
-
-        // A download can outlast its own confirmation. Releasing its jobs would only repeat it, and a heartbeat follows shortly.
-        while (lease.Messages.Count > 0 && !Timer.IsConfirmed && !Ended.IsCancellationRequested)
-        {
-            await Task.Delay(EmptyPause, cancellationToken).ConfigureAwait(false);
         }
 
         lock (_gate)
@@ -113,9 +105,7 @@ internal sealed class QueueSession
             if (lease.Lease > _lastLease)
             {
                 Volatile.Write(ref _lastLease, lease.Lease);
-                _buffer.Add(
-                    lease.Messages.Select((message, i) => new LeasedJob(message, this, lease.TopicNumber!.Value, lease.Attempts[i], lease.Alone)),
-                    download: duration > wait ? duration - wait : TimeSpan.Zero);
+                _receiver.Receive(lease, duration, wait);
             }
         }
 
@@ -171,6 +161,12 @@ internal sealed class QueueSession
     private static bool IsSameJob(JobFailure reported, FailedJob failed) =>
         (reported.Topic, reported.Partition, reported.Offset) == (failed.Topic, failed.Partition, failed.Offset);
 
+    private async Task RunAsync()
+    {
+        await Task.WhenAll(RunAsync(LeaseOnDemandAsync), RunAsync(Results.RunAsync)).ConfigureAwait(false);
+        await _receiver.Received.ConfigureAwait(false);
+    }
+
     private async Task RunAsync(Func<Task> loop)
     {
         try
@@ -190,28 +186,17 @@ internal sealed class QueueSession
 
     private async Task LeaseOnDemandAsync()
     {
-        var sizer = new TransferSizer(_client.TransferDuration, TransferSizer.FirstBytes, LeaseBytesMax);
-
-        // Until a lease has shown the size of the jobs, they count as large.
-        int jobBytes = LeaseBytesMax;
         while (true)
         {
             int demand = await _buffer.WaitForDemandAsync(Ended).ConfigureAwait(false);
-            LeaseRequest request = CreateRequest() with { Max = Math.Clamp(sizer.Bytes / jobBytes, 1, Math.Min(demand, LeaseMax)) };
+            LeaseRequest request = CreateRequest() with { Max = _receiver.FindMax(demand) };
             TimeSpan wait = _expectsJobs ? TimeSpan.Zero : PollWait;
             long sentAt = Stopwatch.GetTimestamp();
             try
             {
                 LeaseResponse lease = await SendAsync(request, wait, Ended).ConfigureAwait(false);
                 _stalls.Clear(this);
-                if (lease.Messages.Count > 0)
-                {
-                    int bytes = lease.Messages.Sum(message => message.Size);
-                    sizer.NoteTransfer(bytes, Stopwatch.GetElapsedTime(sentAt), wait);
-                    jobBytes = bytes / lease.Messages.Count;
-                }
-
-                _expectsJobs = lease.Messages.Count > 0 && sizer.IsSlow;
+                _expectsJobs = lease.Messages.Count > 0 && _receiver.IsSlow;
                 if (lease.Messages.Count == 0 && wait > TimeSpan.Zero)
                 {
                     _buffer.ResetPrefetch();
@@ -221,7 +206,7 @@ internal sealed class QueueSession
             catch (WiberApiException error) when (IsRetriable(error))
             {
                 _expectsJobs = false;
-                sizer.NoteFailure();
+                _receiver.NoteFailure();
                 _stalls.NoteFailure(this, sentAt, "lease jobs", error.Message);
                 await Task.Delay(RequestLimits.RetryPause, Ended).ConfigureAwait(false);
             }

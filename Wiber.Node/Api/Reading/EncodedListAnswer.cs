@@ -21,6 +21,9 @@ internal static class EncodedListAnswer
     /// <summary>Whether a client asks for it. Programs that know JSON only do not.</summary>
     public static bool IsWanted(HttpRequest request) => FindAccepted(request) is not null;
 
+    /// <summary>Whether the client specified a parameter of the media type.</summary>
+    public static bool Accepts(HttpRequest request, string parameter) => FindParameter(request, parameter) is not null;
+
     /// <summary>
     /// The size at which a page ends. Clients specify it as a parameter of the media type, because older nodes reject an unknown
     /// query parameter. It is a preference, so an invalid value is ignored.
@@ -36,7 +39,7 @@ internal static class EncodedListAnswer
     public static async Task WriteAsync(
         HttpResponse response, IReadOnlyList<StoredMessage> messages, Action<Utf8JsonWriter> writeEnd)
     {
-        bool hasRuns = FindParameter(response.HttpContext.Request, "runs") is not null;
+        bool hasRuns = Accepts(response.HttpContext.Request, "runs");
         byte[] head = WriteHead(hasRuns ? RunsMark : StoredMessageFrame.Mark, writeEnd);
         byte[] prefix = new byte[1 + StoredMessageFrame.HeaderBytes];
         long bytes = head.Length;

@@ -71,14 +71,11 @@ public sealed class TransferSizeTests(SingleNode node) : IClassFixture<SingleNod
     {
         await _client.PublishAsync("ahead", Messages(3_000, 200));
         var requests = new ConcurrentQueue<(string Query, string Accept)>();
-        await using FakeApiNode distant = await FakeApiNode.StartAsync(async (context, _) =>
+        await using FakeApiNode distant = await FakeApiNode.StartAsync(async (context, body) =>
         {
-            (string query, string accept) = (context.Request.QueryString.Value!, context.Request.Headers.Accept.ToString());
-            requests.Enqueue((query, accept));
+            requests.Enqueue((context.Request.QueryString.Value!, context.Request.Headers.Accept.ToString()));
             await Task.Delay(50);
-            using var request = new HttpRequestMessage(HttpMethod.Get, context.Request.Path + query) { Headers = { { "Accept", accept } } };
-            using HttpResponseMessage response = await node.Http.SendAsync(request);
-            await response.Content.CopyToAsync(context.Response.Body);
+            await FakeApiNode.ForwardAsync(context, body, node.Http);
         });
         using var client = new WiberClient([distant.Uri]);
         var offsets = new List<int>();

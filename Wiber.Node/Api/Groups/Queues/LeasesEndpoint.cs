@@ -46,6 +46,12 @@ internal sealed class LeasesEndpoint(NodeContext node, ReadGate gate, DeadLetter
             Exit(group, dispatcher);
         }
 
+        if (result.Messages.Count > 1 && EncodedListAnswer.Accepts(context.Request, "partial") && AreConsecutive(result.Messages))
+        {
+            // The worker reads the other messages while it requests its next lease.
+            result.Messages.RemoveRange(1, result.Messages.Count - 1);
+        }
+
         using LimitUse held = node.Limits.HoldAnswer(result.Messages);
         await (EncodedListAnswer.IsWanted(context.Request)
             ? EncodedListAnswer.WriteAsync(context.Response, result.Messages, json => WriteEnd(json, result))
@@ -55,6 +61,9 @@ internal sealed class LeasesEndpoint(NodeContext node, ReadGate gate, DeadLetter
                 (json, message) => MessageJsonWriter.Write(json, result.Topic!.Value.Name, message),
                 json => WriteEnd(json, result)));
     }
+
+    private static bool AreConsecutive(List<StoredMessage> messages) =>
+        messages.Zip(messages.Skip(1)).All(pair => pair.Second.Offset == pair.First.Offset + 1 && pair.Second.Partition == pair.First.Partition);
 
     private static void WriteEnd(Utf8JsonWriter json, LeaseResult result)
     {

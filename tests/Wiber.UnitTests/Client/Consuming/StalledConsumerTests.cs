@@ -87,7 +87,7 @@ public sealed class StalledConsumerTests(SingleNode node) : IClassFixture<Single
         GroupConsumer.JoinAsync(
             client, name, new() { Topics = [name], Queue = isQueue, SessionTimeout = SessionTimeout, OnStall = reports.Enqueue });
 
-    /// <summary>Stores one message. The proxy drops the response headers, so that clients do not learn the node's address.</summary>
+    /// <summary>Stores one message, and starts the proxy.</summary>
     private async Task<FakeApiNode> StartProxyAsync(string topic)
     {
         using var direct = new WiberClient([node.Http.BaseAddress!]);
@@ -101,14 +101,8 @@ public sealed class StalledConsumerTests(SingleNode node) : IClassFixture<Single
                 return;
             }
 
-            using var request = new HttpRequestMessage(new HttpMethod(context.Request.Method), context.Request.Path + context.Request.QueryString)
-            {
-                Content = body.Length == 0 ? null : new StringContent(body, null, "application/json"),
-            };
-            using HttpResponseMessage response = await node.Http.SendAsync(request, context.RequestAborted);
             await Task.Delay(isFetch ? _fetchDelay : TimeSpan.Zero, context.RequestAborted);
-            context.Response.StatusCode = (int)response.StatusCode;
-            await response.Content.CopyToAsync(context.Response.Body);
+            await FakeApiNode.ForwardAsync(context, body, node.Http);
         });
     }
 }

@@ -76,6 +76,19 @@ internal sealed class FakeApiNode : IAsyncDisposable
     public static Task StoredAsync(HttpContext context, long offset = 0) =>
         JsonAsync(context, $$"""{"topic":"t","partition":0,"offset":{{offset}},"id":"i{{offset}}","duplicate":false}""");
 
+    /// <summary>Passes a request to a real node. It drops the response headers, from which a client would learn that node's address.</summary>
+    public static async Task ForwardAsync(HttpContext context, string body, HttpClient node)
+    {
+        using var request = new HttpRequestMessage(new HttpMethod(context.Request.Method), context.Request.Path + context.Request.QueryString)
+        {
+            Content = body.Length == 0 ? null : new StringContent(body, null, "application/json"),
+        };
+        request.Headers.TryAddWithoutValidation("Accept", [.. context.Request.Headers.Accept]);
+        using HttpResponseMessage response = await node.SendAsync(request, context.RequestAborted);
+        context.Response.StatusCode = (int)response.StatusCode;
+        await response.Content.CopyToAsync(context.Response.Body);
+    }
+
     public async ValueTask DisposeAsync() => await _app.DisposeAsync();
 
     private async Task HandleAsync(HttpContext context)
