@@ -13,6 +13,7 @@ internal sealed class SendLane : IAsyncDisposable
     private readonly ConcurrentQueue<SendOutcome> _outcomes = new();
     private Exception? _refusal;
     private long _acknowledged;
+    private int _pending;
 
     /// <param name="cluster">The cluster, as -Config takes it.</param>
     /// <param name="publish">Sends one request.</param>
@@ -39,6 +40,9 @@ internal sealed class SendLane : IAsyncDisposable
     public MessageBatcher<object?> Batcher { get; }
 
     public long AcknowledgedCount => Interlocked.Read(ref _acknowledged);
+
+    /// <summary>Counts a message that is about to be queued, and returns how many earlier ones have no result yet.</summary>
+    public int NoteQueued() => Interlocked.Increment(ref _pending) - 1;
 
     /// <summary>Records a rejection, so that a consumer group of this session does not commit past the message.</summary>
     public void NoteRefusal(Exception refusal) => Interlocked.CompareExchange(ref _refusal, refusal, null);
@@ -72,6 +76,7 @@ internal sealed class SendLane : IAsyncDisposable
             _outcomes.Enqueue(new SendOutcome(result.States[i], result.Error is null ? result.Answers[i] : null, result.Error));
         }
 
+        Interlocked.Add(ref _pending, -result.States.Count);
         Interlocked.Add(ref _acknowledged, result.Answers.Count);
         return ValueTask.CompletedTask;
     }

@@ -253,7 +253,9 @@ public sealed class SendWiberMessageCommand : ClusterCommand
             return;
         }
 
-        bool isSlow = _count++ > 0 && Stopwatch.GetElapsedTime(_lastInput) > SlowPace;
+        // With a backlog, the link is slower than the input, and would be idle after a flush.
+        bool hasBacklog = lane.NoteQueued() > 1;
+        bool isSlow = _count++ > 0 && !hasBacklog && Stopwatch.GetElapsedTime(_lastInput) > SlowPace;
         if (!lane.Batcher.TryAdd(message, Subject))
         {
             Finish(lane, token => lane.Batcher.AddAsync(message, Subject, token).AsTask());

@@ -124,13 +124,14 @@ internal sealed class JobBuffer(int slots)
 
     /// <summary>Adds the jobs of a lease. Those that wait too long for a slot are released to the other workers.</summary>
     /// <param name="jobs">The jobs.</param>
-    /// <param name="download">How long they took to arrive, which a release would cost again.</param>
+    /// <param name="download">How long they took to arrive.</param>
     public void Add(IEnumerable<LeasedJob> jobs, TimeSpan download)
     {
         TimeSpan waitMax;
         lock (_gate)
         {
-            waitMax = _prefetch.WaitMax + download;
+            _prefetch.RecordDownload(download);
+            waitMax = _prefetch.WaitMax;
             Deadline startBy = Deadline.After(waitMax);
             foreach (LeasedJob job in jobs)
             {

@@ -2,7 +2,8 @@ namespace Wiber.Client.Consuming.Queues;
 
 /// <summary>
 /// Decides how many jobs a worker leases beyond its free slots: as many as it finishes within a horizon, judging by a moving
-/// average of their duration. The horizon covers a few round trips to the cluster. Not thread-safe.
+/// average of their duration. The horizon covers a few round trips to the cluster and, for a distant worker, the download of the
+/// next lease. Not thread-safe.
 /// </summary>
 /// <param name="slots">The number of jobs that the worker runs at once.</param>
 internal sealed class PrefetchLimit(int slots)
@@ -21,14 +22,15 @@ internal sealed class PrefetchLimit(int slots)
 
     private double _averageMs;
     private double? _roundTripMs;
+    private double _downloadMs;
 
     // Slow start: one fast job is no evidence for the next thousand.
     private int _samples;
 
     public int Count { get; private set; }
 
-    /// <summary>How long a prefetched job may wait for a slot.</summary>
-    public TimeSpan WaitMax => TimeSpan.FromMilliseconds(HorizonsPerWait * HorizonMs);
+    /// <summary>How long a prefetched job may wait for a slot. Releasing it would cost its download again.</summary>
+    public TimeSpan WaitMax => TimeSpan.FromMilliseconds((HorizonsPerWait * HorizonMs) + (2 * _downloadMs));
 
     /// <summary>Whether the round trip to the cluster is long enough to extend the horizon.</summary>
     public bool IsDistant => HorizonMs > HorizonMsMin;
@@ -38,6 +40,8 @@ internal sealed class PrefetchLimit(int slots)
     /// <summary>Records the duration of a small request. The shortest counts, because others were queued behind data.</summary>
     public void RecordRoundTrip(TimeSpan duration) => _roundTripMs = Math.Min(duration.TotalMilliseconds, _roundTripMs ?? double.MaxValue);
 
+    public void RecordDownload(TimeSpan duration) => _downloadMs = duration.TotalMilliseconds;
+
     public void Record(TimeSpan duration)
     {
         double sample = Math.Min(duration.TotalMilliseconds, SampleMsMax);
@@ -46,7 +50,8 @@ internal sealed class PrefetchLimit(int slots)
 
         // Each step of the slow start costs a round trip, so a distant worker takes larger ones.
         double ramp = Math.Min(JobsMax, _samples * HorizonMs / HorizonMsMin);
-        Count = (int)Math.Min(ramp, slots * Math.Floor(HorizonMs / _averageMs));
+        double horizonMs = HorizonMs + (IsDistant ? 2 * _downloadMs : 0);
+        Count = (int)Math.Min(ramp, slots * Math.Floor(horizonMs / _averageMs));
     }
 
     /// <summary>Forgets the measurements, because they do not predict the next jobs.</summary>

@@ -38,7 +38,6 @@ internal sealed record LinkCell(LinkOperation Operation, ShapedRelay Link, strin
 
         long start = Stopwatch.GetTimestamp();
         TimeSpan elapsed = Stopwatch.GetElapsedTime(start, await running);
-        if (Environment.GetEnvironmentVariable("DBG") is not null) Console.WriteLine($"    {Group} {Link.Shape.Megabits}: {elapsed.TotalSeconds:0.00} s, wire {(LinkBytes - before) / (double)new FileInfo(Input).Length:0.000}, conns {Link.Connections}");
         return LinkBytes - before >= new FileInfo(Input).Length - Count
             ? elapsed
             : throw new InvalidOperationException("the client bypassed its link");

@@ -45,17 +45,18 @@ public sealed class QueueLeaseTests
     }
 
     [Fact]
-    public void A_distant_worker_prefetches_for_several_round_trips()
+    public void A_distant_worker_prefetches_for_several_round_trips_and_the_next_download()
     {
         var prefetch = new PrefetchLimit(slots: 1);
         prefetch.RecordRoundTrip(TimeSpan.FromMilliseconds(50));
         prefetch.RecordRoundTrip(TimeSpan.FromSeconds(2));
+        prefetch.RecordDownload(TimeSpan.FromMilliseconds(500));
         for (int job = 0; job < 100; job++)
         {
             prefetch.Record(TimeSpan.FromMilliseconds(10));
         }
 
-        Assert.Equal((20, TimeSpan.FromSeconds(2)), (prefetch.Count, prefetch.WaitMax));
+        Assert.Equal((120, TimeSpan.FromSeconds(3)), (prefetch.Count, prefetch.WaitMax));
     }
 
     [Fact]
