@@ -54,8 +54,7 @@ public sealed partial class WiberClient
         ReadConsistency consistency = ReadConsistency.Local,
         TimestampOrder? order = null,
         CancellationToken cancellationToken = default) =>
-        FetchPageAsync(
-            topic, new PageRequest(start, limit, Wait: wait ?? TimeSpan.Zero), partition, filter, consistency, order, cancellationToken);
+        FetchPageAsync(topic, new(start, limit, Wait: wait ?? default), partition, filter, consistency, order, cancellationToken);
 
     internal async Task<FetchAnswer> FetchPageAsync(
         string topic,
@@ -121,7 +120,8 @@ public sealed partial class WiberClient
         {
             long asked = Environment.TickCount64;
             FetchStart from = position is null ? start : FetchStart.At(position);
-            if (await FetchIfThereAsync(pages, from, wait, waitsForMajority, cancellationToken).ConfigureAwait(false) is not { } answer)
+            if (await FetchIfThereAsync(pages, from, wait, waitsForMajority, cancellationToken)
+                .ConfigureAwait(false) is not { } answer)
             {
                 (start, wait) = (start.InNewTopic(), ReceiveWait);
                 continue;
@@ -184,7 +184,8 @@ public sealed partial class WiberClient
         TimeSpan wait = TimeSpan.Zero;
         while (true)
         {
-            if (await FetchIfThereAsync(pages, start, wait, waitsForMajority: true, cancellationToken).ConfigureAwait(false) is not { } answer)
+            if (await FetchIfThereAsync(pages, start, wait, waitsForMajority: true, cancellationToken)
+                .ConfigureAwait(false) is not { } answer)
             {
                 (start, wait) = (start.InNewTopic(), ReceiveWait);
                 continue;

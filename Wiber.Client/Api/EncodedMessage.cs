@@ -225,7 +225,10 @@ internal static class EncodedAnswer
 
             stored = runBytes == 0 ? StoredMessageFrame.Read(frames) : stored with
             {
-                MessageBytes = runBytes, Offset = stored.Offset + 1, HybridTime = stored.HybridTime + 1, Position = stored.Position + 1,
+                MessageBytes = runBytes,
+                Offset = stored.Offset + 1,
+                HybridTime = stored.HybridTime + 1,
+                Position = stored.Position + 1,
             };
             ReadOnlySpan<byte> rest = runBytes == 0 ? frames[StoredMessageFrame.HeaderBytes..] : frames;
             if ((uint)stored.MessageBytes > rest.Length || !CanBeDecoded(stored, rest[..stored.MessageBytes]))

@@ -108,7 +108,8 @@ internal sealed class MembershipKeeper(
             TimeSpan left = interval - Stopwatch.GetElapsedTime(Volatile.Read(ref _lastBeat));
             if (left > TimeSpan.Zero || _mustJoin)
             {
-                await Task.Delay(left > TimeSpan.Zero ? left + TimeSpan.FromMilliseconds(1) : interval, stopping).ConfigureAwait(false);
+                await Task.Delay(left > TimeSpan.Zero ? left + TimeSpan.FromMilliseconds(1) : interval, stopping)
+                    .ConfigureAwait(false);
                 continue;
             }
 
@@ -229,7 +230,8 @@ internal sealed class MemberRequests(WiberClient client, string group, GroupCons
         client.CountAttemptAsync(Group, attempt with { Member = Member }, cancellationToken);
 
     /// <exception cref="WiberApiException">The request was rejected, or was not confirmed in time.</exception>
-    public Task<LeaseResponse> LeaseAsync(LeaseRequest lease, TimeSpan wait, bool acceptsPartial, CancellationToken cancellationToken) =>
+    public Task<LeaseResponse> LeaseAsync(
+        LeaseRequest lease, TimeSpan wait, bool acceptsPartial, CancellationToken cancellationToken) =>
         client.LeaseAsync(Group, Member, lease, wait, acceptsPartial, cancellationToken);
 
     /// <exception cref="WiberApiException">Another one has its name, or it was not confirmed in time.</exception>

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Globalization;
 
 namespace Wiber.Client.Consuming;
 
@@ -25,9 +24,9 @@ internal sealed class StallWatch(GroupConsumerOptions options, CancellationToken
             TimeSpan elapsed = Stopwatch.GetElapsedTime(_failingSince[loop]);
             if (elapsed >= options.SessionTimeout / 2 && _stalled.Add(loop) && _stalled.Count == 1)
             {
-                options.OnStall?.Invoke(string.Create(
-                    CultureInfo.InvariantCulture,
-                    $"the consumer is stalled: it has been unable to {action} for {elapsed.TotalSeconds:0} s, and keeps retrying: {cause}"));
+                options.OnStall?.Invoke(
+                    $"the consumer is stalled: it has been unable to {action} for {elapsed.TotalSeconds:0} s, "
+                    + $"and keeps retrying: {cause}");
             }
         }
     }

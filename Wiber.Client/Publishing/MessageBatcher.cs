@@ -53,7 +53,9 @@ public sealed class MessageBatcher<TState> : IAsyncDisposable
         _publish = publish;
         _report = report;
         _options = options;
-        _sizer = options.RequestDuration is { } duration ? new TransferSizer(duration, TransferSizer.FirstBytes, RequestSizeMax) : null;
+        _sizer = options.RequestDuration is { } duration
+            ? new TransferSizer(duration, TransferSizer.FirstBytes, RequestSizeMax)
+            : null;
         _queue = Channel.CreateBounded<Item>(
             new BoundedChannelOptions(options.QueuedMax)
             {

@@ -87,7 +87,8 @@ public sealed class TopicPublisher : IAsyncDisposable
         do
         {
             await completed.WaitAsync(left).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            left = _options.CloseIdleMax - TimeSpan.FromMilliseconds(Environment.TickCount64 - Math.Max(start, _client?.LastProgress ?? 0));
+            long idleMs = Environment.TickCount64 - Math.Max(start, _client?.LastProgress ?? 0);
+            left = _options.CloseIdleMax - TimeSpan.FromMilliseconds(idleMs);
         }
         while (!completed.IsCompleted && left > TimeSpan.Zero);
 

@@ -41,7 +41,8 @@ IBenchmarkSystem[] known =
 var systems = new List<IBenchmarkSystem>();
 var skipped = new List<string>();
 foreach (IBenchmarkSystem system in known.Where(
-    system => options is { Cases: [], LinkMegabits: [] } && options.Systems.Contains(system.Name) && options.Workloads.Any(system.Measures)))
+    system => options is { Cases: [], LinkMegabits: [] }
+        && options.Systems.Contains(system.Name) && options.Workloads.Any(system.Measures)))
 {
     if (system.FindObstacle() is { } obstacle)
     {

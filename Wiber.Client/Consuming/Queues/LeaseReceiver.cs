@@ -86,7 +86,9 @@ internal sealed class LeaseReceiver(WiberClient client, QueueSession session, Jo
                 await Task.Delay(ConfirmationPoll, session.Ended).ConfigureAwait(false);
             }
 
-            buffer.Add(messages.Select((message, i) => ToJob(lease, message, i)), download: duration > wait ? duration - wait : TimeSpan.Zero);
+            buffer.Add(
+                messages.Select((message, i) => ToJob(lease, message, i)),
+                    download: duration > wait ? duration - wait : TimeSpan.Zero);
         }
         catch (OperationCanceledException) when (session.Ended.IsCancellationRequested)
         {
@@ -129,7 +131,8 @@ internal sealed class LeaseReceiver(WiberClient client, QueueSession session, Jo
         for (int i = messages.Count; i < lease.Attempts.Count; i++)
         {
             _hasReadFailed = true;
-            session.Results.Release(ToJob(lease, new Message { Topic = first.Topic, Partition = first.Partition, Offset = first.Offset + i }, i));
+            var unread = new Message { Topic = first.Topic, Partition = first.Partition, Offset = first.Offset + i };
+            session.Results.Release(ToJob(lease, unread, i));
         }
 
         return messages;

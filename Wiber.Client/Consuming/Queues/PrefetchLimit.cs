@@ -11,6 +11,9 @@ internal sealed class PrefetchLimit(int slots)
     /// <summary>Two full leases, so that one is in flight while the other is processed.</summary>
     public const int JobsMax = 2_000;
 
+    /// <summary>A distant worker also has leases whose messages it is still reading.</summary>
+    private const int DistantJobsMax = 2 * JobsMax;
+
     private const double HorizonMsMin = 50;
     private const double HorizonMsMax = 500;
     private const int RoundTripsPerHorizon = 4;
@@ -38,7 +41,8 @@ internal sealed class PrefetchLimit(int slots)
     private double HorizonMs => Math.Clamp(RoundTripsPerHorizon * (_roundTripMs ?? 0), HorizonMsMin, HorizonMsMax);
 
     /// <summary>Records the duration of a small request. The shortest counts, because others were queued behind data.</summary>
-    public void RecordRoundTrip(TimeSpan duration) => _roundTripMs = Math.Min(duration.TotalMilliseconds, _roundTripMs ?? double.MaxValue);
+    public void RecordRoundTrip(TimeSpan duration) =>
+        _roundTripMs = Math.Min(duration.TotalMilliseconds, _roundTripMs ?? double.MaxValue);
 
     public void RecordDownload(TimeSpan duration) => _downloadMs = duration.TotalMilliseconds;
 
@@ -49,7 +53,7 @@ internal sealed class PrefetchLimit(int slots)
         _samples = Math.Min(_samples + 1, JobsMax);
 
         // Each step of the slow start costs a round trip, so a distant worker takes larger ones.
-        double ramp = Math.Min(JobsMax, _samples * HorizonMs / HorizonMsMin);
+        double ramp = Math.Min(IsDistant ? DistantJobsMax : JobsMax, _samples * HorizonMs / HorizonMsMin);
         double horizonMs = HorizonMs + (IsDistant ? 2 * _downloadMs : 0);
         Count = (int)Math.Min(ramp, slots * Math.Floor(horizonMs / _averageMs));
     }

@@ -89,7 +89,8 @@ internal static class EncodedListAnswer
     }
 
     private static bool IsNext(StoredMessage previous, StoredMessage message) =>
-        message.Entry.Index == previous.Entry.Index && message.Position == previous.Position + 1 && message.Offset == previous.Offset + 1;
+        message.Entry.Index == previous.Entry.Index
+            && message.Position == previous.Position + 1 && message.Offset == previous.Offset + 1;
 
     private static byte[] WriteHead(byte mark, Action<Utf8JsonWriter> writeEnd)
     {

@@ -8,7 +8,9 @@ using Wiber.Testing.Networks;
 
 namespace Wiber.Benchmarks.Links;
 
-/// <summary>Measures the rows of one link shape against a node of its own. The clients of a row run at once, on separate links.</summary>
+/// <summary>
+/// Measures the rows of one link shape against a node of its own. The clients of a row run at once, on separate links.
+/// </summary>
 /// <param name="shape">The shape of the links.</param>
 /// <param name="options">The payload sizes, and how long the link needs for the payloads of a cell.</param>
 internal sealed class LinkBench(LinkShape shape, BenchmarkOptions options)
@@ -54,7 +56,8 @@ internal sealed class LinkBench(LinkShape shape, BenchmarkOptions options)
         string input = Path.Combine(folder.FullName, "input");
         await File.WriteAllLinesAsync(
             input,
-            Enumerable.Range(0, count).Select(_ => Convert.ToBase64String(RandomNumberGenerator.GetBytes(payloadBytes))[..payloadBytes]),
+            Enumerable.Range(0, count)
+                .Select(_ => Convert.ToBase64String(RandomNumberGenerator.GetBytes(payloadBytes))[..payloadBytes]),
             cancellationToken);
         using var direct = new WiberClient([node], new WiberClientOptions { CallTimeout = TimeSpan.FromMinutes(1) });
         string stored = $"stored-{payloadBytes}";

@@ -78,7 +78,8 @@ internal static class LinkClients
     public static async Task PublishAsync(WiberClient client, string topic, string input, CancellationToken cancellationToken)
     {
         await using var publisher = new TopicPublisher(client, topic);
-        await Task.WhenAll(File.ReadLines(input).Select(line => publisher.PublishAsync(OutgoingMessage.Text(line), cancellationToken)));
+        await Task.WhenAll(
+            File.ReadLines(input).Select(line => publisher.PublishAsync(OutgoingMessage.Text(line), cancellationToken)));
     }
 
     private static int? LinesOf(LinkCell cell) => cell.Operation == LinkOperation.Send ? null : cell.Count;

@@ -22,12 +22,15 @@ internal static class LinkRun
         }
 
         List<LinkRow>[] links = await Task.WhenAll(
-            options.LinkMegabits.Select(megabits => new LinkBench(new LinkShape(megabits, RoundTripMs), options).RunAsync(cancellationToken)));
+            options.LinkMegabits.Select(
+                megabits => new LinkBench(new LinkShape(megabits, RoundTripMs), options).RunAsync(cancellationToken)));
         LinkRow[] rows = [.. links.SelectMany(each => each)];
         double?[] ratios = [.. rows.SelectMany(row => row.Ratios)];
         string[] heading = ["link", "payload", "operation", "kcat, Mbit/s", "CLI", "module", "C#"];
-        Console.WriteLine($"\n{string.Join('\n', TextTable.Align([heading, .. rows.Select(row => row.ToCells())], textColumns: 3))}\n");
-        Console.WriteLine($"{ratios.Count(ratio => ratio >= Goal)} of {ratios.Length} cells reach {Goal} of kcat. Machine: {options.Machine}.");
+        Console.WriteLine(
+            $"\n{string.Join('\n', TextTable.Align([heading, .. rows.Select(row => row.ToCells())], textColumns: 3))}\n");
+        Console.WriteLine(
+            $"{ratios.Count(ratio => ratio >= Goal)} of {ratios.Length} cells reach {Goal} of kcat. Machine: {options.Machine}.");
         return ratios.Contains(null) ? 1 : 0;
     }
 }

@@ -78,9 +78,10 @@ public sealed class TransferSizeTests(SingleNode node) : IClassFixture<SingleNod
             await FakeApiNode.ForwardAsync(context, body, node.Http);
         });
         using var client = new WiberClient([distant.Uri]);
+        var reader = new TopicReader(new ClusterSource(client, "ahead"), _ => { });
         var offsets = new List<int>();
 
-        await foreach (Message message in new TopicReader(new ClusterSource(client, "ahead"), _ => { }).ReadAsync(FetchStart.Earliest, default))
+        await foreach (Message message in reader.ReadAsync(FetchStart.Earliest, default))
         {
             // The first request asks for the end of the topic.
             await Consuming.ScriptedGroupNode.WaitAsync(() => requests.Count >= 3, "the second page to be requested");

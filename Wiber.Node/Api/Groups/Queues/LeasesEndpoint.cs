@@ -63,7 +63,8 @@ internal sealed class LeasesEndpoint(NodeContext node, ReadGate gate, DeadLetter
     }
 
     private static bool AreConsecutive(List<StoredMessage> messages) =>
-        messages.Zip(messages.Skip(1)).All(pair => pair.Second.Offset == pair.First.Offset + 1 && pair.Second.Partition == pair.First.Partition);
+        messages.Zip(messages.Skip(1))
+            .All(pair => pair.Second.Offset == pair.First.Offset + 1 && pair.Second.Partition == pair.First.Partition);
 
     private static void WriteEnd(Utf8JsonWriter json, LeaseResult result)
     {

@@ -106,7 +106,8 @@ public sealed class EncodedMessageTests(SingleNode node) : IClassFixture<SingleN
         for (int length = 0; length <= whole.Length; length++)
         {
             ReadOnlySpan<byte> rest = whole.AsSpan(0, length);
-            bool isWhole = EncodedAnswer.TryTakeDocument(ref rest, out _) && EncodedAnswer.ReadMessages("damaged", rest, hasRuns) is [_, _];
+            bool isWhole = EncodedAnswer.TryTakeDocument(ref rest, out _)
+                && EncodedAnswer.ReadMessages("damaged", rest, hasRuns) is [_, _];
             Assert.Equal(length == whole.Length, isWhole);
         }
     }

@@ -25,7 +25,9 @@ public sealed class DistantWorkerTests(SingleNode node) : IClassFixture<SingleNo
             bool isRead = context.Request.Path.Value!.EndsWith("/messages", StringComparison.Ordinal);
             Interlocked.Add(ref reads, isRead ? 1 : 0);
             await Task.Delay(100);
-            await (isRead && rejectsReads ? FakeApiNode.ProblemAsync(context, 403, "forbidden") : FakeApiNode.ForwardAsync(context, body, node.Http));
+            await (isRead && rejectsReads
+                ? FakeApiNode.ProblemAsync(context, 403, "forbidden")
+                : FakeApiNode.ForwardAsync(context, body, node.Http));
         });
         using var client = new WiberClient([proxy.Uri]);
         await using GroupConsumer worker = await GroupConsumer.JoinAsync(

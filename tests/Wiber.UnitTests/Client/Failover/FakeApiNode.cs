@@ -76,10 +76,11 @@ internal sealed class FakeApiNode : IAsyncDisposable
     public static Task StoredAsync(HttpContext context, long offset = 0) =>
         JsonAsync(context, $$"""{"topic":"t","partition":0,"offset":{{offset}},"id":"i{{offset}}","duplicate":false}""");
 
-    /// <summary>Passes a request to a real node. It drops the response headers, from which a client would learn that node's address.</summary>
+    /// <summary>Passes a request to a real node, and drops the response headers that would reveal that node's address.</summary>
     public static async Task ForwardAsync(HttpContext context, string body, HttpClient node)
     {
-        using var request = new HttpRequestMessage(new HttpMethod(context.Request.Method), context.Request.Path + context.Request.QueryString)
+        using var request = new HttpRequestMessage(
+            new HttpMethod(context.Request.Method), context.Request.Path + context.Request.QueryString)
         {
             Content = body.Length == 0 ? null : new StringContent(body, null, "application/json"),
         };
