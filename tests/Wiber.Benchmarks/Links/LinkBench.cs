@@ -92,11 +92,9 @@ internal sealed class LinkBench(LinkShape shape, BenchmarkOptions options)
                 }
 
                 var cell = new LinkCell(operation, shared ?? own!, topic, name, input, count);
-                TimeSpan elapsed = await cell.TimeAsync(() => run(cell, limit.Token));
+                double rate = await cell.MeasureAsync(() => run(cell, limit.Token));
                 long end = (await direct.GetTopicAsync(topic, limit.Token)).Partitions[0].EndOffset;
-                return end == count
-                    ? megabits / elapsed.TotalSeconds
-                    : throw new InvalidOperationException($"the topic has {end} messages instead of {count}");
+                return end == count ? rate : throw new InvalidOperationException($"the topic has {end} messages instead of {count}");
             }
             catch (Exception error) when (!cancellationToken.IsCancellationRequested)
             {

@@ -20,26 +20,27 @@ internal enum LinkOperation
 /// <param name="Count">The number of messages.</param>
 internal sealed record LinkCell(LinkOperation Operation, ShapedRelay Link, string Topic, string Group, string Input, int Count)
 {
-    /// <summary>More than any client exchanges before its first payload.</summary>
-    private const int SetupBytes = 8 * 1024;
+    /// <summary>The share of the bytes that is not timed, while the client starts, joins its group and compiles its code.</summary>
+    private const double WarmUpShare = 0.1;
 
     private long LinkBytes => Operation == LinkOperation.Send ? Link.BytesUp : Link.BytesDown;
 
-    /// <summary>Times a client from the arrival of its first payloads, which leaves out the start of its process.</summary>
+    /// <summary>Returns a client's rate of payloads after its warm-up, in Mbit/s.</summary>
     /// <param name="run">Runs the client, and returns the timestamp at which it had finished its last message.</param>
-    public async Task<TimeSpan> TimeAsync(Func<Task<long>> run)
+    public async Task<double> MeasureAsync(Func<Task<long>> run)
     {
-        long before = LinkBytes;
+        (long before, long payloadBytes) = (LinkBytes, new FileInfo(Input).Length - Count);
         Task<long> running = Task.Run(run);
-        while (LinkBytes - before < SetupBytes && !running.IsCompleted)
+        while (LinkBytes - before < payloadBytes * WarmUpShare && !running.IsCompleted)
         {
             await Task.Delay(5);
         }
 
-        long start = Stopwatch.GetTimestamp();
+        (long start, long warm) = (Stopwatch.GetTimestamp(), LinkBytes);
         TimeSpan elapsed = Stopwatch.GetElapsedTime(start, await running);
-        return LinkBytes - before >= new FileInfo(Input).Length - Count
-            ? elapsed
+        double timedShare = (double)(LinkBytes - warm) / (LinkBytes - before);
+        return LinkBytes - before >= payloadBytes
+            ? payloadBytes * timedShare * 8e-6 / elapsed.TotalSeconds
             : throw new InvalidOperationException("the client bypassed its link");
     }
 }
