@@ -1,3 +1,4 @@
+using Wiber.Node.Broker.Retention.Legacy;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker;
@@ -15,7 +16,7 @@ internal static class ClusterVersion
     /// <summary>Allows message batches of version 2 and the commands for Kafka clients.</summary>
     public const int Kafka = 2;
 
-    /// <summary>Entries leave the log through the archive, and no longer by <see cref="Retention.TrimLog"/>.</summary>
+    /// <summary>Entries leave the log through the archive, and no longer by <see cref="TrimLog"/>.</summary>
     public const int Archive = 3;
 
     /// <summary>The newest that this build knows.</summary>

@@ -1,10 +1,7 @@
 using System.Reflection;
 using System.Text.RegularExpressions;
 using NetArchTest.Rules;
-using Wiber.Gateway.Hosting;
 using Wiber.Node.Raft;
-using Wiber.PowerShell;
-using Wiber.Tui.CommandLine;
 
 namespace Wiber.UnitTests;
 
@@ -71,12 +68,21 @@ public sealed partial class RoomTests
         Assert.True(result.IsSuccessful, string.Join(", ", result.FailingTypeNames ?? []));
     }
 
+    /// <summary>New code builds on neither, so that each stays a small, frozen part.</summary>
     [Theory]
-    [InlineData(typeof(WiberCommandLine))]
-    [InlineData(typeof(GatewayHost))]
-    [InlineData(typeof(ModuleCleanup))]
-    public void Front_ends_know_nothing_of_the_node(Type part) =>
-        Assert.DoesNotContain(part.Assembly.GetReferencedAssemblies(), name => name.Name == Node.GetName().Name);
+    [InlineData("Compatibility", "AccessGate NodeWebServer")]
+    [InlineData("Legacy", "BrokerCommand MessageBroker PartitionState RetentionJob SqliteIdReader SqliteIdWriter TrimApplier")]
+    public void Only_the_listed_types_use_code_that_is_kept_for_compatibility(string folder, string users)
+    {
+        bool IsInFolder(Type type) => (type.Namespace ?? string.Empty).Split('.').Contains(folder);
+        string[] namespaces = [.. Node.GetTypes().Where(IsInFolder).Select(type => type.Namespace!).Distinct()];
+
+        IEnumerable<string> found = Types.InAssembly(Node).That().HaveDependencyOnAny(namespaces).GetTypes()
+            .Where(type => !IsInFolder(type))
+            .Select(type => type.FullName!.Split('+')[0].Split('.')[^1]);
+
+        Assert.Equal(users, string.Join(' ', found.Distinct().Order(StringComparer.Ordinal)));
+    }
 
     [GeneratedRegex(@"^Wiber\.Node\.(\w+)")]
     private static partial Regex RoomPattern();

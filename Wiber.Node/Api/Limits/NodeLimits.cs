@@ -1,8 +1,8 @@
 using Microsoft.AspNetCore.Connections;
 using Wiber.Client.Configuration;
 using Wiber.Client.Measuring;
-using Wiber.Node.Api.Chat;
-using Wiber.Node.Api.Lines;
+using Wiber.Node.Api.Compatibility.Chat;
+using Wiber.Node.Api.Compatibility.Lines;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Metrics;

@@ -2,9 +2,9 @@ using System.Collections.Concurrent;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Admission;
+using Wiber.Node.Api.Compatibility.Seeds;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Problems;
-using Wiber.Node.Api.Seeds;
 using Wiber.Node.Api.Tokens;
 
 namespace Wiber.Node.Api.Security;

@@ -1,6 +1,7 @@
 using Microsoft.Data.Sqlite;
 using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Duplicates;
+using Wiber.Node.Broker.Lookups.Legacy;
 using Wiber.Node.Broker.Lookups.Tries;
 
 namespace Wiber.Node.Broker.Lookups;
@@ -31,55 +32,28 @@ internal static class SqliteIds
 internal sealed class SqliteIdReader(SqliteConnection connection) : IDisposable
 {
     private readonly SipHash _hash = SqliteIds.LoadHash(connection);
-    private readonly SqliteStatement _select = new(connection, "SELECT partition, offset FROM message_id WHERE topic = ? AND id = ?");
-    private readonly SqliteStatement _selectAny = new(connection, "SELECT 1 FROM message_id WHERE topic = ? LIMIT 1");
+    private readonly SqliteIdRowReader _rows = new(connection);
     private readonly TrieReader _trie = new(connection, TrieTables.Ids);
-    private readonly Dictionary<int, bool> _hasRows = [];
 
-    public MessagePlace? Find(int topic, ReadOnlySpan<byte> id)
-    {
-        if (_trie.Find(_hash.HashOf(topic, id)) is { } found)
-        {
-            return new MessagePlace(found.Partition, found.Offset);
-        }
-
-        if (!HasRows(topic))
-        {
-            return null;
-        }
-
-        MessagePlace? place =
-            _select.Bind(topic).Bind(id).TryRead() ? new MessagePlace((int)_select.GetInt64(0), _select.GetInt64(1)) : null;
-        _select.Reset();
-        return place;
-    }
+    public MessagePlace? Find(int topic, ReadOnlySpan<byte> id) => _trie.Find(_hash.HashOf(topic, id)) is { } found
+        ? new MessagePlace(found.Partition, found.Offset)
+        : _rows.Find(topic, id);
 
     /// <summary>Call it when the read transaction ends.</summary>
     public void Update(IReadOnlyList<BucketSummary> written)
     {
         _trie.Update(written);
-        _hasRows.Clear();
+        _rows.Update();
     }
 
-    public void Dispose() => Array.ForEach<IDisposable>([_trie, _select, _selectAny], each => each.Dispose());
-
-    private bool HasRows(int topic)
-    {
-        if (!_hasRows.TryGetValue(topic, out bool hasRows))
-        {
-            _hasRows[topic] = hasRows = _selectAny.Bind(topic).TryRead();
-            _selectAny.Reset();
-        }
-
-        return hasRows;
-    }
+    public void Dispose() => Array.ForEach<IDisposable>([_trie, _rows], each => each.Dispose());
 }
 
 /// <summary>Writes message ids, within the transaction of <see cref="SqliteDeltaWriter"/>.</summary>
 internal sealed class SqliteIdWriter : IDisposable
 {
     private readonly SipHash _hash;
-    private readonly SqliteStatement _insert;
+    private readonly SqliteIdRowWriter _rows;
     private readonly SqliteStatement _bounds;
     private readonly SqliteStatement _visible;
     private readonly SqliteIdSweep _rowSweep;
@@ -89,7 +63,7 @@ internal sealed class SqliteIdWriter : IDisposable
     public SqliteIdWriter(SqliteConnection connection)
     {
         _hash = SqliteIds.LoadHash(connection);
-        _insert = new SqliteStatement(connection, "INSERT OR REPLACE INTO message_id VALUES (?, ?, ?, ?)");
+        _rows = new SqliteIdRowWriter(connection);
         _bounds = new SqliteStatement(
             connection,
             "SELECT first_offset, ifnull(expired_before, 0) FROM partition LEFT JOIN compacted_partition USING (topic, partition) "
@@ -110,7 +84,7 @@ internal sealed class SqliteIdWriter : IDisposable
         _batch.Reset(delta.MessageIds.Count);
         if (delta.ClusterVersion < ClusterVersion.Archive)
         {
-            WriteRows(delta);
+            _rows.Write(delta);
         }
         else
         {
@@ -131,19 +105,7 @@ internal sealed class SqliteIdWriter : IDisposable
         Trie.Committed();
     }
 
-    public void Dispose() => Array.ForEach<IDisposable>([Trie, _rowSweep, _insert, _bounds, _visible], each => each.Dispose());
-
-    private void WriteRows(BrokerDelta delta)
-    {
-        // Sorted by the primary key, so that the rows of one page are written one after the other.
-        KeyValuePair<MessageIdKey, MessagePlace>[] rows = [.. delta.MessageIds];
-        Array.Sort(rows, static (x, y) =>
-            x.Key.Topic != y.Key.Topic ? x.Key.Topic.CompareTo(y.Key.Topic) : x.Key.Id.AsSpan().SequenceCompareTo(y.Key.Id));
-        foreach ((MessageIdKey key, MessagePlace place) in rows)
-        {
-            _insert.Bind(key.Topic).Bind(key.Id).Bind(place.Partition).Bind(place.Offset).Run();
-        }
-    }
+    public void Dispose() => Array.ForEach<IDisposable>([Trie, _rowSweep, _rows, _bounds, _visible], each => each.Dispose());
 
     /// <summary>The permanent cases of <see cref="Partitions.PartitionState.RemembersId"/>.</summary>
     private bool IsStale(int topic, TrieEntry entry)

@@ -6,6 +6,7 @@ using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.Classic;
 using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Broker.Retention;
+using Wiber.Node.Broker.Retention.Legacy;
 using Wiber.Node.Broker.Tokens;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Broker.Transactions;

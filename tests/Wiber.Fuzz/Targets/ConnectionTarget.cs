@@ -2,9 +2,9 @@ using System.Buffers;
 using System.IO.Pipelines;
 using Wiber.Fuzz.Corpus;
 using Wiber.Fuzz.Engine;
-using Wiber.Node.Api.Chat;
+using Wiber.Node.Api.Compatibility.Chat;
+using Wiber.Node.Api.Compatibility.Lines;
 using Wiber.Node.Api.Connections;
-using Wiber.Node.Api.Lines;
 
 namespace Wiber.Fuzz.Targets;
 

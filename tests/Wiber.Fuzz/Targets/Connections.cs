@@ -1,7 +1,7 @@
 using Wiber.Client.Measuring;
 using Wiber.Fuzz.Engine;
-using Wiber.Node.Api.Chat;
-using Wiber.Node.Api.Lines;
+using Wiber.Node.Api.Compatibility.Chat;
+using Wiber.Node.Api.Compatibility.Lines;
 
 namespace Wiber.Fuzz.Targets;
 

@@ -2,10 +2,10 @@ using System.Text;
 using Microsoft.AspNetCore.Http;
 using Wiber.Fuzz.Corpus;
 using Wiber.Fuzz.Engine;
+using Wiber.Node.Api.Compatibility.Seeds;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
-using Wiber.Node.Api.Seeds;
 
 namespace Wiber.Fuzz.Targets;
 

@@ -1,9 +1,9 @@
 using Wiber.Client.Messages;
 using Wiber.Fuzz.Corpus;
 using Wiber.Fuzz.Engine;
+using Wiber.Node.Api.Compatibility.Seeds;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
-using Wiber.Node.Api.Seeds;
 
 namespace Wiber.Fuzz.Targets;
 

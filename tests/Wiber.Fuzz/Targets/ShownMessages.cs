@@ -2,11 +2,11 @@ using System.Buffers;
 using System.Text.Json;
 using Wiber.Fuzz.Corpus;
 using Wiber.Fuzz.Engine;
-using Wiber.Node.Api.Chat;
+using Wiber.Node.Api.Compatibility.Chat;
+using Wiber.Node.Api.Compatibility.Lines;
+using Wiber.Node.Api.Compatibility.Seeds;
 using Wiber.Node.Api.Json;
-using Wiber.Node.Api.Lines;
 using Wiber.Node.Api.Reading;
-using Wiber.Node.Api.Seeds;
 using Wiber.Node.Broker.Reading;
 
 namespace Wiber.Fuzz.Targets;

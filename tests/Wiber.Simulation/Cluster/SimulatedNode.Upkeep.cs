@@ -2,6 +2,7 @@ using Wiber.Node.Broker;
 using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Retention;
+using Wiber.Node.Broker.Retention.Legacy;
 using Wiber.Node.Jobs;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;

@@ -8,6 +8,7 @@ using Wiber.Node.Broker.Snapshots;
 using Wiber.Node.Clock;
 using Wiber.Node.Host;
 using Wiber.Node.Jobs;
+using Wiber.Node.Jobs.Legacy;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 using Wiber.Node.Storage;

@@ -1,4 +1,4 @@
-using Wiber.Node.Broker.Retention;
+using Wiber.Node.Broker.Retention.Legacy;
 using Wiber.Simulation.Runs;
 
 namespace Wiber.Simulation.Cluster;

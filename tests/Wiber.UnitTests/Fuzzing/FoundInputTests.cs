@@ -5,7 +5,7 @@ using System.Text;
 using Wiber.Client;
 using Wiber.Client.Measuring;
 using Wiber.Client.Text;
-using Wiber.Node.Api.Chat;
+using Wiber.Node.Api.Compatibility.Chat;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Snapshots;
 using Wiber.Node.Peers;

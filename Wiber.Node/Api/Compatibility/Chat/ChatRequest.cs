@@ -9,7 +9,7 @@ using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Broker.Reading;
 
-namespace Wiber.Node.Api.Chat;
+namespace Wiber.Node.Api.Compatibility.Chat;
 
 /// <summary>What a client of the chat protocol sends, see docs/reference/chat-protocol.md.</summary>
 internal abstract record ChatRequest

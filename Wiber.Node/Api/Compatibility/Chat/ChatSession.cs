@@ -8,7 +8,7 @@ using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Broker.Reading;
 
-namespace Wiber.Node.Api.Chat;
+namespace Wiber.Node.Api.Compatibility.Chat;
 
 /// <summary>
 /// One client of the chat: what it says is stored in the topic <c>chat</c>, and what anyone says there, at whichever node, is

@@ -7,7 +7,7 @@ using Wiber.Client.Measuring;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Problems;
 
-namespace Wiber.Node.Api.Lines;
+namespace Wiber.Node.Api.Compatibility.Lines;
 
 /// <summary>A request of the line protocol, see docs/reference/line-protocol.md.</summary>
 internal abstract record LineCommand

@@ -9,7 +9,7 @@ using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Broker.Reading;
 
-namespace Wiber.Node.Api.Lines;
+namespace Wiber.Node.Api.Compatibility.Lines;
 
 /// <summary>
 /// One connection of the line protocol: answers its requests in order, and pushes what it subscribed to between them.

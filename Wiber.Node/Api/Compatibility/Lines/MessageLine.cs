@@ -12,7 +12,7 @@ using Wiber.Node.Broker;
 using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Reading;
 
-namespace Wiber.Node.Api.Lines;
+namespace Wiber.Node.Api.Compatibility.Lines;
 
 /// <summary>
 /// A message as a line: <c>MSG|HISTORY topic id offset ts corrected_ts logical clock_type message</c>. Times are seconds since

@@ -6,7 +6,7 @@ using Wiber.Client.Api;
 using Wiber.Node.Api.Problems;
 using Problem = Wiber.Node.Api.Problems.Problem;
 
-namespace Wiber.Node.Api.Seeds;
+namespace Wiber.Node.Api.Compatibility.Seeds;
 
 /// <summary>
 /// Reads the request bodies of the seeds' API. As there, fields that are not known are passed over and of one that is given twice

@@ -7,7 +7,7 @@ using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Api.Security;
 
-namespace Wiber.Node.Api.Seeds;
+namespace Wiber.Node.Api.Compatibility.Seeds;
 
 /// <summary>
 /// The HTTP API of ds_messaging, one of the systems that Wiber takes the place of, on the client port: same paths, fields and

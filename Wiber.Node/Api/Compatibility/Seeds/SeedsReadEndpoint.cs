@@ -11,7 +11,7 @@ using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Filters;
 using Wiber.Node.Broker.Reading;
 
-namespace Wiber.Node.Api.Seeds;
+namespace Wiber.Node.Api.Compatibility.Seeds;
 
 /// <summary>
 /// <c>GET /messages</c> and <c>POST /sync</c>: the messages that this node has applied, in the order of their numbers, which is

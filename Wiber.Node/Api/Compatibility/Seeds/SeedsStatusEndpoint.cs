@@ -9,7 +9,7 @@ using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 
-namespace Wiber.Node.Api.Seeds;
+namespace Wiber.Node.Api.Compatibility.Seeds;
 
 /// <summary>
 /// <c>GET /status</c> and <c>GET /heartbeat</c>. What the seeds measured and this node does not is 0 or null, never made up.

@@ -3,7 +3,7 @@ using Wiber.Node.Api.Json;
 using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 
-namespace Wiber.Node.Api.Seeds;
+namespace Wiber.Node.Api.Compatibility.Seeds;
 
 /// <summary>The node's clock in the words of the seeds' API. Times and offsets are seconds; what is not known is null.</summary>
 internal static class SeedsTimeDocument

@@ -6,7 +6,7 @@ using Wiber.Node.Api.Publishing;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Clock;
 
-namespace Wiber.Node.Api.Seeds;
+namespace Wiber.Node.Api.Compatibility.Seeds;
 
 /// <summary><c>/time</c>, <c>/clock</c> and what lies under <c>/time</c>: the node's clock, and times corrected by it.</summary>
 internal sealed class SeedsTimeEndpoint(

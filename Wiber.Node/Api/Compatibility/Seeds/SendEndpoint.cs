@@ -8,7 +8,7 @@ using Wiber.Node.Broker;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Replica;
 
-namespace Wiber.Node.Api.Seeds;
+namespace Wiber.Node.Api.Compatibility.Seeds;
 
 /// <summary>
 /// <c>POST /send</c> and <c>POST /replicate</c>: store a message through the leader's log and answer when a majority has it on

@@ -1,7 +1,6 @@
-using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Raft;
 
-namespace Wiber.Node.Broker.Retention;
+namespace Wiber.Node.Broker.Retention.Legacy;
 
 /// <summary>Decides how much of the log is dead, old enough or too much, to be removed.</summary>
 internal static class RetentionPolicy
@@ -46,23 +45,9 @@ internal static class RetentionPolicy
     }
 }
 
-/// <summary>How much of the log is kept. What either limit lets go is removed.</summary>
-/// <param name="BytesMax">Bytes of segments; 0 for no limit.</param>
-/// <param name="AgeMsMax">Milliseconds since a segment's last entry; 0 for no limit.</param>
-internal readonly record struct RetentionLimits(long BytesMax, long AgeMsMax);
-
 /// <summary>A piece of the log that is removed as a whole.</summary>
 /// <param name="First">Its first entry.</param>
 /// <param name="Last">Its last entry; the one before <paramref name="First"/> if it is empty.</param>
 /// <param name="Bytes">What it takes on the disk.</param>
 /// <param name="LastTimestampUs">The time of its last entry, microseconds since 1970.</param>
 internal readonly record struct RetainedSegment(LogIndex First, LogIndex Last, long Bytes, long LastTimestampUs);
-
-/// <summary>
-/// How much of the log the broker no longer needs. The entries may be deleted as soon as a broker state at or after
-/// <paramref name="AppliedAt"/> survives a power loss, see <see cref="IBrokerStore.Flush"/>: without them no older state can be
-/// brought up to date.
-/// </summary>
-/// <param name="LastRemoved">The last entry that is not needed; 0 if all are.</param>
-/// <param name="AppliedAt">The entry that said so.</param>
-internal readonly record struct LogTrim(LogIndex LastRemoved, LogIndex AppliedAt);

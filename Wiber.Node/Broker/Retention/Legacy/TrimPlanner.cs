@@ -1,4 +1,3 @@
-using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Partitions;
@@ -6,30 +5,7 @@ using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
 
-namespace Wiber.Node.Broker.Retention;
-
-/// <summary>
-/// Finds what the retention of topics lets go, by their offset indexes alone; so by age and by bytes it is as exact as the
-/// distance of their items. May be asked while entries are applied: then what it finds is only a little late.
-/// </summary>
-internal sealed class RetentionPlanner(TopicTable topics)
-{
-    /// <summary>
-    /// The command for what may go, or null if nothing may. Delayed messages stay, because they were not delivered yet.
-    /// </summary>
-    /// <param name="findExpired">Gives the latest time of entries that are so many milliseconds old.</param>
-    /// <remarks>What is over <see cref="BrokerLimits.PartitionsPerTrim"/> is found the next time.</remarks>
-    public TrimPartitions? Plan(Func<long, long> findExpired) => TrimPartitions.Of(topics.ToArray()
-        .Where(topic => topic.Config.HasRetention && topic.Name != PlannedDelivery.WaitingTopic)
-        .SelectMany(topic => topic.Partitions.Select(partition => (partition, partition.FindRetained(topic.Config, findExpired)))));
-
-    /// <summary>The last entry in front of all that hold a message that is still there.</summary>
-    /// <param name="applied">The last entry that was applied; found before this is asked.</param>
-    public LogIndex FindDead(LogIndex applied) => topics.ToArray()
-        .SelectMany(topic => topic.Partitions)
-        .Select(partition => partition.FirstEntry?.Previous ?? applied)
-        .Aggregate(applied, LogIndex.Min);
-}
+namespace Wiber.Node.Broker.Retention.Legacy;
 
 /// <summary>
 /// Finds where every partition begins when the log is trimmed. A message lies no more than

@@ -3,6 +3,7 @@ using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Retention;
+using Wiber.Node.Broker.Retention.Legacy;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Raft;

@@ -1,6 +1,7 @@
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Retention;
+using Wiber.Node.Broker.Retention.Legacy;
 using Wiber.Node.Raft;
 
 namespace Wiber.Simulation.Checks.Models;

@@ -1,6 +1,6 @@
 using Wiber.Client.Security;
+using Wiber.Node.Api.Compatibility.Lines;
 using Wiber.Node.Api.Kafka.Protocol;
-using Wiber.Node.Api.Lines;
 using Wiber.UnitTests.Api.Kafka;
 using Wiber.UnitTests.Api.Security;
 

@@ -3,6 +3,7 @@ using Wiber.Client.Api;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Broker.Retention;
+using Wiber.Node.Broker.Retention.Legacy;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Jobs.Archiving;
 using Wiber.Node.Raft;

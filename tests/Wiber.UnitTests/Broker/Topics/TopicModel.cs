@@ -3,6 +3,7 @@ using Wiber.Client.Messages;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.Retention;
+using Wiber.Node.Broker.Retention.Legacy;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
 

@@ -2,7 +2,7 @@ using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Reading;
-using Wiber.Node.Broker.Retention;
+using Wiber.Node.Broker.Retention.Legacy;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
 using Wiber.Simulation.Lookups;

@@ -1,6 +1,6 @@
-using Wiber.Node.Api.Lines;
+using Wiber.Node.Api.Compatibility.Lines;
 
-namespace Wiber.UnitTests.Api.Lines;
+namespace Wiber.UnitTests.Api.Compatibility.Lines;
 
 /// <summary>Requests of the line protocol as they are read, and what is said to those that cannot be.</summary>
 public sealed class LineCommandTests

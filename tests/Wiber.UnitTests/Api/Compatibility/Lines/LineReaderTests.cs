@@ -1,9 +1,9 @@
 using System.IO.Pipelines;
 using System.Text;
 using Wiber.Client.Measuring;
-using Wiber.Node.Api.Lines;
+using Wiber.Node.Api.Compatibility.Lines;
 
-namespace Wiber.UnitTests.Api.Lines;
+namespace Wiber.UnitTests.Api.Compatibility.Lines;
 
 /// <summary>
 /// How requests of the line protocol end: a line that was begun in its time, and a client waits as long as it likes.

@@ -1,8 +1,8 @@
 using System.Text;
+using Wiber.Node.Api.Compatibility.Seeds;
 using Wiber.Node.Api.Problems;
-using Wiber.Node.Api.Seeds;
 
-namespace Wiber.UnitTests.Api.Seeds;
+namespace Wiber.UnitTests.Api.Compatibility.Seeds;
 
 /// <summary>
 /// Request bodies of the seeds' API: what is filled in, how values of every JSON type are taken, and that each input on which the

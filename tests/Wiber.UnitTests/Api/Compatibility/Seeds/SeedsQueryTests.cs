@@ -1,10 +1,10 @@
 using System.Text;
 using Microsoft.AspNetCore.Http;
+using Wiber.Node.Api.Compatibility.Seeds;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Security;
-using Wiber.Node.Api.Seeds;
 
-namespace Wiber.UnitTests.Api.Seeds;
+namespace Wiber.UnitTests.Api.Compatibility.Seeds;
 
 /// <summary>The parameters of the seeds' <c>/messages</c> and which web pages may use their API.</summary>
 public sealed class SeedsQueryTests

@@ -4,7 +4,7 @@ using System.Text.Json;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Api.Seeds;
+namespace Wiber.UnitTests.Api.Compatibility.Seeds;
 
 /// <summary>
 /// Goal: the paths of ds_messaging for time and ordering answer in its shapes, and what they say is true. Method: a node is asked,

@@ -1,7 +1,8 @@
 using Wiber.Node.Broker.Retention;
+using Wiber.Node.Broker.Retention.Legacy;
 using Wiber.Node.Raft;
 
-namespace Wiber.UnitTests.Broker.Retention;
+namespace Wiber.UnitTests.Broker.Retention.Legacy;
 
 /// <summary>
 /// Goal: exactly the segments go that the limits let go, in order, and never the one that is written. Method: four segments of
