@@ -13,7 +13,6 @@ namespace Wiber.ClusterTests;
 /// afterwards the node serves as before.
 /// One cluster for all of it, so a request that did harm would show in the next.
 /// </summary>
-[Collection(Alone.Name)]
 public sealed class BadInputTests(ThreeLocalNodes nodes) : IClassFixture<ThreeLocalNodes>, IAsyncLifetime
 {
     private readonly HttpClient _http = new(new SocketsHttpHandler { AllowAutoRedirect = false });

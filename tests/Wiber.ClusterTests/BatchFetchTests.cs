@@ -15,7 +15,6 @@ namespace Wiber.ClusterTests;
 /// Goal: a fetch of batches gives the messages that a read as JSON gives, whichever way they were published, on every node and
 /// after a restart. Method: real nodes; both are read to the end and compared field by field.
 /// </summary>
-[Collection(Alone.Name)]
 public sealed class BatchFetchTests(ThreeNodesWithLines nodes) : IClassFixture<ThreeNodesWithLines>, IAsyncLifetime
 {
     private const string Topic = "all";

@@ -10,7 +10,6 @@ namespace Wiber.ClusterTests;
 /// The examples of the pages about HTTP, as their readers run them: each is typed as it stands, one behind the other, on a new cluster
 /// of <c>wiber init</c> and <c>wiber up</c>, whichever node leads that; and each answer must be as the page shows it.
 /// </summary>
-[Collection(Alone.Name)]
 public sealed partial class DocumentedCurlTests(ITestOutputHelper output)
 {
     private const int CurlTimedOut = 28;

@@ -5,7 +5,6 @@ using Wiber.Testing;
 namespace Wiber.ClusterTests;
 
 /// <summary>The text line protocol over real sockets, on the leader and on a follower.</summary>
-[Collection(Alone.Name)]
 public sealed class LineProtocolTests(ThreeNodesWithLines nodes) : IClassFixture<ThreeNodesWithLines>, IAsyncLifetime
 {
     private TestCluster? _cluster;

@@ -12,7 +12,6 @@ namespace Wiber.ClusterTests;
 /// Goal: a cluster changes its members and gets over lost disks without losing a message or its memory. Method: real processes,
 /// most of them under load; publishers write down what was acknowledged, and every node's messages are compared with that.
 /// </summary>
-[Collection(Alone.Name)]
 public sealed class MembershipTests
 {
     private const string Topic = "members";
@@ -22,7 +21,7 @@ public sealed class MembershipTests
     [InlineData(true)]
     public async Task A_node_whose_disk_was_wiped_rejoins_and_serves_with_nothing_lost(bool isLeader)
     {
-        await using TestCluster cluster = await TestCluster.StartAsync();
+        await using TestCluster cluster = await TestCluster.StartAsync(raft: StableLeader.Raft);
         await using PublishLoad load = PublishLoad.Start(cluster, Topic, publishers: 4, messagesPerSecond: 300);
         await load.WaitForMoreAsync(200);
         string leader = await cluster.WaitForLeaderAsync();
@@ -45,7 +44,7 @@ public sealed class MembershipTests
     [Fact]
     public async Task A_cluster_goes_from_three_nodes_to_five_and_back_under_load_with_nothing_lost()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync();
+        await using TestCluster cluster = await TestCluster.StartAsync(raft: StableLeader.Raft);
         await using PublishLoad load = PublishLoad.Start(cluster, Topic, publishers: 8, messagesPerSecond: 500);
         await load.WaitForMoreAsync(200);
         await cluster.AddNodeAsync("n4");
@@ -72,7 +71,7 @@ public sealed class MembershipTests
     [Fact]
     public async Task With_two_of_three_disks_gone_no_node_leads_until_one_of_them_is_back()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync();
+        await using TestCluster cluster = await TestCluster.StartAsync(raft: StableLeader.Raft);
         await cluster.Client.PublishAsync(Topic, OutgoingMessage.Text("kept"));
         await cluster.WaitForEqualHashesAsync();
         long kept = (await LastIndexesAsync(cluster))["n3"];
@@ -113,7 +112,7 @@ public sealed class MembershipTests
     [Fact]
     public async Task A_first_start_waits_for_every_node_and_a_later_one_for_a_majority()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync();
+        await using TestCluster cluster = await TestCluster.StartAsync(raft: StableLeader.Raft);
         await cluster.KillAllAsync();
         await Task.WhenAll(cluster.NodeIds.Select(cluster.WipeAsync));
 
@@ -138,7 +137,7 @@ public sealed class MembershipTests
     [Fact]
     public async Task A_folder_of_another_node_of_the_same_cluster_is_refused()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync();
+        await using TestCluster cluster = await TestCluster.StartAsync(raft: StableLeader.Raft);
         await cluster.Node("n3").KillAsync();
         await cluster.WipeAsync("n2");
         Directory.Move(cluster.Address("n3").DataDirectory, cluster.Address("n2").DataDirectory);
@@ -171,7 +170,7 @@ public sealed class MembershipTests
     [Fact]
     public async Task A_removed_node_is_told_when_it_comes_back_and_can_be_added_again()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync();
+        await using TestCluster cluster = await TestCluster.StartAsync(raft: StableLeader.Raft);
         string leader = await cluster.WaitForLeaderAsync();
         string removed = cluster.NodeIds.First(id => id != leader);
         await cluster.Node(removed).KillAsync();
@@ -195,7 +194,7 @@ public sealed class MembershipTests
     [Fact]
     public async Task A_change_that_would_cost_the_majority_is_refused()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync();
+        await using TestCluster cluster = await TestCluster.StartAsync(raft: StableLeader.Raft);
         string leader = await cluster.WaitForLeaderAsync();
         string[] others = [.. cluster.NodeIds.Where(id => id != leader)];
         await cluster.Node(others[0]).KillAsync();
@@ -213,7 +212,7 @@ public sealed class MembershipTests
     [Fact]
     public async Task Changes_that_are_asked_for_at_the_same_time_wait_for_their_turn()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync();
+        await using TestCluster cluster = await TestCluster.StartAsync(raft: StableLeader.Raft);
         string leader = await cluster.WaitForLeaderAsync();
 
         // Not with the client: it would ask again by itself.
@@ -243,7 +242,7 @@ public sealed class MembershipTests
     [Fact]
     public async Task A_node_that_cannot_be_added_is_refused_with_the_reason()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync();
+        await using TestCluster cluster = await TestCluster.StartAsync(raft: StableLeader.Raft);
         int[] ports = FreePorts.Pick(2);
         NodeConfig n2 = cluster.Address("n2");
         var absent = new NewNode { Id = "n4", Host = "127.0.0.1", Port = ports[0], PeerPort = ports[1] };

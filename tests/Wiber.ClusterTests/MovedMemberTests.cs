@@ -11,7 +11,6 @@ namespace Wiber.ClusterTests;
 /// it is. Method: real processes; the one that moves has a cluster.toml of its own, as on another machine, and the file of the
 /// others keeps its old address to the end, also over their restarts.
 /// </summary>
-[Collection(Alone.Name)]
 public sealed class MovedMemberTests
 {
     private const string Topic = "moved";
@@ -21,7 +20,7 @@ public sealed class MovedMemberTests
     [InlineData(TestProfile.Production)]
     public async Task A_member_that_comes_back_elsewhere_is_found_and_clients_are_sent_there(TestProfile profile)
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(profile: profile);
+        await using TestCluster cluster = await TestCluster.StartAsync(raft: StableLeader.Raft, profile: profile);
         (string moved, string other) = await FindFollowersAsync(cluster);
         await cluster.Node(moved).StopAsync();
         NodeConfig place = await MoveAsync(cluster, moved);
@@ -50,7 +49,7 @@ public sealed class MovedMemberTests
     [Fact]
     public async Task A_node_that_is_removed_and_added_again_elsewhere_gets_the_log_and_votes()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync();
+        await using TestCluster cluster = await TestCluster.StartAsync(raft: StableLeader.Raft);
         (string moved, _) = await FindFollowersAsync(cluster);
         await cluster.Client.RemoveNodeAsync(moved);
         await cluster.Node(moved).StopAsync();
@@ -65,7 +64,7 @@ public sealed class MovedMemberTests
     [Fact]
     public async Task A_member_that_lost_its_disk_joins_again_from_elsewhere()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync();
+        await using TestCluster cluster = await TestCluster.StartAsync(raft: StableLeader.Raft);
         (string moved, _) = await FindFollowersAsync(cluster);
         string? lost = await DiskOfAsync(cluster, moved);
         await cluster.WipeAsync(moved);

@@ -11,7 +11,6 @@ namespace Wiber.ClusterTests;
 /// The HTTP API of ds_messaging as its own users call it: the requests of its README and of its list of manual checks, sent with
 /// a plain HTTP client to real nodes, with leaders killed and majorities lost in between.
 /// </summary>
-[Collection(Alone.Name)]
 public sealed class SeedsApiTests(ThreeLocalNodes nodes) : IClassFixture<ThreeLocalNodes>, IAsyncLifetime
 {
     private static readonly string[] RowFields =

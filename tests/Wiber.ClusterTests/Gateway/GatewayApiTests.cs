@@ -10,7 +10,6 @@ namespace Wiber.ClusterTests.Gateway;
 /// Goal: what users of the earlier gateway ask for has the same paths and shapes, and works whichever node is down. Method: a
 /// gateway in front of real nodes, asked as a program asks.
 /// </summary>
-[Collection(Alone.Name)]
 public sealed class GatewayApiTests(GatewayFixture gateway) : IClassFixture<GatewayFixture>
 {
     [Fact]

@@ -11,7 +11,6 @@ namespace Wiber.ClusterTests.Gateway;
 /// Goal: /v1 works through the gateway as at a node, and better: any node may be down. Method: requests, streams, a leader that
 /// is killed, through a gateway in front of real nodes.
 /// </summary>
-[Collection(Alone.Name)]
 public sealed class GatewayProxyTests(GatewayFixture gateway) : IClassFixture<GatewayFixture>
 {
     [Fact]

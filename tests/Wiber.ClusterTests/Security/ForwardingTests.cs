@@ -14,7 +14,6 @@ namespace Wiber.ClusterTests.Security;
 /// Goal: with tokens on, every node takes every request of programs that lose their token at a redirect, as curl does.
 /// Method: a follower of a cluster with certificates is asked for everything that its OpenAPI document says only the leader does.
 /// </summary>
-[Collection(Alone.Name)]
 public sealed class ForwardingTests(SecureClusterFixture fixture) : IClassFixture<SecureClusterFixture>
 {
     private const string Batches = "application/vnd.wiber.batches";
@@ -133,7 +132,7 @@ public sealed class ForwardingTests(SecureClusterFixture fixture) : IClassFixtur
     [Fact]
     public async Task A_leader_that_leaves_is_removed_through_a_follower()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(security: TestSecurity.OfSecrets());
+        await using TestCluster cluster = await TestCluster.StartAsync(raft: StableLeader.Raft, security: TestSecurity.OfSecrets());
         string leader = await cluster.WaitForLeaderAsync();
         using var client = new HttpClient(new SocketsHttpHandler { AllowAutoRedirect = false });
         client.BaseAddress = cluster.Address(cluster.NodeIds.First(node => node != leader)).ClientUri;

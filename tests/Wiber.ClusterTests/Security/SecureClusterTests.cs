@@ -18,7 +18,6 @@ namespace Wiber.ClusterTests.Security;
 /// not; and its secrets show nowhere.
 /// Method: real nodes; strangers with no certificate, with one of another authority, with one that is good for something else.
 /// </summary>
-[Collection(Alone.Name)]
 public sealed class SecureClusterTests(SecureClusterFixture fixture) : IClassFixture<SecureClusterFixture>
 {
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(20);
