@@ -3,9 +3,9 @@
 .SYNOPSIS
     Builds, tests, packs and installs the Wiber module.
 .DESCRIPTION
-    Build creates an importable module in out/Wiber/VERSION, with its help, the node and the wiber CLI. Test runs the scenarios in
-    tests/Wiber.PowerShellTests. Pack creates all packages in out/packages (see docs/guides/installation.md). Install builds the module and
-    copies it into the current user's module folder.
+    Build creates an importable module in out/Wiber/VERSION, with its help, the portable node and the wiber CLI. Test runs the scenarios in
+    tests/Wiber.PowerShellTests. Pack creates all packages in out/packages (see docs/guides/installation.md). Install compiles native
+    programs, and installs the module and the CLI for the current user.
 .EXAMPLE
     ./build.ps1
     Builds the module.
@@ -14,7 +14,7 @@
     Builds the module and runs the Pester scenarios, which dotnet test also runs.
 .EXAMPLE
     ./build.ps1 -Task Install; Import-Module Wiber
-    Builds, installs and imports the module.
+    Installs the module and the CLI, and imports the module.
 #>
 [CmdletBinding()]
 param(
@@ -22,7 +22,7 @@ param(
     [ArgumentCompletions('Build', 'Test', 'Pack', 'Install')]
     [string[]] $Task = 'Build',
 
-    # The build configuration.
+    # The build configuration of Build and Test. Pack and Install use Release.
     [ValidateSet('Release', 'Debug')]
     [string] $Configuration = 'Release',
 
@@ -36,10 +36,10 @@ $ErrorActionPreference = 'Stop'
 $out = Join-Path $PSScriptRoot 'out'
 $modules = Join-Path $out 'Wiber'
 
-function Invoke-DotNet {
-    & dotnet @args
+function Invoke-Target([string] $Target, [string] $Configuration = 'Release') {
+    & dotnet msbuild (Join-Path $PSScriptRoot 'deploy' 'packages.proj') -nologo '-verbosity:minimal' "-target:$Target" "-property:Configuration=$Configuration"
     if ($LASTEXITCODE -ne 0) {
-        throw "dotnet $($args[0]) exited with code $LASTEXITCODE"
+        throw "$Target failed with exit code $LASTEXITCODE"
     }
 }
 
@@ -50,8 +50,7 @@ function Get-BuiltModule {
 }
 
 function Build-Module {
-    # eng/HelpWriter/Module.targets defines the layout of the module.
-    Invoke-DotNet build (Join-Path $PSScriptRoot 'eng' 'HelpWriter') --configuration $Configuration --nologo --verbosity quiet '-target:LayOutModule'
+    Invoke-Target BuildModule $Configuration
 
     # Each commit has its own version, and each version its own folder. Windows cannot remove one that a session has imported.
     [string] $built = Get-BuiltModule
@@ -65,17 +64,21 @@ function Test-Module {
         $texts = $pattern -split '\*' -ne '' -replace '[\\()&|=!~]', '\$0'
         @($texts | ForEach-Object { "DisplayName~$_" }) -join '&'
     }
-    $chosen = @(if ($filters -notcontains '') { '--filter'; $filters -join '|' })
-    Invoke-DotNet test (Join-Path $PSScriptRoot 'tests' 'Wiber.PowerShellTests') --configuration $Configuration @chosen
+
+    # The environment passes the filter to dotnet test without further quoting.
+    $previous = $env:VSTestTestCaseFilter
+    try {
+        $env:VSTestTestCaseFilter = if ($filters -notcontains '') { $filters -join '|' }
+        Invoke-Target TestModule $Configuration
+    }
+    finally {
+        $env:VSTestTestCaseFilter = $previous
+    }
 }
 
 function New-Package {
-    Invoke-DotNet build (Join-Path $PSScriptRoot 'deploy' 'packages.proj') --nologo '-target:Pack'
+    Invoke-Target Pack
     Get-ChildItem (Join-Path $out 'packages') | Write-Host
-}
-
-function Install-Module {
-    & (Join-Path $PSScriptRoot 'deploy' 'Install-WiberModule.ps1') -Path (Get-BuiltModule)
 }
 
 # pwsh -File hands a list over as one text.
@@ -85,15 +88,11 @@ if ($unknown = $tasks | Where-Object { $_ -notin $known }) {
     throw "unknown task $($unknown -join ', '); the valid tasks are $($known -join ', ')"
 }
 
-if ('Install' -in $tasks) {
-    $tasks += 'Build'
-}
-
 foreach ($each in $known | Where-Object { $_ -in $tasks }) {
     switch ($each) {
         'Build' { Build-Module }
         'Test' { Test-Module }
         'Pack' { New-Package }
-        'Install' { Install-Module }
+        'Install' { Invoke-Target Install }
     }
 }

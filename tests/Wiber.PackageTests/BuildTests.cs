@@ -26,7 +26,7 @@ public sealed class BuildTests : IAsyncLifetime
               <PropertyGroup>
                 <TargetFramework>net10.0</TargetFramework>
                 <OutputType>Exe</OutputType>
-                <CompilesAheadOfTime>true</CompilesAheadOfTime>
+                <IsProgram>true</IsProgram>
                 <RunAnalyzersDuringBuild>false</RunAnalyzersDuringBuild>
               </PropertyGroup>
             </Project>
@@ -46,12 +46,12 @@ public sealed class BuildTests : IAsyncLifetime
     public async Task A_commit_increases_the_version_of_a_program_without_recompiling_it()
     {
         string program = _workspace.PathOf("repo", "bin", "Release", "net10.0", "probe.dll");
-        await BuildAsync("build", "-p:CompilesAheadOfTime=false");
+        await BuildAsync("build");
         Assert.Equal("1.2.0", await _workspace.RunAsync("dotnet", program));
         DateTime compiled = File.GetLastWriteTimeUtc(program);
 
         await CommitAsync();
-        await BuildAsync("build", "-p:CompilesAheadOfTime=false");
+        await BuildAsync("build");
 
         Assert.Equal("1.2.1", await _workspace.RunAsync("dotnet", program));
         Assert.Equal(compiled, File.GetLastWriteTimeUtc(program));
@@ -91,11 +91,25 @@ public sealed class BuildTests : IAsyncLifetime
     [Fact]
     public async Task A_program_can_be_published_after_a_build_without_native_code_and_one_with_it()
     {
-        await BuildAsync("build", "-p:CompilesAheadOfTime=false");
         await BuildAsync("build");
+        await BuildAsync("build", "-p:CompilesAheadOfTime=true");
         await BuildAsync("publish", "--no-build", "-o", "published");
 
         Assert.Equal("1.2.0", await _workspace.RunAsync("dotnet", _workspace.PathOf("published", "probe.dll")));
+    }
+
+    [Fact]
+    public async Task Publishing_for_a_system_takes_the_assembly_of_the_last_build_and_leaves_that_build_intact()
+    {
+        string assets = _workspace.PathOf("repo", "obj", "project.assets.json");
+        await BuildAsync("build");
+        string restored = await File.ReadAllTextAsync(assets);
+        await File.WriteAllTextAsync(_workspace.PathOf("repo", "Program.cs"), "does not compile");
+
+        await BuildAsync("publish", "--use-current-runtime", "-p:ReusesAssemblies=true", "-o", "published");
+
+        Assert.Equal("1.2.0", await _workspace.RunAsync("dotnet", _workspace.PathOf("published", "probe.dll")));
+        Assert.Equal(restored, await File.ReadAllTextAsync(assets));
     }
 
     private Task<string> BuildAsync(string command, params string[] options) =>

@@ -7,6 +7,7 @@ namespace Wiber.PackageTests;
 public sealed partial class InstallTests : IDisposable
 {
     private static readonly string Packages = Path.Combine(Workspace.RepoRoot, "out", "packages");
+    private static readonly string Project = Path.Combine(Workspace.RepoRoot, "deploy", "packages.proj");
 
     private readonly string _version = ReadPackageVersion();
     private readonly Workspace _home = new(isHome: true);
@@ -105,12 +106,12 @@ public sealed partial class InstallTests : IDisposable
     public async Task Installing_the_module_again_replaces_it_with_a_higher_the_same_or_a_lower_version()
     {
         string output = await _home.RunPowerShellAsync($$"""
-            $null = New-Item built -ItemType Directory
+            $null = New-Item packages/module/Wiber -ItemType Directory
             $build = 0
             foreach ($version in '0.2.9', '0.2.10', '0.2.10', '0.2.0.1') {
                 $build++
-                New-ModuleManifest built/Wiber.psd1 -ModuleVersion $version -Description "build $build"
-                & '{{Path.Combine(Workspace.RepoRoot, "deploy", "Install-WiberModule.ps1")}}' -Path built 6> $null
+                New-ModuleManifest packages/module/Wiber/Wiber.psd1 -ModuleVersion $version -Description "build $build"
+                $null = dotnet msbuild '{{Project}}' '-t:InstallModule' "-p:PackRoot=$PWD/" "-p:Version=$version"
                 (Import-Module Wiber -Force -PassThru).Description
                 Remove-Module Wiber
             }
@@ -120,12 +121,7 @@ public sealed partial class InstallTests : IDisposable
     }
 
     private Task<string> InstallToolAsync() => _home.RunAsync(
-        "dotnet",
-        "msbuild",
-        Path.Combine(Workspace.RepoRoot, "deploy", "packages.proj"),
-        "-t:InstallTool",
-        $"-p:PackRoot={_home.Folder}/",
-        $"-p:Version={_version}");
+        "dotnet", "msbuild", Project, "-t:InstallTool", $"-p:PackRoot={_home.Folder}/", $"-p:Version={_version}");
 
     private static string ReadPackageVersion()
     {

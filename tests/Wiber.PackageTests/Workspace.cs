@@ -94,9 +94,10 @@ internal sealed class Workspace : IDisposable
         Directory.Delete(Folder, recursive: true);
     }
 
-    /// <summary>True for variables that would lead a program back to the checkout or to the real home directory.</summary>
+    /// <summary>True for variables that would lead a program back to the checkout, to its build options or to the real home directory.</summary>
     private bool IsRemoved(string name) =>
         name.StartsWith("WIBER_", StringComparison.Ordinal)
+        || name == "CompilesAheadOfTime"
         || name.StartsWith("GIT_", StringComparison.Ordinal)
         || (_isHome && (name.StartsWith("XDG_", StringComparison.Ordinal) || name == "PSModulePath"));
 
