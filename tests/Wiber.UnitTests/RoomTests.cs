@@ -70,8 +70,10 @@ public sealed partial class RoomTests
 
     /// <summary>New code builds on neither, so that each stays a small, frozen part.</summary>
     [Theory]
-    [InlineData("Compatibility", "AccessGate NodeWebServer")]
-    [InlineData("Legacy", "BrokerCommand MessageBroker PartitionState RetentionJob SqliteIdReader SqliteIdWriter TrimApplier")]
+    [InlineData("Compatibility", "NodeWebServer")]
+    [InlineData(
+        "Legacy",
+        "BrokerCommand CommandApplier MessageBroker PartitionState RetentionJob SqliteIdReader SqliteIdWriter TrimApplier")]
     public void Only_the_listed_types_use_code_that_is_kept_for_compatibility(string folder, string users)
     {
         bool IsInFolder(Type type) => (type.Namespace ?? string.Empty).Split('.').Contains(folder);
