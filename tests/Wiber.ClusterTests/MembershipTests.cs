@@ -71,7 +71,7 @@ public sealed class MembershipTests
     [Fact]
     public async Task With_two_of_three_disks_gone_no_node_leads_until_one_of_them_is_back()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(raft: StableLeader.Raft);
+        await using TestCluster cluster = await TestCluster.StartAsync();
         await cluster.Client.PublishAsync(Topic, OutgoingMessage.Text("kept"));
         await cluster.WaitForEqualHashesAsync();
         long kept = (await LastIndexesAsync(cluster))["n3"];
