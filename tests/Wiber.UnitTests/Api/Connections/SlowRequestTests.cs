@@ -1,8 +1,8 @@
 using System.Diagnostics;
 using System.IO.Pipelines;
 using Wiber.Client.Measuring;
+using Wiber.Node.Api.Compatibility.Lines;
 using Wiber.Node.Api.Json;
-using Wiber.Node.Api.Lines;
 
 namespace Wiber.UnitTests.Api.Connections;
 
