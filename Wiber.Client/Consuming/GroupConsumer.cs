@@ -117,10 +117,7 @@ public sealed class GroupConsumer : IAsyncDisposable
             throw;
         }
 
-        consumer._keeping = Task.WhenAll(
-            consumer.RunAsync(consumer._keeper.KeepAsync),
-            consumer.RunAsync(consumer._keeper.KeepAliveAsync),
-            consumer.RunAsync(consumer._idle.WatchAsync));
+        consumer._keeping = Task.WhenAll(consumer.RunAsync(consumer._keeper.KeepAsync), consumer.RunAsync(consumer._idle.WatchAsync));
         return consumer;
     }
 

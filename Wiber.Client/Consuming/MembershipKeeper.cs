@@ -54,6 +54,35 @@ internal sealed class MembershipKeeper(
     /// <exception cref="OperationCanceledException">It was stopped.</exception>
     public async Task KeepAsync(CancellationToken stopping)
     {
+        // A consumer that has failed must not keep its session, and with it its partitions and jobs.
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(stopping);
+        Task keepAlive = KeepAliveAsync(ended.Token);
+        try
+        {
+            await BeatAndCommitAsync(stopping).ConfigureAwait(false);
+        }
+        finally
+        {
+            await ended.CancelAsync().ConfigureAwait(false);
+            await keepAlive.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    /// <summary>Leaves the group. Not while the place in it is kept.</summary>
+    public async Task LeaveAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            await requests.LeaveAsync(_assignment.JoinedAt, cancellationToken).ConfigureAwait(false);
+        }
+        catch (Exception error) when (error is WiberApiException or OperationCanceledException)
+        {
+            // The group notices by its silence.
+        }
+    }
+
+    private async Task BeatAndCommitAsync(CancellationToken stopping)
+    {
         long lastCommit = Environment.TickCount64;
         while (true)
         {
@@ -96,17 +125,16 @@ internal sealed class MembershipKeeper(
     }
 
     /// <summary>
-    /// Sends a heartbeat whenever <see cref="KeepAsync"/> is overdue, because it waits for a slow commit, or for a response that is
-    /// queued behind fetched data.
+    /// Sends a heartbeat whenever the regular one is overdue, because it waits for a slow commit, or for a response that is queued
+    /// after fetched data.
     /// </summary>
-    /// <exception cref="OperationCanceledException">It was stopped.</exception>
-    public async Task KeepAliveAsync(CancellationToken stopping)
+    private async Task KeepAliveAsync(CancellationToken stopping)
     {
         TimeSpan interval = sessionTimeout * OverdueShare;
         while (true)
         {
             TimeSpan left = interval - Stopwatch.GetElapsedTime(Volatile.Read(ref _lastBeat));
-            if (left > TimeSpan.Zero || _mustJoin)
+            if (left > TimeSpan.Zero || _mustJoin || IsBlockedByCallback())
             {
                 await Task.Delay(left > TimeSpan.Zero ? left + TimeSpan.FromMilliseconds(1) : interval, stopping)
                     .ConfigureAwait(false);
@@ -122,22 +150,21 @@ internal sealed class MembershipKeeper(
             }
             catch (Exception error) when (error is WiberApiException or OperationCanceledException)
             {
-                // Only KeepAsync acts on assignments and errors.
+                // Only the regular heartbeat acts on assignments and errors.
             }
         }
     }
 
-    /// <summary>Leaves the group. Not while the place in it is kept.</summary>
-    public async Task LeaveAsync(CancellationToken cancellationToken)
+    /// <summary>A callback that hangs blocks every commit and revocation, so the session is left to expire.</summary>
+    private bool IsBlockedByCallback()
     {
-        try
+        if (committer.CallbackStart is not { } start || Stopwatch.GetElapsedTime(start) < sessionTimeout)
         {
-            await requests.LeaveAsync(_assignment.JoinedAt, cancellationToken).ConfigureAwait(false);
+            return false;
         }
-        catch (Exception error) when (error is WiberApiException or OperationCanceledException)
-        {
-            // The group notices by its silence.
-        }
+
+        stalls.NoteFailure(this, start, "commit", $"{nameof(GroupConsumerOptions.BeforeCommit)} has not returned");
+        return true;
     }
 
     private async Task BeatAsync(CancellationToken stopping)

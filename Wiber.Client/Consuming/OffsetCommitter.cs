@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 
@@ -8,6 +9,10 @@ internal sealed class OffsetCommitter(MemberRequests requests, GroupConsumerOpti
     : IDisposable
 {
     private readonly SemaphoreSlim _committing = new(1);
+    private long _callbackStart;
+
+    /// <summary>The <see cref="Stopwatch"/> timestamp at which a running <see cref="GroupConsumerOptions.BeforeCommit"/> began.</summary>
+    public long? CallbackStart => Volatile.Read(ref _callbackStart) is not 0 and var start ? start : null;
 
     /// <summary>
     /// How often what is due is committed by itself; null if it is left to the caller. With at most once, where partitions begin
@@ -97,8 +102,18 @@ internal sealed class OffsetCommitter(MemberRequests requests, GroupConsumerOpti
     }
 
     /// <summary>Makes safe what was done with messages, before they are committed.</summary>
-    public Task MakeSafeAsync(CancellationToken cancellationToken) =>
-        options.BeforeCommit?.Invoke(cancellationToken) ?? Task.CompletedTask;
+    public async Task MakeSafeAsync(CancellationToken cancellationToken)
+    {
+        Volatile.Write(ref _callbackStart, Stopwatch.GetTimestamp());
+        try
+        {
+            await (options.BeforeCommit?.Invoke(cancellationToken) ?? Task.CompletedTask).ConfigureAwait(false);
+        }
+        finally
+        {
+            Volatile.Write(ref _callbackStart, 0);
+        }
+    }
 
     public void Dispose() => _committing.Dispose();
 

@@ -12,6 +12,7 @@ public sealed class TopicPublisher : IAsyncDisposable
     private readonly MessageBatcher<TaskCompletionSource<PublishAnswer>> _batcher;
     private readonly TopicPublisherOptions _options;
     private readonly WiberClient? _client;
+    private long _lastTimeout = long.MinValue;
 
     /// <summary>Initializes a new instance for a topic.</summary>
     /// <param name="client">The client that sends the requests. It must outlive the publisher.</param>
@@ -87,7 +88,10 @@ public sealed class TopicPublisher : IAsyncDisposable
         do
         {
             await completed.WaitAsync(left).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            long idleMs = Environment.TickCount64 - Math.Max(start, _client?.LastProgress ?? 0);
+
+            // Once this publisher's own requests time out, the client's progress is that of other callers.
+            long progress = Volatile.Read(ref _lastTimeout) >= start ? 0 : _client?.LastProgress ?? 0;
+            long idleMs = Environment.TickCount64 - Math.Max(start, progress);
             left = _options.CloseIdleMax - TimeSpan.FromMilliseconds(idleMs);
         }
         while (!completed.IsCompleted && left > TimeSpan.Zero);
@@ -96,8 +100,13 @@ public sealed class TopicPublisher : IAsyncDisposable
     }
 
     /// <summary>Each caller decides what its failure means, so the publisher always continues.</summary>
-    private static ValueTask Complete(BatchResult<TaskCompletionSource<PublishAnswer>> result)
+    private ValueTask Complete(BatchResult<TaskCompletionSource<PublishAnswer>> result)
     {
+        if (result.Error is WiberApiException { IsTransient: true })
+        {
+            Volatile.Write(ref _lastTimeout, Environment.TickCount64);
+        }
+
         for (int i = 0; i < result.States.Count; i++)
         {
             TaskCompletionSource<PublishAnswer> pending = result.States[i];

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Threading.Channels;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
@@ -9,8 +10,9 @@ namespace Wiber.Client.Consuming.Queues;
 /// next batch, so a worker does not wait for its acknowledgements. Thread-safe.
 /// </summary>
 /// <param name="session">The session that holds the jobs.</param>
+/// <param name="stalls">Receives the failures of requests.</param>
 /// <param name="beforeCommit">See <see cref="GroupConsumerOptions.BeforeCommit"/>.</param>
-internal sealed class JobReporter(QueueSession session, Func<CancellationToken, Task>? beforeCommit)
+internal sealed class JobReporter(QueueSession session, StallWatch stalls, Func<CancellationToken, Task>? beforeCommit)
 {
     // These three keep a request within the node's body limit of 1 MiB, even with long topic names and escaped reasons.
     private const int BatchMax = 2_000;
@@ -75,10 +77,12 @@ internal sealed class JobReporter(QueueSession session, Func<CancellationToken, 
                 }
 
                 await SendAsync(batch).ConfigureAwait(false);
+                stalls.Clear(this);
             }
         }
         catch (Exception error)
         {
+            stalls.Clear(this);
             _pending.Writer.TryComplete();
             _stopped.SetResult(error is OperationCanceledException && session.Ended.IsCancellationRequested
                 ? new WiberApiException(
@@ -185,12 +189,14 @@ internal sealed class JobReporter(QueueSession session, Func<CancellationToken, 
     {
         while (true)
         {
+            long sentAt = Stopwatch.GetTimestamp();
             try
             {
                 return await session.SendAsync(request, TimeSpan.Zero, session.Ended).ConfigureAwait(false);
             }
             catch (WiberApiException error) when (QueueSession.IsRetriable(error))
             {
+                stalls.NoteFailure(this, sentAt, "report the results of jobs", error.Message);
                 TaskCompletionSource<Exception> stalled = _stalled;
                 _stalled = new(TaskCreationOptions.RunContinuationsAsynchronously);
                 stalled.SetResult(error);

@@ -88,7 +88,7 @@ internal sealed class LeaseReceiver(WiberClient client, QueueSession session, Jo
 
             buffer.Add(
                 messages.Select((message, i) => ToJob(lease, message, i)),
-                    download: duration > wait ? duration - wait : TimeSpan.Zero);
+                download: duration > wait ? duration - wait : TimeSpan.Zero);
         }
         catch (OperationCanceledException) when (session.Ended.IsCancellationRequested)
         {
@@ -109,6 +109,7 @@ internal sealed class LeaseReceiver(WiberClient client, QueueSession session, Jo
     {
         Message first = lease.Messages[0];
         List<Message> messages = [first];
+        bool isTransient = false;
         try
         {
             FetchAnswer page = await client.FetchAsync(
@@ -123,14 +124,15 @@ internal sealed class LeaseReceiver(WiberClient client, QueueSession session, Jo
                 messages.AddRange(page.Messages.TakeWhile((message, i) => message.Offset == first.Offset + 1 + i));
             }
         }
-        catch (WiberApiException)
+        catch (WiberApiException error)
         {
-            // The next lease request meets the same error, or brings these jobs again with their messages.
+            // The next lease request meets the same error, or brings these jobs again.
+            isTransient = error.IsTransient;
         }
 
         for (int i = messages.Count; i < lease.Attempts.Count; i++)
         {
-            _hasReadFailed = true;
+            _hasReadFailed |= !isTransient;
             var unread = new Message { Topic = first.Topic, Partition = first.Partition, Offset = first.Offset + i };
             session.Results.Release(ToJob(lease, unread, i));
         }

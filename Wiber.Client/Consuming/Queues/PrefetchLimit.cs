@@ -23,6 +23,9 @@ internal sealed class PrefetchLimit(int slots)
     /// <summary>Bounds how long one very slow job is remembered.</summary>
     private const double SampleMsMax = 1_000;
 
+    /// <summary>A lease is sized to take 2 seconds, so a much longer request included an outage.</summary>
+    private const double DownloadMsMax = 4_000;
+
     private double _averageMs;
     private double? _roundTripMs;
     private double _downloadMs;
@@ -44,7 +47,7 @@ internal sealed class PrefetchLimit(int slots)
     public void RecordRoundTrip(TimeSpan duration) =>
         _roundTripMs = Math.Min(duration.TotalMilliseconds, _roundTripMs ?? double.MaxValue);
 
-    public void RecordDownload(TimeSpan duration) => _downloadMs = duration.TotalMilliseconds;
+    public void RecordDownload(TimeSpan duration) => _downloadMs = Math.Min(duration.TotalMilliseconds, DownloadMsMax);
 
     public void Record(TimeSpan duration)
     {

@@ -38,7 +38,7 @@ internal sealed class QueueSession
     /// <param name="options">The consumer's options.</param>
     /// <param name="joinedAt">Identifies the membership.</param>
     /// <param name="buffer">Receives the jobs, and any error that stops the consumer.</param>
-    /// <param name="stalls">Receives the failures of lease requests.</param>
+    /// <param name="stalls">Receives the failures of requests.</param>
     /// <param name="reportCrashed">Receives the jobs that the node dead-lettered because they crashed their workers.</param>
     /// <param name="ended">Canceled when the membership has ended.</param>
     public QueueSession(
@@ -64,7 +64,7 @@ internal sealed class QueueSession
             DeadTopic = retry.DeadLetterTopic,
         };
         Timer = new SessionTimer(_timeout * ConfirmedShare);
-        Results = new JobReporter(this, options.BeforeCommit);
+        Results = new JobReporter(this, stalls, options.BeforeCommit);
         Completion = RunAsync();
     }
 
@@ -188,7 +188,14 @@ internal sealed class QueueSession
     {
         while (true)
         {
-            int demand = await _buffer.WaitForDemandAsync(Ended).ConfigureAwait(false);
+            ValueTask<int> wanted = _buffer.WaitForDemandAsync(Ended);
+            if (!wanted.IsCompleted)
+            {
+                // A worker that needs no job is not stalled by its last failed request for one.
+                _stalls.Clear(this);
+            }
+
+            int demand = await wanted.ConfigureAwait(false);
             LeaseRequest request = CreateRequest() with { Max = _receiver.FindMax(demand) };
             TimeSpan wait = _expectsJobs ? TimeSpan.Zero : PollWait;
             long sentAt = Stopwatch.GetTimestamp();

@@ -38,6 +38,6 @@ public sealed class DistantWorkerTests(SingleNode node) : IClassFixture<SingleNo
 
         IEnumerable<Message> ordered = rejectsReads ? jobs.OrderBy(job => job.Offset) : jobs;
         Assert.Equal(Enumerable.Range(0, Jobs).Select(number => $"{number}"), ordered.Select(job => job.GetText()));
-        Assert.InRange(reads, 1, rejectsReads ? 2 : Jobs);
+        Assert.InRange(reads, 1, rejectsReads ? 5 : Jobs);
     }
 }

@@ -19,6 +19,7 @@ public sealed class StalledConsumerTests(SingleNode node) : IClassFixture<Single
     private static readonly TimeSpan SessionTimeout = TimeSpan.FromSeconds(2);
 
     private volatile bool _rejectsFetches = true;
+    private volatile bool _rejectsResults;
     private TimeSpan _fetchDelay;
 
     [Theory]
@@ -60,6 +61,47 @@ public sealed class StalledConsumerTests(SingleNode node) : IClassFixture<Single
     }
 
     [Fact]
+    public async Task A_worker_that_cannot_acknowledge_reports_the_stall()
+    {
+        (_rejectsFetches, _rejectsResults) = (false, true);
+        var reports = new ConcurrentQueue<string?>();
+        await using FakeApiNode proxy = await StartProxyAsync("results");
+        using var client = new WiberClient([proxy.Uri], new WiberClientOptions { CallTimeout = TimeSpan.FromSeconds(2) });
+        await using GroupConsumer consumer = await JoinAsync(client, "results", isQueue: true, reports);
+        _ = consumer.HandleAsync((_, _) => Task.CompletedTask);
+
+        await ScriptedGroupNode.WaitAsync(() => !reports.IsEmpty, "the stall");
+        _rejectsResults = false;
+        await ScriptedGroupNode.WaitAsync(() => reports.Last() is null, "the recovery");
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_consumer_whose_commit_callback_hangs_or_throws_loses_its_session(bool hangs)
+    {
+        string name = $"callback-{hangs}";
+        var callback = new TaskCompletionSource();
+        using var client = new WiberClient([node.Http.BaseAddress!]);
+        await client.PublishAsync(name, OutgoingMessage.Text("x"));
+        bool wasCalled = false;
+        await using GroupConsumer consumer = await GroupConsumer.JoinAsync(client, name, new()
+        {
+            Topics = [name],
+            SessionTimeout = SessionTimeout,
+            BeforeCommit = _ => Interlocked.Exchange(ref wasCalled, true) ? Task.CompletedTask
+                : hangs ? callback.Task
+                : throw new IOException("the output is closed"),
+        });
+        _ = consumer.HandleAsync((_, _) => Task.CompletedTask);
+
+        await TestCluster.WaitUntilAsync(
+            async () => Volatile.Read(ref wasCalled) && (await client.GetGroupsAsync()).All(group => group.Group != name || group.MemberCount == 0),
+            "the session to expire");
+        callback.SetResult();
+    }
+
+    [Fact]
     public async Task The_health_check_fails_while_a_hosted_consumer_is_stalled()
     {
         await using FakeApiNode proxy = await StartProxyAsync("hosted");
@@ -95,7 +137,7 @@ public sealed class StalledConsumerTests(SingleNode node) : IClassFixture<Single
         return await FakeApiNode.StartAsync(async (context, body) =>
         {
             bool isFetch = context.Request.Path.Value!.Split('/')[^1] is "messages" or "leases";
-            if (isFetch && _rejectsFetches)
+            if ((isFetch && _rejectsFetches) || (_rejectsResults && body.Contains("\"acknowledged\":[", StringComparison.Ordinal)))
             {
                 await FakeApiNode.ProblemAsync(context, 503, "overloaded");
                 return;
