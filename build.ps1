@@ -4,7 +4,7 @@
     Builds, tests, packs and installs the Wiber module.
 .DESCRIPTION
     Build creates an importable module in out/Wiber/VERSION, with its help, the portable node and the wiber CLI. Test runs the scenarios in
-    tests/Wiber.PowerShellTests. Pack creates all packages in out/packages (see docs/guides/installation.md). Install compiles native
+    tests/Wiber.PowerShellTests. Pack creates all packages in out/packages (see docs/guides/installation.md). Install precompiles the
     programs, and installs the module and the CLI for the current user.
 .EXAMPLE
     ./build.ps1

@@ -74,7 +74,13 @@ public sealed class MembershipTests
         await using TestCluster cluster = await TestCluster.StartAsync();
         await cluster.Client.PublishAsync(Topic, OutgoingMessage.Text("kept"));
         await cluster.WaitForEqualHashesAsync();
-        long kept = (await LastIndexesAsync(cluster))["n3"];
+
+        // Alone, n3 can append nothing, so a late election cannot change its last index.
+        await Task.WhenAll(cluster.Node("n1").KillAsync(), cluster.Node("n2").KillAsync());
+        long kept = 0;
+        await TestCluster.WaitUntilAsync(
+            async () => await cluster.GetStatusesAsync() is [{ Leader: null } alone] && (kept = alone.LastLogIndex) > 0,
+            "n3 to lose its leader");
         await cluster.KillAllAsync();
 
         // n1 is the one that founds a cluster which none of its nodes has heard of.
