@@ -120,6 +120,24 @@ public sealed partial class InstallTests : IDisposable
         Assert.Equal(["build 1", "build 2", "build 3", "build 4"], output.Split('\n'));
     }
 
+    /// <summary>With portable programs from the last build, because precompiling them again would take minutes.</summary>
+    [UnixFact]
+    public async Task The_install_from_source_provides_the_CLI_and_a_module_that_starts_nodes()
+    {
+        string output = await _home.RunPowerShellAsync($$"""
+            $env:NUGET_PACKAGES = '{{Workspace.NuGetPackages}}'
+            $log = dotnet build '{{Project}}' '-p:Systems=any' '-p:SkipCompile=true'
+            if ($LASTEXITCODE) { throw ($log -join "`n") }
+            & '{{Path.Combine(Tools, "wiber")}}' --version
+            Start-WiberCluster -Ephemeral -Nodes 1 -Timeout 120
+            Send-WiberMessage chat installed
+            (Receive-WiberMessage chat).Payload
+            Stop-WiberCluster -Force
+            """);
+
+        Assert.Matches(@"^wiber [\d.]+\ninstalled$", output);
+    }
+
     private Task<string> InstallToolAsync() => _home.RunAsync(
         "dotnet", "msbuild", Project, "-t:InstallTool", $"-p:PackRoot={_home.Folder}/", $"-p:Version={_version}");
 

@@ -16,6 +16,9 @@ internal sealed class Workspace : IDisposable
 
     public static string RepoRoot => ReadMetadata("RepoRoot");
 
+    /// <summary>The real user's package cache.</summary>
+    public static string NuGetPackages => ReadMetadata("NuGetPackages");
+
     public string Folder { get; } = Directory.CreateTempSubdirectory("wiber package ").FullName;
 
     public string PathOf(params string[] parts) => Path.Combine([Folder, .. parts]);
