@@ -15,6 +15,8 @@ public sealed partial class WiberClient
     /// <summary>How long the first status waits to learn which members are reachable directly.</summary>
     private const int FirstVerificationMs = 250;
 
+    private const int MisroutedAttemptsMax = 8;
+
     /// <summary>Gets the status of one node, without failover.</summary>
     /// <param name="node">The base address of the node's client API.</param>
     /// <param name="cancellationToken">The token to cancel the operation.</param>
@@ -209,7 +211,17 @@ public sealed partial class WiberClient
             _routes.Detour(node);
         }
 
-        return await AskAsync(node, refusals, cancellationToken).ConfigureAwait(false);
+        // A load balancer may pick a node of an older release, which responds for itself instead of forwarding the request.
+        for (int attempt = 0; attempt < MisroutedAttemptsMax; attempt++)
+        {
+            answer = await AskAsync(node, refusals, cancellationToken).ConfigureAwait(false);
+            if (answer is null || answer.Node == id)
+            {
+                break;
+            }
+        }
+
+        return answer;
     }
 
     /// <summary>

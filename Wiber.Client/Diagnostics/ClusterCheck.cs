@@ -16,6 +16,9 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
     /// <summary>A few large entries on a slow link are a lag too.</summary>
     private const long LagMsMax = 10_000;
 
+    /// <summary>A median commit latency above this means that writes queue.</summary>
+    private const double CommitMsMax = 3_000;
+
     private const long UsPerMs = 1_000;
 
     /// <summary>Nobody wants to read a longer distance in milliseconds.</summary>
@@ -101,7 +104,9 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
             yield return ClusterFinding.Warning(
                 "Node",
                 node.Node,
-                "the node is a member but has lost its data, and cannot vote until the cluster readmits it",
+                Joiners().Contains(node.Node)
+                    ? "the node is joining, and cannot vote until it has caught up"
+                    : "the node is a member but has lost its data, and cannot vote until the cluster readmits it",
                 $"Check again shortly; {advice.ShowLog(node.Node)}");
         }
 
@@ -225,11 +230,15 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
                 "Margin",
                 _cluster,
                 $"a cluster of {voters.Length} {(voters.Length == 1 ? "voter" : "voters")} cannot tolerate a node failure",
-                $"Three nodes tolerate one failure: {advice.AddNode}"),
+                Joiners() is [var joiner, ..]
+                    ? $"Wait until {joiner} has caught up."
+                    : $"Three nodes tolerate one failure: {advice.AddNode}"),
             _ => ClusterFinding.Ok("Margin", _cluster,
                 $"the cluster can tolerate {spare} more node {(spare == 1 ? "failure" : "failures")}"),
         };
     }
+
+    private string[] Joiners() => [.. Members().Where(member => member.Role == "joining").Select(member => member.Id)];
 
     /// <summary>The voters that run with an empty data directory.</summary>
     private string[] LostVoters() =>
@@ -300,7 +309,15 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
                 $"The node catches up automatically; if it makes no progress: {advice.ShowLog(node.Node)}");
         }
 
-        if (behind.Length == 0 && answers.Count > 0)
+        if (answers.FirstOrDefault(answer => answer.CommitLatency is { P50Ms: > CommitMsMax }) is { CommitLatency: { } latency } leader)
+        {
+            yield return ClusterFinding.Warning(
+                "Lag",
+                leader.Node,
+                $"writes take {Quantity.RoughTime((long)latency.P50Ms)} to commit, because the links between the nodes or the disks are saturated",
+                "Publish less, or provide faster links or disks.");
+        }
+        else if (behind.Length == 0 && answers.Count > 0)
         {
             yield return ClusterFinding.Ok("Lag", _cluster, "no node is lagging");
         }

@@ -271,7 +271,8 @@ public sealed class ClusterWait(WiberClient client, Action<string> tell)
             }
 
             tell(missing);
-            if (RestartsOnProgress && status.Nodes.Where(isWanted).Count(node => HasAdvanced(node, goal, closest)) > 0)
+            long? committed = status.Nodes.Max(node => node.CommitIndex);
+            if (RestartsOnProgress && status.Nodes.Where(isWanted).Count(node => HasAdvanced(node, goal ?? committed, closest)) > 0)
             {
                 start = Stopwatch.GetTimestamp();
             }
@@ -291,6 +292,12 @@ public sealed class ClusterWait(WiberClient client, Action<string> tell)
     /// <param name="goal">A log index; null as long as there was no leader.</param>
     internal static string? FindMissing(ClusterStatus status, Func<ClusterNodeStatus, bool> isWanted, long? goal)
     {
+        if (status.Nodes.Any(node => node.Role == "leader")
+            && status.Nodes.FirstOrDefault(node => node is { Member: true, Role: "waiting", CatchUp: not null }) is { } rejoining)
+        {
+            return $"{Name(rejoining)} is catching up: {rejoining.CatchUp}";
+        }
+
         if (status.Leader is null)
         {
             string down = string.Join(", ", status.Nodes.Where(node => node.Role is null).Select(Name));

@@ -69,10 +69,11 @@ internal static class NumberRule
 internal static class QuantityRule
 {
     /// <summary>A time in milliseconds, such as 90s, 12h or 7d; 0 is 0.</summary>
-    public static Func<ArgumentResult, long?> Time(string name, long msMax = long.MaxValue) => result => Limit(
+    public static Func<ArgumentResult, long?> Time(
+        string name, long msMax = long.MaxValue, string examples = "90s, 30m, 12h or 7d, or 0") => result => Limit(
         result,
         name,
-        Parse(result, Quantity.TryParseTime, $"{name} must be a duration such as 90s, 30m, 12h or 7d, or 0"),
+        Parse(result, Quantity.TryParseTime, $"{name} must be a duration such as {examples}"),
         msMax,
         Quantity.Time);
 
@@ -86,7 +87,7 @@ internal static class QuantityRule
 
     /// <summary>A rate in bits per second, such as 10mbit.</summary>
     public static Func<ArgumentResult, long?> Rate(string name) =>
-        result => Parse(result, Quantity.TryParseRate, $"{name} must be a rate such as 500kbit, 10mbit or 1gbit, or 0");
+        result => Parse(result, Quantity.TryParseRate, $"{name} must be a rate such as 500kbit, 10mbit or 1gbit");
 
     private delegate bool TryParse(string text, out long value);
 

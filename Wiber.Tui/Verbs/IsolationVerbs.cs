@@ -49,7 +49,7 @@ internal static class IsolationVerbs
         {
             Description = "The time to add to each round trip to a peer, up to 10s. Default: none.",
             HelpName = "TIME",
-            CustomParser = QuantityRule.Time("--delay"),
+            CustomParser = QuantityRule.Time("--delay", examples: "50ms or 2s"),
         };
         var rate = new Option<long?>("--rate")
         {

@@ -27,6 +27,12 @@ internal sealed class KafkaSession : ClientSession
     /// <summary>Requests that were taken and are not answered; then no more are taken. Clients have 5 on their way.</summary>
     private const int OpenMax = 64;
 
+    /// <summary>
+    /// No more requests are read while this many bytes await a response. Without idempotence, librdkafka sends all that it has, and
+    /// on slow peer links every other write in the cluster would wait for that.
+    /// </summary>
+    private const int OpenBytesMax = 2 * 1024 * 1024;
+
     /// <summary>What a connection keeps to write its answers; larger ones have memory of their own.</summary>
     private const int KeptBytesMax = 64 * 1024;
 
@@ -47,10 +53,11 @@ internal sealed class KafkaSession : ClientSession
     private readonly ConnectedClient? _client;
     private readonly ILogger _logger;
     private readonly Action<string> _close;
+    private readonly Queue<(Task Response, int Bytes)> _open = new();
     private KafkaWriter _writer = NewWriter();
     private Task _answered = Task.CompletedTask;
     private Task? _evictionWatch;
-    private int _open;
+    private int _openBytes;
 
     public KafkaSession(
         ClientConnection connection, NodeContext node, ReadGate gate, KafkaRouter router, KafkaEviction eviction, ILogger logger)
@@ -158,15 +165,19 @@ internal sealed class KafkaSession : ClientSession
                 Memory = new KafkaMemory(Node.Limits),
             };
             call.Memory.Reserve(request.Bytes.Length);
-            if (!api.IsPipelined || Volatile.Read(ref _open) >= OpenMax)
+            while (_open.TryPeek(out (Task Response, int Bytes) oldest)
+                && (oldest.Response.IsCompleted || !api.IsPipelined || _open.Count >= OpenMax || _openBytes >= OpenBytesMax))
             {
-                await _answered;
+                await oldest.Response;
+                _openBytes -= _open.Dequeue().Bytes;
             }
 
+            int bytes = request.Bytes.Length;
             Task<KafkaAnswer?> answer = await api.BeginAsync(body, call);
-            Interlocked.Increment(ref _open);
             call.Request = request;
             _answered = AnswerBehindAsync(_answered, answer, header, call, new Metered(api.Meter, started));
+            _open.Enqueue((_answered, bytes));
+            _openBytes += bytes;
             (call, request) = (null, KafkaRequest.None);
             return true;
         }
@@ -261,7 +272,6 @@ internal sealed class KafkaSession : ClientSession
         }
         finally
         {
-            Interlocked.Decrement(ref _open);
             call.Dispose();
         }
     }

@@ -169,8 +169,10 @@ internal sealed class MetadataAnswer(NodeContext node, KafkaCluster cluster, Pub
                 : code;
         }
 
-        // A client asks again for this, and not for an error that speaks of one partition.
-        error = error == KafkaError.NotLeaderOrFollower ? KafkaError.LeaderNotAvailable : error;
+        // librdkafka retries only this error in metadata. After any other, it fails the topic's messages.
+        error = error is KafkaError.NotLeaderOrFollower or KafkaError.RequestTimedOut or KafkaError.NotEnoughReplicas
+            ? KafkaError.LeaderNotAvailable
+            : error;
         return new() { ErrorCode = (short)error, Name = name };
     }
 

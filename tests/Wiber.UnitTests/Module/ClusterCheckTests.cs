@@ -262,6 +262,18 @@ public sealed class ClusterCheckTests
         Assert.Equal([("n3", FindingSeverity.Error)], Bad(nodes).Select(finding => (finding.Target, finding.Severity)));
     }
 
+    [Theory]
+    [InlineData(40, 0)]
+    [InlineData(58_000, 1)]
+    public void Writes_that_queue_on_the_leader_are_reported(double medianMs, int findings)
+    {
+        NodeAnswer[] nodes = Three();
+        nodes[0] = nodes[0] with { Latency = new CommitLatency { P50Ms = medianMs, P99Ms = 60_000, Count = 3, WindowMs = 10_000 } };
+
+        Assert.Equal(findings, Bad(nodes).Count(finding => finding.Message.StartsWith("writes take 58s", StringComparison.Ordinal)));
+        Assert.Equal(findings, Bad(nodes).Length);
+    }
+
     [Fact]
     public void A_node_with_a_corrupt_archive_is_reported_and_does_not_count_as_a_copy()
     {
@@ -319,6 +331,7 @@ public sealed class ClusterCheckTests
         LogHash = new LogHash { Index = node.Applied, Hash = node.Hash },
         Version = node.Version,
         Disk = node.Disk,
+        CommitLatency = node.Latency,
         CertificateExpiresAt = node.CertificateExpiresAt,
         Storage = node.Storage,
         IsolatedFrom = node.IsolatedFrom,
@@ -344,6 +357,8 @@ public sealed class ClusterCheckTests
 
     private sealed record NodeAnswer(string Id, string Role)
     {
+        public CommitLatency? Latency { get; init; }
+
         public string State { get; init; } = "up";
 
         public bool IsThere { get; init; } = true;
