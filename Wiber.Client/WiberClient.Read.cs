@@ -291,7 +291,7 @@ public sealed partial class WiberClient
                 await Task.Delay(ReceivePause, cancellationToken).ConfigureAwait(false);
                 return null;
             }
-            catch (WiberApiException error) when (error.Code == WiberErrorCodes.NoLeader && waitsForMajority && wait > TimeSpan.Zero)
+            catch (WiberApiException error) when (error.AwaitsLeader && waitsForMajority && wait > TimeSpan.Zero)
             {
                 await Task.Delay(ClusterPause, cancellationToken).ConfigureAwait(false);
             }

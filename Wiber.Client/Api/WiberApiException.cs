@@ -39,6 +39,9 @@ public sealed class WiberApiException : Exception
             or WiberErrorCodes.Overloaded or WiberErrorCodes.OutcomeUnknown or WiberErrorCodes.ChangeInProgress
         || Status is (int)HttpStatusCode.TooManyRequests or >= (int)HttpStatusCode.InternalServerError;
 
+    /// <summary>Whether a node responded that it needs a leader first. A restarted node also needs one to load topics and tokens.</summary>
+    internal bool AwaitsLeader => Code is WiberErrorCodes.NoLeader or "not_ready";
+
     /// <summary>
     /// Gets a value indicating whether the messages might have been stored, or the change applied, despite the error. False
     /// means that they were not.

@@ -204,7 +204,7 @@ internal sealed class FailoverSender(
         }
 
         // A reader keeps waiting for a cluster that has nodes but no majority.
-        if (request.Wait > TimeSpan.Zero && last?.Code == WiberErrorCodes.NoLeader)
+        if (request.Wait > TimeSpan.Zero && last is { AwaitsLeader: true })
         {
             return last;
         }

@@ -185,9 +185,16 @@ public sealed class StalledNodeTests : IAsyncLifetime, IDisposable
         var texts = new ConcurrentQueue<string>();
         _ = Task.Run(async () =>
         {
-            await foreach (Message message in messages)
+            try
             {
-                texts.Enqueue(message.GetText());
+                await foreach (Message message in messages)
+                {
+                    texts.Enqueue(message.GetText());
+                }
+            }
+            catch (WiberApiException error)
+            {
+                texts.Enqueue(error.ToString());
             }
         });
         return texts;
@@ -198,8 +205,8 @@ public sealed class StalledNodeTests : IAsyncLifetime, IDisposable
         for (int i = 0; i < readers.Length; i++)
         {
             ConcurrentQueue<string> reader = readers[i];
-            await TestCluster.WaitUntilAsync(() => Task.FromResult(reader.Contains(expected[^1])), $"reader {i} to get \"{expected[^1]}\"");
-            Assert.Equal(expected, reader);
+            await TestCluster.WaitUntilAsync(() => Task.FromResult(reader.Count >= expected.Length), $"reader {i} to get \"{expected[^1]}\"");
+            Assert.True(reader.SequenceEqual(expected), $"reader {i} got: {string.Join(", ", reader)}");
         }
     }
 

@@ -45,6 +45,22 @@ public sealed class ReceiveWaitTests
     }
 
     [Fact]
+    public async Task A_reader_keeps_waiting_if_a_call_times_out_at_a_node_that_is_not_ready()
+    {
+        int requests = 0;
+        await using FakeApiNode node = await FakeApiNode.StartAsync((context, _) =>
+        {
+            // Longer than the call's timeout, so the call fails at once.
+            context.Response.Headers.RetryAfter = "60";
+            int request = Interlocked.Increment(ref requests);
+            return request == 2 ? FakeApiNode.ProblemAsync(context, 503, "not_ready") : ServeAsync(context, request);
+        });
+        using var client = new WiberClient([node.Uri]);
+
+        Assert.Equal([0, 1, 2], await ReceiveAsync(client, FetchStart.Earliest, 3).WaitAsync(Patience));
+    }
+
+    [Fact]
     public async Task Who_waits_for_the_cluster_receives_and_joins_as_soon_as_there_is_one()
     {
         var options = new WiberClientOptions { CallTimeout = TimeSpan.FromMilliseconds(100), WaitsForCluster = true };
