@@ -6,7 +6,7 @@ public sealed partial class RaftCore
     // In order of rounds: an answer to a round confirms every earlier one.
     private readonly Queue<(ulong Round, LogIndex Index, ulong RequestId, NodeId From)> _pendingReads = new();
     private readonly List<(ulong RequestId, NodeId From)> _deferredReads = [];
-    private readonly List<(ulong RequestId, int TicksLeft)> _forwardedReads = [];
+    private readonly List<(ulong RequestId, int TicksLeft, ulong ProgressCount)> _forwardedReads = [];
 
     private ulong _readRound;
     private bool _isReadRoundDue;
@@ -23,13 +23,18 @@ public sealed partial class RaftCore
         }
         else if (Leader is { } leader && _forwardedReads.Count < _options.ReadsPendingMax)
         {
-            _forwardedReads.Add((requestId, _options.ElectionTimeoutTicksMax));
-            Send(leader, new ReadIndex(CurrentTerm, requestId));
+            ForwardRead(leader, requestId);
         }
         else
         {
             _confirmedReads.Add(new ConfirmedRead(requestId, null));
         }
+    }
+
+    private void ForwardRead(NodeId leader, ulong requestId)
+    {
+        _forwardedReads.Add((requestId, _options.ElectionTimeoutTicksMax, ProgressCount));
+        Send(leader, new ReadIndex(CurrentTerm, requestId));
     }
 
     private void OnReadIndex(NodeId from, ReadIndex request)
@@ -148,15 +153,22 @@ public sealed partial class RaftCore
     {
         for (int i = _forwardedReads.Count - 1; i >= 0; i--)
         {
-            (ulong requestId, int ticksLeft) = _forwardedReads[i];
-            if (ticksLeft <= 1)
+            (ulong requestId, int ticksLeft, ulong progressCount) = _forwardedReads[i];
+            if (ticksLeft > 1)
             {
-                _forwardedReads.RemoveAt(i);
-                _confirmedReads.Add(new ConfirmedRead(requestId, null));
+                _forwardedReads[i] = (requestId, ticksLeft - 1, progressCount);
+                continue;
+            }
+
+            _forwardedReads.RemoveAt(i);
+            if (ProgressCount != progressCount && Leader is { } leader)
+            {
+                // The reply may be queued after the arriving entries. A second one can overtake them, and either confirms the read.
+                ForwardRead(leader, requestId);
             }
             else
             {
-                _forwardedReads[i] = (requestId, ticksLeft - 1);
+                _confirmedReads.Add(new ConfirmedRead(requestId, null));
             }
         }
     }

@@ -43,6 +43,20 @@ public sealed class SlowLinkTests
     }
 
     [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_follower_repeats_an_unconfirmed_read_only_while_bytes_arrive(bool isArriving)
+    {
+        RaftGroup group = StartTransit();
+        group[2].Do(core => core.RequestRead(1));
+        group.Network.TakeAll<ReadIndex>(2, 1);
+
+        Run(group, 2 * RaftGroup.ElectionTimeoutTicksMax, isArriving, hasControl: true);
+
+        Assert.Equal(new ConfirmedRead(1, isArriving ? group[1].Core.CommitIndex : null), Assert.Single(group[2].Reads));
+    }
+
+    [Theory]
     [InlineData(true, TransitTicks)]
     [InlineData(false, 3 * RaftGroup.ElectionTimeoutTicksMax)]
     public void A_leader_that_commits_nothing_steps_down_and_discards_its_backlog(bool isArriving, int ticks)
