@@ -24,8 +24,15 @@ internal sealed class DiskBudget
     private Dictionary<NodeId, long> _reachedSince = [];
 
     private long _bytes = Unlimited;
+    private long _unmeasuredBytes;
     private volatile Limit? _limit;
     private volatile bool _isRejecting;
+
+    /// <summary>
+    /// Raised on a producer's thread each time that producers have requested an eighth of a reserve. Another program may have taken
+    /// the space since the last measurement, and producers can write a small reserve faster than a timer would notice.
+    /// </summary>
+    public event Action? MeasurementDue;
 
     /// <summary>The voter whose disk makes this node reject producers; null while it accepts them.</summary>
     public VoterDisk? FullDisk => _isRejecting ? _limit?.Voter : null;
@@ -42,6 +49,12 @@ internal sealed class DiskBudget
     /// <returns>Null if it fits; otherwise the voter that lacks the space.</returns>
     public VoterDisk? Take(long bytes, bool mayUseReserve = false)
     {
+        if (!_isRejecting && Interlocked.Add(ref _unmeasuredBytes, bytes) >= _limit?.Voter.Disk!.ReserveBytesPerNode / 8)
+        {
+            Volatile.Write(ref _unmeasuredBytes, 0);
+            MeasurementDue?.Invoke();
+        }
+
         if (!mayUseReserve && FullDisk is { } full)
         {
             return full;

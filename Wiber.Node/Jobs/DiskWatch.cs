@@ -59,6 +59,7 @@ internal sealed class DiskWatch(DiskWatchParts parts, DiskBudget budget, ILogger
     {
         parts.Space.Maintain();
         Update();
+        budget.MeasurementDue += UpdateIfFull;
         _run = Task.Run(RunAsync);
     }
 
@@ -163,6 +164,15 @@ internal sealed class DiskWatch(DiskWatchParts parts, DiskBudget budget, ILogger
         lock (_gate)
         {
             _polled.Add(member.Id);
+        }
+    }
+
+    /// <summary>An update forgets the batches that are admitted but not yet in the log, so it is skipped while there is space.</summary>
+    private void UpdateIfFull()
+    {
+        if (parts.Space.Measure() is { ReserveBytes: > 0, HeadroomBytes: <= 0 })
+        {
+            Update();
         }
     }
 

@@ -23,6 +23,15 @@ public sealed class DiskBudgetTests
     }
 
     [Fact]
+    public void Producers_get_less_than_an_eighth_of_the_reserve_after_another_program_has_taken_the_headroom()
+    {
+        Update(Voter("n1", 50_000));
+        _budget.MeasurementDue += () => Update(Voter("n1", 0));
+
+        Assert.Equal(12, Enumerable.Range(0, 100).Count(_ => _budget.Take(10) is null));
+    }
+
+    [Fact]
     public void The_follower_with_the_least_space_limits_the_cluster_and_is_named()
     {
         Update(Voter("n1", 50_000), Voter("n2", 300), Voter("n3", 50_000));
