@@ -8,7 +8,7 @@ public enum Observed
     /// <summary>A producer's message was acknowledged. The text is <c>KEY=DIGEST</c>, without a digest for a tombstone.</summary>
     Acked,
 
-    /// <summary>A delayed message must not be read before the observation's time.</summary>
+    /// <summary>A delayed message must not be read before the observation's time. The text is its delay in milliseconds.</summary>
     Due,
 
     /// <summary>A reader received a message. The text is as for <see cref="Acked"/>, or a ledger entry.</summary>

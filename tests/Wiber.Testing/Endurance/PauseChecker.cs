@@ -1,3 +1,5 @@
+using System.Globalization;
+
 namespace Wiber.Testing.Endurance;
 
 /// <summary>A wait of a client that ended at <paramref name="EndMs"/>.</summary>
@@ -95,7 +97,11 @@ public sealed class PauseChecker(EnduranceHistory history)
         IEnumerable<Observation> steps = client.Text == Roles.LedgerReader
             ? history[Observed.Transaction].GroupBy(each => each.Number).Select(attempt => attempt.Last())
                 .Where(each => each.Text == "Committed")
-            : history.AckedIn(client.Topic).Values.Concat(history[Observed.Due].Where(each => each.Topic == client.Topic));
-        return steps.AggregateBy(each => each.Number, 0L, (latest, each) => Math.Max(latest, each.Ms)).ToDictionary();
+            : history.AckedIn(client.Topic).Values;
+
+        // A delay starts when the leader stores the message, which can be many retries after the producer's first attempt.
+        ILookup<long, long> delays = history[Observed.Due].Where(each => each.Topic == client.Topic)
+            .ToLookup(each => each.Number, each => long.Parse(each.Text, CultureInfo.InvariantCulture));
+        return steps.ToDictionary(each => each.Number, each => each.Ms + delays[each.Number].FirstOrDefault());
     }
 }

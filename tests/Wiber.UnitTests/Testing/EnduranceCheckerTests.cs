@@ -60,7 +60,7 @@ public sealed class EnduranceCheckerTests
     [InlineData("1300 Done group t 2 0 2 b=99", "no message changed")]
     [InlineData("1300 Done group t 2 0 3 b=22", "no message changed")]
     [InlineData("1001 Done group t 1 0 1 a=11", "no message reordered")]
-    [InlineData("1400 Due producer t 2 -1 -1 ", "no message early")]
+    [InlineData("1400 Due producer t 2 -1 -1 200", "no message early")]
     [InlineData("1300 Read auditor ledger 1 1 0 1 0 0 -5", "no aborted read or lost commit")]
     [InlineData("1050 Scanned backup t 0 -1 -1 ", "no message lost")]
     [InlineData("0 Expected idle u 0 -1 -1 producer", "every event and process ran")]
@@ -123,6 +123,17 @@ public sealed class EnduranceCheckerTests
         _lines.AddRange(lines.Split('|'));
 
         AssertFailed("no pause over 5 s");
+    }
+
+    [Theory]
+    [InlineData(6_300, null)]
+    [InlineData(6_301, "no pause over 5 s")]
+    public void A_reader_waits_for_a_delayed_message_from_its_acknowledgement_plus_its_delay(long readMs, string? check)
+    {
+        _lines.Add("1200 Due producer t 2 -1 -1 100");
+        Replace("1201 Read", $"{readMs} Read");
+
+        AssertFailed(check);
     }
 
     [Fact]

@@ -64,8 +64,8 @@ internal sealed class DotnetClients(ClientProgram program)
             bool isDelayed = load == Load.Delayed;
             if (isDelayed)
             {
-                long due = Recorder.Now + (long)Load.Delay.TotalMilliseconds;
-                recorder.Write(new Observation(due, Observed.Due, load.Producer, load.Topic, first));
+                long ms = (long)Load.Delay.TotalMilliseconds;
+                recorder.Write(new Observation(Recorder.Now + ms, Observed.Due, load.Producer, load.Topic, first, Text: $"{ms}"));
             }
 
             IReadOnlyList<PublishAnswer> results =
