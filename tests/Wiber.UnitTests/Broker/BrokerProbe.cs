@@ -4,7 +4,9 @@ using Wiber.Node.Broker;
 using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Reading;
+using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Topics;
+using Wiber.Node.Raft;
 
 namespace Wiber.UnitTests.Broker;
 
@@ -39,6 +41,23 @@ internal static class BrokerProbe
             store.Write(delta);
             broker.Written();
         }
+    }
+
+    /// <summary>The command that removes the messages up to a log entry at the broker's cluster version, or null.</summary>
+    public static BrokerCommand? PlanRemoval(this MessageBroker broker, LogIndex last)
+    {
+        if (!broker.HasArchive)
+        {
+            return broker.PlanTrim(last);
+        }
+
+        PartitionBeginning[] beginnings =
+        [
+            .. from topic in broker.ListTopics()
+               from partition in Enumerable.Range(0, topic.Partitions.Count)
+               select new PartitionBeginning(topic.Number, partition, FindOffsetAfter(broker, topic.Name, partition, last)),
+        ];
+        return beginnings.Length == 0 ? null : new TrimPartitions(beginnings);
     }
 
     public static string[] Payloads(this ReadResult result) =>
@@ -76,6 +95,21 @@ internal static class BrokerProbe
         }
 
         return text.ToString();
+    }
+
+    private static long FindOffsetAfter(MessageBroker broker, string topic, int partition, LogIndex last)
+    {
+        for (long offset = 0; ;)
+        {
+            ReadResult page = broker.Read(topic, partition, offset, BrokerLimits.ReadMessagesMax, int.MaxValue);
+            long? found = page.Messages.Where(message => message.Entry.Index > last).Min(message => (long?)message.Offset);
+            if (found is not null || page.NextOffset >= page.EndOffset)
+            {
+                return found ?? page.EndOffset;
+            }
+
+            offset = page.NextOffset;
+        }
     }
 
     private static void DescribeMessages(MessageBroker broker, string topic, int partition, StringBuilder text)

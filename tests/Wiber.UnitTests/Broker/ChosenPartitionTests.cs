@@ -18,7 +18,7 @@ public sealed class ChosenPartitionTests
 
     public ChosenPartitionTests()
     {
-        _broker = new MessageBroker(_store, _log);
+        _broker = TestBroker.Open(_store, _log);
         _broker.Apply(_log.AppendTopic("t", TopicConfig.Default with { Partitions = 2 }));
     }
 
@@ -120,7 +120,7 @@ public sealed class ChosenPartitionTests
     private void Restart()
     {
         _broker.Checkpoint(_store);
-        _broker = new MessageBroker(_store, _log);
+        _broker = TestBroker.Open(_store, _log);
     }
 
     private ApplyOutcome Publish(int partition, int chosenOutOf, ulong sequence, string payload) =>

@@ -25,7 +25,7 @@ public sealed class DeletedMessageTests
 
     public DeletedMessageTests()
     {
-        _broker = new MessageBroker(_store, _log);
+        _broker = TestBroker.Open(_store, _log);
         _broker.CreateTopics(_log, "t");
     }
 
@@ -133,9 +133,14 @@ public sealed class DeletedMessageTests
         Assert.Equal(5, Restart().Read("t", 0, 0, 10, 1000).Messages.Count);
     }
 
-    [Fact]
-    public void Holes_that_the_partition_begins_behind_are_forgotten()
+    [Theory]
+    [InlineData(ClusterVersion.Newest)]
+    [InlineData(ClusterVersion.Kafka)]
+    public void Holes_that_the_partition_begins_behind_are_forgotten(int version)
     {
+        _log.InitialVersion = version;
+        _broker = TestBroker.Open(_store, _log);
+        _broker.ApplyAll(_log);
         Publish(20);
         for (long offset = 0; offset < 20; offset += 2)
         {
@@ -150,8 +155,8 @@ public sealed class DeletedMessageTests
         Restart();
         Assert.Equal([10, 12, 14, 16, 18], _store.Load().Holes.Select(hole => hole.Offset));
 
-        // A trim of the log does the same.
-        Assert.Equal(6, Apply(_broker.PlanTrim(_broker.AppliedIndex)!).RemovedCount);
+        // Retention of the whole log does the same.
+        Assert.Equal(6, Apply(_broker.PlanRemoval(_broker.AppliedIndex)!).RemovedCount);
         Restart();
         Assert.Empty(_store.Load().Holes);
     }
@@ -188,7 +193,7 @@ public sealed class DeletedMessageTests
     {
         Publish(10);
         _broker.Checkpoint(_store);
-        var broker = new MessageBroker(new HoleyStore(_store, BrokerLimits.HolesMax - 1), _log);
+        MessageBroker broker = TestBroker.Open(new HoleyStore(_store, BrokerLimits.HolesMax - 1), _log);
         long end = broker.FindTopic("t")!.Partitions[0].EndOffset;
 
         DeleteMessage Last(int back) => new(0, 0, end - back);
@@ -207,7 +212,7 @@ public sealed class DeletedMessageTests
     private MessageBroker Restart()
     {
         _broker.Checkpoint(_store);
-        _broker = new MessageBroker(_store, _log);
+        _broker = TestBroker.Open(_store, _log);
         return _broker;
     }
 

@@ -21,9 +21,9 @@ public sealed class LogHashTests
     {
         var log = new TestLog();
         RandomWorkload.Append(log, seed: 1, entries: 500);
-        var one = new MessageBroker(new MemoryBrokerStore(), log);
+        MessageBroker one = TestBroker.Open(new MemoryBrokerStore(), log);
         var store = new MemoryBrokerStore();
-        var two = new MessageBroker(store, log);
+        MessageBroker two = TestBroker.Open(store, log);
         var seen = new HashSet<ulong>();
         for (int position = 0; position < log.Count; position++)
         {
@@ -66,12 +66,12 @@ public sealed class LogHashTests
     {
         var log = new TestLog();
         using var store = new MemoryBrokerStore();
-        var sound = new MessageBroker(store, log);
+        MessageBroker sound = TestBroker.Open(store, log);
         sound.CreateTopics(log, "t");
         sound.Apply(log.AppendMessages("t", new TestMessage("a", "x"), new TestMessage("b")));
         sound.Checkpoint(store);
         using var forgetful = new ForgetfulStore(store);
-        var damaged = new MessageBroker(forgetful, log);
+        MessageBroker damaged = TestBroker.Open(forgetful, log);
         Assert.Equal(sound.Applied, damaged.Applied);
 
         LogEntry again = log.AppendMessages("t", new TestMessage("c", "x"));
@@ -84,7 +84,7 @@ public sealed class LogHashTests
     public void An_entry_out_of_order_stops_the_node()
     {
         var log = new TestLog();
-        var broker = new MessageBroker(new MemoryBrokerStore(), log);
+        MessageBroker broker = TestBroker.Open(new MemoryBrokerStore(), log);
         LogEntry first = log.AppendNoOp();
         log.AppendNoOp();
         LogEntry third = log.AppendNoOp();
@@ -99,7 +99,7 @@ public sealed class LogHashTests
     public void A_batch_that_cannot_be_read_stops_the_node_and_changes_nothing()
     {
         var log = new TestLog();
-        var broker = new MessageBroker(new MemoryBrokerStore(), log);
+        MessageBroker broker = TestBroker.Open(new MemoryBrokerStore(), log);
         LogEntry good = log.AppendMessages("t", new TestMessage("a", "x"), new TestMessage("b"));
         byte[] body = good.Body.ToArray()[..^1];
         var other = new TestLog();
@@ -122,7 +122,7 @@ public sealed class LogHashTests
     {
         var log = new TestLog();
         append(log);
-        var broker = new MessageBroker(new MemoryBrokerStore(), log);
+        MessageBroker broker = TestBroker.Open(new MemoryBrokerStore(), log);
         broker.ApplyAll(log);
         return broker.Applied.Hash;
     }

@@ -16,7 +16,7 @@ internal static class RandomWorkload
     {
         // They may be there from the last time.
         Array.ForEach(Topics, topic => log.AppendTopic(topic));
-        log.AppendCommand(new RaiseVersion(ClusterVersion.Kafka, LogIndex.Zero));
+        log.AppendCommand(new RaiseVersion(log.InitialVersion, LogIndex.Zero));
         var random = new Random(seed);
         var produced = new List<(string Topic, ulong Producer, ulong Sequence, TestMessage[] Messages)>();
         for (int entry = 0; entry < entries; entry++)

@@ -21,13 +21,13 @@ public sealed class RestartTests
     {
         var log = new TestLog();
         RandomWorkload.Append(log, seed, Entries);
-        var reference = new MessageBroker(new MemoryBrokerStore(), log);
+        MessageBroker reference = TestBroker.Open(new MemoryBrokerStore(), log);
         string[] expected = [.. reference.ApplyAll(log).Select(outcome => outcome.Describe())];
         string expectedState = reference.Describe();
         for (int stop = 0; stop <= log.Count; stop++)
         {
             var store = new MemoryBrokerStore();
-            var stopped = new MessageBroker(store, log);
+            MessageBroker stopped = TestBroker.Open(store, log);
             for (int position = 0; position < stop; position++)
             {
                 stopped.Apply(log[position]);
@@ -48,7 +48,7 @@ public sealed class RestartTests
                 store.LoseUnflushed();
             }
 
-            var restarted = new MessageBroker(store, log);
+            MessageBroker restarted = TestBroker.Open(store, log);
             int from = (int)restarted.AppliedIndex.Value;
             Assert.True(from <= stop);
             ApplyOutcome[] outcomes = restarted.ApplyAll(log);
@@ -64,8 +64,8 @@ public sealed class RestartTests
         var log = new TestLog();
         var store = new MemoryBrokerStore();
         var referenceStore = new MemoryBrokerStore();
-        var reference = new MessageBroker(referenceStore, log);
-        MessageBroker broker = new(store, log);
+        MessageBroker reference = TestBroker.Open(referenceStore, log);
+        MessageBroker broker = TestBroker.Open(store, log);
         Array.ForEach(["t0", "t1", "t2"], topic => log.AppendTopic(topic));
         for (int entry = 0; entry < 2000; entry++)
         {
@@ -75,7 +75,7 @@ public sealed class RestartTests
             if (entry % 41 == 0)
             {
                 broker.Checkpoint(store);
-                broker = new MessageBroker(store, log);
+                broker = TestBroker.Open(store, log);
             }
         }
 

@@ -25,7 +25,7 @@ public sealed class SnapshotTests : IDisposable
         _log.AppendTopic("t");
         _log.AppendTopic("waited-for");
         TrimWorkload.Append(_log, seed: 11, rounds: 10);
-        _broker = new MessageBroker(_store, _log);
+        _broker = TestBroker.Open(_store, _log);
         _broker.ApplyAll(_log);
         _broker.Checkpoint(_store);
         _source = new SnapshotSource(_log, _store, () => ++_lastId);
@@ -42,7 +42,7 @@ public sealed class SnapshotTests : IDisposable
     {
         byte[] snapshot = _source.ReadAll(pieceBytes);
         var store = new MemoryBrokerStore();
-        var other = new MessageBroker(store, _log);
+        MessageBroker other = TestBroker.Open(store, _log);
 
         Assert.True(other.Install(snapshot));
 
@@ -100,7 +100,7 @@ public sealed class SnapshotTests : IDisposable
             _broker.Apply(_log.AppendMessages("t", new TestMessage("a")));
         }
 
-        _broker.Apply(_log.AppendCommand(_broker.PlanTrim(old.StateIndex.Next)!));
+        _broker.Apply(_log.AppendCommand(_broker.PlanRemoval(old.StateIndex.Next)!));
         _broker.Checkpoint(_store);
         _log.RemovePrefix(old.StateIndex);
         Assert.Equal(old.SnapshotId, _source.Read(old.SnapshotId, 10, 10).SnapshotId);
@@ -151,7 +151,7 @@ public sealed class SnapshotTests : IDisposable
     public void Equal_states_give_equal_bytes()
     {
         var store = new MemoryBrokerStore();
-        var other = new MessageBroker(store, _log);
+        MessageBroker other = TestBroker.Open(store, _log);
         int applied = 0;
         while (other.AppliedIndex < _broker.AppliedIndex)
         {
@@ -172,7 +172,7 @@ public sealed class SnapshotTests : IDisposable
     {
         byte[] snapshot = _source.ReadAll();
         var store = new MemoryBrokerStore();
-        var other = new MessageBroker(store, _log);
+        MessageBroker other = TestBroker.Open(store, _log);
         for (int entry = 0; entry < 20; entry++)
         {
             other.Apply(_log[entry]);
@@ -214,7 +214,7 @@ public sealed class SnapshotTests : IDisposable
     {
         byte[] snapshot = _source.ReadAll();
         var store = new MemoryBrokerStore();
-        var other = new MessageBroker(store, _log);
+        MessageBroker other = TestBroker.Open(store, _log);
         other.Apply(_log[0]);
         BrokerDelta delta = other.TryFreeze()!;
 
@@ -233,7 +233,7 @@ public sealed class SnapshotTests : IDisposable
     {
         byte[] snapshot = _source.ReadAll();
         using var cancel = new CancellationTokenSource();
-        var other = new MessageBroker(new MemoryBrokerStore(), _log);
+        MessageBroker other = TestBroker.Open(new MemoryBrokerStore(), _log);
         other.Apply(_log[0]);
         Assert.NotNull(other.TryFreeze());
 
@@ -249,7 +249,7 @@ public sealed class SnapshotTests : IDisposable
     {
         _broker.Apply(_log.AppendMessages("waited-for", new("a"), new("b")));
         _broker.Checkpoint(_store);
-        var other = new MessageBroker(new MemoryBrokerStore(), _log);
+        MessageBroker other = TestBroker.Open(new MemoryBrokerStore(), _log);
         Task there = other.WaitForMessagesAsync("waited-for", 0, 1, CancellationToken.None);
         Task notYet = other.WaitForMessagesAsync("waited-for", 0, 2, CancellationToken.None);
 
@@ -265,7 +265,7 @@ public sealed class SnapshotTests : IDisposable
     public async Task Who_waits_for_a_topic_that_the_snapshot_does_not_have_looks_again()
     {
         _broker.Apply(_log.AppendTopic("short-lived"));
-        var other = new MessageBroker(new MemoryBrokerStore(), _log);
+        MessageBroker other = TestBroker.Open(new MemoryBrokerStore(), _log);
         other.ApplyAll(_log);
         Task waiting = other.WaitForMessagesAsync("short-lived", 0, 0, CancellationToken.None);
         _broker.Apply(_log.AppendCommand(new DeleteTopic("short-lived")));

@@ -17,6 +17,9 @@ internal sealed class TestLog : ILogReader
     private ulong _removed;
     private readonly MessageBatchWriter _writer = new(LogRecordHeader.Bytes);
 
+    /// <summary>The cluster version before the first entry. Set it before <see cref="TestBroker.Open"/>.</summary>
+    public int InitialVersion { get; set; } = ClusterVersion.Newest;
+
     public Term Term { get; set; } = new(1);
 
     public long TimestampUs { get; set; } = 1_000_000;

@@ -43,7 +43,7 @@ public sealed class CompactionModelTests : IDisposable
     {
         _store = Open("broker.db");
         _broker = new MessageBroker(_store, _log);
-        Apply(_log.AppendCommand(new RaiseVersion(ClusterVersion.Archive, LogIndex.Zero)));
+        Apply(_log.AppendCommand(new RaiseVersion(ClusterVersion.Newest, LogIndex.Zero)));
         Apply(_log.AppendTopic("t", Config));
     }
 

@@ -18,7 +18,7 @@ public sealed class DuplicateIdTests
 
     public DuplicateIdTests()
     {
-        _broker = new MessageBroker(_store, _log);
+        _broker = TestBroker.Open(_store, _log);
         _broker.CreateTopics(_log, "a", "b");
     }
 

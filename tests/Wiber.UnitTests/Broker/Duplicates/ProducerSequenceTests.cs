@@ -17,7 +17,7 @@ public sealed class ProducerSequenceTests
 
     public ProducerSequenceTests()
     {
-        _broker = new MessageBroker(_store, _log);
+        _broker = TestBroker.Open(_store, _log);
         _broker.CreateTopics(_log, "t", "u");
     }
 
@@ -125,7 +125,7 @@ public sealed class ProducerSequenceTests
         _broker.Apply(_log.AppendBatch("t", producer, ulong.MaxValue, new TestMessage("a")));
         _broker.Apply(_log.AppendBatch("t", producer, 1, new TestMessage("b")));
         _broker.Checkpoint(_store);
-        var restarted = new MessageBroker(_store, _log);
+        MessageBroker restarted = TestBroker.Open(_store, _log);
 
         ApplyOutcome retry = restarted.Apply(_log.AppendBatch("t", producer, ulong.MaxValue, new TestMessage("a")));
         Assert.Equal(ApplyStatus.DuplicateBatch, retry.Status);
@@ -145,7 +145,7 @@ public sealed class ProducerSequenceTests
         _broker.Checkpoint(_store);
         _broker.Apply(_log.AppendBatch("t", (ulong)most + 1, 1, new TestMessage("one too many")));
         _broker.Checkpoint(_store);
-        var restarted = new MessageBroker(_store, _log);
+        MessageBroker restarted = TestBroker.Open(_store, _log);
 
         Assert.Equal(ApplyStatus.DuplicateBatch, restarted.Apply(_log.AppendBatch("t", 1, 1, new TestMessage("m"))).Status);
         Assert.Equal(ApplyStatus.DuplicateBatch, restarted.Apply(_log.AppendBatch("t", 3, 1, new TestMessage("m"))).Status);

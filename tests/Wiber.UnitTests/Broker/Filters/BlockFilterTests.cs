@@ -34,12 +34,12 @@ public sealed class BlockFilterTests : IDisposable
     {
         Fill((5 * Block) - 100);
         var referenceStore = new MemoryBrokerStore();
-        var reference = new MessageBroker(referenceStore, _log);
+        MessageBroker reference = TestBroker.Open(referenceStore, _log);
         reference.ApplyAll(_log);
         reference.Checkpoint(referenceStore);
         var random = new Random(seed);
         var store = new MemoryBrokerStore();
-        var broker = new MessageBroker(store, _log);
+        MessageBroker broker = TestBroker.Open(store, _log);
         while (broker.AppliedIndex < _log.LastIndex)
         {
             broker.Apply(_log[(int)broker.AppliedIndex.Value]);
@@ -50,7 +50,7 @@ public sealed class BlockFilterTests : IDisposable
 
             if (random.Next(2 * entriesPerCheckpoint) == 0)
             {
-                broker = new MessageBroker(store, _log);
+                broker = TestBroker.Open(store, _log);
             }
         }
 
@@ -63,11 +63,11 @@ public sealed class BlockFilterTests : IDisposable
     {
         Fill(6 * Block);
         var referenceStore = new MemoryBrokerStore();
-        var reference = new MessageBroker(referenceStore, _log);
+        MessageBroker reference = TestBroker.Open(referenceStore, _log);
         reference.ApplyAll(_log);
         reference.Checkpoint(referenceStore);
         var store = new MemoryBrokerStore();
-        var broker = new MessageBroker(store, _log);
+        MessageBroker broker = TestBroker.Open(store, _log);
         while (broker.AppliedIndex < _log.LastIndex)
         {
             broker.Apply(_log[(int)broker.AppliedIndex.Value]);
@@ -92,11 +92,11 @@ public sealed class BlockFilterTests : IDisposable
     {
         FilterModel model = Fill((8 * Block) + 100);
         var memory = new MemoryBrokerStore();
-        var reference = new MessageBroker(memory, _log);
+        MessageBroker reference = TestBroker.Open(memory, _log);
         reference.ApplyAll(_log);
         reference.Checkpoint(memory);
         using SqliteBrokerStore first = Open("n1");
-        var broker = new MessageBroker(first, _log);
+        MessageBroker broker = TestBroker.Open(first, _log);
         var random = new Random(1);
         while (broker.AppliedIndex.Value < (ulong)_log.Count / 2)
         {
@@ -109,7 +109,7 @@ public sealed class BlockFilterTests : IDisposable
 
         broker.Checkpoint(first);
         using SqliteBrokerStore second = Open("n2");
-        var follower = new MessageBroker(second, _log);
+        MessageBroker follower = TestBroker.Open(second, _log);
         Assert.True(follower.Install(first.TakeSnapshot()));
         broker.ApplyAll(_log);
         broker.Checkpoint(first);
@@ -133,7 +133,7 @@ public sealed class BlockFilterTests : IDisposable
     public void A_reader_passes_over_blocks_without_a_match()
     {
         var store = new MemoryBrokerStore();
-        var broker = new MessageBroker(store, _log);
+        MessageBroker broker = TestBroker.Open(store, _log);
         broker.Apply(_log.AppendTopic(FilterModel.Topic));
         for (int message = 0; message < 100 * Block; message += 64)
         {
@@ -162,7 +162,7 @@ public sealed class BlockFilterTests : IDisposable
     {
         FilterModel model = Fill((8 * Block) + 100);
         var store = new MemoryBrokerStore();
-        var broker = new MessageBroker(store, _log);
+        MessageBroker broker = TestBroker.Open(store, _log);
         broker.ApplyAll(_log);
         broker.Checkpoint(store);
 
@@ -173,18 +173,21 @@ public sealed class BlockFilterTests : IDisposable
         Assert.True(excluded[3]);
     }
 
-    [Fact]
-    public void A_trim_removes_the_filters_of_the_blocks_that_went()
+    [Theory]
+    [InlineData(ClusterVersion.Newest)]
+    [InlineData(ClusterVersion.Kafka)]
+    public void A_trim_removes_the_filters_of_the_blocks_that_went(int version)
     {
+        _log.InitialVersion = version;
         Fill((5 * Block) - 100);
         int before = _log.Count;
-        var planner = new MessageBroker(new MemoryBrokerStore(), _log);
+        MessageBroker planner = TestBroker.Open(new MemoryBrokerStore(), _log);
         planner.ApplyAll(_log);
-        _log.AppendCommand(planner.PlanTrim(new((ulong)before / 2))!);
+        _log.AppendCommand(planner.PlanRemoval(new((ulong)before / 2))!);
         using SqliteBrokerStore sqlite = Open("n1");
         foreach (IBrokerStore store in (IBrokerStore[])[new MemoryBrokerStore(), sqlite])
         {
-            var broker = new MessageBroker(store, _log);
+            MessageBroker broker = TestBroker.Open(store, _log);
             while (broker.AppliedIndex.Value < (ulong)before)
             {
                 broker.Apply(_log[(int)broker.AppliedIndex.Value]);

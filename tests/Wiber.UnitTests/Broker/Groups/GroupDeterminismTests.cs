@@ -18,10 +18,10 @@ public sealed class GroupDeterminismTests : IDisposable
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("wiber-groups-");
     private readonly TestLog _log = new();
     private readonly MemoryBrokerStore _referenceStore = new();
-    private readonly MessageBroker _reference;
+    private MessageBroker _reference;
     private readonly List<string> _expected = [];
 
-    public GroupDeterminismTests() => _reference = new MessageBroker(_referenceStore, _log);
+    public GroupDeterminismTests() => _reference = TestBroker.Open(_referenceStore, _log);
 
     public void Dispose() => _folder.Delete(recursive: true);
 
@@ -29,15 +29,16 @@ public sealed class GroupDeterminismTests : IDisposable
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    [InlineData(4)]
-    public void Restarts_and_snapshots_make_no_difference(int seed)
+    [InlineData(4, ClusterVersion.Kafka)]
+    public void Restarts_and_snapshots_make_no_difference(int seed, int version = ClusterVersion.Newest)
     {
+        UseVersion(version);
         Fill(seed);
         for (int run = 0; run < 3; run++)
         {
             var random = new Random((seed * 1000) + run);
             var store = new MemoryBrokerStore();
-            var broker = new MessageBroker(store, _log);
+            MessageBroker broker = TestBroker.Open(store, _log);
             while (broker.AppliedIndex < _log.LastIndex)
             {
                 ApplyNext(broker);
@@ -51,7 +52,7 @@ public sealed class GroupDeterminismTests : IDisposable
                         break;
                     case 9:
                         store.LoseUnflushed();
-                        broker = new MessageBroker(store, _log);
+                        broker = TestBroker.Open(store, _log);
                         break;
                     case 10:
                         broker.Install(SnapshotAt((int)broker.AppliedIndex.Value + random.Next(40), random));
@@ -69,15 +70,16 @@ public sealed class GroupDeterminismTests : IDisposable
     [Theory]
     [InlineData(21)]
     [InlineData(22)]
-    [InlineData(23)]
-    public void A_store_on_disk_holds_the_same_as_one_in_memory(int seed)
+    [InlineData(23, ClusterVersion.Kafka)]
+    public void A_store_on_disk_holds_the_same_as_one_in_memory(int seed, int version = ClusterVersion.Newest)
     {
+        UseVersion(version);
         Fill(seed);
         var random = new Random(seed);
         SqliteBrokerStore store = Open("n1");
         using SqliteBrokerStore otherStore = Open("n2");
-        var broker = new MessageBroker(store, _log);
-        var other = new MessageBroker(otherStore, _log);
+        MessageBroker broker = TestBroker.Open(store, _log);
+        MessageBroker other = TestBroker.Open(otherStore, _log);
         int installs = 0;
         while (broker.AppliedIndex < _log.LastIndex)
         {
@@ -90,7 +92,7 @@ public sealed class GroupDeterminismTests : IDisposable
                 case 6:
                     store.Dispose();
                     store = Open("n1");
-                    broker = new MessageBroker(store, _log);
+                    broker = TestBroker.Open(store, _log);
                     break;
                 case 7:
                     ulong until = Math.Min(broker.AppliedIndex.Value + 20, _log.LastIndex.Value);
@@ -112,7 +114,7 @@ public sealed class GroupDeterminismTests : IDisposable
         Assert.Equal(StateRows.Describe(_referenceStore.Load()), StateRows.Describe(store.Load()));
         store.Dispose();
         using SqliteBrokerStore reopened = Open("n1");
-        Compare(new MessageBroker(reopened, _log));
+        Compare(TestBroker.Open(reopened, _log));
     }
 
     [Fact]
@@ -125,7 +127,7 @@ public sealed class GroupDeterminismTests : IDisposable
         {
             var log = new TestLog();
             var workload = new GroupWorkload(log, seed);
-            var broker = new MessageBroker(new MemoryBrokerStore(), log);
+            MessageBroker broker = TestBroker.Open(new MemoryBrokerStore(), log);
             return Enumerable.Range(0, Entries)
                 .Select(_ => broker.Apply(workload.Append(broker)).Group?.Status ?? default).ToArray();
         }
@@ -135,7 +137,7 @@ public sealed class GroupDeterminismTests : IDisposable
     public void A_node_whose_groups_went_apart_shows_another_hash()
     {
         Fill(seed: 31);
-        var broker = new MessageBroker(new MemoryBrokerStore(), _log);
+        MessageBroker broker = TestBroker.Open(new MemoryBrokerStore(), _log);
         while (broker.AppliedIndex.Value < Entries / 2)
         {
             ApplyNext(broker);
@@ -186,7 +188,7 @@ public sealed class GroupDeterminismTests : IDisposable
     private byte[] SnapshotAt(int count, Random random)
     {
         var store = new MemoryBrokerStore();
-        var broker = new MessageBroker(store, _log);
+        MessageBroker broker = TestBroker.Open(store, _log);
         while (broker.AppliedIndex.Value < (ulong)Math.Min(count, _log.Count))
         {
             ApplyNext(broker);
@@ -206,5 +208,11 @@ public sealed class GroupDeterminismTests : IDisposable
         Directory.CreateDirectory(folder);
         return SqliteBrokerStore.Open(
             Path.Combine(folder, "broker.db"), new BrokerStoreIdentity("wiber", node), _log.LastIndex, NullLogger.Instance);
+    }
+
+    private void UseVersion(int version)
+    {
+        _log.InitialVersion = version;
+        _reference = TestBroker.Open(_referenceStore, _log);
     }
 }

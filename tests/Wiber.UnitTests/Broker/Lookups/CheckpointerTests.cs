@@ -27,7 +27,7 @@ public sealed class CheckpointerTests
     public void Changes_are_written_after_the_interval_and_at_the_end()
     {
         using var store = new GatedStore();
-        var broker = new MessageBroker(store, _log);
+        MessageBroker broker = TestBroker.Open(store, _log);
         broker.CreateTopics(_log, "t");
         using (var checkpointer = new BrokerCheckpointer(broker, store, Fast))
         {
@@ -45,7 +45,7 @@ public sealed class CheckpointerTests
     public void Many_changes_are_written_before_the_interval()
     {
         using var store = new GatedStore();
-        var broker = new MessageBroker(store, _log);
+        MessageBroker broker = TestBroker.Open(store, _log);
         broker.CreateTopics(_log, "t");
         using var checkpointer = new BrokerCheckpointer(broker, store, Never);
         ApplyIds(broker, 0, BrokerLimits.ChangesPerCheckpoint);
@@ -57,7 +57,7 @@ public sealed class CheckpointerTests
     public async Task Applying_waits_when_the_store_is_too_far_behind_and_goes_on_afterwards()
     {
         using var store = new GatedStore();
-        var broker = new MessageBroker(store, _log);
+        MessageBroker broker = TestBroker.Open(store, _log);
         broker.CreateTopics(_log, "t");
         using var checkpointer = new BrokerCheckpointer(broker, store, Never);
         store.Hold();
@@ -88,7 +88,7 @@ public sealed class CheckpointerTests
     public async Task A_store_that_cannot_be_written_fails_the_next_entry()
     {
         using var store = new GatedStore { Failure = new BrokerStoreException("disk failed") };
-        var broker = new MessageBroker(store, _log);
+        MessageBroker broker = TestBroker.Open(store, _log);
         using var checkpointer = new BrokerCheckpointer(broker, store, Fast);
         broker.Apply(_log.AppendNoOp());
 
@@ -102,7 +102,7 @@ public sealed class CheckpointerTests
     {
         using var store = new GatedStore { Failure = new BrokerStoreFullException("no room") };
         var reports = new ConcurrentQueue<bool>();
-        var broker = new MessageBroker(store, _log);
+        MessageBroker broker = TestBroker.Open(store, _log);
         broker.CreateTopics(_log, "t");
         using var checkpointer = new BrokerCheckpointer(broker, store, Fast, reports.Enqueue);
         broker.Apply(_log.AppendMessages("t", new TestMessage("a", "x")));
@@ -122,7 +122,7 @@ public sealed class CheckpointerTests
         using var store = new GatedStore { Failure = new BrokerStoreFullException("no room") };
         using var cancel = new CancellationTokenSource();
         var full = new ManualResetEventSlim();
-        var broker = new MessageBroker(store, _log);
+        MessageBroker broker = TestBroker.Open(store, _log);
         broker.CreateTopics(_log, "t");
         using var checkpointer = new BrokerCheckpointer(broker, store, Fast, _ => full.Set());
         ApplyIds(broker, 0, BrokerLimits.ChangesPerCheckpoint);
@@ -143,7 +143,7 @@ public sealed class CheckpointerTests
     {
         using var store = new GatedStore();
         var full = new ManualResetEventSlim();
-        var broker = new MessageBroker(store, _log);
+        MessageBroker broker = TestBroker.Open(store, _log);
         broker.CreateTopics(_log, "t");
         using (var checkpointer = new BrokerCheckpointer(broker, store, Fast, _ => full.Set()))
         {
@@ -154,7 +154,7 @@ public sealed class CheckpointerTests
             Assert.True(full.Wait(Deadline));
         }
 
-        var restarted = new MessageBroker(store, _log);
+        MessageBroker restarted = TestBroker.Open(store, _log);
         Assert.Equal(2ul, restarted.AppliedIndex.Value);
         restarted.ApplyAll(_log);
         Assert.Equal(broker.Describe(), restarted.Describe());

@@ -25,16 +25,19 @@ public sealed class SqliteBrokerStoreTests : IDisposable
     [Theory]
     [InlineData(1)]
     [InlineData(37)]
-    public void A_broker_opened_again_and_again_is_not_to_be_told_from_one_that_never_was(int entriesPerCheckpoint)
+    [InlineData(37, ClusterVersion.Kafka)]
+    public void A_broker_opened_again_and_again_is_not_to_be_told_from_one_that_never_was(
+        int entriesPerCheckpoint, int version = ClusterVersion.Newest)
     {
+        _log.InitialVersion = version;
         RandomWorkload.Append(_log, seed: 4, entries: 600);
-        var reference = new MessageBroker(new MemoryBrokerStore(), _log);
+        MessageBroker reference = TestBroker.Open(new MemoryBrokerStore(), _log);
         string[] expected = [.. reference.ApplyAll(_log).Select(outcome => outcome.Describe())];
         int position = 0;
         while (position < _log.Count)
         {
             using SqliteBrokerStore store = Open();
-            var broker = new MessageBroker(store, _log);
+            MessageBroker broker = TestBroker.Open(store, _log);
             int from = (int)broker.AppliedIndex.Value;
             int stop = Math.Min(_log.Count, position + 50);
             for (int next = from; next < stop; next++)
@@ -50,7 +53,7 @@ public sealed class SqliteBrokerStoreTests : IDisposable
         }
 
         using SqliteBrokerStore last = Open();
-        var restarted = new MessageBroker(last, _log);
+        MessageBroker restarted = TestBroker.Open(last, _log);
         Assert.True(restarted.AppliedIndex.Value > 500);
         restarted.ApplyAll(_log);
         Assert.Equal(reference.Describe(), restarted.Describe());
@@ -59,15 +62,16 @@ public sealed class SqliteBrokerStoreTests : IDisposable
     [Fact]
     public void Ids_from_before_and_after_an_upgrade_are_known_on_a_node_that_installs_a_snapshot()
     {
+        _log.InitialVersion = ClusterVersion.Kafka;
         Fill();
         using SqliteBrokerStore store = Open();
-        var broker = new MessageBroker(store, _log);
+        MessageBroker broker = TestBroker.Open(store, _log);
         broker.Apply(_log.AppendCommand(new RaiseVersion(ClusterVersion.Archive, LogIndex.Zero)));
         broker.Apply(_log.AppendMessages("t", new TestMessage("a", "5"), new TestMessage("a", "new")));
         broker.Checkpoint(store);
 
         using SqliteBrokerStore other = Open(Path.Combine(_folder.CreateSubdirectory("other").FullName, "broker.db"));
-        var follower = new MessageBroker(other, _log);
+        MessageBroker follower = TestBroker.Open(other, _log);
         Assert.True(follower.Install(new MemoryStream(store.TakeSnapshot())));
 
         TestMessage[] retried = [new("a", "7"), new("a", "new"), new("a", "newer")];
@@ -80,7 +84,7 @@ public sealed class SqliteBrokerStoreTests : IDisposable
     public void Idle_topics_do_not_keep_written_changes_in_memory()
     {
         using SqliteBrokerStore store = Open();
-        var broker = new MessageBroker(store, _log);
+        MessageBroker broker = TestBroker.Open(store, _log);
         broker.CreateTopics(_log, "idle", "t");
         broker.Apply(_log.AppendMessages("idle", new TestMessage("a", "id", "key")));
 
@@ -104,7 +108,7 @@ public sealed class SqliteBrokerStoreTests : IDisposable
         ulong producer = ulong.MaxValue;
         using (SqliteBrokerStore store = Open())
         {
-            var broker = new MessageBroker(store, _log);
+            MessageBroker broker = TestBroker.Open(store, _log);
             broker.CreateTopics(_log, "t");
             broker.Apply(_log.AppendMessages("t", new TestMessage("a", "x")));
             for (ulong sequence = 0; sequence < 1500; sequence++)
@@ -122,7 +126,7 @@ public sealed class SqliteBrokerStoreTests : IDisposable
         using SqliteBrokerStore reopened = Open();
         ProducerRow remembered = Assert.Single(reopened.Load().Producers);
         Assert.Equal(BrokerLimits.SequencesPerProducer, remembered.Batches.Count);
-        var restarted = new MessageBroker(reopened, _log);
+        MessageBroker restarted = TestBroker.Open(reopened, _log);
         ApplyOutcome again = restarted.Apply(_log.AppendMessages("t", new TestMessage("b", "x")));
         Assert.Equal([true], again.Duplicates());
         Assert.Equal([0], again.Offsets());
@@ -139,7 +143,7 @@ public sealed class SqliteBrokerStoreTests : IDisposable
     public void What_a_killed_process_wrote_is_there()
     {
         SqliteBrokerStore abandoned = Open();
-        var broker = new MessageBroker(abandoned, _log);
+        MessageBroker broker = TestBroker.Open(abandoned, _log);
         broker.CreateTopics(_log, "t");
         broker.Apply(_log.AppendMessages("t", new TestMessage("a", "x")));
         broker.Checkpoint(abandoned);
@@ -227,7 +231,7 @@ public sealed class SqliteBrokerStoreTests : IDisposable
     private void Fill()
     {
         using SqliteBrokerStore store = Open();
-        var broker = new MessageBroker(store, _log);
+        MessageBroker broker = TestBroker.Open(store, _log);
         broker.CreateTopics(_log, "t");
         for (int id = 0; id < 2000; id++)
         {
@@ -243,7 +247,7 @@ public sealed class SqliteBrokerStoreTests : IDisposable
         using SqliteBrokerStore store = open();
         Assert.Equal(LogHash.Start, store.Load().Applied);
         Assert.False(store.TryFindMessageId(0, "5"u8, out _));
-        var rebuilt = new MessageBroker(store, _log);
+        MessageBroker rebuilt = TestBroker.Open(store, _log);
         rebuilt.ApplyAll(_log);
         rebuilt.Checkpoint(store);
         Assert.True(store.TryFindMessageId(0, "5"u8, out _));

@@ -28,7 +28,7 @@ public sealed class SqliteKeyTests : IDisposable
     public SqliteKeyTests()
     {
         _store = SqliteBrokerStore.Open(StorePath, new BrokerStoreIdentity("wiber", "n1"), LogIndex.Zero, NullLogger.Instance);
-        _broker = new MessageBroker(_store, _log);
+        _broker = TestBroker.Open(_store, _log);
         _broker.CreateTopics(_log, "first", "second");
     }
 

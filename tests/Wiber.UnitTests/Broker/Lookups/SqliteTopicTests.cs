@@ -17,21 +17,29 @@ public sealed class SqliteTopicTests : IDisposable
     private const int IdsPerEntry = 50;
     private const int RowsPerStep = 5000;
 
-    private static readonly string[] Tables =
-        ["partition", "offset_index", "skipped", "deleted", "producer", "produced_batch", "record_producer", "message_id"];
-
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("wiber-topic-rows-");
     private readonly TestLog _log = new();
 
     private string DatabasePath => Path.Combine(_folder.FullName, "broker.db");
 
+    private bool HasTrie => _log.InitialVersion > ClusterVersion.Kafka;
+
+    private string[] Tables =>
+    [
+        "partition", "offset_index", "skipped", "deleted", "producer", "produced_batch", "record_producer",
+        .. HasTrie ? (string[])["id_head", "id_page"] : ["message_id"],
+    ];
+
     public void Dispose() => _folder.Delete(recursive: true);
 
-    [Fact]
-    public void A_deleted_topic_leaves_the_file_piece_by_piece()
+    [Theory]
+    [InlineData(ClusterVersion.Newest)]
+    [InlineData(ClusterVersion.Kafka)]
+    public void A_deleted_topic_leaves_the_file_piece_by_piece(int version)
     {
+        _log.InitialVersion = version;
         using SqliteBrokerStore store = Open();
-        var broker = new MessageBroker(store, _log);
+        MessageBroker broker = TestBroker.Open(store, _log);
         Fill(broker, "gone");
         Fill(broker, "stays");
         broker.Checkpoint(store);
@@ -41,32 +49,36 @@ public sealed class SqliteTopicTests : IDisposable
         broker.Apply(_log.AppendCommand(new DeleteTopic("gone")));
         int steps = Sweep(broker, store);
 
-        Assert.True(steps > 3);
+        // A row of the trie holds many ids, so they fit into one step.
+        Assert.True(HasTrie || steps > 3);
         Assert.Equal(stays, CountRows(1));
         Assert.Equal(0, Scalar("SELECT count(*) FROM deleted_topic"));
         Assert.Equal([true], broker.Apply(_log.AppendMessages("stays", new TestMessage("again", "7-7"))).Duplicates());
     }
 
-    [Fact]
-    public void A_sweep_goes_on_after_a_restart_and_after_a_snapshot()
+    [Theory]
+    [InlineData(ClusterVersion.Newest)]
+    [InlineData(ClusterVersion.Kafka)]
+    public void A_sweep_goes_on_after_a_restart_and_after_a_snapshot(int version)
     {
+        _log.InitialVersion = version;
         byte[] snapshot;
         using (SqliteBrokerStore store = Open())
         {
-            var broker = new MessageBroker(store, _log);
+            MessageBroker broker = TestBroker.Open(store, _log);
             Fill(broker, "gone");
             broker.Apply(_log.AppendTopic("empty"));
             broker.Checkpoint(store);
             broker.Apply(_log.AppendCommand(new DeleteTopic("gone")));
             broker.Apply(_log.AppendCommand(new DeleteTopic("empty")));
             broker.Checkpoint(store);
-            Assert.True(CountRows(0) > RowsPerStep);
+            Assert.True(HasTrie || CountRows(0) > RowsPerStep);
             snapshot = store.TakeSnapshot();
         }
 
         using (SqliteBrokerStore reopened = Open())
         {
-            var restarted = new MessageBroker(reopened, _log);
+            MessageBroker restarted = TestBroker.Open(reopened, _log);
             Assert.Empty(restarted.ListTopics());
             Assert.Empty(reopened.Load().OffsetIndex);
             Sweep(restarted, reopened);
@@ -75,7 +87,7 @@ public sealed class SqliteTopicTests : IDisposable
         Directory.CreateDirectory(Path.Combine(_folder.FullName, "other"));
         using SqliteBrokerStore other = SqliteBrokerStore.Open(
             Path.Combine(_folder.FullName, "other", "broker.db"), new("wiber", "n2"), _log.LastIndex, NullLogger.Instance);
-        var follower = new MessageBroker(other, _log);
+        MessageBroker follower = TestBroker.Open(other, _log);
         Assert.True(follower.Install(snapshot));
         for (int step = 0; step < 20; step++)
         {
@@ -84,15 +96,18 @@ public sealed class SqliteTopicTests : IDisposable
             follower.Checkpoint(other);
         }
 
-        Assert.Equal(0, Scalar("SELECT count(*) FROM message_id", Path.Combine("other", "broker.db")));
+        Assert.All(Tables, table => Assert.Equal(0, Scalar($"SELECT count(*) FROM {table}", Path.Combine("other", "broker.db"))));
     }
 
-    [Fact]
-    public void A_topic_of_the_same_name_begins_anew_while_the_rows_of_the_first_are_still_there()
+    [Theory]
+    [InlineData(ClusterVersion.Newest)]
+    [InlineData(ClusterVersion.Kafka)]
+    public void A_topic_of_the_same_name_begins_anew_while_the_rows_of_the_first_are_still_there(int version)
     {
+        _log.InitialVersion = version;
         using (SqliteBrokerStore store = Open())
         {
-            var broker = new MessageBroker(store, _log);
+            MessageBroker broker = TestBroker.Open(store, _log);
             Fill(broker, "t");
             broker.Checkpoint(store);
 
@@ -102,13 +117,13 @@ public sealed class SqliteTopicTests : IDisposable
             broker.Apply(_log.AppendCommand(new DeleteTopic("t")));
             broker.Apply(_log.AppendTopic("t"));
             broker.Checkpoint(store);
-            Assert.True(CountRows(0) > 0);
+            Assert.True(HasTrie || CountRows(0) > 0);
             Assert.Equal(0, CountRows(1));
         }
 
         using SqliteBrokerStore reopened = Open();
         Assert.False(reopened.TryFindMessageId(2, "7-7"u8, out _));
-        var restarted = new MessageBroker(reopened, _log);
+        MessageBroker restarted = TestBroker.Open(reopened, _log);
         Assert.Equal(2, restarted.FindTopic("t")!.Number);
         Assert.Equal([false], restarted.Apply(_log.AppendMessages("t", new TestMessage("new", "7-7"))).Duplicates());
         Assert.Equal(ApplyStatus.Stored, restarted.Apply(_log.AppendBatch("t", 9, 7, new TestMessage("new"))).Status);
@@ -124,7 +139,7 @@ public sealed class SqliteTopicTests : IDisposable
         string expected;
         using (SqliteBrokerStore store = Open())
         {
-            var broker = new MessageBroker(store, _log);
+            MessageBroker broker = TestBroker.Open(store, _log);
             broker.Apply(_log.AppendTopic("t", config with { Partitions = 2 }));
             broker.Checkpoint(store);
             broker.Apply(_log.AppendBatch("t", 1, 0, 0, new TestMessage("a")));
@@ -135,7 +150,7 @@ public sealed class SqliteTopicTests : IDisposable
 
         using SqliteBrokerStore reopened = Open();
         Assert.Equal(expected, StateRows.Describe(reopened.Load()));
-        var restarted = new MessageBroker(reopened, _log);
+        MessageBroker restarted = TestBroker.Open(reopened, _log);
         Assert.Equal(config, restarted.FindTopic("t")!.Config);
         Assert.Equal(2, reopened.Load().Partitions.Count(row => row.CreatedAt.Value == 1));
         Assert.Equal(3ul, reopened.Load().Topics[0].PartitionsAddedAt.Value);
@@ -178,7 +193,8 @@ public sealed class SqliteTopicTests : IDisposable
 
     private long CountRows(int topic) => Tables.Sum(table => Count(table, topic));
 
-    private long Count(string table, int topic) => Scalar($"SELECT count(*) FROM {table} WHERE topic = {topic}");
+    private long Count(string table, int topic) =>
+        Scalar($"SELECT count(*) FROM {table} WHERE {(table is "id_head" or "id_page" ? "id >> 32" : "topic")} = {topic}");
 
     private long Scalar(string sql, string file = "broker.db")
     {

@@ -13,14 +13,16 @@ public sealed class WriteAheadLogTests : IDisposable
 
     public void Dispose() => _folder.Delete(recursive: true);
 
-    [Fact]
-    public void The_log_stays_small_on_a_tight_disk_although_a_lookup_is_open_at_every_write()
+    [Theory]
+    [InlineData(ClusterVersion.Newest)]
+    [InlineData(ClusterVersion.Kafka)]
+    public void The_log_stays_small_on_a_tight_disk_although_a_lookup_is_open_at_every_write(int version)
     {
         string path = Path.Combine(_folder.FullName, "broker.db");
         using SqliteBrokerStore store = SqliteBrokerStore.Open(path, new BrokerStoreIdentity("wiber", "n1"), LogIndex.Zero, NullLogger.Instance);
         store.Space = new DiskSpace(_folder.FullName, () => [], () => null, _ => new Volume(20_000_000, 100_000_000));
-        var log = new TestLog();
-        var broker = new MessageBroker(store, log);
+        var log = new TestLog { InitialVersion = version };
+        MessageBroker broker = TestBroker.Open(store, log);
         broker.CreateTopics(log, "t");
 
         for (int i = 0; i < 100; i++)

@@ -21,9 +21,9 @@ namespace Wiber.UnitTests.Broker.Reading;
 public sealed class BatchReadTests
 {
     private readonly TestLog _log = new();
-    private readonly MessageBroker _broker;
+    private MessageBroker _broker;
 
-    public BatchReadTests() => _broker = new MessageBroker(new MemoryBrokerStore(), _log);
+    public BatchReadTests() => _broker = TestBroker.Open(new MemoryBrokerStore(), _log);
 
     [Fact]
     public void A_batch_of_which_all_can_be_read_is_given_as_it_lies_in_the_log()
@@ -112,9 +112,10 @@ public sealed class BatchReadTests
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
-    [InlineData(3)]
-    public void Batches_hold_what_a_read_of_messages_gives(int seed)
+    [InlineData(3, ClusterVersion.Kafka)]
+    public void Batches_hold_what_a_read_of_messages_gives(int seed, int version = ClusterVersion.Newest)
     {
+        UseVersion(version);
         var random = new Random(seed);
         var workload = new TopicWorkload(_log, seed);
         var marks = (Stored: 0, Removed: 0, Partitions: 0);
@@ -216,4 +217,10 @@ public sealed class BatchReadTests
         + $" {SampleMessage.From(message)}";
 
     private static string Short(string message) => message[..message.IndexOf('|', StringComparison.Ordinal)];
+
+    private void UseVersion(int version)
+    {
+        _log.InitialVersion = version;
+        _broker = TestBroker.Open(new MemoryBrokerStore(), _log);
+    }
 }

@@ -18,7 +18,7 @@ public sealed class ConcurrentReadTests
 
     public ConcurrentReadTests()
     {
-        _broker = new MessageBroker(_store, _log);
+        _broker = TestBroker.Open(_store, _log);
         _broker.CreateTopics(_log, "t", "u");
     }
 

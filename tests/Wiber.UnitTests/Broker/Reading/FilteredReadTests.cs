@@ -19,7 +19,7 @@ public sealed class FilteredReadTests
 
     public FilteredReadTests()
     {
-        _broker = new MessageBroker(_store, _log);
+        _broker = TestBroker.Open(_store, _log);
         _model = new FilterModel(_log, _random);
         _model.AppendTopics();
         _broker.ApplyAll(_log);

@@ -17,7 +17,7 @@ public sealed class ReadTests
 
     public ReadTests()
     {
-        _broker = new MessageBroker(new MemoryBrokerStore(), _log);
+        _broker = TestBroker.Open(new MemoryBrokerStore(), _log);
         _broker.CreateTopics(_log, "t");
     }
 

@@ -24,12 +24,12 @@ public sealed class TopicReadTests
     private readonly TestLog _log = new();
     private readonly MemoryBrokerStore _store = new();
     private readonly Random _random = new(11);
-    private readonly MessageBroker _broker;
+    private MessageBroker _broker;
     private readonly FilterModel _model;
 
     public TopicReadTests()
     {
-        _broker = new MessageBroker(_store, _log);
+        _broker = TestBroker.Open(_store, _log);
         _model = new FilterModel(_log, _random, Partitions);
         _model.AppendTopics();
         _broker.ApplyAll(_log);
@@ -59,9 +59,14 @@ public sealed class TopicReadTests
         Assert.Equal(Expect(new ModelFilter()), _broker.ReadAllBack(MessageFilter.None, 10_000));
     }
 
-    [Fact]
-    public void Deleted_messages_and_removed_entries_are_in_no_page()
+    [Theory]
+    [InlineData(ClusterVersion.Newest)]
+    [InlineData(ClusterVersion.Kafka)]
+    public void Deleted_messages_and_removed_entries_are_in_no_page(int version)
     {
+        _log.InitialVersion = version;
+        _broker = TestBroker.Open(_store, _log);
+        _broker.ApplyAll(_log);
         Publish(8_000);
         foreach (ModelMessage message in _model.Messages.Where(_ => _random.Next(7) == 0).ToArray())
         {
@@ -71,8 +76,8 @@ public sealed class TopicReadTests
 
         AssertAllReads();
         LogIndex last = _model.Messages[3_000].Place.Index;
-        _broker.Apply(_log.AppendCommand(_broker.PlanTrim(last)!));
-        _log.RemovePrefix(last);
+        _broker.Apply(_log.AppendCommand(_broker.PlanRemoval(last)!));
+        _log.RemovePrefix(_broker.Trim.LastRemoved);
         _broker.Checkpoint(_store);
         _model.Remove(message => message.Place.Index <= last);
         AssertAllReads();

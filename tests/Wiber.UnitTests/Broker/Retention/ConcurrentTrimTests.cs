@@ -17,14 +17,15 @@ public sealed class ConcurrentTrimTests
 
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(60);
 
-    private readonly TestLog _log = new();
+    // Later cluster versions ignore TrimLog.
+    private readonly TestLog _log = new() { InitialVersion = ClusterVersion.Kafka };
 
     public ConcurrentTrimTests() => _log.AppendTopic("t");
 
     [Fact]
     public async Task Readers_never_see_a_wrong_message_while_the_log_is_trimmed()
     {
-        var broker = new MessageBroker(new MemoryBrokerStore(), _log);
+        MessageBroker broker = TestBroker.Open(new MemoryBrokerStore(), _log);
         broker.ApplyAll(_log);
         using var deadline = new CancellationTokenSource(Deadline);
         Task<int>[] readers =
@@ -53,7 +54,7 @@ public sealed class ConcurrentTrimTests
     public async Task Readers_go_on_when_a_snapshot_takes_the_place_of_the_state()
     {
         var store = new MemoryBrokerStore();
-        var ahead = new MessageBroker(store, _log);
+        MessageBroker ahead = TestBroker.Open(store, _log);
         ahead.ApplyAll(_log);
         var snapshots = new Queue<byte[]>();
         for (int entry = 0; entry < Entries; entry++)
@@ -68,7 +69,7 @@ public sealed class ConcurrentTrimTests
         }
 
         var followerStore = new MemoryBrokerStore();
-        var follower = new MessageBroker(followerStore, _log);
+        MessageBroker follower = TestBroker.Open(followerStore, _log);
         using var deadline = new CancellationTokenSource(Deadline);
         using var checkpointer = new BrokerCheckpointer(follower, followerStore, new() { IntervalMs = 1 });
         Task<int>[] readers =

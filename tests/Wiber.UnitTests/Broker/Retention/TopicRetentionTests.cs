@@ -21,9 +21,9 @@ public sealed class TopicRetentionTests
 
     private readonly TestLog _log = new();
     private readonly MemoryBrokerStore _store = new();
-    private readonly MessageBroker _broker;
+    private MessageBroker _broker;
 
-    public TopicRetentionTests() => _broker = new MessageBroker(_store, _log);
+    public TopicRetentionTests() => _broker = TestBroker.Open(_store, _log);
 
     private PartitionDescription Partition => _broker.FindTopic("t")!.Partitions[0];
 
@@ -81,6 +81,8 @@ public sealed class TopicRetentionTests
     [Fact]
     public void Bytes_are_counted_right_after_the_log_was_trimmed_between_two_items()
     {
+        _log.InitialVersion = ClusterVersion.Kafka;
+        _broker = TestBroker.Open(_store, _log);
         Fill(TopicConfig.Default);
         _broker.Apply(_log.AppendCommand(_broker.PlanTrim(new LogIndex(100))!));
         OffsetIndexRow cut = Stored().OffsetIndex.MinBy(row => row.Item.Index);
@@ -181,6 +183,8 @@ public sealed class TopicRetentionTests
     [Fact]
     public void The_log_is_dead_in_front_of_the_first_message_of_any_topic()
     {
+        _log.InitialVersion = ClusterVersion.Kafka;
+        _broker = TestBroker.Open(_store, _log);
         Assert.Equal(LogIndex.Zero, _broker.FindDead());
         Fill(TopicConfig.Default);
         LogIndex first = _broker.Read("t", 0, 0, 1, 1).Messages[0].Entry.Index;
@@ -220,7 +224,7 @@ public sealed class TopicRetentionTests
 
         Assert.InRange(half.OffsetIndex.Count, 1, (full.OffsetIndex.Count / 2) + 1);
         Assert.InRange(half.Skipped.Count, 1, (full.Skipped.Count / 2) + BrokerLimits.EntriesPerIndexItem);
-        var restarted = new MessageBroker(_store, _log);
+        MessageBroker restarted = TestBroker.Open(_store, _log);
         Assert.Equal(_broker.Describe(), restarted.Describe());
         ApplyOutcome again = restarted.Apply(_log.AppendMessages("t", new("m", "0"), new("m", $"{Messages / 4}")));
         Assert.Equal([false, true], again.Duplicates());

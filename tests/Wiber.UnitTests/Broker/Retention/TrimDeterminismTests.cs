@@ -20,22 +20,22 @@ public sealed class TrimDeterminismTests : IDisposable
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    [InlineData(4)]
-    [InlineData(5)]
-    [InlineData(6)]
-    public void Restarts_and_snapshots_make_no_difference(int seed)
+    [InlineData(4, ClusterVersion.Kafka)]
+    [InlineData(5, ClusterVersion.Kafka)]
+    [InlineData(6, ClusterVersion.Kafka)]
+    public void Restarts_and_snapshots_make_no_difference(int seed, int version = ClusterVersion.Newest)
     {
-        var log = new TestLog();
+        var log = new TestLog { InitialVersion = version };
         TrimWorkload.Append(log, seed, rounds: 40);
         var referenceStore = new MemoryBrokerStore();
-        var reference = new MessageBroker(referenceStore, log);
+        MessageBroker reference = TestBroker.Open(referenceStore, log);
         string[] expected = [.. reference.ApplyAll(log).Select(outcome => outcome.Describe())];
-        Assert.True(reference.Trim.LastRemoved.Value > 0);
+        Assert.Contains(reference.ListTopics(), topic => topic.Partitions[0].FirstOffset > 0);
         for (int run = 0; run < 6; run++)
         {
             var random = new Random((seed * 1000) + run);
             var store = new MemoryBrokerStore();
-            var broker = new MessageBroker(store, log);
+            MessageBroker broker = TestBroker.Open(store, log);
             while (broker.AppliedIndex < log.LastIndex)
             {
                 Assert.Equal(expected[broker.AppliedIndex.Value], broker.Apply(log[(int)broker.AppliedIndex.Value]).Describe());
@@ -49,7 +49,7 @@ public sealed class TrimDeterminismTests : IDisposable
                         break;
                     case 9:
                         store.LoseUnflushed();
-                        broker = new MessageBroker(store, log);
+                        broker = TestBroker.Open(store, log);
                         break;
                     case 10:
                         broker.Install(SnapshotAt(log, (int)broker.AppliedIndex.Value + random.Next(40), random));
@@ -66,12 +66,12 @@ public sealed class TrimDeterminismTests : IDisposable
 
     [Theory]
     [InlineData(7)]
-    [InlineData(8)]
-    public void A_store_on_disk_makes_no_difference(int seed)
+    [InlineData(8, ClusterVersion.Kafka)]
+    public void A_store_on_disk_makes_no_difference(int seed, int version = ClusterVersion.Newest)
     {
-        var log = new TestLog();
+        var log = new TestLog { InitialVersion = version };
         TrimWorkload.Append(log, seed, rounds: 30);
-        var reference = new MessageBroker(new MemoryBrokerStore(), log);
+        MessageBroker reference = TestBroker.Open(new MemoryBrokerStore(), log);
         string[] expected = [.. reference.ApplyAll(log).Select(outcome => outcome.Describe())];
         var random = new Random(seed);
         string path = Path.Combine(_folder.FullName, "broker.db");
@@ -79,8 +79,8 @@ public sealed class TrimDeterminismTests : IDisposable
         Directory.CreateDirectory(Path.GetDirectoryName(path2)!);
         SqliteBrokerStore store = Open(path, "n1", log);
         using SqliteBrokerStore otherStore = Open(path2, "n2", log);
-        var broker = new MessageBroker(store, log);
-        var other = new MessageBroker(otherStore, log);
+        MessageBroker broker = TestBroker.Open(store, log);
+        MessageBroker other = TestBroker.Open(otherStore, log);
         int installs = 0;
         while (broker.AppliedIndex < log.LastIndex)
         {
@@ -97,7 +97,7 @@ public sealed class TrimDeterminismTests : IDisposable
                 case 7:
                     store.Dispose();
                     store = Open(path, "n1", log);
-                    broker = new MessageBroker(store, log);
+                    broker = TestBroker.Open(store, log);
                     break;
                 case 8:
                     while (other.AppliedIndex.Value < Math.Min(broker.AppliedIndex.Value + 20, log.LastIndex.Value))
@@ -123,7 +123,7 @@ public sealed class TrimDeterminismTests : IDisposable
     private static byte[] SnapshotAt(TestLog log, int count, Random random)
     {
         var store = new MemoryBrokerStore();
-        var broker = new MessageBroker(store, log);
+        MessageBroker broker = TestBroker.Open(store, log);
         while (broker.AppliedIndex.Value < (ulong)Math.Min(count, log.Count))
         {
             broker.Apply(log[(int)broker.AppliedIndex.Value]);

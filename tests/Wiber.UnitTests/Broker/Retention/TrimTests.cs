@@ -24,13 +24,14 @@ public sealed class TrimTests
     // Behind those that make the topics.
     private const ulong FirstEntry = 3;
 
-    private readonly TestLog _log = new();
+    // Later cluster versions ignore TrimLog.
+    private readonly TestLog _log = new() { InitialVersion = ClusterVersion.Kafka };
     private readonly MemoryBrokerStore _store = new();
     private readonly MessageBroker _broker;
 
     public TrimTests()
     {
-        _broker = new MessageBroker(_store, _log);
+        _broker = TestBroker.Open(_store, _log);
         _broker.CreateTopics(_log, "t", "old");
     }
 
@@ -185,8 +186,8 @@ public sealed class TrimTests
     {
         ulong HashOf(ulong last)
         {
-            var log = new TestLog();
-            var broker = new MessageBroker(new MemoryBrokerStore(), log);
+            var log = new TestLog { InitialVersion = ClusterVersion.Kafka };
+            MessageBroker broker = TestBroker.Open(new MemoryBrokerStore(), log);
             broker.CreateTopics(log, "t");
             broker.Apply(log.AppendMessages("t", new TestMessage("a")));
             broker.Apply(log.AppendMessages("t", new TestMessage("b")));
@@ -205,7 +206,7 @@ public sealed class TrimTests
         Publish("t", new TestMessage("b"));
         TrimLog trim = _broker.PlanTrim(_broker.AppliedIndex.Previous)!;
         _broker.Checkpoint(_store);
-        var other = new MessageBroker(new LateStore(_store), _log);
+        MessageBroker other = TestBroker.Open(new LateStore(_store), _log);
         Assert.Equal(_broker.Applied, other.Applied);
 
         LogEntry entry = _log.AppendCommand(trim);
@@ -221,8 +222,8 @@ public sealed class TrimTests
         byte[][] bodies = [[], [2], [2, 99], [1, 1, 0, 0, 0, 0, 0, 0, 0, 0], [2, 1, 0], [.. new TrimLog(new(1), []).Encode(), 0]];
         foreach (byte[] body in bodies)
         {
-            var log = new TestLog();
-            var broker = new MessageBroker(new MemoryBrokerStore(), log);
+            var log = new TestLog { InitialVersion = ClusterVersion.Kafka };
+            MessageBroker broker = TestBroker.Open(new MemoryBrokerStore(), log);
             var failure = Assert.Throws<InvariantException>(() => broker.Apply(log.Append(Proposal.Of(EntryKind.Command, body))));
             Assert.Contains("log entry 1 contains a command", failure.Message, StringComparison.Ordinal);
         }
@@ -258,7 +259,7 @@ public sealed class TrimTests
         Assert.Equal([true], Publish("t", new TestMessage("f", "x")).Duplicates());
         Assert.Equal([false], Publish("t", new TestMessage("g", "y")).Duplicates());
         _broker.Checkpoint(_store);
-        var restarted = new MessageBroker(_store, _log);
+        MessageBroker restarted = TestBroker.Open(_store, _log);
         ApplyOutcome again = restarted.Apply(_log.AppendMessages("t", new("h", "x"), new("i", "y"), new("j", "z")));
         Assert.Equal([3, 4, 2], again.Offsets());
         Assert.Equal([true, true, true], again.Duplicates());

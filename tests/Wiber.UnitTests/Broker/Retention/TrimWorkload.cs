@@ -9,13 +9,13 @@ internal static class TrimWorkload
     public static void Append(TestLog log, int seed, int rounds)
     {
         var random = new Random(seed);
-        var leader = new MessageBroker(new MemoryBrokerStore(), log);
+        MessageBroker leader = TestBroker.Open(new MemoryBrokerStore(), log);
         for (int round = 0; round < rounds; round++)
         {
             RandomWorkload.Append(log, random.Next(), random.Next(1, 40));
             leader.ApplyAll(log);
             ulong last = (ulong)random.NextInt64((long)leader.AppliedIndex.Value + 1);
-            if (leader.PlanTrim(new(last)) is { } trim)
+            if (leader.PlanRemoval(new(last)) is { } trim)
             {
                 RandomWorkload.Append(log, random.Next(), random.Next(4));
                 log.AppendCommand(trim);

@@ -18,10 +18,10 @@ public sealed class TopicDeterminismTests : IDisposable
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("wiber-topics-");
     private readonly TestLog _log = new();
     private readonly MemoryBrokerStore _referenceStore = new();
-    private readonly MessageBroker _reference;
+    private MessageBroker _reference;
     private readonly List<string> _expected = [];
 
-    public TopicDeterminismTests() => _reference = new MessageBroker(_referenceStore, _log);
+    public TopicDeterminismTests() => _reference = TestBroker.Open(_referenceStore, _log);
 
     public void Dispose() => _folder.Delete(recursive: true);
 
@@ -31,11 +31,12 @@ public sealed class TopicDeterminismTests : IDisposable
     [InlineData(3)]
     [InlineData(4)]
     [InlineData(5)]
-    [InlineData(6)]
-    [InlineData(7)]
-    [InlineData(8)]
-    public void Topics_hold_what_a_plain_model_says(int seed)
+    [InlineData(6, ClusterVersion.Kafka)]
+    [InlineData(7, ClusterVersion.Kafka)]
+    [InlineData(8, ClusterVersion.First)]
+    public void Topics_hold_what_a_plain_model_says(int seed, int version = ClusterVersion.Newest)
     {
+        UseVersion(version);
         var workload = new TopicWorkload(_log, seed);
         var model = new TopicModel();
         var seen = new HashSet<ApplyStatus>();
@@ -67,16 +68,17 @@ public sealed class TopicDeterminismTests : IDisposable
     [InlineData(12)]
     [InlineData(13)]
     [InlineData(14)]
-    [InlineData(15)]
-    [InlineData(16)]
-    public void Restarts_and_snapshots_make_no_difference(int seed)
+    [InlineData(15, ClusterVersion.Kafka)]
+    [InlineData(16, ClusterVersion.First)]
+    public void Restarts_and_snapshots_make_no_difference(int seed, int version = ClusterVersion.Newest)
     {
+        UseVersion(version);
         Fill(seed);
         for (int run = 0; run < 5; run++)
         {
             var random = new Random((seed * 1000) + run);
             var store = new MemoryBrokerStore();
-            var broker = new MessageBroker(store, _log);
+            MessageBroker broker = TestBroker.Open(store, _log);
             while (broker.AppliedIndex < _log.LastIndex)
             {
                 ApplyNext(broker);
@@ -90,7 +92,7 @@ public sealed class TopicDeterminismTests : IDisposable
                         break;
                     case 9:
                         store.LoseUnflushed();
-                        broker = new MessageBroker(store, _log);
+                        broker = TestBroker.Open(store, _log);
                         break;
                     case 10:
                         broker.Install(SnapshotAt((int)broker.AppliedIndex.Value + random.Next(40), random));
@@ -108,15 +110,16 @@ public sealed class TopicDeterminismTests : IDisposable
     [Theory]
     [InlineData(21)]
     [InlineData(22)]
-    [InlineData(23)]
-    public void A_store_on_disk_holds_the_same_as_one_in_memory(int seed)
+    [InlineData(23, ClusterVersion.Kafka)]
+    public void A_store_on_disk_holds_the_same_as_one_in_memory(int seed, int version = ClusterVersion.Newest)
     {
+        UseVersion(version);
         Fill(seed);
         var random = new Random(seed);
         SqliteBrokerStore store = Open("n1");
         using SqliteBrokerStore otherStore = Open("n2");
-        var broker = new MessageBroker(store, _log);
-        var other = new MessageBroker(otherStore, _log);
+        MessageBroker broker = TestBroker.Open(store, _log);
+        MessageBroker other = TestBroker.Open(otherStore, _log);
         int installs = 0;
         while (broker.AppliedIndex < _log.LastIndex)
         {
@@ -133,7 +136,7 @@ public sealed class TopicDeterminismTests : IDisposable
                 case 7:
                     store.Dispose();
                     store = Open("n1");
-                    broker = new MessageBroker(store, _log);
+                    broker = TestBroker.Open(store, _log);
                     break;
                 case 8:
                     ulong until = Math.Min(broker.AppliedIndex.Value + 20, _log.LastIndex.Value);
@@ -175,7 +178,7 @@ public sealed class TopicDeterminismTests : IDisposable
     private byte[] SnapshotAt(int count, Random random)
     {
         var store = new MemoryBrokerStore();
-        var broker = new MessageBroker(store, _log);
+        MessageBroker broker = TestBroker.Open(store, _log);
         while (broker.AppliedIndex.Value < (ulong)Math.Min(count, _log.Count))
         {
             ApplyNext(broker);
@@ -195,5 +198,11 @@ public sealed class TopicDeterminismTests : IDisposable
         Directory.CreateDirectory(folder);
         return SqliteBrokerStore.Open(
             Path.Combine(folder, "broker.db"), new BrokerStoreIdentity("wiber", node), _log.LastIndex, NullLogger.Instance);
+    }
+
+    private void UseVersion(int version)
+    {
+        _log.InitialVersion = version;
+        _reference = TestBroker.Open(_referenceStore, _log);
     }
 }

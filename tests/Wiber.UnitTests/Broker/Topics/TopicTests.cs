@@ -20,9 +20,9 @@ public sealed class TopicTests
 
     private readonly TestLog _log = new();
     private readonly MemoryBrokerStore _store = new();
-    private readonly MessageBroker _broker;
+    private MessageBroker _broker;
 
-    public TopicTests() => _broker = new MessageBroker(_store, _log);
+    public TopicTests() => _broker = TestBroker.Open(_store, _log);
 
     [Fact]
     public void A_rejected_retry_has_an_unknown_outcome_if_an_earlier_attempt_stored_a_part()
@@ -210,6 +210,8 @@ public sealed class TopicTests
     [Fact]
     public void A_trim_takes_no_entry_of_an_earlier_topic_for_one_of_its_own()
     {
+        _log.InitialVersion = ClusterVersion.Kafka;
+        _broker = TestBroker.Open(_store, _log);
         Create("t");
         Publish("t", 0, new TestMessage("old"));
         LogIndex last = Publish("t", 0, new TestMessage("old")).Entry.Index;
@@ -305,7 +307,7 @@ public sealed class TopicTests
     private MessageBroker Restart()
     {
         _broker.Checkpoint(_store);
-        return new MessageBroker(_store, _log);
+        return TestBroker.Open(_store, _log);
     }
 
     private ApplyOutcome Create(string topic, TopicConfig? config = null) => Apply(_log.AppendTopic(topic, config));

@@ -30,7 +30,7 @@ public sealed class TransactionStateTests
     public TransactionStateTests()
     {
         _broker = new MessageBroker(_store, _log);
-        Apply(new RaiseVersion(ClusterVersion.Archive, LogIndex.Zero));
+        Apply(new RaiseVersion(ClusterVersion.Newest, LogIndex.Zero));
         _producer = Apply(new InitTransactions("p", ProducerEpoch.None, 1_000)).Transaction!.Producer;
     }
 
