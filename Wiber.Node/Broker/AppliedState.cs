@@ -115,9 +115,6 @@ internal sealed class AppliedState
         }
     }
 
-    /// <summary>Whether the cluster has at least <see cref="Broker.ClusterVersion.Archive"/>. For any thread.</summary>
-    public bool HasArchive => _clusterVersion >= Broker.ClusterVersion.Archive;
-
     /// <summary>The API tokens. For any thread.</summary>
     public TokenState Tokens
     {
@@ -143,6 +140,9 @@ internal sealed class AppliedState
             }
         }
     }
+
+    /// <summary>Whether entries are applied with a feature. A restore does not change this. Thread-safe.</summary>
+    public bool Has(ClusterFeature feature) => feature.IsIn(_clusterVersion);
 
     /// <summary>The cluster has at least this version from now on.</summary>
     public void Raise(RaiseVersion command, LogEntry entry)

@@ -8,8 +8,8 @@ namespace Wiber.Node.Broker;
 /// <summary>
 /// How a cluster's history began. A bootstrap or a restore begins a new history, in which topic numbers, offsets and terms are
 /// reused for other data. The first <see cref="RaiseVersion"/> of a history records this; its
-/// <see cref="ProducerHorizon.RaisedId"/> is the history's id. All values are 0 if the history began below
-/// <see cref="ClusterVersion.Archive"/>.
+/// <see cref="ProducerHorizon.RaisedId"/> is the history's id. All values are 0 if the history began without
+/// <see cref="ClusterFeature.Histories"/>.
 /// </summary>
 /// <param name="FirstEpoch">The first Kafka leader epoch of this history.</param>
 /// <param name="EpochShift">The difference between a Kafka leader epoch and its Raft term.</param>
@@ -31,7 +31,7 @@ internal readonly record struct ClusterHistory(
     /// <summary>The history that an entry begins.</summary>
     public static ClusterHistory Begin(ProducerHorizon parent, RaiseVersion command, LogEntry entry)
     {
-        if (command.Version < ClusterVersion.Archive)
+        if (!ClusterFeature.Histories.IsIn(command.Version))
         {
             return default;
         }

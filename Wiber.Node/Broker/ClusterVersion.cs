@@ -1,4 +1,3 @@
-using Wiber.Node.Broker.Retention.Legacy;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker;
@@ -6,17 +5,18 @@ namespace Wiber.Node.Broker;
 /// <summary>
 /// Versions of what may be in the log. A cluster begins with the first one, so that nodes of release 0.1.0 can belong to it. The
 /// leader raises it with <see cref="RaiseVersion"/> once every member has said that it knows more, and it never goes back: from
-/// that entry on an older build can neither apply the log nor take over the state.
+/// that entry on an older build can neither apply the log nor take over the state. To check for a capability, use
+/// <see cref="ClusterFeature"/> instead of comparing versions.
 /// </summary>
 internal static class ClusterVersion
 {
     /// <summary>That of release 0.1.0.</summary>
     public const int First = 1;
 
-    /// <summary>Allows message batches of version 2 and the commands for Kafka clients.</summary>
+    /// <summary>The version that introduced Kafka clients, among other features.</summary>
     public const int Kafka = 2;
 
-    /// <summary>Entries leave the log through the archive, and no longer by <see cref="TrimLog"/>.</summary>
+    /// <summary>The version that introduced the archive, among other features.</summary>
     public const int Archive = 3;
 
     /// <summary>The newest that this build knows.</summary>

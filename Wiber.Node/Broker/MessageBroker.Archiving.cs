@@ -11,7 +11,7 @@ internal sealed partial class MessageBroker
     /// <summary>
     /// Whether entries leave the log through the archive. Unlike <see cref="ClusterVersion"/>, this stays true after a restore.
     /// </summary>
-    public bool HasArchive => _state.HasArchive;
+    public bool HasArchive => _state.Has(ClusterFeature.Archive);
 
     /// <summary>The last <see cref="Reclaim"/> that was applied; 0 if there was none.</summary>
     public LogIndex ReclaimRequestedAt => _state.ReclaimRequestedAt;

@@ -21,7 +21,7 @@ internal sealed partial class MessageBroker
     /// repeated delivery.
     /// </summary>
     public string GenerateDelayedId(in MessageView message, LogIndex index, int position, long? timestampUs) =>
-        HasArchive && !message.Has(MessageFields.Id)
+        _state.Has(ClusterFeature.TimestampedDelayedIds) && !message.Has(MessageFields.Id)
             ? string.Create(CultureInfo.InvariantCulture, $"{MessageId.ToString(message, index, position)}-{timestampUs:x}")
             : MessageId.ToString(message, index, position);
 

@@ -10,7 +10,7 @@ internal sealed partial class MessageBroker
     public ClusterHistory History => _state.Horizon.History;
 
     /// <summary>The id of the cluster's history; null until every node is known to accept it in a request.</summary>
-    public ulong? HistoryId => ClusterVersion >= Broker.ClusterVersion.Archive ? _state.Horizon.RaisedId : null;
+    public ulong? HistoryId => Supports(ClusterFeature.Histories) ? _state.Horizon.RaisedId : null;
 
     /// <summary>
     /// The offset of the first message that a partition has received since the cluster was restored, or its end. A reader of the

@@ -86,6 +86,9 @@ internal sealed partial class MessageBroker
     /// <summary>Readers in <see cref="WaitForMessagesAsync(string, int, long, CancellationToken)"/>.</summary>
     public int WaiterCount => _waiters.Count;
 
+    /// <summary>Whether new entries may use a feature, according to <see cref="ClusterVersion"/>.</summary>
+    public bool Supports(ClusterFeature feature) => feature.IsIn(ClusterVersion);
+
     /// <summary>
     /// Applies the next entry. Waits if the checkpointer is too far behind.
     /// </summary>

@@ -39,7 +39,7 @@ internal sealed class OfflineWork(ClusterConfig cluster, NodeConfig node, ILogge
             Path.Combine(node.DataDirectory, StorageLayout.Broker), identity, log.LastIndex, loggers.CreateLogger(node.Id));
         BrokerState state = store.Load();
         using BackupContent content = BackupContent.Take(
-            log, archive, store, identity, null, state.ClusterVersion >= ClusterVersion.Archive ? state.Trim : null);
+            log, archive, store, identity, null, ClusterFeature.Archive.IsIn(state.ClusterVersion) ? state.Trim : null);
         BackupSummary summary = await target.WriteAsync(
             (file, token) => new BackupWriter((bytes, each) => file.WriteAsync(bytes, each).AsTask()).WriteAsync(content, token),
             cancellationToken);

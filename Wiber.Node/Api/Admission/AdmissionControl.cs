@@ -83,7 +83,7 @@ internal sealed class AdmissionControl(
 
         ThrowIfRejected(_commands.ValidateCompaction(command) ?? _commands.ValidateSession(command));
         ThrowIfRejected(_commands.ValidateGroupVersion(command) ?? _commands.ValidateTopicOptions(command));
-        if (command is TokenCommand && broker.ClusterVersion < ClusterVersion.Archive)
+        if (command is TokenCommand && !broker.Supports(ClusterFeature.ReplicatedTokens))
         {
             throw new ProblemException(TokenProblems.NotUpgraded());
         }
@@ -94,17 +94,17 @@ internal sealed class AdmissionControl(
             RequireCommand(caller, stage.Commit);
         }
 
-        if (command is TransactionCommand && broker.ClusterVersion < ClusterVersion.Archive)
+        if (command is TransactionCommand && !broker.Supports(ClusterFeature.Transactions))
         {
             throw new ProblemException(Problem.NotReady(
                 "transactions are not available because not all nodes are upgraded yet; upgrade and start all nodes, then retry"));
         }
 
-        if (command is Reclaim && broker.ClusterVersion < ClusterVersion.Archive)
+        if (command is Reclaim && !broker.Supports(ClusterFeature.Archive))
         {
             throw new ProblemException(Problem.NotReady(
                 "cannot reclaim disk space until all nodes are upgraded: "
-                + $"the operation requires cluster version {ClusterVersion.Archive}, not {broker.ClusterVersion}; "
+                + $"the operation requires cluster version {ClusterFeature.Archive.Since}, not {broker.ClusterVersion}; "
                 + "upgrade and start all nodes, then retry"));
         }
 
@@ -141,7 +141,7 @@ internal sealed class AdmissionControl(
         return header.Partition >= destination.Partitions ? Problem.UnknownPartition(destination.Topic, header.Partition)
             : batch.LargestPayloadBytes > destination.PayloadBytesMax ? destination.ProblemOf(MessageBatchError.PayloadTooLarge)
             : destination.RequiresKeys && !batch.HasAllKeys() ? PublishProblems.MissingKey(destination.Topic)
-            : header.Version > 1 && broker.ClusterVersion < ClusterVersion.Kafka ? PublishProblems.NotUpgraded()
+            : header.Version > 1 && !broker.Supports(ClusterFeature.WideBatches) ? PublishProblems.NotUpgraded()
             : destination.Topic == PlannedDelivery.WaitingTopic && CountDelayed() >= DelayedDelivery.WaitingMax
                 ? PublishProblems.TooManyDelayed(DelayedDelivery.WaitingMax)
             : null;

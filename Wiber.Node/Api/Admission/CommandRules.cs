@@ -83,14 +83,14 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
         command is not TopicConfigCommand { Config.Compaction: not null } topic ? null
         : topic.Name is PlannedDelivery.WaitingTopic or ReplyAddress.RepliesTopic
             ? Problem.InvalidArgument($"topic \"{topic.Name}\" is used by Wiber itself and cannot be compacted")
-        : broker.ClusterVersion < ClusterVersion.Archive
+        : !broker.Supports(ClusterFeature.Compaction)
             ? Problem.NotReady(
                 "compacted topics are not available because not all nodes are upgraded yet; upgrade the remaining nodes")
         : null;
 
     /// <summary>The reason why the key hash or Kafka configs of a topic cannot be in the log yet, or null.</summary>
     public Problem? ValidateTopicOptions(BrokerCommand command) =>
-        command is TopicConfigCommand { Config.HasOptions: true } && broker.ClusterVersion < ClusterVersion.Archive
+        command is TopicConfigCommand { Config.HasOptions: true } && !broker.Supports(ClusterFeature.TopicOptions)
             ? Problem.NotReady(
                 "key hashes and LogAppendTime are not available until all nodes are upgraded; upgrade the remaining nodes")
             : null;
@@ -109,7 +109,7 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
 
     /// <summary>The reason why a command that uses a queue or pauses a group cannot be in the log yet, or null.</summary>
     public Problem? ValidateGroupVersion(BrokerCommand command) =>
-        command is JoinGroup { IsQueue: true } or ExchangeJobs or PauseGroup && broker.ClusterVersion < ClusterVersion.Archive
+        command is JoinGroup { IsQueue: true } or ExchangeJobs or PauseGroup && !broker.Supports(ClusterFeature.GroupModes)
             ? Problem.NotReady(
                 $"{(command is PauseGroup ? "pausing groups" : "queue mode")} is not available because "
                 + "not all nodes are upgraded yet; "

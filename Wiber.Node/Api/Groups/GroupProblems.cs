@@ -47,7 +47,7 @@ internal static class GroupProblems
     /// <summary>The reason to reject a group name that does not follow the rule for topic names, or null.</summary>
     public static Problem? ValidateName(string name, int clusterVersion) =>
         !GroupName.IsValid(name) ? Invalid($"a group name must be 1 to {GroupName.BytesMax} bytes of text without a zero byte")
-        : clusterVersion < ClusterVersion.Archive ? Problem.NotReady(
+        : !ClusterFeature.FreeFormGroupNames.IsIn(clusterVersion) ? Problem.NotReady(
             $"the group name \"{name}\" is not available because not all nodes are upgraded yet; until then, {TopicName.Rule}")
         : null;
 

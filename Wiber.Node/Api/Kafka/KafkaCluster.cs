@@ -156,7 +156,7 @@ internal sealed class KafkaCluster(NodeContext node, ReadGate gate, KafkaEvictio
         : KafkaError.UnknownLeaderEpoch;
 
     private KafkaAddress? FindLeader(ReplicaStatus status) =>
-        status.Leader is { } id && node.Broker.ClusterVersion >= ClusterVersion.Kafka
+        status.Leader is { } id && node.Broker.Supports(ClusterFeature.KafkaClients)
             ? node.Addresses.KafkaAddressOf(id.Value)
             : null;
 

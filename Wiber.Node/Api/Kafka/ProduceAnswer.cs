@@ -114,7 +114,7 @@ internal sealed class ProduceAnswer(NodeContext node, KafkaCluster cluster)
 
         // A request that comes during an election is held, and not sent away to look for a leader that there is not.
         await node.Leadership.WaitAsync((ulong)Math.Max(request.TimeoutMs, 0), call.Ended);
-        return !cluster.Leader.IsHere || node.Broker.ClusterVersion < ClusterVersion.Kafka
+        return !cluster.Leader.IsHere || !node.Broker.Supports(ClusterFeature.KafkaClients)
             ? KafkaError.NotLeaderOrFollower
             : KafkaError.None;
     }

@@ -48,7 +48,7 @@ internal sealed class ProducerIds(MessageBroker broker, ReplicaLoop loop, LogPro
     /// <summary>Ids for somebody else to give out; null if this node does not lead, or there are none now.</summary>
     public async Task<ProducerIdBlock?> TryReserveAsync(CancellationToken cancellationToken)
     {
-        if (loop.Status.Role != Role.Leader || broker.ClusterVersion < ClusterVersion.Kafka)
+        if (loop.Status.Role != Role.Leader || !broker.Supports(ClusterFeature.KafkaClients))
         {
             return null;
         }

@@ -47,7 +47,7 @@ internal sealed class TopicConfigEdit(NodeContext node)
             settings = setting.Change?.Invoke(settings, value ?? setting.Default) ?? settings;
 
             // Until all nodes can store them, configs without effect are accepted and forgotten.
-            specified = node.Broker.ClusterVersion < ClusterVersion.Archive && !setting.MustBeStored(value)
+            specified = !node.Broker.Supports(ClusterFeature.TopicOptions) && !setting.MustBeStored(value)
                 ? specified
                 : specified.With(setting.Name, value);
         }

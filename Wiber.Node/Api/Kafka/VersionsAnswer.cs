@@ -33,11 +33,11 @@ internal static class VersionsAnswer
                     }),
                 ],
             };
-            if (broker.ClusterVersion >= ClusterVersion.Archive)
+            if (broker.Supports(ClusterFeature.Transactions))
             {
                 response.SupportedFeatures = [new() { Name = TransactionFeature, MinVersion = 1, MaxVersion = 2 }];
                 response.FinalizedFeatures = [new() { Name = TransactionFeature, MinVersionLevel = 2, MaxVersionLevel = 2 }];
-                response.FinalizedFeaturesEpoch = ClusterVersion.Archive;
+                response.FinalizedFeaturesEpoch = ClusterFeature.Transactions.Since;
             }
 
             return new(Task.FromResult<KafkaAnswer?>(writer => response.Write(writer, isKnown ? call.Version : (short)0)));

@@ -168,7 +168,7 @@ internal sealed class Publisher(
     /// <summary>Whoever is told of a delay need not think of the message any more: it is on the disks of a majority.</summary>
     private async Task<PublishResult> StoreDelayedAsync(Caller caller, TopicDescription topic, RoutedBatch batch)
     {
-        if (broker.ClusterVersion < ClusterVersion.Kafka)
+        if (!broker.Supports(ClusterFeature.DelayedMessages))
         {
             throw new ProblemException(Problem.NotReady(
                 "delayed messages are not available because not all nodes are upgraded yet; upgrade the remaining nodes"));

@@ -215,12 +215,12 @@ internal sealed class TokenChanges(NodeContext node)
         }
 
         long start = Stopwatch.GetTimestamp();
-        while (node.Broker.ClusterVersion < ClusterVersion.Archive && Stopwatch.GetElapsedTime(start) < VersionTimeout)
+        while (!node.Broker.Supports(ClusterFeature.ReplicatedTokens) && Stopwatch.GetElapsedTime(start) < VersionTimeout)
         {
             await Task.Delay(PollInterval, aborted);
         }
 
-        return node.Broker.ClusterVersion < ClusterVersion.Archive
+        return !node.Broker.Supports(ClusterFeature.ReplicatedTokens)
             ? throw new ProblemException(TokenProblems.NotUpgraded())
             : nodes;
     }

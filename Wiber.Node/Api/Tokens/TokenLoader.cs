@@ -74,11 +74,11 @@ internal sealed class TokenLoader(MessageBroker broker, ReplicaLoop loop, ReadGa
     private TokenRecovery ReadLog()
     {
         var revoked = new HashSet<string>();
-        bool isFileOnly = broker.AppliedIndex > LogIndex.Zero && broker.ClusterVersion < ClusterVersion.Archive;
+        bool isFileOnly = broker.AppliedIndex > LogIndex.Zero && !broker.Supports(ClusterFeature.ReplicatedTokens);
         foreach (BrokerCommand command in broker.ReadUnappliedCommands(loop.Status.LastIndex))
         {
             revoked.UnionWith((command as RevokeToken)?.FileHashes ?? []);
-            isFileOnly &= command is not RaiseVersion { Version: >= ClusterVersion.Archive };
+            isFileOnly &= command is not RaiseVersion raise || !ClusterFeature.ReplicatedTokens.IsIn(raise.Version);
         }
 
         return new TokenRecovery(revoked, isFileOnly);

@@ -4,7 +4,7 @@ namespace Wiber.Node.Broker.Archiving;
 
 /// <summary>
 /// Tells every node to remove from its files all messages that are dead at this entry. The entry starts a new segment, so that all
-/// earlier ones can be archived while the log keeps its last entry. Requires <see cref="ClusterVersion.Archive"/>.
+/// earlier ones can be archived while the log keeps its last entry. Requires <see cref="ClusterFeature.Archive"/>.
 /// </summary>
 internal sealed record Reclaim : BrokerCommand
 {

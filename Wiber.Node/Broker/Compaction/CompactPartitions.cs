@@ -6,7 +6,7 @@ namespace Wiber.Node.Broker.Compaction;
 
 /// <summary>
 /// Removes superseded messages and expired tombstones from what readers see. Each node frees their space later, when it archives
-/// or rewrites them. Requires <see cref="ClusterVersion.Archive"/>.
+/// or rewrites them. Requires <see cref="ClusterFeature.Compaction"/>.
 /// <code>
 /// i32 count; per partition: i32 topic, i32 partition, i64 compact before, i64 expire before
 /// </code>

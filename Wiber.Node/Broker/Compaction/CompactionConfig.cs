@@ -2,7 +2,7 @@ using Wiber.Node.Broker.Topics;
 
 namespace Wiber.Node.Broker.Compaction;
 
-/// <summary>The settings of a compacted topic. Requires <see cref="ClusterVersion.Archive"/>.</summary>
+/// <summary>The settings of a compacted topic. Requires <see cref="ClusterFeature.Compaction"/>.</summary>
 /// <param name="HasRetention">Whether the topic's retention limits apply too.</param>
 /// <param name="TombstoneRetentionMs">The minimum time that a tombstone stays after the values before it were removed.</param>
 /// <param name="LagMs">The minimum age of a message before compaction removes it.</param>

@@ -130,7 +130,7 @@ internal sealed class ConsumerGroup(string name)
 }
 
 /// <summary>
-/// The part of a group's state that exists from <see cref="ClusterVersion.Archive"/> on; otherwise the default.
+/// The part of a group's state that requires <see cref="ClusterFeature.GroupModes"/>; otherwise the default.
 /// </summary>
 internal readonly record struct GroupMode(bool IsPaused, bool IsQueue, long DeadCount);
 
@@ -206,7 +206,7 @@ internal static class GroupName
     public const int BytesMax = 2048;
 
     /// <summary>
-    /// As in Kafka, any text is a group name. Below <see cref="ClusterVersion.Archive"/>, admission allows fewer.
+    /// As in Kafka, any text is a group name. Without <see cref="ClusterFeature.FreeFormGroupNames"/>, admission allows fewer.
     /// </summary>
     public static bool IsValid(string name) => name.Length > 0 && GroupCommand.IsText(name, BytesMax);
 

@@ -5,10 +5,10 @@ namespace Wiber.Node.Broker.Groups;
 
 /// <summary>
 /// What a Kafka client commits for a partition, and its encoding as the metadata of a stored offset. A commit with a leader epoch
-/// or
-/// a zero byte requires <see cref="ClusterVersion.Archive"/> and is stored as <c>\u0001 k OFFSET , EPOCH \u0001 TEXT</c>. In that
-/// text, zero and <c>\u0001</c> are escaped, because SQLite ends a string at a zero. Other commits are stored as a
-/// <see cref="NegativeOffset"/> or an <see cref="AttemptCount"/>, which released nodes can read.
+/// or a zero byte requires <see cref="ClusterFeature.FullKafkaCommits"/> and is stored as
+/// <c>\u0001 k OFFSET , EPOCH \u0001 TEXT</c>. In that text, zero and <c>\u0001</c> are escaped, because SQLite ends a string at
+/// a zero. Other commits are stored as a <see cref="NegativeOffset"/> or an <see cref="AttemptCount"/>, which released nodes can
+/// read.
 /// </summary>
 /// <param name="Offset">Any value.</param>
 /// <param name="LeaderEpoch">The epoch of the last consumed record, or -1.</param>
@@ -43,12 +43,12 @@ internal readonly record struct KafkaCommit(long Offset, int LeaderEpoch, string
     }
 
     /// <summary>
-    /// Returns the offset to store, or null if the metadata is too long. Below <see cref="ClusterVersion.Archive"/>, the epoch is
-    /// dropped and metadata with a zero byte is rejected.
+    /// Returns the offset to store, or null if the metadata is too long. Without <see cref="ClusterFeature.FullKafkaCommits"/>,
+    /// the epoch is dropped and metadata with a zero byte is rejected.
     /// </summary>
     public PartitionOffset? Encode(TopicPartition partition, int clusterVersion)
     {
-        bool isCurrent = clusterVersion >= ClusterVersion.Archive;
+        bool isCurrent = ClusterFeature.FullKafkaCommits.IsIn(clusterVersion);
         string metadata = isCurrent && (LeaderEpoch >= 0 || Text.Contains('\0', StringComparison.Ordinal))
             ? string.Create(CultureInfo.InvariantCulture, $"{Prefix}{Math.Min(Offset, 0)},{LeaderEpoch}{Mark}{Escape(Text)}")
             : Offset < 0 ? NegativeOffset.Write(Offset, Text)

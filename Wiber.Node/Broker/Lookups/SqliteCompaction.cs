@@ -4,7 +4,7 @@ using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Lookups;
 
-/// <summary>The tables of compacted topics. They stay empty until the cluster has <see cref="ClusterVersion.Archive"/>.</summary>
+/// <summary>The tables of compacted topics. They stay empty until the cluster has <see cref="ClusterFeature.Compaction"/>.</summary>
 internal static class SqliteCompactionTables
 {
     public const string Tables = """

@@ -7,7 +7,7 @@ using Wiber.Node.Broker.Lookups.Tries;
 namespace Wiber.Node.Broker.Lookups;
 
 /// <summary>
-/// Message ids are stored as hashes in a trie. Below <see cref="ClusterVersion.Archive"/>, they go into the B-tree
+/// Message ids are stored as hashes in a trie. Without <see cref="ClusterFeature.IdTrie"/>, they go into the B-tree
 /// <c>message_id</c>, which older builds read. Those rows stay there until their messages are removed.
 /// </summary>
 internal static class SqliteIds
@@ -82,7 +82,7 @@ internal sealed class SqliteIdWriter : IDisposable
     public void Write(BrokerDelta delta)
     {
         _batch.Reset(delta.MessageIds.Count);
-        if (delta.ClusterVersion < ClusterVersion.Archive)
+        if (!ClusterFeature.IdTrie.IsIn(delta.ClusterVersion))
         {
             _rows.Write(delta);
         }

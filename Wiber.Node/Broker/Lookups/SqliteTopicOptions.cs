@@ -7,7 +7,7 @@ namespace Wiber.Node.Broker.Lookups;
 
 /// <summary>
 /// Stores the key hash and Kafka configs of topics, and how far the timestamps of a partition are ahead. The tables stay empty
-/// until the cluster has <see cref="ClusterVersion.Archive"/>. Writes are part of the transaction of
+/// until the cluster has <see cref="ClusterFeature.TopicOptions"/>. Writes are part of the transaction of
 /// <see cref="SqliteDeltaWriter"/>.
 /// </summary>
 internal sealed class SqliteTopicOptions(SqliteConnection connection) : IDisposable

@@ -27,12 +27,12 @@ internal sealed partial class PartitionState
     }
 
     /// <summary>
-    /// In a partition of delayed messages, replaces the holes with live offsets once the cluster has an archive. Stored holes are
+    /// In a partition of delayed messages, replaces the holes with live offsets once the cluster has compaction. Stored holes are
     /// ignored from then on.
     /// </summary>
     public void CompactIfDelayed(AppliedState state)
     {
-        if (!HoldsDelayed || IsCompacted || !state.HasArchive)
+        if (!HoldsDelayed || IsCompacted || !state.Has(ClusterFeature.Compaction))
         {
             return;
         }

@@ -12,7 +12,7 @@ internal sealed partial class PartitionState
     /// <summary>Records the lead of a batch. Call it before the batch is appended.</summary>
     public void NoteTimestampLead(long leadUs, int storedCount, AppliedState state)
     {
-        if (leadUs > TimestampLeadUsMin && storedCount > 0 && state.HasArchive)
+        if (leadUs > TimestampLeadUsMin && storedCount > 0 && state.Has(ClusterFeature.TimestampLeads))
         {
             lock (_gate)
             {

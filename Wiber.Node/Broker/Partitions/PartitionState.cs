@@ -335,7 +335,8 @@ internal sealed partial class PartitionState
         || _row.EntriesSinceItem >= BrokerLimits.EntriesPerIndexItem
         || _row.BytesSinceItem >= BrokerLimits.PartitionBytesPerIndexItem
         || (state.LogBytes - _row.LogBytesAtItem >= BrokerLimits.LogBytesPerIndexItem
-            && (!state.HasArchive || _index.Last.TimestampUsBefore <= entry.Header.TimestampUs - BrokerLimits.SparseIndexItemUs));
+            && (!state.Has(ClusterFeature.Archive)
+                || _index.Last.TimestampUsBefore <= entry.Header.TimestampUs - BrokerLimits.SparseIndexItemUs));
 }
 
 /// <summary>What of a partition can be read at one moment.</summary>

@@ -94,7 +94,7 @@ internal sealed class TrimApplier(AppliedState state)
     public ApplyOutcome Apply(LogEntry entry, TrimLog trim)
     {
         // A trim that was planned before the version was raised relies on index items that are no longer created.
-        if (state.HasArchive || trim.LastRemoved <= state.Trim.LastRemoved || trim.LastRemoved >= entry.Index)
+        if (state.Has(ClusterFeature.Archive) || trim.LastRemoved <= state.Trim.LastRemoved || trim.LastRemoved >= entry.Index)
         {
             return ApplyOutcome.Advanced(entry);
         }

@@ -3,7 +3,7 @@ using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Tokens;
 
-/// <summary>Changes the <see cref="TokenState"/>. Requires <see cref="ClusterVersion.Archive"/>.</summary>
+/// <summary>Changes the <see cref="TokenState"/>. Requires <see cref="ClusterFeature.ReplicatedTokens"/>.</summary>
 internal abstract record TokenCommand : BrokerCommand
 {
     private const int NameBytesMax = 128;

@@ -3,7 +3,8 @@ using System.Globalization;
 namespace Wiber.Node.Broker.Topics;
 
 /// <summary>
-/// The topic configs that Kafka clients have set, exactly as they were specified. Requires <see cref="ClusterVersion.Archive"/>.
+/// The topic configs that Kafka clients have set, exactly as they were specified. Requires
+/// <see cref="ClusterFeature.TopicOptions"/>.
 /// </summary>
 /// <param name="Text">One <c>name=value</c> line per config, sorted by name, in printable ASCII.</param>
 internal sealed record KafkaConfigs(string Text)

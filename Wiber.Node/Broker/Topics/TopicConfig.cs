@@ -34,7 +34,7 @@ internal sealed record TopicConfig(
     /// <summary>The configs that Kafka clients have set. They are not a part of the encoded form.</summary>
     public KafkaConfigs Kafka { get; init; } = KafkaConfigs.None;
 
-    /// <summary>Whether the key hash or a Kafka config is set, which requires <see cref="ClusterVersion.Archive"/>.</summary>
+    /// <summary>Whether the key hash or a Kafka config is set, which requires <see cref="ClusterFeature.TopicOptions"/>.</summary>
     public bool HasOptions => KeyHash != KeyHashKind.Crc32C || Kafka.Text.Length > 0;
 
     /// <summary>Whether something is removed by its age or amount.</summary>

@@ -5,7 +5,7 @@ using Wiber.Node.Raft;
 namespace Wiber.Node.Broker.Transactions;
 
 /// <summary>
-/// A command for a transactional id, which is its first field. Requires <see cref="ClusterVersion.Archive"/>. A producer is
+/// A command for a transactional id, which is its first field. Requires <see cref="ClusterFeature.Transactions"/>. A producer is
 /// encoded as i64 id, i32 epoch.
 /// </summary>
 internal abstract record TransactionCommand(string Id) : BrokerCommand

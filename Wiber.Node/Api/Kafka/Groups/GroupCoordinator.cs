@@ -55,7 +55,7 @@ internal sealed class GroupCoordinator(
     }
 
     /// <summary>Whether the cluster has nodes that serve Kafka clients but do not know transactions.</summary>
-    public bool LacksTransactions => broker.ClusterVersion == ClusterVersion.Kafka;
+    public bool LacksTransactions => broker.Supports(ClusterFeature.KafkaClients) && !broker.Supports(ClusterFeature.Transactions);
 
     /// <summary>
     /// Whether this node answers for groups now. One that began to lead a moment ago first applies what was committed before.
@@ -63,7 +63,7 @@ internal sealed class GroupCoordinator(
     public async ValueTask<KafkaError> EnterAsync(CancellationToken ended)
     {
         ReplicaStatus status = loop.Status;
-        if (status.Role != Role.Leader || broker.ClusterVersion < ClusterVersion.Kafka)
+        if (status.Role != Role.Leader || !broker.Supports(ClusterFeature.KafkaClients))
         {
             // Even without a leader: only NOT_COORDINATOR makes every client look up the coordinator again.
             return status.Role == Role.Leader ? KafkaError.CoordinatorNotAvailable : KafkaError.NotCoordinator;

@@ -45,7 +45,7 @@ internal sealed record TransactionalProduce(KafkaError Error, long? ProducerId =
             error = await cluster.ConfirmAsync(call.Ended);
         }
 
-        error = error == KafkaError.None && broker.ClusterVersion < ClusterVersion.Archive ? KafkaError.InvalidTxnState : error;
+        error = error == KafkaError.None && !broker.Supports(ClusterFeature.Transactions) ? KafkaError.InvalidTxnState : error;
         return new TransactionalProduce(error, broker.Transactions.FindProducerId(id), call.Version >= SecondProtocolVersion);
     }
 }

@@ -3,7 +3,9 @@ using Wiber.Node.Broker.Duplicates;
 
 namespace Wiber.Node.Broker.Lookups.Legacy;
 
-/// <summary>Looks up message ids in the table <c>message_id</c>, which clusters below <see cref="ClusterVersion.Archive"/> write.</summary>
+/// <summary>
+/// Looks up message ids in the table <c>message_id</c>, which clusters without <see cref="ClusterFeature.IdTrie"/> write.
+/// </summary>
 internal sealed class SqliteIdRowReader(SqliteConnection connection) : IDisposable
 {
     private readonly SqliteStatement _select = new(connection, "SELECT partition, offset FROM message_id WHERE topic = ? AND id = ?");

@@ -1,0 +1,52 @@
+namespace Wiber.Node.Broker;
+
+/// <summary>
+/// A capability that every member must support before any member uses it. This is the table of the cluster version that
+/// introduced each one. Stored logs are replayed with it, so never change a released row.
+/// </summary>
+/// <param name="Since">The first <see cref="ClusterVersion"/> that has the feature.</param>
+internal readonly record struct ClusterFeature(int Since)
+{
+    /// <summary>Message batches of version 2.</summary>
+    public static ClusterFeature WideBatches => new(ClusterVersion.Kafka);
+
+    /// <summary>The producers and groups of Kafka clients.</summary>
+    public static ClusterFeature KafkaClients => new(ClusterVersion.Kafka);
+
+    public static ClusterFeature DelayedMessages => new(ClusterVersion.Kafka);
+
+    /// <summary>Entries leave the log through the archive, and operators can reclaim disk space.</summary>
+    public static ClusterFeature Archive => new(ClusterVersion.Archive);
+
+    public static ClusterFeature Compaction => new(ClusterVersion.Archive);
+
+    public static ClusterFeature ReplicatedTokens => new(ClusterVersion.Archive);
+
+    public static ClusterFeature Transactions => new(ClusterVersion.Archive);
+
+    /// <summary>Queues and paused groups.</summary>
+    public static ClusterFeature GroupModes => new(ClusterVersion.Archive);
+
+    /// <summary>Any text is a valid group name, as in Kafka.</summary>
+    public static ClusterFeature FreeFormGroupNames => new(ClusterVersion.Archive);
+
+    /// <summary>A Kafka commit keeps its leader epoch and any metadata.</summary>
+    public static ClusterFeature FullKafkaCommits => new(ClusterVersion.Archive);
+
+    /// <summary>The key hash and the Kafka configs of a topic.</summary>
+    public static ClusterFeature TopicOptions => new(ClusterVersion.Archive);
+
+    /// <summary>A bootstrap or a restore begins a <see cref="ClusterHistory"/>.</summary>
+    public static ClusterFeature Histories => new(ClusterVersion.Archive);
+
+    /// <summary>The state store keeps message ids as hashes in a trie.</summary>
+    public static ClusterFeature IdTrie => new(ClusterVersion.Archive);
+
+    /// <summary>The generated id of a delayed message includes its timestamp.</summary>
+    public static ClusterFeature TimestampedDelayedIds => new(ClusterVersion.Archive);
+
+    /// <summary>A partition records how far the producers' timestamps are ahead of the log's.</summary>
+    public static ClusterFeature TimestampLeads => new(ClusterVersion.Archive);
+
+    public bool IsIn(int clusterVersion) => clusterVersion >= Since;
+}
