@@ -8,8 +8,8 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Reading;
+using Wiber.Node.Jobs.Leases;
 using Wiber.Node.Replica;
 using MessageFilter = Wiber.Node.Broker.Filters.MessageFilter;
 using TopicDescription = Wiber.Node.Broker.Topics.TopicDescription;
@@ -187,10 +187,3 @@ internal sealed class DeadLetterWriter(MessageBroker broker, Leadership leadersh
         return Encoding.UTF8.GetString(utf8, 0, end);
     }
 }
-
-/// <summary>A message that a group gives up.</summary>
-/// <param name="Group">The group.</param>
-/// <param name="Partition">Where the message is.</param>
-/// <param name="Attempt">What the group said of it last.</param>
-/// <param name="Count">How many attempts that were.</param>
-internal sealed record FailedMessage(string Group, TopicPartition Partition, GroupAttempt Attempt, int Count);

@@ -5,6 +5,7 @@ using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Broker.Reading;
+using Wiber.Node.Jobs.Leases;
 
 namespace Wiber.Node.Api.Groups.Queues;
 
@@ -19,7 +20,7 @@ namespace Wiber.Node.Api.Groups.Queues;
 internal sealed class LeasesEndpoint(NodeContext node, ReadGate gate, DeadLetterWriter letters)
 {
     private readonly Lock _gate = new();
-    private readonly Dictionary<string, QueueDispatcher> _dispatchers = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, QueueRequests> _queues = new(StringComparer.Ordinal);
 
     public async Task HandleAsync(HttpContext context)
     {
@@ -35,15 +36,15 @@ internal sealed class LeasesEndpoint(NodeContext node, ReadGate gate, DeadLetter
             node.Limits.RequireAnswerRoom();
         }
 
-        QueueDispatcher dispatcher = Enter(group);
+        QueueRequests queue = Enter(group);
         LeaseResult result;
         try
         {
-            result = await new LeaseExchange(node, gate, letters, dispatcher, request, context).RunAsync(waitMs);
+            result = await new LeaseRunner(node, gate, letters, queue, request, context).RunAsync(waitMs);
         }
         finally
         {
-            Exit(group, dispatcher);
+            Exit(group, queue);
         }
 
         if (result.Messages.Count > 1 && EncodedListAnswer.Accepts(context.Request, "partial") && AreConsecutive(result.Messages))
@@ -89,50 +90,30 @@ internal sealed class LeasesEndpoint(NodeContext node, ReadGate gate, DeadLetter
         JsonSerializer.Serialize(json, result.Rejected, WiberJsonContext.Default.IReadOnlyListJobRange);
     }
 
-    private QueueDispatcher Enter(string group)
+    private QueueRequests Enter(string group)
     {
         lock (_gate)
         {
-            if (!_dispatchers.TryGetValue(group, out QueueDispatcher? dispatcher))
+            if (!_queues.TryGetValue(group, out QueueRequests? queue))
             {
-                dispatcher = new QueueDispatcher(node.Broker, node.Proposer);
-                _dispatchers.Add(group, dispatcher);
+                queue = new QueueRequests(node.Broker);
+                _queues.Add(group, queue);
             }
 
-            dispatcher.UserCount++;
-            return dispatcher;
+            queue.Count++;
+            return queue;
         }
     }
 
-    private void Exit(string group, QueueDispatcher dispatcher)
+    private void Exit(string group, QueueRequests queue)
     {
         lock (_gate)
         {
-            if (--dispatcher.UserCount == 0)
+            if (--queue.Count == 0)
             {
-                _dispatchers.Remove(group);
-                dispatcher.Dispose();
+                _queues.Remove(group);
+                queue.Dispose();
             }
         }
     }
-}
-
-/// <summary>The content of a <see cref="LeaseResponse"/>, with the messages as they are stored.</summary>
-internal sealed class LeaseResult
-{
-    public long Lease { get; set; }
-
-    public (string Name, int Number)? Topic { get; set; }
-
-    public List<StoredMessage> Messages { get; } = [];
-
-    public List<int> Attempts { get; } = [];
-
-    public bool IsAlone { get; set; }
-
-    public bool IsPaused { get; set; }
-
-    public List<FailedJob> Failed { get; } = [];
-
-    public List<JobRange> Rejected { get; } = [];
 }
