@@ -25,7 +25,7 @@ public sealed partial class WiberClient
     /// <param name="node">The ID of the node to back up from, or null to let the client choose.</param>
     /// <param name="consistency">
     /// <see cref="ReadConsistency.Linearizable"/> to include everything acknowledged before the call, or
-    /// <see cref="ReadConsistency.Local"/> to take the node's current state, which also works without a leader.
+    /// <see cref="ReadConsistency.Local"/> to take the node's whole log, which also works without a leader.
     /// </param>
     /// <param name="cancellationToken">The token to cancel the operation. No partial file is left.</param>
     /// <returns>A summary of the backup, which has been read back from disk and verified.</returns>

@@ -16,6 +16,28 @@ public sealed class OfflineBackups(ClusterConfig config, string? executablePath 
 {
     private static readonly TimeSpan ReportInterval = TimeSpan.FromMilliseconds(250);
 
+    /// <summary>Verifies every checksum in a backup, and then restores it into a temporary directory, which it deletes.</summary>
+    /// <param name="backup">The backup.</param>
+    /// <param name="warn">
+    /// Receives a warning if only the checksums were verified, for example because the node executable is not installed.
+    /// </param>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
+    /// <exception cref="BackupException">The backup is corrupt or cannot be restored.</exception>
+    /// <exception cref="IOException">The file cannot be read.</exception>
+    public static async Task<BackupSummary> VerifyAsync(
+        BackupFile backup, Action<string> warn, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(backup);
+        ArgumentNullException.ThrowIfNull(warn);
+        BackupSummary summary = await backup.VerifyAsync(cancellationToken).ConfigureAwait(false);
+        if (await TrialRestore.RunAsync(backup, summary.Bytes, cancellationToken).ConfigureAwait(false) is { } reason)
+        {
+            warn($"only the checksums were verified, because a trial restore is not possible: {reason}");
+        }
+
+        return summary;
+    }
+
     /// <summary>Backs up a stopped node and verifies the result.</summary>
     /// <param name="node">The node, whose data directory must be on this machine.</param>
     /// <param name="target">The file to create.</param>

@@ -24,10 +24,14 @@ internal sealed class BackupSource(
     /// <summary>Held while a backup is taken.</summary>
     public BackupHold Hold { get; } = new();
 
-    /// <summary>The node after the entry that it has applied now. The hold must have been taken before.</summary>
+    /// <summary>Captures the node's data. The caller must have the hold.</summary>
+    /// <param name="isConfirmed">
+    /// Whether a majority has confirmed that the node is up to date. If not, the backup includes the whole log: any entry may be
+    /// acknowledged, although the node does not know that it is committed.
+    /// </param>
     /// <exception cref="BackupException">The lookups do not reach up to the log's beginning.</exception>
     /// <exception cref="BrokerStoreException">The lookups cannot be copied.</exception>
-    public BackupContent Take()
+    public BackupContent Take(bool isConfirmed)
     {
         if (archiver.Status.Wanted > broker.AppliedIndex)
         {
@@ -38,7 +42,8 @@ internal sealed class BackupSource(
 
         // What retention removes at this moment was asked for before the hold.
         storage.WaitForRemovals();
-        return BackupContent.Take(log, archive, store, identity, () => broker.AppliedIndex, broker.HasArchive ? broker.Trim : null);
+        LogTrim? trim = broker.HasArchive ? broker.Trim : null;
+        return BackupContent.Take(log, archive, store, identity, () => broker.AppliedIndex, trim, includesUnapplied: !isConfirmed);
     }
 }
 
@@ -78,8 +83,9 @@ internal sealed class BackupContent : IDisposable
     /// <param name="archive">The archive.</param>
     /// <param name="store">The lookups.</param>
     /// <param name="identity">Whose they are.</param>
-    /// <param name="findApplied">Returns the last entry to include; null for an offline backup, which has the whole log.</param>
+    /// <param name="findApplied">Returns the last applied entry; null for an offline backup, which has the whole log.</param>
     /// <param name="trim">In a cluster with an archive, the last trim, after which the archive must cover the log; else null.</param>
+    /// <param name="includesUnapplied">Whether the backup of a running node has the whole log too.</param>
     /// <exception cref="BackupException">The lookups do not reach up to the log's beginning.</exception>
     /// <exception cref="BrokerStoreFullException">There is no room for a copy now.</exception>
     /// <exception cref="BrokerStoreException">The lookups cannot be copied.</exception>
@@ -89,7 +95,8 @@ internal sealed class BackupContent : IDisposable
         IBrokerStore store,
         BrokerStoreIdentity identity,
         Func<LogIndex>? findApplied,
-        LogTrim? trim)
+        LogTrim? trim,
+        bool includesUnapplied = false)
     {
         // In this order, the archive reaches the log, and omits only messages that are dead at the last entry.
         LogLink previous = log.Previous;
@@ -98,8 +105,16 @@ internal sealed class BackupContent : IDisposable
         try
         {
             state = store.CreateSnapshot();
-            LogIndex last = findApplied?.Invoke() ?? log.LastIndex;
+            if ((state as SqliteBrokerSnapshot)?.FindProblem(identity.Cluster) is { } problem)
+            {
+                throw new BackupException(
+                    $"node {identity.Node} cannot create a backup, because a restore would reject its state store: {problem}; "
+                    + "back up another node");
+            }
+
             LogIndex stateIndex = state.Applied.Index;
+            LogIndex applied = findApplied?.Invoke() ?? stateIndex;
+            LogIndex last = includesUnapplied || findApplied is null ? LogIndex.Max(applied, log.LastIndex) : applied;
             if (stateIndex < previous.Index)
             {
                 throw new BackupException(
@@ -107,9 +122,9 @@ internal sealed class BackupContent : IDisposable
                     + $"(it has applied entries up to {stateIndex}, but its log starts after entry {previous.Index})");
             }
 
-            // An offline backup's last entries may be uncommitted, so only the state store proves that a node has caught up.
+            // The last entries of a whole log may be uncommitted, so only applied entries prove that a node has caught up.
             ArchiveMarks marks = pin.View.Marks;
-            if (marks.OmittedAt > last || (findApplied is null && marks.FetchedAt > stateIndex))
+            if (marks.OmittedAt > last || marks.FetchedAt > applied)
             {
                 throw new BackupException(
                     $"node {identity.Node} cannot create a backup yet: it is catching up, "
@@ -118,6 +133,11 @@ internal sealed class BackupContent : IDisposable
             }
 
             ArchiveView view = pin.View.Within(previous.Index, last);
+            foreach (ArchiveFile file in view.Files)
+            {
+                file.VerifyIndex();
+            }
+
             bool lacksRange = trim?.LastRemoved < previous.Index && view.Through < previous.Index;
             if (lacksRange || view.Files.Any(file => file.Corruption is not null))
             {
@@ -135,6 +155,9 @@ internal sealed class BackupContent : IDisposable
             throw;
         }
     }
+
+    public static BackupException LogReplaced() =>
+        new("the leader replaced the end of this node's log during the backup; start the backup again");
 
     public void Dispose()
     {
@@ -174,8 +197,7 @@ internal sealed class BackupContent : IDisposable
         }
 
         IReadOnlyList<LogEntry> read = log.Read(last, last, 1);
-        Invariant.Require(read.Count == 1, "an applied entry is missing from the log");
-        return read[0].Term;
+        return read.Count == 1 ? read[0].Term : throw LogReplaced();
     }
 }
 

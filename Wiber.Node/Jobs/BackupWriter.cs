@@ -19,7 +19,7 @@ internal sealed class BackupWriter(Func<ReadOnlyMemory<byte>, CancellationToken,
     private ulong _frameCount;
     private ulong _stateBytes;
 
-    /// <exception cref="BackupException">Entries were removed meanwhile.</exception>
+    /// <exception cref="BackupException">Entries were removed or replaced meanwhile.</exception>
     /// <exception cref="Node.Storage.StorageException">The log is damaged.</exception>
     /// <exception cref="Node.Broker.Lookups.BrokerStoreException">The copy of the lookups cannot be read.</exception>
     public async Task WriteAsync(BackupContent content, CancellationToken cancellationToken)
@@ -86,16 +86,19 @@ internal sealed class BackupWriter(Func<ReadOnlyMemory<byte>, CancellationToken,
 
     private async Task WriteLogAsync(BackupContent content, CancellationToken cancellationToken)
     {
-        for (LogIndex next = content.First; next <= content.Last;)
+        var chain = new BackupChain(content.Manifest);
+        while (!chain.IsComplete)
         {
-            IReadOnlyList<LogEntry> entries = content.Log.Read(next, content.Last, PieceBytes, Allocate);
-            if (entries.Count == 0)
+            LogIndex next = chain.Last.Index.Next;
+            IReadOnlyList<LogEntry> entries = next > content.Last ? [] : content.Log.Read(next, content.Last, PieceBytes, Allocate);
+            if (entries.Count == 0 || !entries.All(chain.TryAdd))
             {
-                throw new BackupException($"retention removed entry {next} before the backup could copy it; start the backup again");
+                throw next <= content.Log.PreviousIndex
+                    ? new BackupException($"retention removed entry {next} before the backup could copy it; start the backup again")
+                    : BackupContent.LogReplaced();
             }
 
             await WriteFrameAsync(BackupFrameKind.Log, next.Value, Span(entries), cancellationToken);
-            next = entries[^1].Index.Next;
         }
     }
 

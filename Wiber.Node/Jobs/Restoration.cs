@@ -3,7 +3,6 @@ using Wiber.Client.Backups;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Snapshots;
-using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 
@@ -143,7 +142,7 @@ internal sealed class RestoredLog
     private readonly LogStore _log;
     private readonly BackupManifest _manifest;
     private readonly string _name;
-    private LogLink _last;
+    private readonly BackupChain _chain;
     private ulong _sequence;
 
     /// <param name="log">An empty log.</param>
@@ -154,9 +153,9 @@ internal sealed class RestoredLog
         _log = log;
         _manifest = manifest;
         _name = name;
-        _last = new LogLink(
-            new LogIndex(manifest.PreviousIndex), new Term(manifest.PreviousTerm), manifest.PreviousChecksum);
-        Persist([], _last == LogLink.Start ? null : new LogReset(_last, new PlacedMembership(LogIndex.Zero, Membership.Unknown)));
+        _chain = new BackupChain(manifest);
+        LogLink first = _chain.Last;
+        Persist([], first == LogLink.Start ? null : new LogReset(first, new PlacedMembership(LogIndex.Zero, Membership.Unknown)));
     }
 
     /// <summary>Adds the entries of a frame, durably.</summary>
@@ -168,16 +167,15 @@ internal sealed class RestoredLog
         while (!rest.IsEmpty)
         {
             int bytes = LogEntry.Read(rest, out LogEntry? entry);
-            if (bytes == 0 || !Follows(entry!.Header))
+            if (bytes == 0 || !_chain.TryAdd(entry!))
             {
                 long position = frame.FilePosition + frame.Body.Length - rest.Length;
                 throw new BackupException(
                     $"{_name}: corrupt at byte {position}: "
-                    + (bytes == 0 ? $"entry {_last.Index.Next} cannot be read" : $"{entry} does not follow {_last}"));
+                    + (bytes == 0 ? $"entry {_chain.Last.Index.Next} cannot be read" : $"{entry} does not follow {_chain.Last}"));
             }
 
-            entries.Add(entry);
-            _last = LogLink.To(entry.Header);
+            entries.Add(entry!);
             rest = rest[bytes..];
         }
 
@@ -188,20 +186,13 @@ internal sealed class RestoredLog
     /// <exception cref="BackupException">They have not.</exception>
     public void Complete()
     {
-        if (_last.Index.Value != _manifest.LastIndex || _last.Term.Value != _manifest.LastTerm)
+        if (!_chain.IsComplete)
         {
             throw new BackupException(
-                $"{_name}: corrupt: its log ends with {_last}, "
+                $"{_name}: corrupt: its log ends with {_chain.Last}, "
                 + $"but its manifest specifies entry {_manifest.LastIndex} of term {_manifest.LastTerm}");
         }
     }
-
-    private bool Follows(LogRecordHeader header) =>
-        header.Index == _last.Index.Next
-        && header.Chain == _last.Checksum
-        && header.Term >= _last.Term
-        && header.Term.Value <= _manifest.LastTerm
-        && header.Group == PeerProtocol.Group;
 
     private void Persist(List<LogEntry> entries, LogReset? reset) => _log.Persist(
         [new PersistBatch(++_sequence, new HardState(new Term(_manifest.LastTerm), null), null, entries) { Reset = reset }]);

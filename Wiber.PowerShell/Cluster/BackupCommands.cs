@@ -46,7 +46,7 @@ public sealed class BackupWiberClusterCommand : ClusterCommand
     public SwitchParameter Offline { get; set; }
 
     /// <summary>
-    /// Specifies what the backup includes. Linearizable includes everything acknowledged so far. Local uses the node's own state,
+    /// Specifies what the backup includes. Linearizable includes everything acknowledged so far. Local saves the node's whole log,
     /// and works without a quorum.
     /// </summary>
     [Parameter]
@@ -75,8 +75,10 @@ public sealed class BackupWiberClusterCommand : ClusterCommand
     }
 }
 
-/// <summary>Verifies every checksum in a backup.</summary>
+/// <summary>Verifies that a backup can be restored.</summary>
 /// <remarks>
+/// Verifies every checksum, and then restores the backup into a temporary directory. If wiber-node or the disk space
+/// for that is missing, only the checksums are verified, with a warning.
 /// Returns the backup if it is intact. Otherwise, the cmdlet reports an error with the position of the corruption.
 /// </remarks>
 /// <example>
@@ -96,8 +98,16 @@ public sealed class TestWiberBackupCommand : WiberCommand
     [ValidateNotNullOrEmpty]
     public string Path { get; set; } = "";
 
-    internal override void ProcessInput() =>
-        WriteObject(new WiberBackup(Await(new BackupFile(ResolvePath(Path)).WithProgress(ProgressOf("Verifying")).VerifyAsync)));
+    internal override void ProcessInput()
+    {
+        BackupFile file = new BackupFile(ResolvePath(Path)).WithProgress(ProgressOf("Verifying"));
+
+        // Only the pipeline thread may write warnings.
+        var warnings = new List<string>();
+        BackupSummary backup = Await(token => OfflineBackups.VerifyAsync(file, warnings.Add, token));
+        warnings.ForEach(WriteWarning);
+        WriteObject(new WiberBackup(backup));
+    }
 }
 
 /// <summary>Creates a new cluster from a backup.</summary>

@@ -40,8 +40,8 @@ internal static class BackupVerbs
             Description = "Read the data directory of a stopped node on this machine. Requires --node.",
         };
         Option<string?> consistency = ConsistencyOption.Create();
-        consistency.Description = "linearizable includes everything acknowledged so far. local uses the node's own state, and works "
-            + "without a quorum. Default: linearizable.";
+        consistency.Description = "linearizable includes everything acknowledged so far. local saves the node's whole log, and "
+            + "works without a quorum. Default: linearizable.";
         verb.Arguments.Add(target);
         foreach (Option option in (Option[])[node, offline, consistency])
         {
@@ -104,7 +104,9 @@ internal static class BackupVerbs
 
     private static Verb CreateVerify(CommandRunner runner)
     {
-        var verb = new Verb("verify", "Verify every checksum in a backup.", $"""
+        var verb = new Verb("verify", "Verify that a backup can be restored.", $"""
+            Verifies every checksum, and then restores the backup into a temporary directory. If wiber-node or the disk space
+            for that is missing, only the checksums are verified, with a warning.
             If the backup is corrupt, the command reports the position and exits with code 1.
             {JsonNote}
 
@@ -113,9 +115,16 @@ internal static class BackupVerbs
             """);
         Argument<string> source = FileArgument();
         verb.Arguments.Add(source);
-        runner.Bind(verb, async context => Print(context, await WithProgressAsync(
-            context, new BackupFile(context.Arguments.GetRequiredValue(source)),
-            shown => shown.VerifyAsync(context.CancellationToken))));
+        runner.Bind(verb, async context =>
+        {
+            // Deferred, so that the progress line does not overwrite them.
+            var warnings = new List<string>();
+            BackupSummary backup = await WithProgressAsync(
+                context, new BackupFile(context.Arguments.GetRequiredValue(source)),
+                shown => OfflineBackups.VerifyAsync(shown, warnings.Add, context.CancellationToken));
+            warnings.ForEach(warning => context.Error.WriteLine($"wiber: {warning}"));
+            return Print(context, backup);
+        });
         return verb;
     }
 

@@ -192,6 +192,40 @@ public sealed class BackupTests : IDisposable
     }
 
     [Fact]
+    public async Task A_restarted_survivor_without_a_majority_saves_all_that_it_acknowledged()
+    {
+        // With two nodes, every acknowledged message is in both logs.
+        await using TestCluster saved = await TestCluster.StartAsync(nodes: 2);
+        await saved.Client.PublishAsync(Topic, OutgoingMessage.Text("last"));
+        await saved.KillAllAsync();
+        await saved.Node("n1").StartAsync();
+
+        BackupSummary backup = await saved.Client.BackupAsync(
+            new BackupFile(Path.Combine(_folder, "survivor")), "n1", ReadConsistency.Local);
+
+        await using TestCluster restored = await RestoreAsync(backup, nodes: 1);
+        Assert.Equal("last", Assert.Single(await restored.ReadAllAsync("n1", Topic)).GetText());
+    }
+
+    [Fact]
+    public async Task Verification_rejects_a_backup_that_has_valid_checksums_but_does_not_restore()
+    {
+        await using TestCluster saved = await TestCluster.StartAsync(nodes: 1);
+        var file = new BackupFile(Path.Combine(_folder, "trial"));
+        await saved.Client.BackupAsync(file);
+        await OfflineBackups.VerifyAsync(file, Assert.Fail);
+
+        byte[] bytes = await File.ReadAllBytesAsync(file.Path);
+        bytes[bytes.AsSpan().IndexOf("SQLite format"u8)] ^= 1;
+        RecomputeChecksums(bytes);
+        await File.WriteAllBytesAsync(file.Path, bytes);
+
+        await file.VerifyAsync();
+        var rejected = await Assert.ThrowsAsync<BackupException>(() => OfflineBackups.VerifyAsync(file, Assert.Fail));
+        Assert.Contains("not a database", rejected.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Nothing_is_restored_over_data_and_a_running_node_is_not_read_offline()
     {
         await using TestCluster cluster = await TestCluster.StartAsync(nodes: 1);
@@ -207,6 +241,18 @@ public sealed class BackupTests : IDisposable
         var used = await Assert.ThrowsAsync<BackupException>(() => offline.RestoreAsync(file));
         Assert.Contains("n1 has data in", used.Message, StringComparison.Ordinal);
         Assert.Throws<IOException>(() => BackupFile.ForNew(file.Path, "test", DateTimeOffset.UtcNow));
+    }
+
+    private static void RecomputeChecksums(Span<byte> frames)
+    {
+        for (uint chain = 0; !frames.IsEmpty;)
+        {
+            Span<byte> head = frames[..BackupFrameHeader.Bytes];
+            Assert.Null(BackupFrameHeader.Read(head, out BackupFrameHeader header, out _));
+            uint checksum = Crc32C.Compute(frames.Slice(head.Length, header.BodyBytes));
+            chain = (header with { BodyChecksum = checksum, Chain = chain }).Write(head);
+            frames = frames[(head.Length + header.BodyBytes)..];
+        }
     }
 
     private static (long Offset, string? Id, string? Text, DateTimeOffset? At) Describe(Message message) =>

@@ -63,7 +63,7 @@ internal sealed class BackupEndpoint(NodeContext node, ReadGate gate, ILogger lo
             Problem.Overloaded() with { Detail = "a backup of this node is already in progress; retry later, or back up another node" });
         using CancellationTokenSource ended =
             CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, node.Stopping);
-        using BackupContent content = await TakeAsync(ended.Token);
+        using BackupContent content = await TakeAsync(isConfirmed: consistency == ReadGate.Linearizable, ended.Token);
         logger.LogInformation(
             "[{Node}] BACKUP -> entries {First} to {Last} to {Client}",
             node.Self, content.First, content.Last, context.Connection.RemoteIpAddress);
@@ -81,11 +81,11 @@ internal sealed class BackupEndpoint(NodeContext node, ReadGate gate, ILogger lo
         }
     }
 
-    private async Task<BackupContent> TakeAsync(CancellationToken cancellationToken)
+    private async Task<BackupContent> TakeAsync(bool isConfirmed, CancellationToken cancellationToken)
     {
         try
         {
-            return await Task.Run(node.Backups.Take, cancellationToken);
+            return await Task.Run(() => node.Backups.Take(isConfirmed), cancellationToken);
         }
         catch (BackupException exception)
         {

@@ -215,7 +215,9 @@ internal sealed class SqliteBrokerSnapshot : IBrokerSnapshot
     public SqliteBrokerSnapshot(string path, LogHash applied)
     {
         _path = path;
-        _file = File.OpenHandle(path);
+
+        // FindProblem opens the file for writing, as a restore does: SQLite checks less of a read-only file.
+        _file = File.OpenHandle(path, share: FileShare.ReadWrite);
         Applied = applied;
         Length = RandomAccess.GetLength(_file);
     }
@@ -223,6 +225,9 @@ internal sealed class SqliteBrokerSnapshot : IBrokerSnapshot
     public LogHash Applied { get; }
 
     public long Length { get; }
+
+    /// <summary>The reason why <see cref="SqliteAdoption"/> would reject this copy, or null.</summary>
+    public string? FindProblem(string cluster) => SqliteFileCheck.FindProblem(_path, cluster, Applied);
 
     public int Read(long offset, Span<byte> buffer)
     {

@@ -1,0 +1,69 @@
+using Wiber.Client.Configuration;
+using Wiber.Client.Files;
+using Wiber.Client.Processes;
+using Wiber.Client.Text;
+
+namespace Wiber.Client.Backups;
+
+/// <summary>Restores a backup into a temporary directory, so that verification and restore cannot disagree.</summary>
+internal static class TrialRestore
+{
+    /// <summary>Covers the preallocated log segments.</summary>
+    private const long OverheadBytes = 256 * 1024 * 1024;
+
+    /// <summary>The node is never started, so the port is not used.</summary>
+    private const string Config = """
+        [cluster]
+        name = "trial"
+        data = "data"
+        [[node]]
+        id = "n1"
+        host = "127.0.0.1"
+        port = 9101
+        """;
+
+    /// <summary>Returns null if the backup was restored, or the reason why this machine cannot try.</summary>
+    /// <exception cref="BackupException">The restore failed.</exception>
+    public static async Task<string?> RunAsync(BackupFile backup, long bytes, CancellationToken cancellationToken)
+    {
+        string executable;
+        string folder;
+        try
+        {
+            var file = new FileInfo(backup.Path);
+            if ((file.ResolveLinkTarget(returnFinalTarget: true) ?? file) is not FileInfo { Exists: true, Length: > 0 })
+            {
+                return "a pipe cannot be read twice; save the backup to a file";
+            }
+
+            // Twice the size, because a running node may share the disk.
+            long needed = (2 * bytes) + OverheadBytes;
+            if (new DriveInfo(Path.GetTempPath()).AvailableFreeSpace < needed)
+            {
+                return $"it needs {Quantity.RoughBytes(needed)} of free space in {Path.GetTempPath()}; "
+                    + "set TMPDIR (TMP on Windows) to another directory";
+            }
+
+            executable = NodeExecutable.Locate();
+            folder = Directory.CreateTempSubdirectory("wiber-verify-").FullName;
+        }
+        catch (Exception error) when (error is IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            // DriveInfo throws ArgumentException for a network share.
+            return error.Message;
+        }
+
+        try
+        {
+            string path = Path.Combine(folder, ClusterConfig.DefaultFileName);
+            await File.WriteAllTextAsync(path, Config, cancellationToken).ConfigureAwait(false);
+            await new OfflineBackups(ClusterConfig.Load(path), executable)
+                .RestoreAsync(backup, cancellationToken).ConfigureAwait(false);
+            return null;
+        }
+        finally
+        {
+            SharedFile.DeleteFolder(folder);
+        }
+    }
+}
