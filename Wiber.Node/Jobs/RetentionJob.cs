@@ -59,6 +59,7 @@ internal sealed class RetentionJob : IAsyncDisposable
     private async Task RunAsync()
     {
         using var timer = new PeriodicTimer(Interval);
+        var removals = new RetryLog("segment_removal", _logger);
         TimeSpan sinceSnapshots = TimeSpan.Zero;
         try
         {
@@ -67,6 +68,7 @@ internal sealed class RetentionJob : IAsyncDisposable
                 _parts.Ages.Look();
                 await ProposeTrimsAsync();
                 RemoveTrimmed();
+                removals.Record(_parts.Log.RemovalFailure, Environment.TickCount64);
 
                 // What was not read at start is checked bit by bit: 64 MiB a second leave the disk to those who wait for it.
                 _parts.Log.CheckOne();

@@ -35,6 +35,9 @@ internal interface IDisk
 
     public void Delete(string path);
 
+    /// <summary>Deletes a file, but fails immediately where <see cref="Delete"/> waits for another program to close it.</summary>
+    public void DeleteWithoutWaiting(string path) => Delete(path);
+
     /// <summary>Makes creations, renames and deletions in the folder durable.</summary>
     public void SyncFolder(string folder);
 }
@@ -86,8 +89,15 @@ internal interface IDiskFile : IDisposable
     public void Sync();
 }
 
-/// <summary>There is no room on the disk. Unlike every other failure this one passes when someone makes room.</summary>
+/// <summary>There is no room on the disk. The operation can be retried when space is available.</summary>
 internal sealed class DiskFullException(string message, Exception? inner = null)
+    : StorageException(message, inner!);
+
+/// <summary>
+/// A file could not be created, opened, renamed or deleted, for example because a virus scanner has locked it. No stored data has
+/// changed, so the operation can be retried.
+/// </summary>
+internal sealed class FileAccessException(string message, Exception? inner = null)
     : StorageException(message, inner!);
 
 /// <summary>

@@ -19,6 +19,7 @@ internal sealed class LogStore : IDisposable
     private readonly Lock _writer = new();
 
     private volatile Exception? _failure;
+    private volatile FileAccessException? _removalFailure;
     private ulong _floor;
     private long _readAt = Environment.TickCount64 - ReadersStayMs;
 
@@ -53,6 +54,9 @@ internal sealed class LogStore : IDisposable
     public long TornBytes { get; }
 
     public StorageCounters Counters { get; }
+
+    /// <summary>The error that ended the last <see cref="RemovePrefix"/> early; null if there was none. For any thread.</summary>
+    public FileAccessException? RemovalFailure => _removalFailure;
 
     /// <summary>Whether readers are to be expected though none has come lately, as on a node that leads.</summary>
     public bool ExpectsReaders { private get; set; } = true;
@@ -258,13 +262,7 @@ internal sealed class LogStore : IDisposable
             ThrowIfFailed();
             try
             {
-                while (_log.View.Sealed is [var oldest, ..] && oldest.Last <= lastRemoved)
-                {
-                    // One by one: the file tells two beginnings of the log apart, not three.
-                    _files.Members.Save(PreviousIndex, _memberships.At(oldest.Last));
-                    _log.RemoveOldest();
-                }
-
+                RemoveSegments(lastRemoved);
                 _memberships.RemovePrefix(PreviousIndex);
                 RaiseFloor(PreviousIndex);
                 return _log.View.Previous;
@@ -327,6 +325,26 @@ internal sealed class LogStore : IDisposable
     }
 
     private static byte[] AllocateNew(int bytes) => GC.AllocateUninitializedArray<byte>(bytes);
+
+    private void RemoveSegments(LogIndex lastRemoved)
+    {
+        try
+        {
+            while (_log.View.Sealed is [var oldest, ..] && oldest.Last <= lastRemoved)
+            {
+                // One by one: the file tells two beginnings of the log apart, not three.
+                _files.Members.Save(PreviousIndex, _memberships.At(oldest.Last));
+                _log.RemoveOldest();
+            }
+
+            _removalFailure = null;
+        }
+        catch (FileAccessException e)
+        {
+            // Later segments stay too, because recovery rejects a log with a gap.
+            _removalFailure = e;
+        }
+    }
 
     private void CheckRecovered(bool isNew)
     {

@@ -90,11 +90,16 @@ internal sealed class LogWriter(IDisk disk, LogStoreOptions options, LogRecovery
     }
 
     /// <summary>Removes the oldest segment, durably, so that there is no hole when the next one is removed.</summary>
+    /// <exception cref="FileAccessException">The file cannot be deleted now; the log is unchanged.</exception>
     public void RemoveOldest()
     {
         Segment oldest = _view.Sealed[0].Segment;
+
+        // Waiting for a locked file would block appends.
+        disk.DeleteWithoutWaiting(oldest.Path);
         _view = _view with { Sealed = _view.Sealed.RemoveAt(0) };
-        oldest.Delete(disk);
+        oldest.Dispose();
+        disk.SyncFolder(StorageLayout.LogFolder);
     }
 
     public void Dispose()

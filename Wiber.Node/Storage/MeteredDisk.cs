@@ -28,6 +28,8 @@ internal sealed class MeteredDisk(IDisk disk, StorageCounters counters) : IDisk
 
     public void Delete(string path) => disk.Delete(path);
 
+    public void DeleteWithoutWaiting(string path) => disk.DeleteWithoutWaiting(path);
+
     public void SyncFolder(string folder)
     {
         if (IsSettingUp)

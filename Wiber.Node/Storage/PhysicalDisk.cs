@@ -38,10 +38,22 @@ internal sealed class PhysicalDisk : IDisk
 
     public IDiskFile Open(string path) => PhysicalDiskFile.Open(FullName(path));
 
-    public void Rename(string from, string to) =>
-        PhysicalErrors.Translate(FullName(from), () => SharedFile.Move(FullName(from), FullName(to), overwrite: true));
+    public void Rename(string from, string to)
+    {
+        try
+        {
+            PhysicalErrors.Translate(FullName(to), () => SharedFile.Move(FullName(from), FullName(to), overwrite: true));
+        }
+        catch (FileAccessException e) when (!Exists(from))
+        {
+            // A network file system can report an error for a rename that took effect.
+            throw new StorageException(e.Message, e);
+        }
+    }
 
     public void Delete(string path) => PhysicalErrors.Translate(FullName(path), () => SharedFile.Delete(FullName(path)));
+
+    public void DeleteWithoutWaiting(string path) => PhysicalErrors.Translate(FullName(path), () => File.Delete(FullName(path)));
 
     public void SyncFolder(string folder) => Sync(FullName(folder));
 
@@ -168,7 +180,7 @@ internal sealed class PhysicalDiskFile : IDiskFile
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             handle?.Dispose();
-            throw PhysicalErrors.Of(path, e);
+            throw PhysicalErrors.OfAccess(path, e);
         }
     }
 
@@ -286,9 +298,12 @@ internal sealed class PhysicalDiskFile : IDiskFile
     }
 }
 
-/// <summary>Turns what the framework throws into the two exceptions of <see cref="IDisk"/>.</summary>
+/// <summary>Turns what the framework throws into the exceptions of <see cref="IDisk"/>.</summary>
 internal static class PhysicalErrors
 {
+    /// <summary>EIO, after which the effect of an operation is unknown.</summary>
+    private const int DeviceError = 5;
+
     public static void Translate(string path, Action action) => Translate(
         path,
         () =>
@@ -305,9 +320,15 @@ internal static class PhysicalErrors
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw Of(path, e);
+            throw OfAccess(path, e);
         }
     }
+
+    /// <summary>Translates the failure of an operation on a file name, as opposed to a read, write or sync.</summary>
+    public static StorageException OfAccess(string path, Exception e) =>
+        e is FileNotFoundException or DirectoryNotFoundException or { HResult: DeviceError } || DiskErrors.IsFull(e.HResult)
+            ? Of(path, e)
+            : new FileAccessException($"{path}: {e.Message}", e);
 
     public static StorageException Of(string path, Exception e) =>
         DiskErrors.IsFull(e.HResult)

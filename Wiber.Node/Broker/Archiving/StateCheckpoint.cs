@@ -48,15 +48,16 @@ internal sealed class StateCheckpoint
     /// <summary>Replaces the checkpoint with the state that was last written to the store.</summary>
     /// <exception cref="DiskFullException">The disk is full; the previous checkpoint remains.</exception>
     /// <exception cref="BrokerStoreFullException">The disk is full; the previous checkpoint remains.</exception>
+    /// <exception cref="FileAccessException">A file is locked; the previous checkpoint remains.</exception>
     public void Save(IBrokerStore store)
     {
-        using IBrokerSnapshot state = store.CreateSnapshot();
+        using IBrokerSnapshot state = CreateSnapshot(store);
         try
         {
             Write(state);
             _disk.Rename(TemporaryPath, StorageLayout.Checkpoint);
         }
-        catch (DiskFullException)
+        catch (StorageException exception) when (exception is DiskFullException or FileAccessException)
         {
             DeleteFile(TemporaryPath);
             throw;
@@ -68,8 +69,9 @@ internal sealed class StateCheckpoint
 
     public void Delete()
     {
-        DeleteFile(StorageLayout.Checkpoint);
+        // A corrupt checkpoint must not count, even if it cannot be deleted.
         Applied = LogIndex.Zero;
+        DeleteFile(StorageLayout.Checkpoint);
     }
 
     /// <summary>Verifies the whole checkpoint; returns whether it was corrupt.</summary>
@@ -113,6 +115,18 @@ internal sealed class StateCheckpoint
         {
             Delete();
             return false;
+        }
+    }
+
+    private static IBrokerSnapshot CreateSnapshot(IBrokerStore store)
+    {
+        try
+        {
+            return store.CreateSnapshot();
+        }
+        catch (BrokerStoreException exception) when (exception.IsFileUnavailable)
+        {
+            throw new FileAccessException($"cannot copy the state store: {exception.InnerException?.Message}", exception);
         }
     }
 

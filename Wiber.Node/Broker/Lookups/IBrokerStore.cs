@@ -84,7 +84,11 @@ internal interface IBrokerStore : IDisposable
 /// <summary>
 /// The broker's lookups cannot be read or written. The node cannot go on: it would not know duplicates any more.
 /// </summary>
-internal class BrokerStoreException(string message, Exception? innerException = null) : Exception(message, innerException);
+internal class BrokerStoreException(string message, Exception? innerException = null) : Exception(message, innerException)
+{
+    /// <summary>Whether a file could not be accessed, which does not imply that the store is corrupt.</summary>
+    public bool IsFileUnavailable { get; init; }
+}
 
 /// <summary>
 /// There is no room for the broker's lookups. Nothing was changed; unlike every other failure this one passes when someone makes

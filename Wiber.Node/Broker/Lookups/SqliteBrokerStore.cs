@@ -316,7 +316,11 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
         : new BrokerStoreException(
             $"{_files.Main}: {exception.Message}. If the error persists, stop the node and delete this file; "
             + "the node rebuilds it at the next start.",
-            exception);
+            exception)
+        {
+            IsFileUnavailable =
+                exception is IOException or UnauthorizedAccessException or SqliteException { SqliteErrorCode: raw.SQLITE_CANTOPEN },
+        };
 
     /// <summary>SQLite has another word for it where it makes the index of its write-ahead log.</summary>
     private static bool IsFull(Exception exception) => exception switch

@@ -137,8 +137,10 @@ internal sealed class SnapshotSource(ILogReader log, IBrokerStore store, Func<ul
 
     private void Close()
     {
-        _open?.Dispose();
+        // The copy is closed even if its file cannot be deleted.
+        IBrokerSnapshot? open = _open;
         _open = null;
+        open?.Dispose();
     }
 }
 

@@ -14,6 +14,7 @@ internal sealed class ArchiveJob : IAsyncDisposable
     private readonly ReplicaLoop _loop;
     private readonly ArchivePeers _peers;
     private readonly ArchivePacer _pacer;
+    private readonly RetryLog _retries;
     private readonly Action<Exception> _onFatal;
     private readonly CancellationTokenSource _stop = new();
     private readonly AutoResetEvent _woken = new(false);
@@ -27,6 +28,7 @@ internal sealed class ArchiveJob : IAsyncDisposable
     public ArchiveJob(ArchiverParts parts, ReplicaLoop loop, ArchivePeers peers, Action<Exception> onFatal)
     {
         _loop = loop;
+        _retries = new RetryLog("archive", parts.Logger);
         _peers = peers;
         _onFatal = onFatal;
         _pacer = new ArchivePacer(
@@ -67,7 +69,7 @@ internal sealed class ArchiveJob : IAsyncDisposable
             while (!_stop.IsCancellationRequested)
             {
                 _pacer.Begin();
-                if (!Archiver.Run(Environment.TickCount64))
+                if (!TryRun())
                 {
                     _woken.WaitOne(Interval);
                 }
@@ -82,6 +84,22 @@ internal sealed class ArchiveJob : IAsyncDisposable
 #pragma warning restore CA1031
         {
             _onFatal(exception);
+        }
+    }
+
+    private bool TryRun()
+    {
+        try
+        {
+            bool hasWorked = Archiver.Run(Environment.TickCount64);
+            _retries.Record(null, Environment.TickCount64);
+            return hasWorked;
+        }
+        catch (Exception exception) when (FailurePolicy.IsTransient(exception))
+        {
+            _retries.Record(exception, Environment.TickCount64);
+            _stop.Token.WaitHandle.WaitOne(FailurePolicy.RetryMs);
+            return false;
         }
     }
 

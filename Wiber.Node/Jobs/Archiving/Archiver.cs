@@ -17,6 +17,7 @@ internal sealed class Archiver
     private readonly LogArchiver _log;
     private readonly LogRelease _release;
     private readonly ArchiveCleaner _cleaner;
+    private readonly RetryLog _deletions;
     private (LogIndex At, ulong LastFileId) _reclaim;
     private ulong _wanted;
 
@@ -24,6 +25,7 @@ internal sealed class Archiver
     {
         _rewriter = new RangeRewriter(parts);
         _parts = parts;
+        _deletions = new RetryLog("deleting archive files", parts.Logger);
         _repair = new ArchiveRepair(parts, _rewriter);
         _log = new LogArchiver(parts, _rewriter);
         _release = new LogRelease(parts);
@@ -79,7 +81,8 @@ internal sealed class Archiver
     public bool Run(long nowMs)
     {
         bool hasWorked = _repair.CatchUp(FindWanted(), nowMs) | _repair.Repair(nowMs);
-        _parts.Archive.DeleteReplaced(ignoresPins: _parts.Archive.PinnedBytes > 0 && _parts.Space is { IsAtReserve: true });
+        bool ignoresPins = _parts.Archive.PinnedBytes > 0 && _parts.Space is { IsAtReserve: true };
+        _deletions.Record(_parts.Archive.DeleteReplaced(ignoresPins), nowMs);
         if (!_parts.Broker.HasArchive)
         {
             return hasWorked;

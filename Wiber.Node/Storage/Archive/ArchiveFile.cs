@@ -172,7 +172,7 @@ internal sealed class ArchiveFile : IDisposable
 
     public void Dispose() => _file?.Dispose();
 
-    private static ArchiveFile Lost(IDisk disk, ListedFile listed, string reason)
+    public static ArchiveFile Lost(IDisk disk, ListedFile listed, string reason)
     {
         var lost = new ArchiveFile(disk, listed, null, []);
         lost._corruption = $"{lost.FullName}: {reason}";

@@ -53,13 +53,14 @@ internal sealed record ArchiveManifest(LogIndex Through, IReadOnlyList<ListedFil
 
     /// <summary>Replaces the manifest atomically and durably.</summary>
     /// <exception cref="DiskFullException">The disk is full; the previous manifest remains.</exception>
+    /// <exception cref="FileAccessException">A file is locked; the previous manifest remains.</exception>
     public void Save(IDisk disk)
     {
         try
         {
             SmallFile.Create(disk, Path, Encode());
         }
-        catch (DiskFullException) when (disk.Exists(TemporaryPath))
+        catch (StorageException exception) when (exception is DiskFullException or FileAccessException && disk.Exists(TemporaryPath))
         {
             disk.Delete(TemporaryPath);
             throw;

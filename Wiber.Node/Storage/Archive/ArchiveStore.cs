@@ -88,7 +88,7 @@ internal sealed class ArchiveStore : IDisposable
             _hasManifest = true;
         }
 
-        return new ArchiveWriter(_disk, new ListedFile(++_lastId, after, through, 0), pace);
+        return new ArchiveWriter(_disk, new ListedFile(++_lastId, after, through, 0), pace, Discard);
     }
 
     /// <summary>Completes a file and publishes it. It replaces the files in its range, none of which may extend beyond it.</summary>
@@ -135,7 +135,8 @@ internal sealed class ArchiveStore : IDisposable
 
     /// <summary>Deletes replaced files that are no longer pinned.</summary>
     /// <param name="ignoresPins">Deletes pinned ones too; reading them then throws <see cref="ObjectDisposedException"/>.</param>
-    public void DeleteReplaced(bool ignoresPins = false)
+    /// <returns>The first error, or null. The next call retries the files that could not be deleted.</returns>
+    public StorageException? DeleteReplaced(bool ignoresPins = false)
     {
         List<ArchiveFile> unused;
         lock (_gate)
@@ -144,13 +145,21 @@ internal sealed class ArchiveStore : IDisposable
             _replaced.RemoveAll(unused.Contains);
         }
 
-        foreach (ArchiveFile file in unused.Where(file => !TryDelete(file)))
+        StorageException? failure = null;
+        foreach (ArchiveFile file in unused)
         {
-            lock (_gate)
+            try
             {
-                _replaced.Add(file);
+                Delete(file);
+            }
+            catch (StorageException exception)
+            {
+                failure ??= exception;
+                QueueDeletion(file);
             }
         }
+
+        return failure;
     }
 
     public void Dispose()
@@ -168,22 +177,27 @@ internal sealed class ArchiveStore : IDisposable
     /// Fails while another program, such as a virus scanner, has the file open. The deletion is not synced: a file that returns
     /// after a power loss is not in the manifest, so the next start deletes it.
     /// </summary>
-    private bool TryDelete(ArchiveFile file)
+    private void Delete(ArchiveFile file)
     {
         file.Dispose();
-        try
+        if (_disk.Exists(file.Listed.Path))
         {
-            if (_disk.Exists(file.Listed.Path))
-            {
-                _disk.Delete(file.Listed.Path);
-            }
+            _disk.Delete(file.Listed.Path);
+        }
+    }
 
-            return true;
-        }
-        catch (StorageException)
+    private void QueueDeletion(ArchiveFile file)
+    {
+        lock (_gate)
         {
-            return false;
+            _replaced.Add(file);
         }
+    }
+
+    private void Discard(ListedFile unpublished)
+    {
+        QueueDeletion(ArchiveFile.Lost(_disk, unpublished, "the file was not published"));
+        DeleteReplaced();
     }
 
     private void Switch(ArchiveView next)

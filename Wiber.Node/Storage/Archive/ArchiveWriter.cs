@@ -6,7 +6,8 @@ namespace Wiber.Node.Storage.Archive;
 /// <param name="disk">The node's folder.</param>
 /// <param name="listed">The file's id and range.</param>
 /// <param name="pace">Called after each block that is written or verified. It may sleep, or throw to cancel.</param>
-internal sealed class ArchiveWriter(IDisk disk, ListedFile listed, Action pace) : IDisposable
+/// <param name="discard">Deletes the file if it was not published.</param>
+internal sealed class ArchiveWriter(IDisk disk, ListedFile listed, Action pace, Action<ListedFile> discard) : IDisposable
 {
     private const int WriteBytes = 512 * 1024;
 
@@ -87,7 +88,7 @@ internal sealed class ArchiveWriter(IDisk disk, ListedFile listed, Action pace) 
         {
             saveManifest();
         }
-        catch (DiskFullException)
+        catch (StorageException exception) when (exception is DiskFullException or FileAccessException)
         {
             // After any other failure the new manifest may be in place, so the next start decides whether the file is needed.
             _isPublished = false;
@@ -101,7 +102,7 @@ internal sealed class ArchiveWriter(IDisk disk, ListedFile listed, Action pace) 
         if (!_isPublished && _output is not null)
         {
             _completed?.Dispose();
-            disk.Delete(Listed.Path);
+            discard(Listed);
         }
     }
 

@@ -32,6 +32,9 @@ internal sealed partial class SimulatedDisk : IDisk
     /// </summary>
     public int? FullAt { get; set; }
 
+    /// <summary>Decides, for the path of each create, open, rename and delete, whether another program has locked the file.</summary>
+    public Func<string, bool>? IsLocked { get; set; }
+
     /// <summary>How often files were written.</summary>
     public int FileWrites { get; private set; }
 
@@ -221,6 +224,7 @@ internal sealed partial class SimulatedDisk : IDisk
         lock (_lock)
         {
             ThrowIfDown();
+            ThrowIfLocked(path);
             ThrowIfFullNow(path);
             long others = _names.Where(pair => pair.Key != path).Sum(pair => BytesOf(pair.Value));
             if (ReservesSpace && others + bytes > CapacityBytes)
@@ -243,6 +247,7 @@ internal sealed partial class SimulatedDisk : IDisk
         lock (_lock)
         {
             ThrowIfDown();
+            ThrowIfLocked(path);
             return new File(this, path, Find(path));
         }
     }
@@ -253,6 +258,7 @@ internal sealed partial class SimulatedDisk : IDisk
         {
             ThrowIfDown();
             FileContent content = Find(from);
+            ThrowIfLocked(to);
             ThrowIfFullNow(from);
             Operate($"renaming {from}", () => Change(new NameChange(from, to, content)));
         }
@@ -264,6 +270,7 @@ internal sealed partial class SimulatedDisk : IDisk
         {
             ThrowIfDown();
             FileContent content = Find(path);
+            ThrowIfLocked(path);
             Operate($"deleting {path}", () => Change(new NameChange(path, null, content)));
         }
     }
@@ -322,6 +329,14 @@ internal sealed partial class SimulatedDisk : IDisk
             BeginOperation();
             damage?.Invoke();
             throw new DiskFullException($"{path}: simulated lack of space");
+        }
+    }
+
+    private void ThrowIfLocked(string path)
+    {
+        if (IsLocked?.Invoke(path) == true)
+        {
+            throw new FileAccessException($"{path}: simulated lock");
         }
     }
 
