@@ -16,6 +16,7 @@ using Wiber.Node.Host.Figures;
 using Wiber.Node.Jobs;
 using Wiber.Node.Jobs.Archiving;
 using Wiber.Node.Jobs.Delays;
+using Wiber.Node.Jobs.Retention;
 using Wiber.Node.Metrics;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
@@ -50,11 +51,8 @@ internal sealed class NodeServices : IAsyncDisposable
     private readonly RoleLog _roles;
     private readonly Founder _founder;
     private readonly SnapshotSource _snapshots;
-    private readonly RetentionJob _retention;
-    private readonly GroupSessionWatch _groupSessionWatch;
-    private readonly TransactionWatch _transactionWatch;
-    private readonly VersionRaiser _versionRaiser;
-    private readonly DelayedDelivery _delays;
+    private readonly JobRunner _jobs;
+    private readonly EntryAgeWatch _ages;
     private readonly ILogger _logger;
 
     private NodeServices(
@@ -112,6 +110,8 @@ internal sealed class NodeServices : IAsyncDisposable
         HybridClock clock = Recovery.CreateClock(log, synchronized.Read);
         Clocks = CreateClocks(cluster, self, synchronized, clock, addresses, onFatal);
         PersistentState state = Recovery.TakeState(log, broker, restoredTo);
+        var delaySignal = new JobSignal();
+        var delays = new DelayedDelivery(synchronized.Read, delaySignal.Set);
         var replica = new Node.Replica.Replica(
             CreateCore(cluster, self, state, clock, through => _archiving!.TryCover(through)),
             output,
@@ -122,16 +122,17 @@ internal sealed class NodeServices : IAsyncDisposable
                 _roles.Write(change);
                 Clocks.NoteRole(change);
                 log.ExpectsReaders = change.Role == Role.Leader;
-                _delays?.Wake();
+                delays.Wake();
             });
         Loop = new ReplicaLoop(replica, TimeSpan.FromMilliseconds(TickMs), EndRound, GoOn, onFatal);
         _storage = new StorageThread(log, WriteOptions, Loop.ReportDurable, onFatal, room.Note, Loop.ReportPrefixRemoved);
         output.Attach(Loop, _storage);
+        _jobs = new JobRunner(Loop.TryPropose, _logger, onFatal);
         _archiving = new ArchiveJob(
             new ArchiverParts(broker, _brokerStore, log, archive, checkpoint, _logger) { Space = space },
             Loop,
             new ArchivePeers(self, Loop, Peers, addresses, PeerClient, _logger),
-            onFatal);
+            _jobs.Stopping);
         var groupSessions = new GroupSessions(
             broker.Groups, () => Environment.TickCount64, (long)GroupSessionWatch.PauseMax.TotalMilliseconds);
         var budget = new DiskBudget();
@@ -139,7 +140,6 @@ internal sealed class NodeServices : IAsyncDisposable
             new DiskWatchParts(self, space, () => room.IsFull, _archiving.Archiver, broker, Loop, Peers, PeerClient, addresses),
             budget,
             _logger);
-        _delays = new DelayedDelivery(broker, Loop, synchronized, budget, _logger, onFatal);
         var backups = new BackupSource(log, archive, _archiving.Archiver, _storage, _brokerStore, broker, identity);
         var leadership = new Leadership(Loop, addresses, cluster.Raft.ElectionTimeoutMsMax);
         var admission = new AdmissionControl(
@@ -178,12 +178,12 @@ internal sealed class NodeServices : IAsyncDisposable
                 ? new Authenticator(tokenStore, tokenLoader, stall, admission.Audit, cluster.Raft.ElectionTimeoutMsMax)
                 : null,
             TokenPeers = tokenPeers,
-            Delays = _delays,
+            Delays = delays,
             Admission = admission,
             Proposer = proposer,
             ProducerIds = new ProducerIds(broker, Loop, proposer, addresses, PeerClient),
         };
-        _transactionWatch = new TransactionWatch(broker, Loop, _logger, onFatal);
+        var transactions = new TransactionWatch(broker, () => Loop.Status, _logger);
         Context.Metrics.Add(
         [
             .. ProcessMetrics.Of(node.Id, cluster.Name),
@@ -192,19 +192,31 @@ internal sealed class NodeServices : IAsyncDisposable
             .. DiskMetrics.Of(space, budget, node.DataDirectory),
             .. UsageMetrics.Of(Context.Usage, Context.Archiver, broker),
             .. BrokerMetrics.Of(broker, Applier, () => Clocks.Clock.Read().TimeUs),
-            .. TransactionMetrics.Of(broker, _transactionWatch),
+            .. TransactionMetrics.Of(broker, transactions),
             .. ClockMetrics.Of(Clocks),
             .. TlsMetrics.Of(security.Tls),
+            JobMetrics.Of(_jobs),
         ]);
-        var ages = new EntryAgeWatch(disk, broker, log, clock, synchronized);
-        _retention = new RetentionJob(
-            new RetentionJobParts(
-                broker, _brokerStore, log, _storage, Loop, _snapshots, backups.Hold, ages, _archiving.Archiver, space, budget),
-            () => new RetentionLimits(settings.Log.RetentionBytes, settings.Log.RetentionMs),
-            _logger,
-            onFatal);
-        _groupSessionWatch = new GroupSessionWatch(groupSessions, Loop, _logger, onFatal);
-        _versionRaiser = new VersionRaiser(broker, Loop, Peers, _logger, onFatal);
+        _ages = new EntryAgeWatch(disk, broker, log, clock, synchronized.Read, () => synchronized.Source.MonotonicUs);
+        var retention = new RetentionParts(broker, log, _snapshots, backups.Hold, _ages, _logger)
+        {
+            Status = () => Loop.Status,
+            Limits = () => new RetentionLimits(settings.Log.RetentionBytes, settings.Log.RetentionMs),
+            FlushState = _brokerStore.Flush,
+            Archived = () => _archiving.Archiver.Removable,
+            IsReclaiming = () => _archiving.Archiver.IsReclaiming,
+            IsAtReserve = () => space.IsAtReserve,
+            IsDiskFull = () => budget.FullDisk is not null,
+            RequestRemovePrefix = _storage.RequestRemovePrefix,
+        };
+        _jobs.Add([diskWatch]);
+        _jobs.Add(retention.CreateJobs());
+        _jobs.AddOnDedicatedThread(_archiving, _archiving.Signal);
+        _jobs.Add([Context.Usage]);
+        _jobs.Add([new GroupSessionWatch(groupSessions, () => Loop.Status, _logger)]);
+        _jobs.Add([transactions]);
+        _jobs.Add([new VersionRaiser(broker, () => Loop.Status, () => VersionRaiser.AllowedBy(Peers.CommonVersion), _logger)]);
+        _jobs.Add([new DelayedDeliveryJob(broker, () => Loop.Status, delays, budget, _logger)], delaySignal);
         _founder = new Founder(cluster, self, state.RestoredTo, Loop, Peers, PeerClient, _logger, onFatal);
     }
 
@@ -261,13 +273,7 @@ internal sealed class NodeServices : IAsyncDisposable
         Clocks.Start();
         Context.Disk.Start();
         _founder.Start();
-        _retention.Start();
-        _archiving.Start();
-        Context.Usage.Start();
-        _groupSessionWatch.Start();
-        _transactionWatch.Start();
-        _versionRaiser.Start();
-        _delays.Start();
+        _jobs.Start();
         Context.Stall.Start();
         Context.Tokens?.Start(Context.OnFatal);
     }
@@ -279,16 +285,11 @@ internal sealed class NodeServices : IAsyncDisposable
     {
         await (Context.Tokens?.DisposeAsync() ?? ValueTask.CompletedTask);
         await Context.Stall.DisposeAsync();
-        await Context.Usage.DisposeAsync();
-        await _delays.DisposeAsync();
-        await _versionRaiser.DisposeAsync();
-        await _groupSessionWatch.DisposeAsync();
-        await _transactionWatch.DisposeAsync();
-        await _retention.DisposeAsync();
+        await _jobs.DisposeAsync();
+        _ages.Save();
         await _founder.DisposeAsync();
         await Context.Disk.DisposeAsync();
         await Loop.DisposeAsync();
-        await _archiving.DisposeAsync();
         await Clocks.DisposeAsync();
         PeerClient.Dispose();
         await Peers.DisposeAsync();

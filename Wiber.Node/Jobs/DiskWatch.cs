@@ -12,7 +12,7 @@ namespace Wiber.Node.Jobs;
 /// Measures this node's disk, polls the other voters for theirs, and keeps the <see cref="DiskBudget"/> current. Followers do so
 /// too, so that a new leader knows the budget from its first request.
 /// </summary>
-internal sealed class DiskWatch(DiskWatchParts parts, DiskBudget budget, ILogger logger) : IAsyncDisposable
+internal sealed class DiskWatch(DiskWatchParts parts, DiskBudget budget, ILogger logger) : IJob, IAsyncDisposable
 {
     /// <summary>Peers are polled when they connect, at every fifth tick, and by the leader at every tick while a disk is low.</summary>
     private const int PollTicks = 5;
@@ -24,8 +24,6 @@ internal sealed class DiskWatch(DiskWatchParts parts, DiskBudget budget, ILogger
 
     private const long WarningIntervalMs = 60 * 60 * 1000;
 
-    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(200);
-
     private readonly CancellationTokenSource _stop = new();
     private readonly Lock _gate = new();
     private readonly Dictionary<NodeId, (PeerDisk Disk, long ReceivedMs)> _reports = [];
@@ -34,7 +32,11 @@ internal sealed class DiskWatch(DiskWatchParts parts, DiskBudget budget, ILogger
     private readonly DiskRecovery _recovery = new();
     private bool _wasRejecting;
     private long _nextWarningMs;
-    private Task _run = Task.CompletedTask;
+    private long _tick;
+
+    public string Name => "disk_watch";
+
+    public int IntervalMs => 200;
 
     public DiskBudget Budget => budget;
 
@@ -55,12 +57,12 @@ internal sealed class DiskWatch(DiskWatchParts parts, DiskBudget budget, ILogger
             $"the disk of node {voter.Id} is full ({disk.FreeBytes >> 20} MiB free, {disk.ReserveBytes >> 20} MiB reserved{lag})");
     }
 
+    /// <summary>Sets the budget before the node accepts its first request.</summary>
     public void Start()
     {
         parts.Space.Maintain();
         Update();
         budget.MeasurementDue += UpdateIfFull;
-        _run = Task.Run(RunAsync);
     }
 
     /// <summary>Measures this node's disk.</summary>
@@ -87,31 +89,20 @@ internal sealed class DiskWatch(DiskWatchParts parts, DiskBudget budget, ILogger
     public async ValueTask DisposeAsync()
     {
         await _stop.CancelAsync();
-        await _run;
         await Task.WhenAll(_polls.Values);
         _stop.Dispose();
     }
 
-    private async Task RunAsync()
+    public IEnumerable<ProposalBatch> Run(long nowMs)
     {
-        using var timer = new PeriodicTimer(Interval);
-        try
+        if (++_tick % MaintenanceTicks == 0 && !parts.IsWaitingForSpace())
         {
-            for (long tick = 1; await timer.WaitForNextTickAsync(_stop.Token); tick++)
-            {
-                if (tick % MaintenanceTicks == 0 && !parts.IsWaitingForSpace())
-                {
-                    parts.Space.Maintain();
-                }
+            parts.Space.Maintain();
+        }
 
-                bool isAnyLow = Update();
-                PollVoters(isDue: tick % PollTicks == 0 || (isAnyLow && parts.Loop.Status.Role == Role.Leader));
-            }
-        }
-        catch (OperationCanceledException) when (_stop.IsCancellationRequested)
-        {
-            // The node stops.
-        }
+        bool isAnyLow = Update();
+        PollVoters(isDue: _tick % PollTicks == 0 || (isAnyLow && parts.Loop.Status.Role == Role.Leader));
+        return [];
     }
 
     /// <summary>Each voter has at most one request in flight, so a silent one delays no other.</summary>

@@ -13,7 +13,7 @@ namespace Wiber.Node.Jobs;
 /// Keeps an eye on entries whose times are ahead of the clock, and tells retention how old entries are. Every node does, for any
 /// may be the next leader, which decides what goes.
 /// </summary>
-internal sealed class EntryAgeWatch
+internal sealed class EntryAgeWatch : IJob
 {
     /// <summary>Where times are ahead by less, as they are for a moment under much load, the clock is exact enough.</summary>
     private const long AheadUsMin = 1_000_000;
@@ -27,33 +27,37 @@ internal sealed class EntryAgeWatch
     private readonly MessageBroker _broker;
     private readonly LogStore _log;
     private readonly HybridClock _times;
-    private readonly SynchronizedClock _clock;
+    private readonly Func<ClockReading> _clusterTime;
+    private readonly Func<long> _monotonicUs;
     private readonly EntryAges _ages;
     private long _savedUs;
 
-    public EntryAgeWatch(IDisk disk, MessageBroker broker, LogStore log, HybridClock times, SynchronizedClock clock)
+    public EntryAgeWatch(
+        IDisk disk, MessageBroker broker, LogStore log, HybridClock times, Func<ClockReading> clusterTime, Func<long> monotonicUs)
     {
         _disk = disk;
         _broker = broker;
         _log = log;
         _times = times;
-        _clock = clock;
-        _savedUs = clock.Source.MonotonicUs;
+        _clusterTime = clusterTime;
+        _monotonicUs = monotonicUs;
+        _savedUs = monotonicUs();
         _ages = new EntryAges(EntryAgesFile.Read(disk, _savedUs));
     }
+
+    public string Name => "entry_ages";
 
     /// <inheritdoc cref="EntryAges.FindExpired"/>
     public long FindExpired(long ageMs)
     {
-        ClockReading reading = _clock.Read();
-        return _ages.FindExpired(ageMs, reading.BoundUs is null ? null : reading.TimeUs, _clock.Source.MonotonicUs);
+        ClockReading reading = _clusterTime();
+        return _ages.FindExpired(ageMs, reading.BoundUs is null ? null : reading.TimeUs, _monotonicUs());
     }
 
-    /// <summary>To be called every second.</summary>
-    public void Look()
+    public IEnumerable<ProposalBatch> Run(long nowMs)
     {
-        long nowUs = _clock.Source.MonotonicUs;
-        long aheadUs = _clock.Read().TimeUs + AheadUsMin;
+        long nowUs = _monotonicUs();
+        long aheadUs = _clusterTime().TimeUs + AheadUsMin;
         if (_times.LatestUs > aheadUs && TimeOf(_broker.AppliedIndex) is { } latestUs && latestUs > aheadUs)
         {
             _ages.Note(latestUs, nowUs);
@@ -63,6 +67,8 @@ internal sealed class EntryAgeWatch
         {
             Save();
         }
+
+        return [];
     }
 
     /// <summary>Writes down what is known, for the next start.</summary>
@@ -73,7 +79,7 @@ internal sealed class EntryAgeWatch
             return;
         }
 
-        _savedUs = _clock.Source.MonotonicUs;
+        _savedUs = _monotonicUs();
         try
         {
             // Archived messages are older than the log, and retention may still need their ages.

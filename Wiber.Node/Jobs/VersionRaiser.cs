@@ -7,15 +7,18 @@ namespace Wiber.Node.Jobs;
 
 /// <summary>
 /// On the leader, raises the <see cref="ClusterVersion"/> as soon as every member has said that it knows the newer one. A member
-/// that is away has said nothing: it may come back with an older build. Ends when the cluster has what this build knows.
+/// that is away has said nothing: it may come back with an older build.
 /// </summary>
-internal sealed class VersionRaiser(
-    MessageBroker broker, ReplicaLoop loop, PeerNetwork peers, ILogger logger, Action<Exception> onFatal) : IAsyncDisposable
+internal sealed class VersionRaiser(MessageBroker broker, Func<ReplicaStatus> status, Func<int> allowedVersion, ILogger logger) : IJob
 {
-    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(100);
+    private const int ActiveIntervalMs = 100;
 
-    private readonly CancellationTokenSource _stop = new();
-    private Task _run = Task.CompletedTask;
+    /// <summary>At the newest version, a round only keeps the last-success metric current.</summary>
+    private const int IdleIntervalMs = 60_000;
+
+    public string Name => "cluster_version";
+
+    public int IntervalMs { get; private set; }
 
     /// <summary>What a cluster may have whose members all know a <see cref="MessageVersion"/>.</summary>
     public static int AllowedBy(ushort messageVersion) => messageVersion switch
@@ -25,47 +28,19 @@ internal sealed class VersionRaiser(
         _ => ClusterVersion.First,
     };
 
-    public void Start() => _run = Task.Run(RunAsync);
-
-    public async ValueTask DisposeAsync()
+    public IEnumerable<ProposalBatch> Run(long nowMs)
     {
-        await _stop.CancelAsync();
-        await _run;
-        _stop.Dispose();
-    }
-
-    private async Task RunAsync()
-    {
-        using var timer = new PeriodicTimer(Interval);
-        try
+        IntervalMs = broker.ClusterVersion < ClusterVersion.Newest ? ActiveIntervalMs : IdleIntervalMs;
+        int version = status().Role == Role.Leader ? allowedVersion() : ClusterVersion.First;
+        if (version <= broker.ClusterVersion)
         {
-            while (broker.ClusterVersion < ClusterVersion.Newest)
-            {
-                int allowed = loop.Status.Role == Role.Leader ? AllowedBy(peers.CommonVersion) : ClusterVersion.First;
-                if (allowed > broker.ClusterVersion)
-                {
-                    await RaiseAsync(allowed);
-                }
+            yield break;
+        }
 
-                await timer.WaitForNextTickAsync(_stop.Token);
-            }
-        }
-        catch (OperationCanceledException) when (_stop.IsCancellationRequested)
-        {
-            // The node stops.
-        }
-        catch (InvariantException exception)
-        {
-            onFatal(exception);
-        }
-    }
-
-    private async Task RaiseAsync(int version)
-    {
-        // Refused or not known: then it is asked for again, and counts once.
-        var pending = new PendingProposal(Proposal.Of(EntryKind.Command, new RaiseVersion(version, broker.RestoredTo).Encode()));
-        if (loop.TryPropose(pending)
-            && (await pending.Task.AsTask().WaitAsync(_stop.Token)).Outcome?.Status == ApplyStatus.VersionRaised)
+        // The command is idempotent, so the next round can repeat it after a failure.
+        var batch = ProposalBatch.Of(new RaiseVersion(version, broker.RestoredTo));
+        yield return batch;
+        if (batch.Results is [{ Outcome.Status: ApplyStatus.VersionRaised }])
         {
             logger.LogInformation(
                 "VERSION -> raised the cluster version to {Version}, which all nodes support; "

@@ -14,7 +14,7 @@ internal static class TransactionMetrics
             "wiber.transactions.oldest",
             MetricUnit.Seconds,
             "The age of the oldest open transaction; 0 if there is none.",
-            () => watch.OldestAge.TotalSeconds),
+            () => watch.OldestAge(Environment.TickCount64).TotalSeconds),
         Metric.Gauge(
             "wiber.transactions.ranges",
             MetricUnit.Count,

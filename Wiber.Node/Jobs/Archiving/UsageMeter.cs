@@ -10,17 +10,20 @@ namespace Wiber.Node.Jobs.Archiving;
 /// Measures the live and on-disk bytes of this node every second, so that the cost of a request does not grow with the data. A
 /// small node is also measured on request, and so reports a message as soon as it is stored. Thread-safe.
 /// </summary>
-internal sealed class UsageMeter(MessageBroker broker, LogStore log, Archiver archiver) : IAsyncDisposable
+internal sealed class UsageMeter(MessageBroker broker, LogStore log, Archiver archiver) : IJob
 {
     /// <summary>A request triggers a measurement only up to this many partitions, segments and archive files together.</summary>
     private const int OnRequestPartsMax = 1_000;
 
-    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
+    private const int MeasureIntervalMs = 1_000;
 
     private readonly Lock _gate = new();
     private readonly LogTally _tally = new();
     private volatile Measurement? _last;
-    private Timer? _timer;
+
+    public string Name => "usage";
+
+    public int IntervalMs => _last is null ? 0 : MeasureIntervalMs;
 
     /// <summary>The usage of each topic, by its number. A topic that is newer than the measurement is missing.</summary>
     public IReadOnlyDictionary<int, SpaceUsage> Topics => Read().Topics;
@@ -47,9 +50,11 @@ internal sealed class UsageMeter(MessageBroker broker, LogStore log, Archiver ar
         ((follower.SnapshotBytesTotal - follower.SnapshotBytesSent) ?? 0)
         + Math.Max(0, log.Spans.Sum(span => span.BytesAfter(follower.Match) - span.BytesAfter(commitIndex)));
 
-    public void Start() => _timer = new Timer(_ => Measure(), null, TimeSpan.Zero, Interval);
-
-    public ValueTask DisposeAsync() => _timer?.DisposeAsync() ?? ValueTask.CompletedTask;
+    public IEnumerable<ProposalBatch> Run(long nowMs)
+    {
+        Measure();
+        return [];
+    }
 
     private Measurement Read() => _last is { Parts: > OnRequestPartsMax } last ? last : Measure();
 

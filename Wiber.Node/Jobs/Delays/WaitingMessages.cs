@@ -5,7 +5,6 @@ using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
-using Wiber.Node.Replica;
 using PartitionDescription = Wiber.Node.Broker.Topics.PartitionDescription;
 using TopicDescription = Wiber.Node.Broker.Topics.TopicDescription;
 
@@ -16,7 +15,7 @@ namespace Wiber.Node.Jobs.Delays;
 /// <see cref="ClusterVersion.Archive"/>, it also copies messages that wait for long to the end of the topic, so that they hold
 /// neither the log nor too many holes.
 /// </summary>
-internal sealed class WaitingMessages(MessageBroker broker, ReplicaLoop loop, CancellationToken stopping)
+internal sealed class WaitingMessages(MessageBroker broker)
 {
     private const int PageMessagesMax = 1_000;
     private const int PageBytesMax = 1024 * 1024;
@@ -29,12 +28,15 @@ internal sealed class WaitingMessages(MessageBroker broker, ReplicaLoop loop, Ca
 
     private TopicDescription? Topic => broker.FindTopic(PlannedDelivery.WaitingTopic);
 
-    /// <summary>Removes messages that are done; false if that is not known of all.</summary>
-    public async Task<bool> RemoveAsync(IEnumerable<DuePlace> done)
+    /// <summary>Whether a completed <see cref="PlanRemoval"/> is known to have removed all of its messages.</summary>
+    public static bool IsRemoved(ProposalBatch removal) => removal.Results.All(result => result.Outcome?.Status
+        is ApplyStatus.Trimmed or ApplyStatus.MessageDeleted or ApplyStatus.UnknownOffset or ApplyStatus.UnknownTopic);
+
+    public ProposalBatch PlanRemoval(IEnumerable<DuePlace> done)
     {
         if (Topic is not { } topic)
         {
-            return true;
+            return new ProposalBatch();
         }
 
         HashSet<long> offsets = [.. done.Select(place => place.Offset)];
@@ -50,10 +52,7 @@ internal sealed class WaitingMessages(MessageBroker broker, ReplicaLoop loop, Ca
             commands = commands.Append(new TrimPartitions([new PartitionBeginning(topic.Number, 0, first)]));
         }
 
-        IReadOnlyList<ProposalResult> results = await ProposeAsync(
-            [.. commands.Select(command => Proposal.Of(EntryKind.Command, command.Encode()))]);
-        return results.All(result => result.Outcome?.Status
-            is ApplyStatus.Trimmed or ApplyStatus.MessageDeleted or ApplyStatus.UnknownOffset or ApplyStatus.UnknownTopic);
+        return new ProposalBatch(ProposalBatch.Encode(commands)) { IsAtomic = true };
     }
 
     /// <summary>Whether, without an archive, the oldest messages keep too many holes or have held the log for too long.</summary>
@@ -64,12 +63,12 @@ internal sealed class WaitingMessages(MessageBroker broker, ReplicaLoop loop, Ca
             || (broker.Read(topic.Name, 0, partition.FirstOffset, 1, 1).Messages is [var oldest]
                 && nowUs - oldest.TimestampUs >= HeldUsMax));
 
-    /// <summary>Moves a page of the oldest messages to the end of the topic; returns whether it did.</summary>
-    public async Task<bool> RenewAsync()
+    /// <summary>Moves a page of the oldest messages to the end of the topic, and invokes the callback on success.</summary>
+    public IEnumerable<ProposalBatch> Renew(Action onRenewed)
     {
         if (Topic is not { } topic)
         {
-            return false;
+            yield break;
         }
 
         ReadResult page = broker.Read(topic.Name, 0, topic.Partitions[0].FirstOffset, PageMessagesMax, PageBytesMax);
@@ -91,34 +90,21 @@ internal sealed class WaitingMessages(MessageBroker broker, ReplicaLoop loop, Ca
                 Invariant.Require(isAdded);
             }
 
-            if (await ProposeAsync([Proposal.Of(EntryKind.Messages, copies.Body.Span)]) is not [{ Outcome.IsStored: true }])
+            var copy = new ProposalBatch(Proposal.Of(EntryKind.Messages, copies.Body.Span));
+            yield return copy;
+            if (copy.Results is not [{ Outcome.IsStored: true }])
             {
-                return false;
+                yield break;
             }
         }
 
         // If this does not come into the log, both are delivered, under one id.
-        var trim = new TrimPartitions([new PartitionBeginning(topic.Number, 0, page.NextOffset)]);
-        return await ProposeAsync([Proposal.Of(EntryKind.Command, trim.Encode())]) is [{ Outcome.Status: ApplyStatus.Trimmed }];
-    }
-
-    /// <summary>Appends proposals all or none and waits until they end; a refused one has no outcome.</summary>
-    public async Task<IReadOnlyList<ProposalResult>> ProposeAsync(IReadOnlyList<Proposal> proposals)
-    {
-        PendingProposal[] group = [.. proposals.Select(proposal => new PendingProposal(proposal))];
-        var results = new ProposalResult[group.Length];
-        if (group.Length == 0 || !loop.TryPropose(group))
+        var trim = ProposalBatch.Of(new TrimPartitions([new PartitionBeginning(topic.Number, 0, page.NextOffset)]));
+        yield return trim;
+        if (trim.Results is [{ Outcome.Status: ApplyStatus.Trimmed }])
         {
-            Array.Fill(results, new ProposalResult(ProposalStatus.Overloaded));
-            return results;
+            onRenewed();
         }
-
-        for (int i = 0; i < group.Length; i++)
-        {
-            results[i] = await group[i].Task.AsTask().WaitAsync(stopping);
-        }
-
-        return results;
     }
 
     /// <summary>A copy has no id of its own, or it would be a duplicate; it carries the one that it will have when it is delivered.</summary>

@@ -9,6 +9,7 @@ using Wiber.Node.Clock;
 using Wiber.Node.Host;
 using Wiber.Node.Jobs;
 using Wiber.Node.Jobs.Legacy;
+using Wiber.Node.Jobs.Retention;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 using Wiber.Node.Storage;

@@ -3,10 +3,10 @@ using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Problems;
-using Wiber.Node.Jobs.Delays;
 using Wiber.Node.Raft;
 using Wiber.UnitTests.Api.Kafka;
 using Wiber.UnitTests.Api.OpenApi;
+using Wiber.UnitTests.Jobs;
 
 namespace Wiber.UnitTests.Api.Admission;
 
@@ -102,8 +102,7 @@ public sealed class InvalidInputTests : IAsyncLifetime
             [.. Enumerable.Repeat(new MessageHeader("h", ""), MessageBatchLimits.WideHeadersMax - 2), .. planned.ToHeaders()];
         await client.PublishAsync(PlannedDelivery.WaitingTopic, OutgoingMessage.Text("a") with { HeaderList = headers });
 
-        var messages = new WaitingMessages(_node.Context.Broker, _node.Context.Loop, CancellationToken.None);
-        Assert.True(await messages.RenewAsync());
+        Assert.True(await _node.Context.RenewDelayedAsync());
 
         Message copy = Assert.Single((await client.FetchAsync(PlannedDelivery.WaitingTopic, FetchStart.Earliest)).Messages);
         Assert.Equal((1L, "a", "full"), (copy.Offset, copy.GetText(), PlannedDelivery.Find(copy)?.Topic));

@@ -1,9 +1,10 @@
 using Wiber.Client;
 using Wiber.Client.Api;
+using Wiber.Node.Jobs;
 using Wiber.Node.Jobs.Delays;
-using Wiber.Node.Raft;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
+using Wiber.UnitTests.Jobs;
 using DeleteTopic = Wiber.Node.Broker.Topics.DeleteTopic;
 
 namespace Wiber.UnitTests.Api.Publishing;
@@ -107,8 +108,7 @@ public sealed class DelayedMessageTests(SingleNode node) : IClassFixture<SingleN
             waiting = await _client.PublishAsync("half", OutgoingMessage.Text("x") with { Delay = Soon });
             var round = new DeliveryRound(node.Context.Broker);
             round.Add(new DuePlace(waiting.Offset!.Value, DueUs: 0));
-            var messages = new WaitingMessages(node.Context.Broker, node.Context.Loop, CancellationToken.None);
-            await messages.ProposeAsync([.. round.Parts.Select(part => part.ToProposal())]);
+            await node.Context.SubmitAsync(new ProposalBatch([.. round.Parts.Select(part => part.ToProposal())]));
             Assert.Single(await ReadAsync("half", 1));
             Assert.True(IsThere(waiting));
         }
@@ -143,8 +143,7 @@ public sealed class DelayedMessageTests(SingleNode node) : IClassFixture<SingleN
             ];
 
             // A request would wait for the hold.
-            var messages = new WaitingMessages(node.Context.Broker, node.Context.Loop, CancellationToken.None);
-            await messages.ProposeAsync([Proposal.Of(EntryKind.Command, new DeleteTopic("reborn").Encode())]);
+            await node.Context.SubmitAsync(ProposalBatch.Of(new DeleteTopic("reborn")));
             await _client.PublishAsync("reborn", OutgoingMessage.Text("fresh"));
         }
 
@@ -173,13 +172,13 @@ public sealed class DelayedMessageTests(SingleNode node) : IClassFixture<SingleN
     {
         PublishAnswer named = await _client.PublishAsync("patient", OutgoingMessage.Text("a") with { Id = "a", Delay = Later });
         PublishAnswer unnamed = await _client.PublishAsync("patient", OutgoingMessage.Text("b") with { Delay = Later });
-        var messages = new WaitingMessages(node.Context.Broker, node.Context.Loop, CancellationToken.None);
+        var messages = new WaitingMessages(node.Context.Broker);
         await TestCluster.WaitUntilAsync(() => Task.FromResult(node.Context.Broker.HasArchive), "the cluster version to be raised");
 
         Assert.False(messages.IsRenewalDue(node.Context.Delays.Now.TimeUs + (2 * TimeSpan.MicrosecondsPerDay)));
         using (await node.Context.Delays.HoldAsync(CancellationToken.None))
         {
-            Assert.True(await messages.RenewAsync());
+            Assert.True(await node.Context.RenewDelayedAsync());
         }
 
         Assert.False(IsThere(named) || IsThere(unnamed));

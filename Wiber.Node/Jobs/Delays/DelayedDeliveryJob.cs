@@ -1,0 +1,168 @@
+using Wiber.Node.Broker;
+using Wiber.Node.Raft;
+using Wiber.Node.Replica;
+
+namespace Wiber.Node.Jobs.Delays;
+
+/// <summary>
+/// On the leader, delivers messages when their time has come. A message is first stored in its topic and then removed from those that
+/// wait. Whoever leads next begins with those that are left: what was stored already is a duplicate then.
+/// </summary>
+internal sealed class DelayedDeliveryJob(
+    MessageBroker broker, Func<ReplicaStatus> status, DelayedDelivery delays, DiskBudget disk, ILogger logger) : IJob
+{
+    private const int IdleIntervalMs = 1_000;
+    private const int RetryIntervalMs = 5;
+    private const int RenewalIntervalMs = 60_000;
+
+    /// <summary>When a message that its topic does not take is tried again, microseconds.</summary>
+    private const long RefusedPauseUs = 60_000_000;
+
+    /// <summary>When a message that was delivered, and perhaps not removed, is looked at again, microseconds.</summary>
+    private const long RemovalPauseUs = 1_000_000;
+
+    private readonly DelaySchedule _schedule = new(broker);
+    private readonly WaitingMessages _waiting = new(broker);
+    private Term _ledTerm;
+    private long? _renewalDueMs;
+    private bool _needsRetry;
+
+    public string Name => "delayed_delivery";
+
+    public int IntervalMs { get; private set; }
+
+    public IEnumerable<ProposalBatch> Run(long nowMs)
+    {
+        long startedUs = delays.Now.TimeUs;
+        IntervalMs = IdleIntervalMs;
+        _renewalDueMs ??= nowMs + RenewalIntervalMs;
+
+        // A hold that was handed to this job must be released even if reading the schedule fails.
+        using IDisposable? turn = delays.TryHold();
+        _schedule.TakeIn();
+        if (turn is null || _schedule.NextDueUs is null || status().Role != Role.Leader || !disk.HasReserve)
+        {
+            yield break;
+        }
+
+        _needsRetry = !IsReady();
+        foreach (ProposalBatch batch in _needsRetry ? [] : Renew(nowMs).Concat(Deliver()))
+        {
+            yield return batch;
+        }
+
+        // Timers count whole milliseconds, and must not fire early.
+        double dueMs = Math.Ceiling(((_schedule.NextDueUs ?? long.MaxValue) - startedUs) / 1_000.0);
+        IntervalMs = _needsRetry ? RetryIntervalMs : (int)Math.Clamp(dueMs, 0, IdleIntervalMs);
+    }
+
+    /// <summary>
+    /// Whether this node knows the time, and what the leaders before it did: it has applied an entry of its own term. Before that it
+    /// could deliver what was cancelled.
+    /// </summary>
+    private bool IsReady()
+    {
+        Term term = status().Term;
+        if (_ledTerm != term && broker.FindEntry(broker.AppliedIndex)?.Term == term)
+        {
+            _ledTerm = term;
+        }
+
+        return _ledTerm == term && delays.Now.BoundUs is not null;
+    }
+
+    private IEnumerable<ProposalBatch> Renew(long nowMs)
+    {
+        if (nowMs < _renewalDueMs)
+        {
+            return [];
+        }
+
+        _renewalDueMs = nowMs + RenewalIntervalMs;
+        return _waiting.IsRenewalDue(delays.Now.TimeUs) ? _waiting.Renew(onRenewed: () => _renewalDueMs = nowMs) : [];
+    }
+
+    private DeliveryRound TakeDue(long nowUs)
+    {
+        var round = new DeliveryRound(broker);
+        while (!round.IsFull && _schedule.TryTakeDue(nowUs, out DuePlace place))
+        {
+            try
+            {
+                round.Add(place);
+            }
+            catch (Exception exception) when (FailurePolicy.IsTransient(exception))
+            {
+                // The archiver reports and repairs a corrupt block. Other messages are delivered in the meantime.
+                _schedule.Put(place with { DueUs = nowUs + RemovalPauseUs });
+            }
+        }
+
+        return round;
+    }
+
+    private IEnumerable<ProposalBatch> Deliver()
+    {
+        long nowUs = delays.Now.TimeUs;
+        if (_schedule.NextDueUs > nowUs)
+        {
+            yield break;
+        }
+
+        DeliveryRound round = TakeDue(nowUs);
+        DeliveryPart[] parts = [.. round.Parts.Where(part => part.Places.Count > 0)];
+        Proposal[] proposals = [.. parts.Select(part => part.ToProposal())];
+        disk.Charge(proposals.Sum(proposal => (long)proposal.Record.Length));
+        var delivery = new ProposalBatch(proposals) { IsAtomic = true };
+        yield return delivery;
+        List<DuePlace> done = round.Homeless;
+        if (done.Count > 0)
+        {
+            logger.LogWarning("DELAY -> dropped {Count} delayed messages because their target topics were deleted", done.Count);
+        }
+
+        Postpone(round.TooLarge, nowUs, ApplyStatus.MessageTooLarge);
+        Postpone(round.Keyless, nowUs, ApplyStatus.MissingKey);
+        foreach ((DeliveryPart part, ProposalResult result) in parts.Zip(delivery.Results))
+        {
+            if (result.Outcome is { IsStored: true })
+            {
+                done.AddRange(part.Places);
+            }
+            else if (result.Outcome is null or { Status: ApplyStatus.PartitionsChanged or ApplyStatus.UnknownTopic })
+            {
+                // Another leader may do it, or this one, who looks again what there is.
+                part.Places.ForEach(_schedule.Put);
+                _needsRetry = true;
+            }
+            else
+            {
+                Postpone(part.Places, nowUs, result.Outcome.Status);
+            }
+        }
+
+        if (done.Count == 0)
+        {
+            yield break;
+        }
+
+        ProposalBatch removal = _waiting.PlanRemoval(done);
+        yield return removal;
+        if (!WaitingMessages.IsRemoved(removal))
+        {
+            // They are duplicates when they are delivered again.
+            done.ForEach(place => _schedule.Put(place with { DueUs = nowUs + RemovalPauseUs }));
+            _needsRetry = true;
+        }
+    }
+
+    private void Postpone(List<DuePlace> places, long nowUs, ApplyStatus status)
+    {
+        if (places.Count > 0)
+        {
+            logger.LogWarning(
+                "DELAY -> {Count} delayed messages cannot be delivered ({Status}); retrying in a minute", places.Count, status);
+            places.ForEach(place => _schedule.Put(place with { DueUs = nowUs + RefusedPauseUs }));
+        }
+    }
+}

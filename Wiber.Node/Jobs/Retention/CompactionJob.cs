@@ -1,0 +1,22 @@
+using Wiber.Node.Broker.Compaction;
+
+namespace Wiber.Node.Jobs.Retention;
+
+/// <summary>On the leader, removes superseded messages and expired tombstones from compacted topics.</summary>
+internal sealed class CompactionJob(RetentionParts parts) : IJob
+{
+    public string Name => "compaction";
+
+    public IEnumerable<ProposalBatch> Run(long nowMs)
+    {
+        if (!parts.IsLeader)
+        {
+            yield break;
+        }
+
+        foreach (CompactPartitions compaction in parts.Broker.PlanCompaction(parts.Ages.FindExpired, parts.SealedThrough))
+        {
+            yield return ProposalBatch.Of(compaction);
+        }
+    }
+}

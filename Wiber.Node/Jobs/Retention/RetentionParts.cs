@@ -1,0 +1,58 @@
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.Retention;
+using Wiber.Node.Broker.Snapshots;
+using Wiber.Node.Jobs.Legacy;
+using Wiber.Node.Raft;
+using Wiber.Node.Replica;
+using Wiber.Node.Storage;
+
+namespace Wiber.Node.Jobs.Retention;
+
+/// <summary>The dependencies of the jobs that remove data.</summary>
+internal sealed record RetentionParts(
+    MessageBroker Broker, LogStore Log, SnapshotSource Snapshots, BackupHold Backups, EntryAgeWatch Ages, ILogger Logger)
+{
+    public required Func<ReplicaStatus> Status { get; init; }
+
+    public required Func<RetentionLimits> Limits { get; init; }
+
+    /// <summary>Syncs the state store, and returns the last entry whose state is durable.</summary>
+    public required Func<LogIndex> FlushState { get; init; }
+
+    /// <inheritdoc cref="Archiving.LogRelease.Removable"/>
+    public required Func<LogIndex> Archived { get; init; }
+
+    /// <inheritdoc cref="Archiving.Archiver.IsReclaiming"/>
+    public required Func<bool> IsReclaiming { get; init; }
+
+    /// <inheritdoc cref="DiskSpace.IsAtReserve"/>
+    public required Func<bool> IsAtReserve { get; init; }
+
+    /// <summary>Whether a voter's disk makes this node reject producers.</summary>
+    public required Func<bool> IsDiskFull { get; init; }
+
+    /// <inheritdoc cref="StorageThread.RequestRemovePrefix"/>
+    public required Action<LogIndex> RequestRemovePrefix { get; init; }
+
+    public long SnapshotIdleMs { get; init; } = 5 * 60 * 1000;
+
+    public bool IsLeader => Status().Role == Role.Leader;
+
+    /// <summary>The last entry before the active segment.</summary>
+    public LogIndex SealedThrough => Log.Segments[^1].First.Previous;
+
+    /// <summary>The jobs must run in one <see cref="JobLane"/>, because <see cref="Ages"/> is not thread-safe.</summary>
+    public IJob[] CreateJobs() =>
+    [
+        Ages,
+        new TopicRetentionJob(this),
+        new CompactionJob(this),
+        new GroupExpiryJob(this),
+        new TrimLogJob(this),
+        new LogRetentionJob(this),
+        new ReclaimJob(this),
+        new SegmentRemovalJob(this),
+        new SegmentCheckJob(Log),
+        new SnapshotExpiryJob(Snapshots, SnapshotIdleMs),
+    ];
+}

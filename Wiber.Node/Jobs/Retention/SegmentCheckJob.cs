@@ -1,0 +1,15 @@
+using Wiber.Node.Storage;
+
+namespace Wiber.Node.Jobs.Retention;
+
+/// <summary>Verifies the segments that were not read at startup. One segment per round leaves most of the disk to clients.</summary>
+internal sealed class SegmentCheckJob(LogStore log) : IJob
+{
+    public string Name => "segment_check";
+
+    public IEnumerable<ProposalBatch> Run(long nowMs)
+    {
+        log.CheckOne();
+        return [];
+    }
+}

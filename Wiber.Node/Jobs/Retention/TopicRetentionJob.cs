@@ -1,0 +1,15 @@
+namespace Wiber.Node.Jobs.Retention;
+
+/// <summary>Enforces the retention of each topic. The leader decides, so partitions begin at the same offset on every node.</summary>
+internal sealed class TopicRetentionJob(RetentionParts parts) : IJob
+{
+    public string Name => "topic_retention";
+
+    public IEnumerable<ProposalBatch> Run(long nowMs)
+    {
+        if (parts.IsLeader && parts.Broker.PlanRetention(parts.Ages.FindExpired) is { } trim)
+        {
+            yield return ProposalBatch.Of(trim);
+        }
+    }
+}
