@@ -47,6 +47,9 @@ internal sealed class EntryAgeWatch : IJob
 
     public string Name => "entry_ages";
 
+    /// <inheritdoc cref="EntryAges.Seen"/>
+    public IReadOnlyList<SeenTime> Seen => _ages.Seen;
+
     /// <inheritdoc cref="EntryAges.FindExpired"/>
     public long FindExpired(long ageMs)
     {

@@ -3,6 +3,7 @@ using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
 using Wiber.Simulation.Cluster;
+using PlannedDelivery = Wiber.Client.Api.PlannedDelivery;
 
 namespace Wiber.Simulation.Clients;
 
@@ -120,7 +121,7 @@ internal sealed class TopicKeeper
 
     private TopicDescription? Pick()
     {
-        IReadOnlyList<TopicDescription> topics = _call.Leader.Broker.ListTopics();
+        List<TopicDescription> topics = [.. _call.Leader.Broker.ListTopics().Where(topic => topic.Name != PlannedDelivery.WaitingTopic)];
         return topics.Count == 0 ? null : topics[_random.Next(topics.Count)];
     }
 }

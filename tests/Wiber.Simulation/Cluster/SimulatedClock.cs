@@ -12,6 +12,9 @@ internal sealed class SimulatedClock(EventQueue events, int driftPpm)
 
     public long NowUs => _frozenAtUs ?? Running;
 
+    /// <summary>The time without drift or faults, which stands in for synchronized cluster time.</summary>
+    public long TrueUs => StartUs + events.NowUs;
+
     private long Running => StartUs + _offsetUs + events.NowUs + (events.NowUs / 1_000_000 * driftPpm);
 
     public void Jump(long byUs)

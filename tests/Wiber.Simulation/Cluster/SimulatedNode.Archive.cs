@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Jobs.Archiving;
 using Wiber.Node.Raft;
+using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
 using Wiber.Simulation.Checks;
 using Wiber.Simulation.Runs;
@@ -111,8 +112,17 @@ internal sealed partial class SimulatedNode
         }
 
         _archiveRecord.BeginRun(_brokerStore.IsFull);
-        bool hasWorked = _archiver!.Run(_world.Events.NowUs / 1000);
-        _archiveRecord.EndRun(_archiver.Removable);
+        bool hasWorked = false;
+        try
+        {
+            hasWorked = _archiver!.Run(NowMs);
+        }
+        catch (FileAccessException)
+        {
+            _world.Tally.Add("locked manifests and checkpoints");
+        }
+
+        _archiveRecord.EndRun(_archiver!.Removable);
         _disk.PowerLossAt = null;
         return hasWorked;
     }

@@ -3,13 +3,9 @@ using Wiber.Node;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Broker.Lookups;
-using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Snapshots;
 using Wiber.Node.Clock;
 using Wiber.Node.Host;
-using Wiber.Node.Jobs;
-using Wiber.Node.Jobs.Legacy;
-using Wiber.Node.Jobs.Retention;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 using Wiber.Node.Storage;
@@ -40,7 +36,6 @@ internal sealed partial class SimulatedNode
     private SimulatedStorage? _storage;
     private MessageBroker? _broker;
     private SnapshotSource? _snapshots;
-    private SegmentTimes? _segmentTimes;
     private Applier? _applier;
     private RaftCore? _core;
     private Replica? _replica;
@@ -94,8 +89,12 @@ internal sealed partial class SimulatedNode
     /// <summary>Called when the process is up.</summary>
     public Action Started { get; set; } = () => { };
 
-    /// <summary>Some nodes have a file system that reserves no space.</summary>
-    private SimulatedDisk NewDisk() => new() { ReservesSpace = Number % 2 == 1 };
+    /// <summary>Some nodes have a file system that reserves no space. Background work sometimes finds a file locked.</summary>
+    private SimulatedDisk NewDisk() => new()
+    {
+        ReservesSpace = Number % 2 == 1,
+        IsLocked = path => IsUp && (path is ArchiveManifest.Path or StorageLayout.Checkpoint || _storage!.IsRemoving) && _world.Chance(20),
+    };
 
     /// <summary>Starts the process. False if the power went, there was no room, or it refused its disk.</summary>
     public bool Start(ClusterConfig config)
@@ -228,9 +227,6 @@ internal sealed partial class SimulatedNode
     {
         Life++;
         _delta = null;
-        _trims = new PendingTrims();
-        _hold = new LogHold();
-        _ages = new EntryAges([]);
         _store = LogStore.Open(
             LyingDisk.Over(_disk, _world.Mutant),
             new LogStoreOptions
@@ -257,13 +253,9 @@ internal sealed partial class SimulatedNode
             _broker.AppliedIndex >= _store.PreviousIndex || Record.AwaitsState,
             $"{Name}: its log begins behind {_store.PreviousIndex}, but its broker's state is that of {_broker.AppliedIndex}");
         _snapshots = new SnapshotSource(reader, _brokerStore, () => (ulong)_world.Random.NextInt64());
-        _segmentTimes = new SegmentTimes(_store);
         _storage = new SimulatedStorage(_world, this, _disk, _store, Record);
         _applier = new Applier(
             _broker, _store, Install, exception => throw new SimulationException($"{Name} could not apply", exception));
-        _sessions = OpenSessions(_broker.Groups);
-        After(TransactionLookUs, () => WatchTransactions(new()));
-        _leaves = [];
         OpenCoordinator();
         _timerWatch = new TimerWatch(Name, _profile.ElectionTimeoutTicksMax);
         _quorumWatch = new QuorumWatch(Name, _profile.ElectionTimeoutTicksMin);
@@ -280,9 +272,8 @@ internal sealed partial class SimulatedNode
             $"starts on disk {Id.Disk:x}: {recovered.State.HardState}, log {recovered.State.Previous.Index} to {recovered.State.Last.Index}, "
                 + $"applied {_broker.AppliedIndex}, {_store.TornBytes} torn bytes, members {_core.Membership}");
         After(_world.Random.Next(World.TickUs), Tick);
-        After(VersionLookUs, LookAtVersion);
         After(_profile.CheckpointUs, Freeze);
-        After(_profile.CompactionUs, Compact);
+        StartJobs(clock);
     }
 
     /// <summary>A disk has one number, from its first use on.</summary>
@@ -312,6 +303,7 @@ internal sealed partial class SimulatedNode
     private void NoteRole(RoleChange change)
     {
         _timerWatch!.Changed(change);
+        WakeDelayedDelivery();
         _world.Trace.Line(Name, $"is {change.Role} in term {change.Term}: {change.Reason}");
         _world.Trace.Mix((ulong)change.Role);
         _world.Tally.Add($"became {change.Role}");

@@ -20,6 +20,9 @@ internal sealed class SimulatedStorage(World world, SimulatedNode node, Simulate
     private LogIndex _removePrefix = LogIndex.Zero;
     private bool _isBusy;
 
+    /// <summary>Whether old segments are being deleted.</summary>
+    public bool IsRemoving { get; private set; }
+
     public void Persist(PersistBatch batch)
     {
         Check.That(_queue.Count < QueuedBatchesMax, $"{node.Name}: {_queue.Count} writes wait");
@@ -118,7 +121,10 @@ internal sealed class SimulatedStorage(World world, SimulatedNode node, Simulate
 
         LogIndex before = store.PreviousIndex;
         record.BeginRemoval(_removePrefix);
+        IsRemoving = true;
         LogLink previous = store.RemovePrefix(_removePrefix);
+        IsRemoving = false;
+        world.Tally.Add("locked segments", store.RemovalFailure is null ? 0 : 1);
         record.EndRemoval(previous);
         _removePrefix = LogIndex.Zero;
         if (previous.Index > before)

@@ -196,4 +196,10 @@ public enum Mutant
 
     /// <summary>The leader never aborts a transaction that has timed out.</summary>
     TransactionTimeoutIgnored,
+
+    /// <summary>The leader delivers delayed messages a second before they are due.</summary>
+    DelayedDeliveredEarly,
+
+    /// <summary>After a delivery, the leader also removes the next delayed message.</summary>
+    DelayedRemovedUndelivered,
 }

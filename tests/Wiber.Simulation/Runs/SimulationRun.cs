@@ -32,6 +32,7 @@ public sealed class SimulationRun
     /// <summary>Producers of Kafka have numbers of their own among the clients, from here on.</summary>
     private const int FirstProducer = 100;
     private const int FirstTransactional = 200;
+    private const int DelayedClient = 300;
 
     private readonly SimulationOptions _options;
     private readonly World _world;
@@ -46,6 +47,7 @@ public sealed class SimulationRun
     private readonly List<KafkaConsumer> _kafkaConsumers = [];
     private readonly List<QueueWorker> _workers = [];
     private readonly List<TransactionalClient> _transactional = [];
+    private readonly DelayedProducer? _delayed;
     private readonly TopicKeeper _keeper;
     private readonly LogModel _model = new();
     private long _tick;
@@ -116,6 +118,7 @@ public sealed class SimulationRun
             _transactional.Add(new TransactionalClient(_world, FirstTransactional + number, _nodes));
         }
 
+        _delayed = options.Seed % 3 == 2 ? new DelayedProducer(_world, DelayedClient, _nodes, _model.Topics) : null;
         _keeper = new TopicKeeper(_world, _nodes);
         _faults = new FaultInjector(_world, _nodes, _network, file, budget);
     }
@@ -166,6 +169,7 @@ public sealed class SimulationRun
         WaitFor(
             () => _clients.All(client => client.IsIdle)
                 && _producers.All(producer => producer.IsIdle)
+                && _delayed is not { IsIdle: false }
                 && (members = FindMembersAtRest()) is not null,
             "all members at rest");
         CheckEqual(members!);
@@ -187,6 +191,7 @@ public sealed class SimulationRun
         _kafkaConsumers.ForEach(consumer => consumer.Step());
         _workers.ForEach(worker => worker.Step());
         _transactional.ForEach(client => client.Step());
+        _delayed?.Step();
         _keeper.Step();
         while (_world.Events.RunNext(_tick * World.TickUs))
         {

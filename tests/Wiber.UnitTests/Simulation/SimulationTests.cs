@@ -51,19 +51,19 @@ public sealed class SimulationTests
 
     /// <summary>The search starts at a seed that finds the bug, and continues if a change has altered that seed.</summary>
     [Theory]
-    [InlineData(Mutant.ArchiveFileNotSynced, 1)]
-    [InlineData(Mutant.ManifestNotDurable, 3)]
-    [InlineData(Mutant.CheckpointNotSynced, 20)]
-    [InlineData(Mutant.SegmentsRemovedBeforeArchived, 2)]
-    [InlineData(Mutant.SnapshotBeforeFetch, 2)]
+    [InlineData(Mutant.ArchiveFileNotSynced, 6)]
+    [InlineData(Mutant.ManifestNotDurable, 8)]
+    [InlineData(Mutant.CheckpointNotSynced, 25)]
+    [InlineData(Mutant.SegmentsRemovedBeforeArchived, 3)]
+    [InlineData(Mutant.SnapshotBeforeFetch, 4)]
     [InlineData(Mutant.FetchedBlockDropped, 1)]
     [InlineData(Mutant.ReplacedFileKept, 1)]
-    [InlineData(Mutant.ReclaimReportedEarly, 1)]
-    [InlineData(Mutant.ReclaimNotStored, 2)]
-    [InlineData(Mutant.OmissionsNotReported, 5)]
+    [InlineData(Mutant.ReclaimReportedEarly, 2)]
+    [InlineData(Mutant.ReclaimNotStored, 4)]
+    [InlineData(Mutant.OmissionsNotReported, 13)]
     [InlineData(Mutant.KeysNotStored, 3)]
     [InlineData(Mutant.LatestBitsNotStored, 3)]
-    [InlineData(Mutant.CompactionProgressNotStored, 3)]
+    [InlineData(Mutant.CompactionProgressNotStored, 20)]
     public void A_bug_in_the_archive_is_found(Mutant mutant, int firstSeed) => Assert.Contains(
         Enumerable.Range(firstSeed, 100),
         seed => SimulationRun.Run(new SimulationOptions(seed, Ticks, Nodes: 3, mutant)).Failure is not null);
@@ -71,21 +71,23 @@ public sealed class SimulationTests
     /// <summary>Every third seed has transactions.</summary>
     [Theory]
     [InlineData(Mutant.AbortsNotStored, 1)]
-    [InlineData(Mutant.HeldKeysNotStored, 13)]
-    [InlineData(Mutant.TransactionsNotStored, 1)]
-    [InlineData(Mutant.BatchNotMarked, 1)]
+    [InlineData(Mutant.HeldKeysNotStored, 25)]
+    [InlineData(Mutant.TransactionsNotStored, 4)]
+    [InlineData(Mutant.BatchNotMarked, 4)]
     [InlineData(Mutant.TransactionTimeoutIgnored, 1)]
     public void A_bug_in_transactions_is_found(Mutant mutant, int firstSeed) => Assert.Contains(
         Enumerable.Range(0, 100),
         i => SimulationRun.Run(new SimulationOptions(firstSeed + (3 * i), Ticks, Nodes: 3, mutant)).Failure is not null);
 
-    /// <summary>Every third seed has a queue.</summary>
+    /// <summary>Every third seed has a queue, and another third has delayed messages.</summary>
     [Theory]
     [InlineData(Mutant.ScanSkipsJob, 3, "is lost")]
     [InlineData(Mutant.ScanOmitsKeys, 3, "of its key is unfinished")]
     [InlineData(Mutant.LostLeaseNotRepeated, 3, "never received it")]
     [InlineData(Mutant.AcknowledgementsNotStored, 3, "the groups queue")]
-    public void A_bug_in_a_queue_is_found(Mutant mutant, int firstSeed, string failure) => Assert.Contains(
+    [InlineData(Mutant.DelayedDeliveredEarly, 2, "delivered early")]
+    [InlineData(Mutant.DelayedRemovedUndelivered, 2, "removed undelivered")]
+    public void A_bug_in_a_queue_or_in_delayed_delivery_is_found(Mutant mutant, int firstSeed, string failure) => Assert.Contains(
         Enumerable.Range(0, 100),
         i => SimulationRun.Run(new SimulationOptions(firstSeed + (3 * i), Ticks, Nodes: 3, mutant)).Failure?
             .Contains(failure, StringComparison.Ordinal) == true);

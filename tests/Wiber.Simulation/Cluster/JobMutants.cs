@@ -1,0 +1,33 @@
+using Wiber.Client.Api;
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.Retention;
+using Wiber.Node.Broker.Retention.Legacy;
+using Wiber.Node.Jobs;
+using Wiber.Node.Raft;
+using Wiber.Simulation.Runs;
+
+namespace Wiber.Simulation.Cluster;
+
+/// <summary>Injects bugs into the commands that background jobs propose.</summary>
+internal static class JobMutants
+{
+    public static void Change(Mutant mutant, ProposalBatch batch, MessageBroker broker)
+    {
+        if (mutant is Mutant.TrimCutsOneTooMany or Mutant.DelayedRemovedUndelivered
+            && batch.Proposals is [.., { Kind: EntryKind.Command } last]
+            && BrokerCommand.TryDecode(last.Record.Span.Slice(LogRecordHeader.Bytes, last.BodyBytes), out BrokerCommand? command))
+        {
+            batch.Proposals[^1] = Proposal.Of(EntryKind.Command, Change(mutant, command, broker).Encode());
+        }
+    }
+
+    private static BrokerCommand Change(Mutant mutant, BrokerCommand command, MessageBroker broker) => (mutant, command) switch
+    {
+        (Mutant.TrimCutsOneTooMany, TrimLog trim) =>
+            trim with { Cuts = [.. trim.Cuts.Select(cut => cut with { BaseOffset = cut.BaseOffset + 1 })] },
+        (Mutant.DelayedRemovedUndelivered, TrimPartitions { Beginnings: [var first] })
+            when first.Topic == broker.FindTopic(PlannedDelivery.WaitingTopic)?.Number =>
+            new TrimPartitions([first with { FirstOffset = first.FirstOffset + 1 }]),
+        _ => command,
+    };
+}

@@ -1,0 +1,79 @@
+using Microsoft.Extensions.Logging.Abstractions;
+using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.Retention;
+using Wiber.Node.Clock;
+using Wiber.Node.Jobs;
+using Wiber.Node.Jobs.Delays;
+using Wiber.Node.Jobs.Retention;
+using Wiber.Node.Replica;
+using Wiber.Simulation.Runs;
+
+namespace Wiber.Simulation.Cluster;
+
+// The node's real background jobs.
+internal sealed partial class SimulatedNode
+{
+    /// <summary>Low enough that runs reach it.</summary>
+    private const int HeldKeysMax = 200;
+
+    private SimulatedLane? _delivery;
+
+    private long NowMs => _world.Events.NowUs / 1000;
+
+    public void WakeDelayedDelivery() => _delivery?.Wake();
+
+    private void StartJobs(HybridClock times)
+    {
+        StartRetention(times);
+        StartLane(new VersionRaiser(Broker, ReadStatus, () => _world.Load.VersionAt(_world.Events.NowUs), NullLogger.Instance));
+        _sessions = new GroupSessions(Broker.Groups, () => NowMs, (long)GroupSessionWatch.PauseMax.TotalMilliseconds);
+        if (_world.Mutant != Mutant.SilenceUnnoticed)
+        {
+            StartLane(new GroupSessionWatch(_sessions, ReadStatus, NullLogger.Instance));
+        }
+
+        if (_world.Mutant != Mutant.TransactionTimeoutIgnored)
+        {
+            StartLane(new TransactionWatch(Broker, ReadStatus, NullLogger.Instance, HeldKeysMax));
+        }
+
+        long aheadUs = _world.Mutant == Mutant.DelayedDeliveredEarly ? 1_000_000 : 0;
+        var delays = new DelayedDelivery(() => new ClockReading(Clock.TrueUs + aheadUs, 0), WakeDelayedDelivery);
+        _delivery = StartLane(new DelayedDeliveryJob(Broker, ReadStatus, delays, new DiskBudget(), NullLogger.Instance));
+    }
+
+    private void StartRetention(HybridClock times)
+    {
+        var ages = new EntryAgeWatch(_disk, Broker, _store!, times, () => new ClockReading(Clock.NowUs, 0), () => _world.Events.NowUs);
+        var parts = new RetentionParts(Broker, _store!, _snapshots!, new BackupHold(), ages, NullLogger.Instance)
+        {
+            Status = ReadStatus,
+            Limits = () => _profile.Retention,
+            FlushState = () => _world.Mutant == Mutant.PrefixRemovedBeforeFlush ? Broker.AppliedIndex : _brokerStore.Flush(),
+            Archived = FindArchived,
+            IsReclaiming = () => _archiver!.IsReclaiming,
+            IsAtReserve = () => !_profile.WaitsForFollowers || _brokerStore.IsFull,
+            IsDiskFull = () => _brokerStore.IsFull,
+            RequestRemovePrefix = _storage!.RequestRemovePrefix,
+            SnapshotIdleMs = 20 * _profile.CompactionUs / 1000,
+        };
+        var lane = new JobLane(NullLogger.Instance, parts.CreateJobs());
+        lane.Succeeded += job =>
+        {
+            foreach (SeenTime seen in job == ages ? ages.Seen : [])
+            {
+                _checker.Dated(Name, seen.TimestampUs, seen.SeenUs);
+            }
+        };
+        new SimulatedLane(_world, this, lane, _profile.CompactionUs).Wake();
+    }
+
+    private SimulatedLane StartLane(IJob job)
+    {
+        var lane = new SimulatedLane(_world, this, new JobLane(NullLogger.Instance, job));
+        lane.Wake();
+        return lane;
+    }
+
+    private ReplicaStatus ReadStatus() => _replica!.Status;
+}
