@@ -129,6 +129,7 @@ public sealed partial class InstallTests : IDisposable
             $log = dotnet build '{{Project}}' '-p:Systems=any' '-p:SkipCompile=true'
             if ($LASTEXITCODE) { throw ($log -join "`n") }
             & '{{Path.Combine(Tools, "wiber")}}' --version
+            Remove-Item '{{Tools}}' -Recurse -Force
             Start-WiberCluster -Ephemeral -Nodes 1 -Timeout 120
             Send-WiberMessage chat installed
             (Receive-WiberMessage chat).Payload
