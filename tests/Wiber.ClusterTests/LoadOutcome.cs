@@ -10,7 +10,7 @@ internal static class LoadOutcome
     /// </summary>
     public static async Task AssertNothingWentWrongAsync(TestCluster cluster, PublishLoad load)
     {
-        Assert.Empty(load.Refused);
+        Assert.True(load.Refused.Count == 0, string.Join('\n', load.Refused.Take(5)));
         await cluster.WaitForEqualHashesAsync();
         foreach (string node in cluster.NodeIds)
         {

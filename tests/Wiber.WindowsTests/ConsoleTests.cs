@@ -26,7 +26,7 @@ public sealed class ConsoleTests(WindowsBuild windows) : IClassFixture<WindowsBu
             "windows",
             Path.Combine(Folder, ClusterConfig.DefaultFileName),
             Path.GetFileName(Data),
-            new RaftOptions(),
+            new RaftOptions { ElectionTimeoutMsMin = 2_000, ElectionTimeoutMsMax = 3_000 },
             FreePorts.PickNodes(3)).Save();
         return Task.CompletedTask;
     }
@@ -107,7 +107,7 @@ public sealed class ConsoleTests(WindowsBuild windows) : IClassFixture<WindowsBu
     public async Task The_module_starts_its_own_nodes_and_loses_their_leader_and_no_message()
     {
         WindowsRun run = await windows.PowerShellAsync(Folder, """
-            $null = Start-WiberCluster -Ephemeral
+            $null = Start-WiberCluster -Ephemeral -Timeout 100
             1..1000 | Send-WiberMessage numbers
             Get-WiberNode | Where-Object Role -eq Leader | Stop-WiberNode -Force
             'after' | Send-WiberMessage numbers
@@ -154,7 +154,8 @@ public sealed class ConsoleTests(WindowsBuild windows) : IClassFixture<WindowsBu
 
     private async Task<string> SucceedAsync(string? input, params string[] arguments)
     {
-        WindowsRun run = await windows.WiberAsync(Folder, input, arguments);
+        // Under Wine, all code is compiled at its first use, which can take longer than the default timeout on a busy machine.
+        WindowsRun run = await windows.WiberAsync(Folder, input, [.. arguments, "--timeout", "100"]);
         Assert.True(run.ExitCode == 0, $"wiber {string.Join(' ', arguments)}: exit code {run.ExitCode}: {run.Errors}{run.Output}");
         return run.Output;
     }
