@@ -39,7 +39,7 @@ public sealed class WiberApiException : Exception
             or WiberErrorCodes.Overloaded or WiberErrorCodes.OutcomeUnknown or WiberErrorCodes.ChangeInProgress
         || Status is (int)HttpStatusCode.TooManyRequests or >= (int)HttpStatusCode.InternalServerError;
 
-    /// <summary>Whether a node responded that it needs a leader first. A restarted node also needs one to load topics and tokens.</summary>
+    /// <summary>Whether a node lacks a leader or is not ready, as a restarted node is until it has reached a leader.</summary>
     internal bool AwaitsLeader => Code is WiberErrorCodes.NoLeader or "not_ready";
 
     /// <summary>

@@ -34,7 +34,8 @@ internal sealed class ApiProxy(GatewayContext gateway)
         {
             await RelayAsync(context);
         }
-        catch (WiberApiException error) when (error.Code == WiberErrorCodes.NoLeader && context.Request.Headers.Accept == EventStream)
+        catch (WiberApiException error)
+            when (error.Code is WiberErrorCodes.NoLeader or "not_ready" && context.Request.Headers.Accept == EventStream)
         {
             // An EventSource reconnects after the end of a stream, but never after an error status.
             context.Response.ContentType = EventStream;
