@@ -1,3 +1,5 @@
+using System.ComponentModel;
+using System.Diagnostics;
 using Wiber.Client.Configuration;
 using Wiber.Client.Files;
 using Wiber.Client.Processes;
@@ -45,9 +47,14 @@ internal static class TrialRestore
             }
 
             executable = NodeExecutable.Locate();
+            if (!await CanRunAsync(executable, cancellationToken).ConfigureAwait(false))
+            {
+                return $"{executable} does not run on this machine";
+            }
+
             folder = Directory.CreateTempSubdirectory("wiber-verify-").FullName;
         }
-        catch (Exception error) when (error is IOException or UnauthorizedAccessException or ArgumentException)
+        catch (Exception error) when (error is IOException or UnauthorizedAccessException or ArgumentException or Win32Exception)
         {
             // DriveInfo throws ArgumentException for a network share.
             return error.Message;
@@ -65,5 +72,18 @@ internal static class TrialRestore
         {
             SharedFile.DeleteFolder(folder);
         }
+    }
+
+    /// <summary>A portable node may lack its runtime, which must not count against the backup.</summary>
+    private static async Task<bool> CanRunAsync(string executable, CancellationToken cancellationToken)
+    {
+        ProcessStartInfo start = NodeExecutable.StartOf(executable);
+        start.ArgumentList.Add("--version");
+        start.RedirectStandardOutput = start.RedirectStandardError = true;
+        using Process process = Process.Start(start)!;
+        process.BeginOutputReadLine();
+        process.BeginErrorReadLine();
+        await process.WaitForExitAsync(cancellationToken).ConfigureAwait(false);
+        return process.ExitCode == 0;
     }
 }

@@ -133,11 +133,7 @@ internal sealed class BackupContent : IDisposable
             }
 
             ArchiveView view = pin.View.Within(previous.Index, last);
-            foreach (ArchiveFile file in view.Files)
-            {
-                file.VerifyIndex();
-            }
-
+            VerifyIndexes(view);
             bool lacksRange = trim?.LastRemoved < previous.Index && view.Through < previous.Index;
             if (lacksRange || view.Files.Any(file => file.Corruption is not null))
             {
@@ -155,6 +151,9 @@ internal sealed class BackupContent : IDisposable
             throw;
         }
     }
+
+    public static BackupException FileDeleted(ObjectDisposedException cause) => new(
+        "the node's disk is full, so it deleted a file of older messages that the backup still needed; start the backup again", cause);
 
     public static BackupException LogReplaced() =>
         new("the leader replaced the end of this node's log during the backup; start the backup again");
@@ -198,6 +197,21 @@ internal sealed class BackupContent : IDisposable
 
         IReadOnlyList<LogEntry> read = log.Read(last, last, 1);
         return read.Count == 1 ? read[0].Term : throw LogReplaced();
+    }
+
+    private static void VerifyIndexes(ArchiveView view)
+    {
+        try
+        {
+            foreach (ArchiveFile file in view.Files)
+            {
+                file.VerifyIndex();
+            }
+        }
+        catch (ObjectDisposedException exception)
+        {
+            throw FileDeleted(exception);
+        }
     }
 }
 

@@ -59,10 +59,7 @@ internal sealed class BackupWriter(Func<ReadOnlyMemory<byte>, CancellationToken,
         }
         catch (ObjectDisposedException exception)
         {
-            throw new BackupException(
-                "the node's disk is full, so it deleted a file of older messages that the backup still needed; "
-                + "start the backup again",
-                exception);
+            throw BackupContent.FileDeleted(exception);
         }
     }
 
