@@ -46,7 +46,7 @@ internal static class NodeWebServer
         var lines = new ConnectionServer(node, client => new LineSession(client, node, gate, linePublisher));
         var chat = new ConnectionServer(node, client => new ChatSession(client, node, gate, relay));
 
-        var topicChanges = new TopicChanges(node.Broker, node.Leadership, node.Settings, proposer, gate, node.Delays);
+        var topicChanges = new TopicChanges(node.Broker, node.Leadership, node.Settings, proposer, gate, node.Delays, node.Stopping);
         KafkaPort? kafka = node.Node.KafkaPort is null
             ? null
             : new KafkaPort(node, publisher, topicChanges, peers, gate, logger);

@@ -1,3 +1,4 @@
+using Wiber.Client.Files;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
@@ -13,7 +14,8 @@ internal static class FailurePolicy
     /// Whether the failure left the stored data in a known state. A failed write or sync of the log does not, and reaches a job as
     /// a plain <see cref="StorageException"/>.
     /// </summary>
-    public static bool IsTransient(Exception exception) => exception
-        is FileAccessException or IOException or UnauthorizedAccessException
-        or DiskFullException or BrokerStoreFullException or ArchiveCorruptException;
+    public static bool IsTransient(Exception exception) =>
+        exception is FileAccessException or DiskFullException or BrokerStoreFullException or ArchiveCorruptException
+        || PhysicalErrors.IsAccessError(exception)
+        || (exception is IOException && DiskErrors.IsFull(exception.HResult));
 }

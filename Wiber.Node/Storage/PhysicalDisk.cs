@@ -301,8 +301,17 @@ internal sealed class PhysicalDiskFile : IDiskFile
 /// <summary>Turns what the framework throws into the exceptions of <see cref="IDisk"/>.</summary>
 internal static class PhysicalErrors
 {
-    /// <summary>EIO, after which the effect of an operation is unknown.</summary>
-    private const int DeviceError = 5;
+    /// <summary>
+    /// On Windows: too many open files, a sharing or lock violation, and a mapped file. Elsewhere: EWOULDBLOCK, EBUSY, EISDIR, ENFILE
+    /// and EMFILE.
+    /// </summary>
+    private static readonly uint[] AccessErrors = OperatingSystem.IsWindows()
+        ? [0x80070004, 0x80070020, 0x80070021, 0x800704C8]
+        : [OperatingSystem.IsLinux() ? 11u : 35u, 16, 21, 23, 24];
+
+    /// <summary>Whether an operation was denied and had no effect. After any other error, the device may be failing.</summary>
+    public static bool IsAccessError(Exception e) =>
+        e is UnauthorizedAccessException || (e is IOException && AccessErrors.Contains(unchecked((uint)e.HResult)));
 
     public static void Translate(string path, Action action) => Translate(
         path,
@@ -326,9 +335,7 @@ internal static class PhysicalErrors
 
     /// <summary>Translates the failure of an operation on a file name, as opposed to a read, write or sync.</summary>
     public static StorageException OfAccess(string path, Exception e) =>
-        e is FileNotFoundException or DirectoryNotFoundException or { HResult: DeviceError } || DiskErrors.IsFull(e.HResult)
-            ? Of(path, e)
-            : new FileAccessException($"{path}: {e.Message}", e);
+        IsAccessError(e) ? new FileAccessException($"{path}: {e.Message}", e) : Of(path, e);
 
     public static StorageException Of(string path, Exception e) =>
         DiskErrors.IsFull(e.HResult)

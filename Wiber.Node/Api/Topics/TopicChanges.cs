@@ -19,7 +19,8 @@ internal sealed class TopicChanges(
     LiveSettings settings,
     LogProposer proposer,
     ReadGate gate,
-    DelayedDelivery delays) : IDisposable
+    DelayedDelivery delays,
+    CancellationToken stopping) : IDisposable
 {
     // What an alteration leaves out is taken from the topic as it is, so they come one after the other.
     private readonly SemaphoreSlim _altering = new(1);
@@ -100,7 +101,7 @@ internal sealed class TopicChanges(
         leadership.Require(caller.Request);
 
         // A delivery in flight names its topic only by name, and must not reach a recreated one.
-        using IDisposable held = await delays.HoldAsync(CancellationToken.None);
+        using IDisposable held = await delays.HoldAsync(stopping);
         ApplyOutcome outcome = await proposer.ProposeAsync(new DeleteTopic(topic), caller);
         if (outcome.Status != ApplyStatus.TopicDeleted)
         {

@@ -164,7 +164,7 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
             }
             catch
             {
-                File.Delete(copy);
+                _files.DeleteSnapshot(copy);
                 throw;
             }
         }
@@ -215,7 +215,7 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
         }
 
         using SqliteConnection made = SqliteSession.Connect(copy, SqliteOpenMode.ReadOnly);
-        return new SqliteBrokerSnapshot(copy, SqliteStateLoader.LoadApplied(made));
+        return new SqliteBrokerSnapshot(_files, copy, SqliteStateLoader.LoadApplied(made));
     }
 
     /// <summary>Puts what came beside the file, makes it this node's, and makes sure that it is on the disk.</summary>

@@ -19,6 +19,7 @@ internal sealed class SqliteFiles(string path)
     private static readonly string[] Companions = ["-wal", "-shm", "-journal"];
 
     private readonly PhysicalDisk _folder = new(Path.GetDirectoryName(Path.GetFullPath(path))!);
+    private readonly List<string> _obsolete = [];
     private int _made;
 
     public string Main { get; } = path;
@@ -52,6 +53,16 @@ internal sealed class SqliteFiles(string path)
         return Path.Combine(SnapshotFolder, $"{MadePrefix}{++_made}{MadeSuffix}");
     }
 
+    /// <summary>Deletes a copy. One that another program has locked is deleted with a later copy. Thread-safe.</summary>
+    public void DeleteSnapshot(string copy)
+    {
+        lock (_obsolete)
+        {
+            _obsolete.Add(copy);
+            _obsolete.RemoveAll(TryDelete);
+        }
+    }
+
     /// <summary>
     /// Puts <see cref="Next"/>, which is synced, in the place of the store's file, which is closed. Before the rename is on
     /// the disk, it is sure that nothing beside the old file can be taken for a part of the new one.
@@ -66,6 +77,19 @@ internal sealed class SqliteFiles(string path)
         _folder.SyncFolder("");
         SharedFile.Move(Next, Main, overwrite: true);
         _folder.SyncFolder("");
+    }
+
+    private static bool TryDelete(string file)
+    {
+        try
+        {
+            SharedFile.Delete(file);
+            return true;
+        }
+        catch (Exception exception) when (PhysicalErrors.IsAccessError(exception))
+        {
+            return false;
+        }
     }
 
     private static void Delete(string file)
@@ -209,11 +233,13 @@ internal static class SqliteAdoption
 /// <summary>A copy of a store's file, which is deleted with it.</summary>
 internal sealed class SqliteBrokerSnapshot : IBrokerSnapshot
 {
+    private readonly SqliteFiles _files;
     private readonly string _path;
     private readonly SafeFileHandle _file;
 
-    public SqliteBrokerSnapshot(string path, LogHash applied)
+    public SqliteBrokerSnapshot(SqliteFiles files, string path, LogHash applied)
     {
+        _files = files;
         _path = path;
 
         // FindProblem opens the file for writing, as a restore does: SQLite checks less of a read-only file.
@@ -250,7 +276,7 @@ internal sealed class SqliteBrokerSnapshot : IBrokerSnapshot
     public void Dispose()
     {
         _file.Dispose();
-        SharedFile.Delete(_path);
+        _files.DeleteSnapshot(_path);
     }
 }
 

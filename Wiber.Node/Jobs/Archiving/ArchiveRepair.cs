@@ -73,13 +73,14 @@ internal sealed class ArchiveRepair(ArchiverParts parts, RangeRewriter rewriter)
         ArchiveView view = parts.Archive.View;
         if (_unverified.Count == 0 && nowMs >= _scrubAtMs)
         {
+            _scrubAtMs = nowMs + parts.Options.ScrubIntervalMs;
+            view.Files.ToList().ForEach(_unverified.Enqueue);
+
+            // Last, so that a locked checkpoint fails only this round.
             if (parts.Checkpoint.DeleteIfCorrupt())
             {
                 parts.Logger.LogWarning("ARCHIVE -> the checkpoint of the state store is corrupt; writing a new one");
             }
-
-            _scrubAtMs = nowMs + parts.Options.ScrubIntervalMs;
-            view.Files.ToList().ForEach(_unverified.Enqueue);
         }
 
         for (long bytes = 0; bytes < parts.Options.ScrubBytes && _unverified.TryPeek(out ArchiveFile? file);)

@@ -17,6 +17,7 @@ internal sealed class LogRelease(ArchiverParts parts)
     private const int EarlyBytesPerMs = 4_000;
 
     private readonly Backoff _backoff = new(parts.Options.BackoffMs);
+    private readonly RetryLog _retries = new("writing the checkpoint", parts.Logger);
     private LogIndex? _versionAppliedAt;
     private long _earlyAtMs = long.MinValue;
     private ulong _removable;
@@ -74,17 +75,28 @@ internal sealed class LogRelease(ArchiverParts parts)
         try
         {
             // The state store is copied twice: into a file of its own, and from there into the checkpoint.
-            if (_backoff.Note(parts.Checkpoint.Bytes <= parts.WritableBytes / 2, nowMs))
+            if (parts.Checkpoint.Bytes <= parts.WritableBytes / 2)
             {
                 parts.Checkpoint.Save(parts.Store);
+                _retries.Record(null, nowMs);
+                _backoff.Note(isSuccess: true, nowMs);
                 _earlyAtMs = nowMs + (parts.Checkpoint.Bytes / EarlyBytesPerMs);
                 return parts.Checkpoint.Applied;
             }
         }
+        catch (FileAccessException exception)
+        {
+            // The archiver's other work does not need the checkpoint, so the round continues.
+            _retries.Record(exception, nowMs);
+            _backoff.Note(isSuccess: false, nowMs);
+            return parts.Checkpoint.Applied;
+        }
         catch (Exception exception) when (exception is DiskFullException or BrokerStoreFullException)
         {
-            _backoff.Note(isSuccess: false, nowMs);
+            // The disk had less space than the measurement showed.
         }
+
+        _backoff.Note(isSuccess: false, nowMs);
 
         // A way out of a full disk matters more than a second copy of the state. The next round with space writes one again.
         parts.Checkpoint.Delete();

@@ -37,9 +37,19 @@ internal sealed class DelayedDeliveryJob(
         IntervalMs = IdleIntervalMs;
         _renewalDueMs ??= nowMs + RenewalIntervalMs;
 
-        // A hold that was handed to this job must be released even if reading the schedule fails.
+        try
+        {
+            // This can take long after a restart, so it runs outside the hold.
+            _schedule.TakeIn();
+        }
+        catch
+        {
+            // A request may have handed the hold to this job.
+            delays.TryHold()?.Dispose();
+            throw;
+        }
+
         using IDisposable? turn = delays.TryHold();
-        _schedule.TakeIn();
         if (turn is null || _schedule.NextDueUs is null || status().Role != Role.Leader || !disk.HasReserve)
         {
             yield break;

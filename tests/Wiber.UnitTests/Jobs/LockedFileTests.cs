@@ -1,3 +1,4 @@
+using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Jobs;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
@@ -56,6 +57,54 @@ public sealed class LockedFileTests
         node.Settle();
         Assert.Null(node.Log.RemovalFailure);
         Assert.Single(node.Log.Segments);
+    }
+
+    [Fact]
+    public void A_locked_checkpoint_keeps_the_log_but_does_not_fail_the_archiver()
+    {
+        ArchivingNode node = new ArchiveScript("archiving").Start();
+        node.Disk.IsLocked = path => path.StartsWith(StorageLayout.Checkpoint, StringComparison.Ordinal);
+
+        node.Settle();
+
+        Assert.True(node.Archive.View.Through >= node.Log.Segments[0].Last);
+        Assert.Equal(LogIndex.Zero, node.Log.PreviousIndex);
+    }
+
+    /// <summary>EIO, EROFS, and the I/O device error of Windows.</summary>
+    [Theory]
+    [InlineData(5)]
+    [InlineData(30)]
+    [InlineData(unchecked((int)0x8007045D))]
+    public void A_device_error_is_not_retried(int code)
+    {
+        var error = new IOException("failed", code);
+
+        Assert.False(FailurePolicy.IsTransient(error));
+        Assert.False(FailurePolicy.IsTransient(PhysicalErrors.OfAccess("file", error)));
+    }
+
+    [Fact]
+    public void A_locked_copy_of_the_state_store_is_deleted_with_the_next_one()
+    {
+        DirectoryInfo folder = Directory.CreateTempSubdirectory("wiber-");
+        try
+        {
+            var files = new SqliteFiles(Path.Combine(folder.FullName, "broker.db"));
+            string copy = files.NextSnapshot();
+            Directory.CreateDirectory(copy);
+            files.DeleteSnapshot(copy);
+            Directory.Delete(copy);
+            File.WriteAllText(copy, "unlocked");
+
+            files.DeleteSnapshot(files.NextSnapshot());
+
+            Assert.False(File.Exists(copy));
+        }
+        finally
+        {
+            folder.Delete(recursive: true);
+        }
     }
 
     [Fact]
