@@ -31,15 +31,13 @@ internal sealed class Workspace : IDisposable
     }
 
     /// <summary>Runs a script in a new PowerShell session and returns its output.</summary>
-    public Task<string> RunPowerShellAsync(string script)
-    {
-        string command = $"$ErrorActionPreference = 'Stop'; $ProgressPreference = 'SilentlyContinue'; {script}";
-        string[] arguments = ["-NoProfile", "-NonInteractive", "-Command", command];
-        string portable = Path.Combine(ReadMetadata("PowerShell"), OperatingSystem.IsWindows() ? "win" : "unix", "pwsh.dll");
-        return Environment.GetEnvironmentVariable("WIBER_PWSH") is { Length: > 0 } selected
-            ? RunAsync(selected, arguments)
-            : RunAsync("dotnet", [portable, .. arguments]);
-    }
+    public Task<string> RunPowerShellAsync(string script) => RunAsync(
+        "dotnet",
+        Path.Combine(ReadMetadata("PowerShell"), OperatingSystem.IsWindows() ? "win" : "unix", "pwsh.dll"),
+        "-NoProfile",
+        "-NonInteractive",
+        "-Command",
+        $"$ErrorActionPreference = 'Stop'; $ProgressPreference = 'SilentlyContinue'; {script}");
 
     /// <summary>Runs a program, requires exit code 0, and returns the trimmed standard output.</summary>
     public async Task<string> RunAsync(string program, params string[] arguments)

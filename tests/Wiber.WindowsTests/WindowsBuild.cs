@@ -93,7 +93,7 @@ public sealed class WindowsBuild : IAsyncLifetime
             RedirectStandardOutput = true,
         };
         start.Environment["WINEPREFIX"] = Path.Combine(_wine, "prefix");
-        start.Environment["WINEDEBUG"] = "-all";
+        start.Environment["WINEDEBUG"] = "-all,err+virtual,err+module,err+process";
         start.Environment["DISPLAY"] = "";
         start.Environment["LC_ALL"] = "C.UTF-8";
         start.Environment.Remove(NodeExecutable.PathVariable);
