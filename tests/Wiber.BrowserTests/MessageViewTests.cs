@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using Microsoft.Playwright;
@@ -140,17 +141,17 @@ public sealed class MessageViewTests(DashboardFixture fixture) : DashboardTests(
         byte[] payload = JsonSerializer.SerializeToUtf8Bytes(new { rows = Enumerable.Range(0, 60_000).Select(i => $"row {i}"), last = "the end" });
         await FillAsync("large", 12, _ => OutgoingMessage.Json(payload));
         IPage page = await Browser.NewPageAsync();
-        long received = 0;
-        page.Response += async (_, response) =>
+        var bodies = new ConcurrentQueue<Task<byte[]>>();
+        page.Response += (_, response) =>
         {
             if (response.Url.Contains("/v1/topics/large", StringComparison.Ordinal))
             {
-                Interlocked.Add(ref received, (await response.BodyAsync()).Length);
+                bodies.Enqueue(response.BodyAsync());
             }
         };
         await Browser.GoAsync(page, "messages/large");
         await Expect(RowsOf(page)).ToHaveCountAsync(12);
-        Assert.InRange(Interlocked.Read(ref received), 1, 50_000);
+        Assert.InRange((await Task.WhenAll(bodies)).Sum(body => body.Length), 1, 50_000);
 
         await RowsOf(page).First.ClickAsync();
         ILocator dialog = page.GetByRole(AriaRole.Dialog);
