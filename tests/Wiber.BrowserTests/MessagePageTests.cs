@@ -184,6 +184,28 @@ public sealed class MessagePageTests(DashboardFixture fixture) : DashboardTests(
     }
 
     [BrowserFact]
+    public async Task Typing_replaces_a_default_topic_that_arrives_after_the_field_has_the_focus()
+    {
+        await Cluster.Client.PublishAsync("typed", OutgoingMessage.Text("found"));
+        IPage page = await Browser.NewPageAsync();
+        await page.AddInitScriptAsync("""
+            const send = WebSocket.prototype.send;
+            const released = new Promise(resolve => { window.releaseFeeds = resolve; });
+            WebSocket.prototype.send = function (data) { released.then(() => send.call(this, data)); };
+            """);
+        await Browser.GoAsync(page, "messages");
+        ILocator topic = page.GetByRole(AriaRole.Form, new() { Name = "Message filter" }).GetByLabel("Topic");
+        await topic.FocusAsync();
+        await Expect(topic).ToBeEmptyAsync();
+        await page.EvaluateAsync("releaseFeeds()");
+        await Expect(topic).Not.ToBeEmptyAsync();
+
+        await page.Keyboard.TypeAsync("typed");
+
+        Assert.Equal("typed", await topic.InputValueAsync());
+    }
+
+    [BrowserFact]
     public async Task A_payload_of_markup_stays_text()
     {
         int before = Browser.Complaints.Count;

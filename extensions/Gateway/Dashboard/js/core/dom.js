@@ -58,6 +58,20 @@ export function setHidden(element, isHidden) {
 }
 
 /**
+ * Sets the value of a field that the user may have just entered. The new text is then selected, so that typing replaces it.
+ * @param {HTMLInputElement | HTMLSelectElement} field
+ * @param {string} value
+ */
+export function setValue(field, value) {
+  if (field.value !== value) {
+    field.value = value;
+    if (field === document.activeElement && field instanceof HTMLInputElement) {
+      field.select();
+    }
+  }
+}
+
+/**
  * Marks a button as applicable or not. Unlike a hidden or disabled button, it keeps its position and the keyboard focus.
  * @param {HTMLElement} button
  * @param {boolean} isApplicable

@@ -1,6 +1,6 @@
 // Message filter: the fields of the browser's form.
 
-import { h, setHidden, setText } from '../core/dom.js';
+import { h, setHidden, setText, setValue } from '../core/dom.js';
 import { count } from '../core/format.js';
 import { field, select } from '../core/panel.js';
 import { apiTime, localTime, pageSizes } from './view.js';
@@ -103,7 +103,7 @@ export function viewForm(submitted) {
     show(view) {
       offerPartitions(Math.max(partitions, Number(view.partition || 0) + 1));
       for (const [name, input] of Object.entries({ ...inputs, topic, from, offset, text, partition })) {
-        input.value = ['since', 'until'].includes(name) ? localTime(view[name]) : view[name];
+        setValue(input, ['since', 'until'].includes(name) ? localTime(view[name]) : view[name]);
       }
 
       keyBase64 = view.keyBase64;

@@ -2,7 +2,7 @@
 
 import { path, post, query } from '../core/api.js';
 import { commandButton } from '../core/commands.js';
-import { h, setHidden, setText } from '../core/dom.js';
+import { h, setHidden, setText, setValue } from '../core/dom.js';
 import { perform } from '../core/dialog.js';
 import { ms } from '../core/format.js';
 import { field, panel, select } from '../core/panel.js';
@@ -111,7 +111,7 @@ export function publishPanel(shownTopic, stored) {
     /** The topic that is shown has changed. */
     follow() {
       if (text.value === '' && topic.value === followed) {
-        topic.value = shownTopic();
+        setValue(topic, shownTopic());
       }
 
       if (topic.value === shownTopic()) {

@@ -1,7 +1,7 @@
 // Reads in the order of timestamps: what the nodes hold back for them, letting it go, and such a read to look at.
 
 import { path, post, query } from '../core/api.js';
-import { h, isAvailable, keyed, setAvailable, setText } from '../core/dom.js';
+import { h, isAvailable, keyed, setAvailable, setText, setValue } from '../core/dom.js';
 import { confirm, perform } from '../core/dialog.js';
 import { beginning, count, moment, ms } from '../core/format.js';
 import { schedule } from '../core/frame.js';
@@ -101,7 +101,7 @@ export function orderingPanel(app) {
       if (names.join() !== topics.dataset.names) {
         topics.dataset.names = names.join();
         topics.replaceChildren(...names.map(value => h('option', { value })));
-        topic.value ||= names[0] ?? '';
+        setValue(topic, topic.value || (names[0] ?? ''));
       }
     },
   };
