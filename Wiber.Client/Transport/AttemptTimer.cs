@@ -28,6 +28,7 @@ internal sealed class AttemptTimer : IDisposable
     private readonly long _start = Environment.TickCount64;
     private readonly long _waitMs;
     private readonly CallTimer? _call;
+    private readonly RequestBody? _body;
     private readonly NodeHealth _health;
     private readonly bool _holdsSlot;
     private readonly RequestProgress _progress;
@@ -45,6 +46,7 @@ internal sealed class AttemptTimer : IDisposable
         _timeout = request.AttemptTimeout;
         _waitMs = (long)request.Wait.TotalMilliseconds;
         _call = request.Call;
+        _body = message.Content as RequestBody;
         _holdsSlot = request.Limit is not null;
         _source = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         _source.CancelAfter(_timeout);
@@ -124,7 +126,8 @@ internal sealed class AttemptTimer : IDisposable
     {
         lock (_sync)
         {
-            long last = _isDisposed ? 0 : _progress.Poll(_start + _waitMs, _call?.Probe);
+            // A node cannot hold a write that still waits for its connection, and asking would open another one.
+            long last = _isDisposed ? 0 : _progress.Poll(_start + _waitMs, _body is { WasStarted: false } ? null : _call?.Probe);
             if (last <= _start)
             {
                 return;

@@ -11,6 +11,10 @@ internal sealed class BlockingStream(Socket socket) : Stream
     /// <summary>What a socket takes that has room for anything.</summary>
     private const int AtOnceBytesMax = 16 * 1024;
 
+    /// <summary>A slow handshake must not block the thread pool, which the other connections of the process need for theirs.</summary>
+    private static readonly TaskFactory OwnThreads = new(
+        CancellationToken.None, TaskCreationOptions.LongRunning, TaskContinuationOptions.None, TaskScheduler.Default);
+
     public SocketMeter Meter { get; } = new(socket);
 
     public override bool CanRead => true;
@@ -35,7 +39,7 @@ internal sealed class BlockingStream(Socket socket) : Stream
         using CancellationTokenRegistration cancelled = cancellationToken.Register(socket.Dispose);
         try
         {
-            await Task.Run(() => socket.Connect(host, port), CancellationToken.None).ConfigureAwait(false);
+            await OwnThreads.StartNew(() => socket.Connect(host, port), CancellationToken.None).ConfigureAwait(false);
             return socket;
         }
         catch
@@ -64,7 +68,7 @@ internal sealed class BlockingStream(Socket socket) : Stream
     public override int Read(byte[] buffer, int offset, int count) => Read(buffer.AsSpan(offset, count));
 
     public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
-        new(Task.Run(() => Read(buffer.Span), cancellationToken));
+        new(OwnThreads.StartNew(() => Read(buffer.Span), cancellationToken));
 
     public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
         ReadAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();

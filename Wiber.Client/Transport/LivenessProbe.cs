@@ -137,6 +137,7 @@ internal sealed class LivenessProbe(NodeDirectory directory, NodeExchange exchan
 
     /// <summary>
     /// A check can take an idle connection to an address that its node has left, and then hangs. Repeating it opens a new one.
+    /// A check that waits for a handshake is not repeated: more handshakes would keep an overloaded node from completing any.
     /// </summary>
     private async Task<bool> AnyNodePassesAsync(Task<bool> own, Dictionary<Uri, Task<bool>> others, CancellationToken cancellationToken)
     {
@@ -148,7 +149,9 @@ internal sealed class LivenessProbe(NodeDirectory directory, NodeExchange exchan
                 return true;
             }
 
-            checks.AddRange(others.Where(other => !other.Value.IsCompleted).Select(other => CheckAsync(other.Key, round)));
+            checks.AddRange(others
+                .Where(other => !other.Value.IsCompleted && !exchange.Health[other.Key].IsConnecting)
+                .Select(other => CheckAsync(other.Key, round)));
         }
 
         return await AnyPassesAsync(checks, cancellationToken).ConfigureAwait(false);

@@ -29,6 +29,7 @@ internal sealed class NodeContact
     private readonly ConcurrentDictionary<Socket, IPAddress> _sockets = new();
     private readonly Queue<TimeSpan> _setups = new();
     private long _lastResponse = Never;
+    private long _lastConnection = Never;
     private long _failingSince = Never;
     private volatile bool _isSilent;
 
@@ -38,6 +39,9 @@ internal sealed class NodeContact
     public long LastResponse => Volatile.Read(ref _lastResponse);
 
     public bool HasResponded => LastResponse != Never;
+
+    /// <summary>Whether the node has not responded since its host last accepted a connection.</summary>
+    public bool IsConnecting => LastResponse < Volatile.Read(ref _lastConnection);
 
     /// <summary>Whether the node has stopped responding without closing or refusing connections, so that every attempt costs a timeout.</summary>
     public bool IsSilent => _isSilent;
@@ -92,6 +96,7 @@ internal sealed class NodeContact
         }
 
         _sockets[socket] = ((IPEndPoint)socket.RemoteEndPoint!).Address.MapToIPv6();
+        Volatile.Write(ref _lastConnection, Environment.TickCount64);
     }
 
     public void NoteResponse()
