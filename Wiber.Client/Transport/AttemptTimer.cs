@@ -146,6 +146,7 @@ internal sealed class AttemptTimer : IDisposable
     private void BeginConnect()
     {
         _connectStart = Stopwatch.GetTimestamp();
+        _node.NoteConnecting();
         Restart(NodeExchange.SetupTimeMax);
     }
 

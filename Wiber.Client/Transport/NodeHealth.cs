@@ -29,9 +29,9 @@ internal sealed class NodeContact
     private readonly ConcurrentDictionary<Socket, IPAddress> _sockets = new();
     private readonly Queue<TimeSpan> _setups = new();
     private long _lastResponse = Never;
-    private long _lastConnection = Never;
     private long _failingSince = Never;
     private volatile bool _isSilent;
+    private volatile bool _isConnecting;
 
     public NodeProgress Progress { get; } = new();
 
@@ -40,8 +40,8 @@ internal sealed class NodeContact
 
     public bool HasResponded => LastResponse != Never;
 
-    /// <summary>Whether the node has not responded since its host last accepted a connection.</summary>
-    public bool IsConnecting => LastResponse < Volatile.Read(ref _lastConnection);
+    /// <summary>Whether a request needed a new connection, and no handshake or response has completed since.</summary>
+    public bool IsConnecting => _isConnecting;
 
     /// <summary>Whether the node has stopped responding without closing or refusing connections, so that every attempt costs a timeout.</summary>
     public bool IsSilent => _isSilent;
@@ -66,8 +66,11 @@ internal sealed class NodeContact
         }
     }
 
+    public void NoteConnecting() => _isConnecting = true;
+
     public void NoteSetup(TimeSpan elapsed)
     {
+        _isConnecting = false;
         lock (_setups)
         {
             _setups.Enqueue(elapsed);
@@ -96,7 +99,6 @@ internal sealed class NodeContact
         }
 
         _sockets[socket] = ((IPEndPoint)socket.RemoteEndPoint!).Address.MapToIPv6();
-        Volatile.Write(ref _lastConnection, Environment.TickCount64);
     }
 
     public void NoteResponse()
@@ -104,6 +106,7 @@ internal sealed class NodeContact
         Volatile.Write(ref _lastResponse, Environment.TickCount64);
         Volatile.Write(ref _failingSince, Never);
         _isSilent = false;
+        _isConnecting = false;
     }
 
     /// <summary>A connection was refused, reset or not trusted.</summary>

@@ -72,9 +72,8 @@ public sealed class SilenceTests
     {
         await using FakeApiNode first = await FakeApiNode.StartAsync(RespondAsync);
         await using FakeApiNode moved = await FakeApiNode.StartAsync(RespondAsync);
-        using var exchange = new NodeExchange(Deadline);
-        var probe = new LivenessProbe(new NodeDirectory(new ClusterRoutes([first.Uri, moved.Uri])), exchange, TimeSpan.Zero);
-        await TestCluster.WaitUntilAsync(() => probe.CheckAsync(moved.Uri), "an idle connection");
+        using var client = new WiberClient([first.Uri, moved.Uri], NoTimeouts);
+        await client.PublishAsync("t", Hello);
         int inFlight = 0;
         moved.Health = async context =>
         {
@@ -88,25 +87,21 @@ public sealed class SilenceTests
         };
         Silence(first);
 
-        await probe.WaitUntilSilentAsync(first.Uri, TimeSpan.Zero, since: 0, CancellationToken.None).WaitAsync(Deadline);
+        await client.PublishAsync("t", Hello).WaitAsync(Deadline);
 
-        Assert.True(exchange.Health[first.Uri].IsSilent);
+        Assert.Equal("2", moved.Requests.Last().Sequence);
     }
 
     [Fact]
     public async Task A_check_that_waits_for_a_handshake_is_not_repeated()
     {
-        using var listener = new TcpListener(IPAddress.Loopback, 0);
-        listener.Start();
-        using var accepted = new Socket(SocketType.Stream, ProtocolType.Tcp);
-        await accepted.ConnectAsync(listener.LocalEndpoint);
         Uri own = new("http://127.0.0.1:1"), busy = new("http://127.0.0.1:2"), other = new("http://127.0.0.1:3");
         using var handler = new SilentHandler();
         using var exchange = new NodeExchange(handler);
         using var stop = new CancellationTokenSource();
         var probe = new LivenessProbe(new NodeDirectory(new ClusterRoutes([own, busy, other])), exchange, Deadline);
         int CountChecks(Uri node) => handler.Targets.Count(target => target.Port == node.Port);
-        exchange.Health[busy].NoteConnection(accepted, [IPAddress.Loopback]);
+        exchange.Health[busy].NoteConnecting();
 
         Task watch = probe.WaitUntilSilentAsync(own, TimeSpan.Zero, since: 0, stop.Token);
         await TestCluster.WaitUntilAsync(() => Task.FromResult(CountChecks(other) >= 3), "a check and two repetitions");
