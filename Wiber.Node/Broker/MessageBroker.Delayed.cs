@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker.Duplicates;
@@ -24,6 +25,27 @@ internal sealed partial class MessageBroker
         _state.Has(ClusterFeature.TimestampedDelayedIds) && !message.Has(MessageFields.Id)
             ? string.Create(CultureInfo.InvariantCulture, $"{MessageId.ToString(message, index, position)}-{timestampUs:x}")
             : MessageId.ToString(message, index, position);
+
+    /// <summary>
+    /// Whether a waiting message was already delivered with the id that it had before
+    /// <see cref="ClusterFeature.TimestampedDelayedIds"/>. A mirrored message can have the same id, but has more headers.
+    /// </summary>
+    public bool WasDeliveredAs(string shortId, StoredMessage waiting, string target, int senderHeaders)
+    {
+        // A history that has an epoch had the feature from its start.
+        if ((History.FirstEpoch != 0 && waiting.Entry.Index > _state.Horizon.RaisedAt)
+            || _state.Topics.Find(target) is not { } topic
+            || FindId(topic.Number, Encoding.UTF8.GetBytes(shortId)) is not { } place
+            || FindMessage(target, place.Partition, place.Offset) is not { } found)
+        {
+            return false;
+        }
+
+        MessageView delivered = found.Open();
+        return found.Entry.Index > waiting.Entry.Index
+            && delivered.Headers.ToArray().Length == senderHeaders
+            && delivered.Payload.SequenceEqual(waiting.Open().Payload);
+    }
 
     /// <summary>
     /// Whether the topic that a delayed message was sent to was deleted. A topic that was created after the message is another

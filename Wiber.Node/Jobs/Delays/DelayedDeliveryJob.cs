@@ -1,3 +1,4 @@
+using Wiber.Client.Api;
 using Wiber.Node.Broker;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
@@ -24,6 +25,7 @@ internal sealed class DelayedDeliveryJob(
     private readonly DelaySchedule _schedule = new(broker);
     private readonly WaitingMessages _waiting = new(broker);
     private Term _ledTerm;
+    private LogIndex _inDoubtThrough;
     private long? _renewalDueMs;
     private bool _needsRetry;
 
@@ -37,8 +39,12 @@ internal sealed class DelayedDeliveryJob(
         IntervalMs = IdleIntervalMs;
         _renewalDueMs ??= nowMs + RenewalIntervalMs;
 
+        bool isReady;
         try
         {
+            // Checked first, so that the schedule includes every entry that the check waits for.
+            isReady = status().Role == Role.Leader && broker.FindTopic(PlannedDelivery.WaitingTopic) is not null && IsReady();
+
             // This can take long after a restart, so it runs outside the hold.
             _schedule.TakeIn();
         }
@@ -55,10 +61,14 @@ internal sealed class DelayedDeliveryJob(
             yield break;
         }
 
-        _needsRetry = !IsReady();
+        _needsRetry = !isReady;
         foreach (ProposalBatch batch in _needsRetry ? [] : Renew(nowMs).Concat(Deliver()))
         {
             yield return batch;
+            if (!batch.IsApplied)
+            {
+                _inDoubtThrough = status().LastIndex;
+            }
         }
 
         // Timers count whole milliseconds, and must not fire early.
@@ -68,7 +78,7 @@ internal sealed class DelayedDeliveryJob(
 
     /// <summary>
     /// Whether this node knows the time, and what the leaders before it did: it has applied an entry of its own term. Before that it
-    /// could deliver what was cancelled.
+    /// could deliver what was cancelled. Its own proposals must be settled too, because they decide the id of a repeated delivery.
     /// </summary>
     private bool IsReady()
     {
@@ -78,7 +88,9 @@ internal sealed class DelayedDeliveryJob(
             _ledTerm = term;
         }
 
-        return _ledTerm == term && delays.Now.BoundUs is not null;
+        return _ledTerm == term
+            && broker.AppliedIndex >= LogIndex.Min(_inDoubtThrough, status().LastIndex)
+            && delays.Now.BoundUs is not null;
     }
 
     private IEnumerable<ProposalBatch> Renew(long nowMs)
@@ -94,7 +106,7 @@ internal sealed class DelayedDeliveryJob(
 
     private DeliveryRound TakeDue(long nowUs)
     {
-        var round = new DeliveryRound(broker);
+        var round = new DeliveryRound(broker, _schedule);
         while (!round.IsFull && _schedule.TryTakeDue(nowUs, out DuePlace place))
         {
             try

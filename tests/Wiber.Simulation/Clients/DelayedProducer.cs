@@ -66,9 +66,7 @@ internal sealed class DelayedProducer(World world, int client, IReadOnlyList<Sim
         {
             Topic = Target,
             Time = DateTimeOffset.FromUnixTimeMilliseconds(dueUs / 1000),
-
-            // A generated id changes when the cluster gets an archive, so a delivery that is repeated across that change is stored twice.
-            Id = world.Random.Next(2) == 0 && _call.Leader is { IsUp: true, Broker.HasArchive: true } ? null : number.ToString("x"),
+            Id = world.Random.Next(2) == 0 ? null : number.ToString("x"),
         };
         byte[] payload = new byte[sizeof(ulong)];
         BinaryPrimitives.WriteUInt64LittleEndian(payload, number);

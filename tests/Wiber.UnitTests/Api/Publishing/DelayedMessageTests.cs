@@ -106,7 +106,7 @@ public sealed class DelayedMessageTests(SingleNode node) : IClassFixture<SingleN
         using (await node.Context.Delays.HoldAsync(CancellationToken.None))
         {
             waiting = await _client.PublishAsync("half", OutgoingMessage.Text("x") with { Delay = Soon });
-            var round = new DeliveryRound(node.Context.Broker);
+            var round = new DeliveryRound(node.Context.Broker, new DelaySchedule(node.Context.Broker));
             round.Add(new DuePlace(waiting.Offset!.Value, DueUs: 0));
             await node.Context.SubmitAsync(new ProposalBatch([.. round.Parts.Select(part => part.ToProposal())]));
             Assert.Single(await ReadAsync("half", 1));
