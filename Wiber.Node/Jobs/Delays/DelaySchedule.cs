@@ -83,7 +83,7 @@ internal sealed class DelaySchedule(MessageBroker broker)
         return isDue && _places.TryDequeue(out _, out _);
     }
 
-    /// <summary>Whether a <see cref="WaitingMessages.Renew"/> copied a message under this id, and failed to remove it.</summary>
+    /// <summary>Whether a <see cref="Legacy.DelayRenewal"/> copied a message under this id, and failed to remove it.</summary>
     public bool HasCopy(string id, StoredMessage original) =>
         _copies.TryGetValue(id, out long offset)
         && broker.FindMessage(PlannedDelivery.WaitingTopic, 0, offset) is { } copy

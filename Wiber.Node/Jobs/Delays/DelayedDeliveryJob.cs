@@ -1,5 +1,6 @@
 using Wiber.Client.Api;
 using Wiber.Node.Broker;
+using Wiber.Node.Jobs.Legacy;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 
@@ -14,7 +15,6 @@ internal sealed class DelayedDeliveryJob(
 {
     private const int IdleIntervalMs = 1_000;
     private const int RetryIntervalMs = 5;
-    private const int RenewalIntervalMs = 60_000;
 
     /// <summary>When a message that its topic does not take is tried again, microseconds.</summary>
     private const long RefusedPauseUs = 60_000_000;
@@ -24,9 +24,9 @@ internal sealed class DelayedDeliveryJob(
 
     private readonly DelaySchedule _schedule = new(broker);
     private readonly WaitingMessages _waiting = new(broker);
+    private readonly DelayRenewal _renewal = new(broker);
     private Term _ledTerm;
     private LogIndex _inDoubtThrough;
-    private long? _renewalDueMs;
     private bool _needsRetry;
 
     public string Name => "delayed_delivery";
@@ -37,7 +37,6 @@ internal sealed class DelayedDeliveryJob(
     {
         long startedUs = delays.Now.TimeUs;
         IntervalMs = IdleIntervalMs;
-        _renewalDueMs ??= nowMs + RenewalIntervalMs;
 
         bool isReady;
         try
@@ -62,7 +61,7 @@ internal sealed class DelayedDeliveryJob(
         }
 
         _needsRetry = !isReady;
-        foreach (ProposalBatch batch in _needsRetry ? [] : Renew(nowMs).Concat(Deliver()))
+        foreach (ProposalBatch batch in _needsRetry ? [] : _renewal.Run(nowMs, delays.Now.TimeUs).Concat(Deliver()))
         {
             yield return batch;
             if (!batch.IsApplied)
@@ -91,17 +90,6 @@ internal sealed class DelayedDeliveryJob(
         return _ledTerm == term
             && broker.AppliedIndex >= LogIndex.Min(_inDoubtThrough, status().LastIndex)
             && delays.Now.BoundUs is not null;
-    }
-
-    private IEnumerable<ProposalBatch> Renew(long nowMs)
-    {
-        if (nowMs < _renewalDueMs)
-        {
-            return [];
-        }
-
-        _renewalDueMs = nowMs + RenewalIntervalMs;
-        return _waiting.IsRenewalDue(delays.Now.TimeUs) ? _waiting.Renew(onRenewed: () => _renewalDueMs = nowMs) : [];
     }
 
     private DeliveryRound TakeDue(long nowUs)

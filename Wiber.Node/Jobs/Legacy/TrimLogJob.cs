@@ -36,7 +36,7 @@ internal sealed class TrimLogJob(RetentionParts parts) : IJob
 
     /// <summary>
     /// A delayed message is acknowledged but not yet delivered, so it stays regardless of the limits.
-    /// <see cref="Delays.WaitingMessages"/> ensures that it holds the log for at most a day.
+    /// <see cref="DelayRenewal"/> ensures that it holds the log for at most a day.
     /// </summary>
     private LogIndex FindRemovable() => LogIndex.Min(
         parts.Broker.AppliedIndex,

@@ -4,6 +4,7 @@ using Wiber.Node.Broker;
 using Wiber.Node.Clock;
 using Wiber.Node.Jobs;
 using Wiber.Node.Jobs.Delays;
+using Wiber.Node.Jobs.Legacy;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 using Wiber.Simulation.Lookups;
@@ -61,7 +62,7 @@ public sealed class DelayedUpgradeTests
     [Fact]
     public void A_message_whose_renewal_was_interrupted_shares_its_id_with_the_copy()
     {
-        AppendWithUnknownOutcome(new WaitingMessages(_broker).Renew(() => { }));
+        AppendWithUnknownOutcome(new DelayRenewal(_broker).Renew(() => { }));
         Upgrade();
 
         Assert.Equal(["x"], Deliver());

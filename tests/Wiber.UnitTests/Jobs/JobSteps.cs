@@ -1,6 +1,6 @@
 using Wiber.Node.Api;
 using Wiber.Node.Jobs;
-using Wiber.Node.Jobs.Delays;
+using Wiber.Node.Jobs.Legacy;
 
 namespace Wiber.UnitTests.Jobs;
 
@@ -20,7 +20,7 @@ internal static class JobSteps
     public static async Task<bool> RenewDelayedAsync(this NodeContext node)
     {
         bool isRenewed = false;
-        await node.SubmitAsync(new WaitingMessages(node.Broker).Renew(() => isRenewed = true));
+        await node.SubmitAsync(new DelayRenewal(node.Broker).Renew(() => isRenewed = true));
         return isRenewed;
     }
 }

@@ -2,6 +2,7 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Node.Jobs;
 using Wiber.Node.Jobs.Delays;
+using Wiber.Node.Jobs.Legacy;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
 using Wiber.UnitTests.Jobs;
@@ -172,7 +173,7 @@ public sealed class DelayedMessageTests(SingleNode node) : IClassFixture<SingleN
     {
         PublishAnswer named = await _client.PublishAsync("patient", OutgoingMessage.Text("a") with { Id = "a", Delay = Later });
         PublishAnswer unnamed = await _client.PublishAsync("patient", OutgoingMessage.Text("b") with { Delay = Later });
-        var messages = new WaitingMessages(node.Context.Broker);
+        var messages = new DelayRenewal(node.Context.Broker);
         await TestCluster.WaitUntilAsync(() => Task.FromResult(node.Context.Broker.HasArchive), "the cluster version to be raised");
 
         Assert.False(messages.IsRenewalDue(node.Context.Delays.Now.TimeUs + (2 * TimeSpan.MicrosecondsPerDay)));
