@@ -137,7 +137,7 @@ public sealed class MonitorTests : IAsyncLifetime
         await ShowsAsync("? help");
 
         await TypeAsync("C-z");
-        await ShowsAsync("Stopped");
+        await _tmux.ShowsAsync("Stopped", screen => screen.AsSpan().Count("Stopped") == 2);
         await TypeAsync("P=$(jobs -p); (sleep 3; kill -TERM $P) & fg %1; echo CODE $?", "Enter");
         await ShowsAsync("CODE 130");
         await TypeAsync("stty -a | tr '\\n;' '  ' | grep -o 'isig icanon'; echo ENDED", "Enter");
