@@ -60,7 +60,7 @@ internal sealed class DelayedDeliveryJob(
             yield break;
         }
 
-        _needsRetry = !isReady;
+        _needsRetry = !isReady || status().Term != _ledTerm;
         foreach (ProposalBatch batch in _needsRetry ? [] : _renewal.Run(nowMs, delays.Now.TimeUs).Concat(Deliver()))
         {
             yield return batch;
