@@ -229,11 +229,9 @@ public sealed partial class RaftCore
         {
             case AppendEntries request:
                 // A leader that was cut off learns from this that its time is over. Without it, a node with a higher term and a
-                // shorter log could neither win nor follow.
-                Send(
-                    from,
-                    new AppendEntriesReply(
-                        CurrentTerm, false, request.PreviousIndex, LogIndex.Zero, Term.Zero, request.ReadRound, false));
+                // shorter log could neither win nor follow. The round is not echoed: the sender may have restarted and lead the
+                // current term, and would take it for one of its new rounds.
+                Send(from, new AppendEntriesReply(CurrentTerm, false, request.PreviousIndex, LogIndex.Zero, Term.Zero, 0, false));
                 break;
             case InstallSnapshot request:
                 Send(from, new InstallSnapshotReply(CurrentTerm, request.Chunk.SnapshotId, 0, LogIndex.Zero));

@@ -23,6 +23,19 @@ public sealed class ReadTests
     }
 
     [Fact]
+    public void A_round_of_the_leaders_earlier_process_confirms_nothing()
+    {
+        RaftGroup group = RaftGroup.Of(3).Elect(1);
+        group[1].Do(core => core.RequestRead(1));
+        Envelope late = Assert.Single(group.Network.TakeAll<AppendEntries>(1, 2));
+        group.Settle().Restart(1).Elect(1).Deliver(late).Settle().Isolate(1);
+
+        group[1].Do(core => core.RequestRead(2));
+
+        Assert.Empty(group[1].Reads);
+    }
+
+    [Fact]
     public void A_node_that_is_alone_answers_reads_itself()
     {
         RaftGroup group = RaftGroup.Of(1).Elect(1);
