@@ -28,6 +28,7 @@ public sealed partial class DocumentedCurlTests(ITestOutputHelper output)
         // Who leads must not change by itself, as it may where a machine is busy.
         await SucceedAsync(shell, "wiber init && sed -i 's/\\[300, 600\\]/[3000, 6000]/' cluster.toml && wiber up");
         await SucceedAsync(shell, $$"""curl -fsL localhost:9101/v1/leader -d '{"node":"{{leader}}"}'""");
+        await WaitForHistoryAsync(shell);
         var problems = new List<string>();
         foreach (CurlExample example in ReadExamples())
         {
@@ -95,6 +96,15 @@ public sealed partial class DocumentedCurlTests(ITestOutputHelper output)
                 && !members.Contains("\"joining\"", StringComparison.Ordinal);
         },
         "the last example to be done on all nodes");
+
+    /// <summary>Responses have a history only after the leader of a new cluster has raised its version.</summary>
+    private static Task WaitForHistoryAsync(NewUserShell shell) => TestCluster.WaitUntilAsync(
+        async () =>
+        {
+            (_, string status) = await shell.TypeAsync("curl -s localhost:9101/v1/status");
+            return Regex.IsMatch(status, "\"clusterVersion\":[3-9]");
+        },
+        "cluster version 3 or later");
 
     /// <summary>By the time that people read about clocks, all nodes were measured since the last example that cut one off.</summary>
     private static Task WaitForClocksAsync(NewUserShell shell) => TestCluster.WaitUntilAsync(
