@@ -19,10 +19,10 @@ internal sealed class DelayRenewal(MessageBroker broker)
     private const int PageMessagesMax = 1_000;
     private const int PageBytesMax = 1024 * 1024;
 
-    /// <summary>Without an archive, a message is stored again after this many microseconds, so that the log can go.</summary>
+    /// <summary>A message is copied after this many microseconds, so that its log segment can be deleted.</summary>
     private const long HeldUsMax = 24L * 60 * 60 * 1_000_000;
 
-    /// <summary>From so many holes on, the messages in front of them are. Holes are counted for all topics together.</summary>
+    /// <summary>At this many holes, the messages before them are copied. All topics share the broker's limit on holes.</summary>
     private const long HolesMax = BrokerLimits.HolesMax / 4;
 
     private long? _dueMs;
@@ -85,7 +85,7 @@ internal sealed class DelayRenewal(MessageBroker broker)
             }
         }
 
-        // If this does not come into the log, both are delivered, under one id.
+        // If the trim is not committed, the original and the copy are delivered with the same id, and deduplicated.
         var trim = ProposalBatch.Of(new TrimPartitions([new PartitionBeginning(topic.Number, 0, page.NextOffset)]));
         yield return trim;
         if (trim.Results is [{ Outcome.Status: ApplyStatus.Trimmed }])
