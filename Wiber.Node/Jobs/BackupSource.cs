@@ -105,7 +105,7 @@ internal sealed class BackupContent : IDisposable
         try
         {
             state = store.CreateSnapshot();
-            if ((state as SqliteBrokerSnapshot)?.FindProblem(identity.Cluster) is { } problem)
+            if ((state as ISqliteSnapshot)?.FindProblem(identity.Cluster) is { } problem)
             {
                 throw new BackupException(
                     $"node {identity.Node} cannot create a backup, because a restore would reject its state store: {problem}; "

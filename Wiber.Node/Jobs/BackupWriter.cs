@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using System.Text.Json;
 using Wiber.Client;
 using Wiber.Client.Backups;
+using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage.Archive;
 
@@ -21,12 +22,20 @@ internal sealed class BackupWriter(Func<ReadOnlyMemory<byte>, CancellationToken,
 
     /// <exception cref="BackupException">Entries were removed or replaced meanwhile.</exception>
     /// <exception cref="Node.Storage.StorageException">The log is damaged.</exception>
-    /// <exception cref="Node.Broker.Lookups.BrokerStoreException">The copy of the lookups cannot be read.</exception>
+    /// <exception cref="BrokerStoreException">The copy of the lookups cannot be read.</exception>
     public async Task WriteAsync(BackupContent content, CancellationToken cancellationToken)
     {
         byte[] manifest = JsonSerializer.SerializeToUtf8Bytes(content.Manifest, BackupJsonContext.Default.BackupManifest);
         await WriteFrameAsync(BackupFrameKind.Manifest, 0, manifest, cancellationToken);
-        await WriteStateAsync(content.State.Length, content.State.Read, cancellationToken);
+        try
+        {
+            await WriteStateAsync(content.State.Length, content.State.Read, cancellationToken);
+        }
+        catch (BrokerStoreFullException exception)
+        {
+            throw new BackupException($"{exception.Message}; back up another node, or retry under less load", exception);
+        }
+
         if (content.Manifest.ArchiveBytes > 0)
         {
             await WriteArchiveAsync(content.Archive, cancellationToken);

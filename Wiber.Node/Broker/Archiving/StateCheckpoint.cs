@@ -57,7 +57,7 @@ internal sealed class StateCheckpoint
             Write(state);
             _disk.Rename(TemporaryPath, StorageLayout.Checkpoint);
         }
-        catch (StorageException exception) when (exception is DiskFullException or FileAccessException)
+        catch (Exception exception) when (exception is DiskFullException or FileAccessException or BrokerStoreFullException)
         {
             DeleteFile(TemporaryPath);
             throw;

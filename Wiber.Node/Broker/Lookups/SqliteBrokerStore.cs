@@ -38,6 +38,9 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
     /// <summary>Limits the write-ahead log and releases the ballast as the disk fills; null to do neither.</summary>
     public DiskSpace? Space { private get; set; }
 
+    /// <summary>The memory limit of each snapshot in <see cref="SqliteViews"/>.</summary>
+    public long ViewMemoryBytesMax { private get; set; } = 128 * 1024 * 1024;
+
     private SqliteSession Session =>
         _session ?? throw new BrokerStoreException($"{_files.Main}: the state store was closed after an earlier failure; restart the node");
 
@@ -153,20 +156,24 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
         }
     }
 
+    /// <summary>Prefers a copy on disk, which is compact and stays valid under any load.</summary>
     public IBrokerSnapshot CreateSnapshot()
     {
         lock (_copyGate)
         {
-            string copy = _files.NextSnapshot();
             try
             {
-                return Guard(() => Copy(copy));
+                if (Use(session => session.UsedBytes) <= (Space?.BackgroundBytes ?? long.MaxValue))
+                {
+                    return Guard(Copy);
+                }
             }
-            catch
+            catch (BrokerStoreFullException)
             {
-                _files.DeleteSnapshot(copy);
-                throw;
+                // The disk had less space than the measurement showed.
             }
+
+            return Use(session => session.Views.Create(ViewMemoryBytesMax));
         }
     }
 
@@ -202,6 +209,28 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
         lock (_writeGate)
         {
             Session.LimitPages(pagesMax);
+        }
+    }
+
+    private T Use<T>(Func<SqliteSession, T> action)
+    {
+        lock (_writeGate)
+        {
+            return Guard(() => action(Session));
+        }
+    }
+
+    private SqliteBrokerSnapshot Copy()
+    {
+        string copy = _files.NextSnapshot();
+        try
+        {
+            return Copy(copy);
+        }
+        catch
+        {
+            _files.DeleteSnapshot(copy);
+            throw;
         }
     }
 

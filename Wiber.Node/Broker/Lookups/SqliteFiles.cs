@@ -123,7 +123,7 @@ internal static class SqliteFileCheck
     }
 
     /// <summary>Why the copy of another node's file cannot be taken over, or nothing.</summary>
-    public static string? FindProblem(string path, string cluster, LogHash applied)
+    public static string? FindProblem(string path, string cluster, LogHash? applied)
     {
         try
         {
@@ -140,7 +140,8 @@ internal static class SqliteFileCheck
             }
 
             return !IsWhole(copy) ? "it is corrupt"
-                : SqliteStateLoader.LoadApplied(copy) != applied ? $"its state does not match the expected log position {applied}"
+                : applied is not null && SqliteStateLoader.LoadApplied(copy) != applied
+                    ? $"its state does not match the expected log position {applied}"
                 : null;
         }
         catch (SqliteException exception) when (IsDamage(exception))
@@ -231,7 +232,7 @@ internal static class SqliteAdoption
 }
 
 /// <summary>A copy of a store's file, which is deleted with it.</summary>
-internal sealed class SqliteBrokerSnapshot : IBrokerSnapshot
+internal sealed class SqliteBrokerSnapshot : ISqliteSnapshot
 {
     private readonly SqliteFiles _files;
     private readonly string _path;
@@ -252,7 +253,6 @@ internal sealed class SqliteBrokerSnapshot : IBrokerSnapshot
 
     public long Length { get; }
 
-    /// <summary>The reason why <see cref="SqliteAdoption"/> would reject this copy, or null.</summary>
     public string? FindProblem(string cluster) => SqliteFileCheck.FindProblem(_path, cluster, Applied);
 
     public int Read(long offset, Span<byte> buffer)

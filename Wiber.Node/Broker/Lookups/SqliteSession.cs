@@ -70,6 +70,7 @@ internal sealed class SqliteSession : IDisposable
                 update.Bind(BootIdentity.Read()).Run();
             }
 
+            Views = new SqliteViews(_connection, path);
             _writer = new SqliteDeltaWriter(_connection);
             _lookup = new SqliteApplierLookup(Connect(path, SqliteOpenMode.ReadOnly, LookupCacheKiB));
             _blocks = new SqliteBlockLookup(Connect(path, SqliteOpenMode.ReadOnly, CacheKiB));
@@ -85,6 +86,13 @@ internal sealed class SqliteSession : IDisposable
 
     /// <summary>Whether a reader prevented the last checkpoint, and the write-ahead log must not grow any further.</summary>
     public bool IsWalFull { get; private set; }
+
+    public SqliteViews Views { get; }
+
+    /// <summary>The size of the database without its free pages.</summary>
+    public long UsedBytes => (_connection.ReadPragma("page_count") * _connection.ReadPragma("page_size")) - FreeBytes;
+
+    public long FreeBytes => _connection.ReadPragma("freelist_count") * _connection.ReadPragma("page_size");
 
     public static SqliteConnection Connect(string path, SqliteOpenMode mode, int cacheKiB = ScanCacheKiB)
     {
@@ -135,6 +143,7 @@ internal sealed class SqliteSession : IDisposable
         if (new FileInfo(_path + "-wal") is { Exists: true } wal && wal.Length > bytesMax
             && (tightFreeBytes is null || CheckpointGrowthBytes() <= tightFreeBytes))
         {
+            Views.Preserve();
             _lookup.Refresh();
             bool isComplete = _connection.ReadAll("PRAGMA wal_checkpoint(PASSIVE)", row => row.GetInt64(1) == row.GetInt64(2))[0];
             IsWalFull = !isComplete && wal.Length > Math.Max(BlockedWalBytesMin, new FileInfo(_path).Length);
@@ -177,6 +186,7 @@ internal sealed class SqliteSession : IDisposable
     /// <summary>Marks the file as closed properly, if there is room, and lets go of it.</summary>
     public void Dispose()
     {
+        Views.Dispose();
         _blocks.Dispose();
         _lookup.Dispose();
         _writer.Dispose();
@@ -200,6 +210,7 @@ internal sealed class SqliteSession : IDisposable
     /// </summary>
     public void CloseAlone()
     {
+        Views.Dispose();
         _blocks.Dispose();
         _lookup.Dispose();
         _writer.Dispose();
@@ -209,9 +220,7 @@ internal sealed class SqliteSession : IDisposable
         }
     }
 
-    private long CheckpointGrowthBytes() =>
-        ((long)_connection.ExecuteScalar("PRAGMA page_count")! * (long)_connection.ExecuteScalar("PRAGMA page_size")!)
-        - new FileInfo(_path).Length;
+    private long CheckpointGrowthBytes() => UsedBytes + FreeBytes - new FileInfo(_path).Length;
 }
 
 /// <summary>Short forms for statements that run seldom; for the others there is <see cref="SqliteStatement"/>.</summary>
@@ -230,6 +239,8 @@ internal static class SqliteCommands
         command.CommandText = sql;
         return command.ExecuteScalar();
     }
+
+    public static long ReadPragma(this SqliteConnection connection, string name) => (long)connection.ExecuteScalar($"PRAGMA {name}")!;
 
     /// <summary>Reads every row of a query.</summary>
     public static List<T> ReadAll<T>(this SqliteConnection connection, string sql, Func<SqliteDataReader, T> read)

@@ -48,7 +48,17 @@ internal sealed class SnapshotSource(ILogReader log, IBrokerStore store, Func<ul
             }
 
             var data = new byte[(int)Math.Min(bytesMax, totalBytes - offset)];
-            Fill(open, offset, data);
+            try
+            {
+                Fill(open, offset, data);
+            }
+            catch (BrokerStoreException)
+            {
+                // The next request starts a new copy.
+                Close();
+                throw;
+            }
+
             return new SnapshotPiece(_openId, open.Applied.Index, totalBytes, offset, data);
         }
     }
@@ -154,6 +164,7 @@ internal interface IBrokerSnapshot : IDisposable
     public long Length { get; }
 
     /// <summary>Reads from a position on until the buffer is full or the copy ends; gives the bytes read.</summary>
+    /// <exception cref="BrokerStoreFullException">The copy has ended for lack of space.</exception>
     /// <exception cref="BrokerStoreException">It cannot be read.</exception>
     public int Read(long offset, Span<byte> buffer);
 }

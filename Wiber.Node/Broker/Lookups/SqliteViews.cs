@@ -1,0 +1,174 @@
+using System.Buffers.Binary;
+using Microsoft.Data.Sqlite;
+using Microsoft.Win32.SafeHandles;
+using Wiber.Node.Broker.Snapshots;
+
+namespace Wiber.Node.Broker.Lookups;
+
+/// <summary>
+/// Snapshots that need no disk space. A view reads the database file in place. It keeps in memory the pages that were in the
+/// write-ahead log at its creation, and the pages that later checkpoints overwrite. Call the members on the writing thread; any
+/// thread can use a view. The format of the log is in https://www.sqlite.org/fileformat2.html#walformat.
+/// </summary>
+internal sealed class SqliteViews(SqliteConnection connection, string path) : IDisposable
+{
+    private const int WalHeaderBytes = 32;
+    private const int FrameHeaderBytes = 24;
+
+    private readonly string _path = path;
+    private readonly int _pageBytes = (int)connection.ReadPragma("page_size");
+    private readonly Lock _gate = new();
+    private readonly List<View> _views = [];
+
+    // Stays open with the connection, because closing any descriptor of a file drops the process's POSIX locks on it.
+    private SafeFileHandle? _file;
+
+    /// <param name="memoryBytesMax">The view ends when it needs more memory than this.</param>
+    /// <exception cref="BrokerStoreFullException">The write-ahead log alone needs more.</exception>
+    public ISqliteSnapshot Create(long memoryBytesMax)
+    {
+        _file ??= Open(_path);
+        var view = new View(this, SqliteStateLoader.LoadApplied(connection), connection.ReadPragma("page_count"), memoryBytesMax);
+        using SafeFileHandle wal = Open(_path + "-wal");
+        if (!FindFrames(wal).All(frame => view.TryKeep(frame.Key, wal, frame.Value)))
+        {
+            throw Ended();
+        }
+
+        lock (_gate)
+        {
+            _views.Add(view);
+        }
+
+        return view;
+    }
+
+    /// <summary>Saves the pages that a checkpoint would overwrite or truncate. Call it before every checkpoint.</summary>
+    public void Preserve()
+    {
+        lock (_gate)
+        {
+            if (_views.Count == 0)
+            {
+                return;
+            }
+
+            using SafeFileHandle wal = Open(_path + "-wal");
+            List<long> pages = [.. FindFrames(wal).Keys];
+            for (long page = connection.ReadPragma("page_count"), end = RandomAccess.GetLength(_file!) / _pageBytes; page < end; page++)
+            {
+                pages.Add(page);
+            }
+
+            _views.FindAll(view => !pages.TrueForAll(page => view.TryKeep(page, _file!, page * _pageBytes)))
+                .ForEach(view => view.Dispose());
+        }
+    }
+
+    public void Dispose()
+    {
+        lock (_gate)
+        {
+            _views.Clear();
+            _file?.Dispose();
+        }
+    }
+
+    private static SafeFileHandle Open(string file) => File.OpenHandle(file, share: FileShare.ReadWrite | FileShare.Delete);
+
+    /// <summary>A free page can be past the end of the file.</summary>
+    private static void Fill(SafeFileHandle file, Span<byte> buffer, long position)
+    {
+        for (int read; !buffer.IsEmpty && (read = RandomAccess.Read(file, buffer, position)) > 0; position += read)
+        {
+            buffer = buffer[read..];
+        }
+
+        buffer.Clear();
+    }
+
+    private BrokerStoreFullException Ended() =>
+        new($"{_path}: the disk has no space for a copy, and the file changed too much to be read in place");
+
+    /// <summary>The position of each page's last committed version in the log. Pages count from 0.</summary>
+    private Dictionary<long, long> FindFrames(SafeFileHandle wal)
+    {
+        long frames = connection.ReadAll("PRAGMA wal_checkpoint(NOOP)", row => row.GetInt64(1))[0];
+        Invariant.Require(frames >= 0, "SQLite did not report the length of its write-ahead log");
+        Dictionary<long, long> positions = [];
+        Span<byte> number = stackalloc byte[sizeof(uint)];
+        for (long frame = 0; frame < frames; frame++)
+        {
+            long position = WalHeaderBytes + (frame * (FrameHeaderBytes + _pageBytes));
+            Fill(wal, number, position);
+            positions[BinaryPrimitives.ReadUInt32BigEndian(number) - 1] = position + FrameHeaderBytes;
+        }
+
+        return positions;
+    }
+
+    private sealed class View(SqliteViews owner, LogHash applied, long pageCount, long memoryBytesMax) : ISqliteSnapshot
+    {
+        private readonly Dictionary<long, byte[]> _pages = [];
+
+        public LogHash Applied => applied;
+
+        public long Length => pageCount * owner._pageBytes;
+
+        public string? FindProblem(string cluster) => SqliteFileCheck.FindProblem(owner._path, cluster, applied: null);
+
+        /// <summary>Keeps the first version of a page. Returns false if the view is over its memory limit.</summary>
+        public bool TryKeep(long page, SafeFileHandle source, long position)
+        {
+            if (page < pageCount && !_pages.ContainsKey(page))
+            {
+                byte[] content = new byte[owner._pageBytes];
+                Fill(source, content, position);
+                _pages[page] = content;
+            }
+
+            return (long)_pages.Count * owner._pageBytes <= memoryBytesMax;
+        }
+
+        public int Read(long offset, Span<byte> buffer)
+        {
+            buffer = buffer[..(int)Math.Clamp(Length - offset, 0, buffer.Length)];
+            lock (owner._gate)
+            {
+                try
+                {
+                    Fill(owner._views.Contains(this) ? owner._file! : throw owner.Ended(), buffer, offset);
+                }
+                catch (IOException exception)
+                {
+                    throw new BrokerStoreException($"{owner._path}: {exception.Message}", exception);
+                }
+
+                for (int done = 0, count; done < buffer.Length; done += count)
+                {
+                    (long page, long start) = Math.DivRem(offset + done, owner._pageBytes);
+                    count = Math.Min(buffer.Length - done, owner._pageBytes - (int)start);
+                    _pages.GetValueOrDefault(page)?.AsSpan((int)start, count).CopyTo(buffer[done..]);
+                }
+            }
+
+            return buffer.Length;
+        }
+
+        public void Dispose()
+        {
+            lock (owner._gate)
+            {
+                owner._views.Remove(this);
+                _pages.Clear();
+            }
+        }
+    }
+}
+
+/// <summary>A snapshot whose content is an SQLite database.</summary>
+internal interface ISqliteSnapshot : IBrokerSnapshot
+{
+    /// <summary>The reason why <see cref="SqliteAdoption"/> would reject the content, or null.</summary>
+    public string? FindProblem(string cluster);
+}
