@@ -20,6 +20,9 @@ public sealed record StorageStatus
     /// <summary>Gets the size of the archive files.</summary>
     public long ArchiveBytes { get; init; }
 
+    /// <summary>Gets the size of the state store and its copies, in addition to <see cref="DiskBytes"/>; 0 from an older node.</summary>
+    public long StateBytes { get; init; }
+
     /// <summary>Gets the number of archive files.</summary>
     public int ArchiveFiles { get; init; }
 

@@ -172,7 +172,7 @@ internal sealed class NodeServices : IAsyncDisposable
             IsDiskFull = () => room.IsFull,
             Disk = diskWatch,
             Archiver = _archiving.Archiver,
-            Usage = new UsageMeter(broker, log, _archiving.Archiver),
+            Usage = new UsageMeter(broker, log, _archiving.Archiver, () => _brokerStore.DiskBytes),
             Stall = stall,
             Tokens = security.Tokens is { } tokenStore
                 ? new Authenticator(tokenStore, tokenLoader, stall, admission.Audit, cluster.Raft.ElectionTimeoutMsMax)
@@ -212,6 +212,7 @@ internal sealed class NodeServices : IAsyncDisposable
         _jobs.Add([diskWatch]);
         _jobs.Add(retention.CreateJobs());
         _jobs.AddOnDedicatedThread(_archiving, _archiving.Signal);
+        _jobs.AddOnDedicatedThread(new StateShrinkJob(_brokerStore), new JobSignal());
         _jobs.Add([Context.Usage]);
         _jobs.Add([new GroupSessionWatch(groupSessions, () => Loop.Status, _logger)]);
         _jobs.Add([transactions]);

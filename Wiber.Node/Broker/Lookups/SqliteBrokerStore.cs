@@ -140,6 +140,7 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
 
         lock (_writeGate)
         {
+            _isIdle = false;
             WriteWithBallast(() =>
             {
                 Session.Write(delta);

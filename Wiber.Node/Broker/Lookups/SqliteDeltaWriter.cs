@@ -79,12 +79,26 @@ internal sealed class SqliteDeltaWriter : IDisposable
     /// <inheritdoc cref="TrieWriter.Written"/>
     public IReadOnlyList<BucketSummary> WrittenIds => _ids.Trie.Written;
 
-    public void Write(BrokerDelta delta)
+    /// <summary>Whether rows of removed messages or deleted topics may be left. Each transaction deletes some.</summary>
+    public bool IsSweeping => _ids.IsSweeping || _keys.Trie.IsSweeping || _topicSweep.IsSweeping;
+
+    /// <param name="delta">The change; null to continue the sweeps only.</param>
+    public void Write(BrokerDelta? delta)
     {
         _connection.Execute("BEGIN IMMEDIATE");
         try
         {
-            WriteRows(delta);
+            if (delta is null)
+            {
+                _ids.Sweep();
+                _keys.Trie.Sweep();
+                _topicSweep.Step(hasDeletions: false, newRows: 0);
+            }
+            else
+            {
+                WriteRows(delta);
+            }
+
             _connection.Execute("COMMIT");
         }
         catch
@@ -175,7 +189,7 @@ internal sealed class SqliteDeltaWriter : IDisposable
         _options.Write(delta);
         _ids.Write(delta);
         _keys.Write(delta);
-        _topicSweep.Step(delta);
+        _topicSweep.Step(delta.DeletedTopics.Count > 0, delta.MessageIds.Count + delta.Compaction.Keys.Count);
     }
 
     private void WriteTopics(BrokerDelta delta)

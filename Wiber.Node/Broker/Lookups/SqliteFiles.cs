@@ -42,6 +42,13 @@ internal sealed class SqliteFiles(string path)
         }
     }
 
+    /// <summary>The size of the store's file, its companions, and all copies of it.</summary>
+    public long MeasureBytes() =>
+        Companions.Select(companion => Main + companion)
+            .Concat([Main, Next, Path.Combine(_folder.Root, StorageLayout.Checkpoint)])
+            .Concat(ListSnapshots())
+            .Sum(each => new FileInfo(each) is { Exists: true } file ? file.Length : 0);
+
     public void DeleteMain() => Delete(Main);
 
     public void DeleteNext() => Delete(Next);
@@ -77,6 +84,19 @@ internal sealed class SqliteFiles(string path)
         _folder.SyncFolder("");
         SharedFile.Move(Next, Main, overwrite: true);
         _folder.SyncFolder("");
+    }
+
+    private string[] ListSnapshots()
+    {
+        try
+        {
+            return Directory.GetFiles(SnapshotFolder);
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            // A measurement must not stop the node.
+            return [];
+        }
     }
 
     private static bool TryDelete(string file)

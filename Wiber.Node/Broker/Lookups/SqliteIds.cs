@@ -78,6 +78,17 @@ internal sealed class SqliteIdWriter : IDisposable
 
     public TrieWriter Trie { get; }
 
+    public bool IsSweeping => Trie.IsSweeping || _rowSweep.IsSweeping;
+
+    /// <inheritdoc cref="TrieWriter.Sweep()"/>
+    public void Sweep()
+    {
+        // The bounds may be from a transaction that was rolled back.
+        _partitions.Clear();
+        _rowSweep.Step(hasTrims: false, newRows: 0);
+        Trie.Sweep();
+    }
+
     /// <summary>Call it after the partitions and live blocks of the change are written.</summary>
     public void Write(BrokerDelta delta)
     {

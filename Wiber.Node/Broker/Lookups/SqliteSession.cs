@@ -52,7 +52,7 @@ internal sealed class SqliteSession : IDisposable
             if (isNew)
             {
                 // A journal on the disk would cost two syncs, to bring back an empty file.
-                _connection.Execute("PRAGMA journal_mode = MEMORY");
+                _connection.Execute("PRAGMA journal_mode = MEMORY; PRAGMA auto_vacuum = INCREMENTAL");
             }
 
             _connection.Execute("PRAGMA journal_mode = WAL; PRAGMA wal_autocheckpoint = 0");
@@ -93,6 +93,12 @@ internal sealed class SqliteSession : IDisposable
     public long UsedBytes => (_connection.ReadPragma("page_count") * _connection.ReadPragma("page_size")) - FreeBytes;
 
     public long FreeBytes => _connection.ReadPragma("freelist_count") * _connection.ReadPragma("page_size");
+
+    /// <summary>Whether the file can shrink in steps. A file of an older release cannot until it was rebuilt.</summary>
+    public bool IsIncremental => _connection.ReadPragma("auto_vacuum") != 0;
+
+    /// <inheritdoc cref="SqliteDeltaWriter.IsSweeping"/>
+    public bool IsSweeping => _writer.IsSweeping;
 
     public static SqliteConnection Connect(string path, SqliteOpenMode mode, int cacheKiB = ScanCacheKiB)
     {
@@ -153,7 +159,27 @@ internal sealed class SqliteSession : IDisposable
         }
     }
 
-    public void Write(BrokerDelta delta)
+    /// <summary>Returns free pages to the file system.</summary>
+    /// <param name="bytesMax">Limits the step, if the file <see cref="IsIncremental"/>.</param>
+    public void Vacuum(long bytesMax)
+    {
+        if (IsIncremental)
+        {
+            long pages = bytesMax / _connection.ReadPragma("page_size");
+            _connection.ReadAll(string.Create(CultureInfo.InvariantCulture, $"PRAGMA incremental_vacuum({pages})"), _ => 0);
+        }
+        else
+        {
+            _connection.Execute("PRAGMA temp_store = MEMORY; PRAGMA auto_vacuum = INCREMENTAL; VACUUM; PRAGMA temp_store = DEFAULT");
+        }
+
+        Views.Preserve();
+        _lookup.Refresh();
+        _connection.Execute("PRAGMA wal_checkpoint(TRUNCATE)");
+    }
+
+    /// <inheritdoc cref="SqliteDeltaWriter.Write"/>
+    public void Write(BrokerDelta? delta)
     {
         _lookup.Pin();
         _writer.Write(delta);

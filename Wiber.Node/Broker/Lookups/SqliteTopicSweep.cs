@@ -48,11 +48,13 @@ internal sealed class SqliteTopicSweep : IDisposable
         _done = new SqliteStatement(connection, "DELETE FROM deleted_topic WHERE topic = ?");
     }
 
+    public bool IsSweeping => !_isDone;
+
     /// <summary>Sweeps a piece, within the transaction that writes a change.</summary>
-    public void Step(BrokerDelta delta)
+    public void Step(bool hasDeletions, long newRows)
     {
-        _willBeDone = _isDone && delta.DeletedTopics.Count == 0;
-        long rowsLeft = RowsPerStep + (RowsPerNewRow * ((long)delta.MessageIds.Count + delta.Compaction.Keys.Count));
+        _willBeDone = _isDone && !hasDeletions;
+        long rowsLeft = RowsPerStep + (RowsPerNewRow * newRows);
         while (!_willBeDone && rowsLeft > 0)
         {
             if (FindNext() is not { } topic)

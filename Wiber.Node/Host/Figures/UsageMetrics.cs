@@ -31,6 +31,8 @@ internal static class UsageMetrics
             Metric.Gauge(
                 "wiber.storage.reclaimable", MetricUnit.Bytes, "Space that a reclaim would free.",
                 () => usage.Status.ReclaimableBytes),
+            Metric.Gauge(
+                "wiber.storage.state", MetricUnit.Bytes, "Size of the state store and its copies.", () => usage.Status.StateBytes),
             PerTopic("wiber.topic.used", "Space in the log and the archive", topic => topic.Bytes),
             PerTopic("wiber.topic.live", "Space that readable messages take", topic => topic.LiveBytes),
             PerTopic("wiber.topic.reclaimable", "Space that a reclaim would free", topic => topic.DeadBytes),

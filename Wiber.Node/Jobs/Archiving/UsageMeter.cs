@@ -10,7 +10,7 @@ namespace Wiber.Node.Jobs.Archiving;
 /// Measures the live and on-disk bytes of this node every second, so that the cost of a request does not grow with the data. A
 /// small node is also measured on request, and so reports a message as soon as it is stored. Thread-safe.
 /// </summary>
-internal sealed class UsageMeter(MessageBroker broker, LogStore log, Archiver archiver) : IJob
+internal sealed class UsageMeter(MessageBroker broker, LogStore log, Archiver archiver, Func<long> measureState) : IJob
 {
     /// <summary>A request triggers a measurement only up to this many partitions, segments and archive files together.</summary>
     private const int OnRequestPartsMax = 1_000;
@@ -20,6 +20,7 @@ internal sealed class UsageMeter(MessageBroker broker, LogStore log, Archiver ar
     private readonly Lock _gate = new();
     private readonly LogTally _tally = new();
     private volatile Measurement? _last;
+    private long _stateBytes;
 
     public string Name => "usage";
 
@@ -37,6 +38,7 @@ internal sealed class UsageMeter(MessageBroker broker, LogStore log, Archiver ar
             ArchiveStatus archive = archiver.Status;
             return sizes with
             {
+                StateBytes = Volatile.Read(ref _stateBytes),
                 CorruptFiles = archive.View.Files.Count(file => file.Corruption is not null),
                 MissingEntries = archive.Wanted > archive.View.Through ? (long)(archive.Wanted - archive.View.Through) : 0,
                 FetchedBytes = archive.FetchedBytes,
@@ -52,6 +54,7 @@ internal sealed class UsageMeter(MessageBroker broker, LogStore log, Archiver ar
 
     public IEnumerable<ProposalBatch> Run(long nowMs)
     {
+        Volatile.Write(ref _stateBytes, measureState());
         Measure();
         return [];
     }

@@ -39,6 +39,8 @@ internal sealed class SqliteIdSweep : IDisposable
         _position = wasTrimmed ? Cursor.Start : Cursor.End;
     }
 
+    public bool IsSweeping => !_position.IsEnd;
+
     /// <summary>Sweeps a piece, within the transaction that writes a change.</summary>
     /// <param name="hasTrims">Whether the change may have made rows stale.</param>
     /// <param name="newRows">The number of rows that it added to the table.</param>

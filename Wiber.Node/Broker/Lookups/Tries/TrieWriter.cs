@@ -38,6 +38,11 @@ internal sealed class TrieWriter(SqliteConnection connection, string name, Func<
     /// <summary>The buckets that the last transaction changed, in the order of the changes.</summary>
     public IReadOnlyList<BucketSummary> Written => _written;
 
+    public bool IsSweeping => _sweep.Rounds > 0;
+
+    /// <summary>Continues the sweep in a transaction that adds nothing.</summary>
+    public void Sweep() => Write([], new TrieBatch(), hasRemovals: false);
+
     /// <summary>Call it after the rows are written that decide which entries are stale.</summary>
     /// <param name="deletedTopics">The topics whose entries to delete.</param>
     /// <param name="added">The new entries, with different hashes.</param>

@@ -1,7 +1,10 @@
+using Microsoft.Data.Sqlite;
 using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Lookups;
+using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Snapshots;
+using Wiber.Node.Broker.Topics;
 using Wiber.Node.Storage;
 
 namespace Wiber.UnitTests.Broker.Lookups;
@@ -11,6 +14,7 @@ public sealed class StateStoreSpaceTests : IDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("wiber-state-");
     private readonly TestLog _log = new();
+    private long _freeBytes = 2_000_000;
     private int _ids;
 
     public void Dispose() => _folder.Delete(recursive: true);
@@ -56,12 +60,50 @@ public sealed class StateStoreSpaceTests : IDisposable
         Assert.Equal(broker.AppliedIndex, source.Read(1, 100, 100).StateIndex);
     }
 
+    [Theory]
+    [InlineData(true, "")]
+    [InlineData(false, "")]
+    [InlineData(true, "PRAGMA auto_vacuum = NONE; VACUUM")]
+    public void An_idle_store_shrinks_after_messages_were_removed(bool deletesTopic, string olderFormat)
+    {
+        Open("n1").Dispose();
+        using (SqliteConnection connection = SqliteSession.Connect(PathOf("n1"), SqliteOpenMode.ReadWrite))
+        {
+            Assert.NotEqual(0, connection.ReadPragma("auto_vacuum"));
+            connection.Execute($"SELECT 1; {olderFormat}");
+        }
+
+        using SqliteBrokerStore store = Open("n1");
+        MessageBroker broker = TestBroker.Open(store, _log);
+        broker.CreateTopics(_log, "large", "kept");
+        _freeBytes = 15_000_000;
+        Publish(broker, store, "large", 60_000);
+        Publish(broker, store, "kept", 1);
+        _freeBytes = 0;
+        using IBrokerSnapshot snapshot = store.CreateSnapshot();
+        (long bytes, SnapshotHeader header) = (store.DiskBytes, SnapshotHeader.Of(snapshot));
+
+        _freeBytes = 15_000_000;
+        broker.Apply(_log.AppendCommand(
+            deletesTopic ? new DeleteTopic("large") : new TrimPartitions([new PartitionBeginning(0, 0, 60_000)])));
+        broker.Checkpoint(store);
+        for (int step = 0; step < 20; step++)
+        {
+            store.Shrink();
+        }
+
+        Assert.InRange(store.DiskBytes, 1, bytes / 3);
+        Assert.Equal(header, SnapshotHeader.Of(snapshot));
+        Assert.Equal([true], broker.Apply(_log.AppendMessages("kept", new TestMessage("m", "id60000"))).Duplicates());
+        broker.Checkpoint(store);
+    }
+
     private string PathOf(string node) => Path.Combine(_folder.CreateSubdirectory(node).FullName, StorageLayout.Broker);
 
     private SqliteBrokerStore Open(string node)
     {
         var store = SqliteBrokerStore.Open(PathOf(node), new BrokerStoreIdentity("wiber", node), _log.LastIndex, NullLogger.Instance);
-        store.Space = new DiskSpace(_folder.FullName, () => [], () => null, _ => new Volume(2_000_000, 100_000_000));
+        store.Space = new DiskSpace(_folder.FullName, () => [], () => null, _ => new Volume(_freeBytes, 100_000_000));
         return store;
     }
 

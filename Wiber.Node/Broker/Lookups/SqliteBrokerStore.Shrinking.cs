@@ -1,0 +1,57 @@
+namespace Wiber.Node.Broker.Lookups;
+
+// Returns the space of removed messages to the file system.
+internal sealed partial class SqliteBrokerStore
+{
+    /// <summary>Fewer free pages stay in the file, for new rows.</summary>
+    private const long FreeBytesMin = 1024 * 1024;
+
+    private const long StepBytesMin = 64 * 1024;
+    private const long StepBytesMax = 4 * 1024 * 1024;
+
+    /// <summary>A rebuild blocks writes, and holds the whole database in memory.</summary>
+    private const long RebuildBytesMax = 128 * 1024 * 1024;
+
+    /// <summary>Moving a page also writes its parent and the pointer map.</summary>
+    private const int WriteFactor = 3;
+
+    private bool _isIdle;
+    private bool _isShrinking;
+
+    /// <inheritdoc cref="SqliteFiles.MeasureBytes"/>
+    public long DiskBytes => _files.MeasureBytes();
+
+    /// <summary>
+    /// Does one step. Shrinking starts when a quarter of the file is free, and ends when no page is. Returns whether the next step
+    /// should follow soon.
+    /// </summary>
+    public bool Shrink() => Use(session =>
+    {
+        long availableBytes = Space?.BackgroundBytes ?? long.MaxValue;
+        long stepBytes = Math.Min(StepBytesMax, availableBytes / WriteFactor);
+        if (session.IsWalFull || stepBytes < StepBytesMin)
+        {
+            LimitWal();
+            return false;
+        }
+
+        // Sweeps advance with each change, but an idle or full cluster has none.
+        bool sweeps = _isIdle && session.IsSweeping;
+        _isIdle = true;
+        if (sweeps)
+        {
+            session.Write(null);
+            LimitWal();
+        }
+
+        _isShrinking = session.FreeBytes > (_isShrinking ? 0 : Math.Max(FreeBytesMin, session.UsedBytes / 3))
+            && (session.IsIncremental || session.UsedBytes <= Math.Min(RebuildBytesMax, availableBytes));
+        if (_isShrinking)
+        {
+            session.Vacuum(stepBytes);
+            LimitWal();
+        }
+
+        return _isShrinking || (sweeps && Space?.Measure() is { IsLow: true });
+    });
+}
