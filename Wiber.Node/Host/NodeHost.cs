@@ -15,6 +15,7 @@ using Wiber.Node.Metrics;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
+using Wiber.Node.Storage.Space;
 
 namespace Wiber.Node.Host;
 
@@ -144,7 +145,7 @@ internal sealed class NodeHost : INodeLifetime
             }
             catch (Exception exception) when (!commandLine.IsOffline && IsDiskFull(exception))
             {
-                if (new Ballast(host._node.DataDirectory).TryRelease(keptBytes: 0))
+                if (SpaceLedger.TryFreeForStart(host._node.DataDirectory))
                 {
                     continue;
                 }

@@ -23,6 +23,7 @@ using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
+using Wiber.Node.Storage.Space;
 
 namespace Wiber.Node.Host;
 
@@ -45,6 +46,7 @@ internal sealed class NodeServices : IAsyncDisposable
     private readonly LogStore _log;
     private readonly ArchiveStore _archive;
     private readonly ArchiveJob _archiving;
+    private readonly DiskPoller _diskPoller;
     private readonly SqliteBrokerStore _brokerStore;
     private readonly BrokerCheckpointer _checkpointer;
     private readonly StorageThread _storage;
@@ -60,7 +62,7 @@ internal sealed class NodeServices : IAsyncDisposable
         NodeConfig node,
         LiveSettings settings,
         PhysicalDisk disk,
-        DiskSpace space,
+        SpaceLedger space,
         LogStore log,
         ArchiveStore archive,
         NodeSecurity security,
@@ -129,17 +131,22 @@ internal sealed class NodeServices : IAsyncDisposable
         output.Attach(Loop, _storage);
         _jobs = new JobRunner(Loop.TryPropose, _logger, onFatal);
         _archiving = new ArchiveJob(
-            new ArchiverParts(broker, _brokerStore, log, archive, checkpoint, _logger) { Space = space },
+            new ArchiverParts(broker, _brokerStore, log, archive, checkpoint, _logger),
             Loop,
             new ArchivePeers(self, Loop, Peers, addresses, PeerClient, _logger),
             _jobs.Stopping);
         var groupSessions = new GroupSessions(
             broker.Groups, () => Environment.TickCount64, (long)GroupSessionWatch.PauseMax.TotalMilliseconds);
-        var budget = new DiskBudget();
-        var diskWatch = new DiskWatch(
-            new DiskWatchParts(self, space, () => room.IsFull, _archiving.Archiver, broker, Loop, Peers, PeerClient, addresses),
-            budget,
-            _logger);
+        var budget = new DiskBudget(space);
+        _diskPoller = new DiskPoller(PeerClient, addresses, _jobs.Stopping);
+        var diskParts = new DiskWatchParts(self, space, broker, _archiving.Archiver)
+        {
+            Status = () => Loop.Status,
+            IsWaitingForSpace = () => room.IsFull,
+            IsConnected = Peers.IsConnected,
+            Poll = _diskPoller.Poll,
+        };
+        var diskWatch = new DiskWatch(diskParts, budget, _logger);
         var backups = new BackupSource(log, archive, _archiving.Archiver, _storage, _brokerStore, broker, identity);
         var leadership = new Leadership(Loop, addresses, cluster.Raft.ElectionTimeoutMsMax);
         var admission = new AdmissionControl(
@@ -205,11 +212,11 @@ internal sealed class NodeServices : IAsyncDisposable
             FlushState = _brokerStore.Flush,
             Archived = () => _archiving.Archiver.Removable,
             IsReclaiming = () => _archiving.Archiver.IsReclaiming,
-            IsAtReserve = () => space.IsAtReserve,
+            IsAtReserve = () => space.Level >= SpaceLevel.Reserve,
             IsDiskFull = () => budget.FullDisk is not null,
             RequestRemovePrefix = _storage.RequestRemovePrefix,
         };
-        _jobs.Add([diskWatch]);
+        _jobs.Add([diskWatch], _diskPoller.Responded);
         _jobs.Add(retention.CreateJobs());
         _jobs.AddOnDedicatedThread(_archiving, _archiving.Signal);
         _jobs.AddOnDedicatedThread(new StateShrinkJob(_brokerStore), new JobSignal());
@@ -246,13 +253,15 @@ internal sealed class NodeServices : IAsyncDisposable
         CancellationToken stopping)
     {
         var disk = new PhysicalDisk(node.DataDirectory);
-        var space = new DiskSpace(
-            node.DataDirectory, () => FindNeighbors(node, settings.Nodes), () => settings.Log.ReserveBytes, Volume.Measure);
+        var space = new SpaceLedger(() => Volume.Measure(node.DataDirectory), () => settings.Log.ReserveBytes, disk)
+        {
+            MeasureNeighbors = () => FindNeighbors(node, settings.Nodes).Select(Volume.Measure),
+        };
         LogStore log = LogStore.Open(disk, Recovery.LogOptionsOf(cluster, node, RandomNumber.Next()) with { Space = space });
         ArchiveStore? archive = null;
         try
         {
-            archive = ArchiveStore.Open(disk);
+            archive = ArchiveStore.Open(disk, space);
             return new NodeServices(
                 cluster, node, settings, disk, space, log, archive, security, clockSource, loggers, onFatal, stopping);
         }
@@ -272,7 +281,7 @@ internal sealed class NodeServices : IAsyncDisposable
         Loop.Start();
         Peers.Start();
         Clocks.Start();
-        Context.Disk.Start();
+        Context.Disk.Update(Environment.TickCount64);
         _founder.Start();
         _jobs.Start();
         Context.Stall.Start();
@@ -289,7 +298,7 @@ internal sealed class NodeServices : IAsyncDisposable
         await _jobs.DisposeAsync();
         _ages.Save();
         await _founder.DisposeAsync();
-        await Context.Disk.DisposeAsync();
+        await _diskPoller.Completion;
         await Loop.DisposeAsync();
         await Clocks.DisposeAsync();
         PeerClient.Dispose();

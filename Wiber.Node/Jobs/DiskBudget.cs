@@ -1,5 +1,6 @@
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
+using Wiber.Node.Storage.Space;
 
 namespace Wiber.Node.Jobs;
 
@@ -9,10 +10,9 @@ namespace Wiber.Node.Jobs;
 /// </summary>
 /// <remarks>
 /// Every voter that can still write limits the budget, because a voter that runs out of space cannot store the entry that deletes
-/// a topic. A voter that is down, or whose reserve is gone, counts as failed and is ignored while the others are a majority,
-/// unless it is about to free space, see <see cref="DiskRecovery"/>.
+/// a topic. A voter that is down, or whose reserve is gone, counts as failed and is ignored while the others are a majority.
 /// </remarks>
-internal sealed class DiskBudget
+internal sealed class DiskBudget(SpaceLedger? space = null)
 {
     /// <summary>Far from an overflow in both directions.</summary>
     private const long Unlimited = long.MaxValue / 4;
@@ -24,15 +24,14 @@ internal sealed class DiskBudget
     private Dictionary<NodeId, long> _reachedSince = [];
 
     private long _bytes = Unlimited;
-    private long _unmeasuredBytes;
     private volatile Limit? _limit;
     private volatile bool _isRejecting;
 
     /// <summary>
-    /// Raised on a producer's thread each time that producers have requested an eighth of a reserve. Another program may have taken
-    /// the space since the last measurement, and producers can write a small reserve faster than a timer would notice.
+    /// This node, if its disk limits producers. They then stop as soon as its ledger finds that another program has taken the
+    /// headroom.
     /// </summary>
-    public event Action? MeasurementDue;
+    public VoterDisk? Local { private get; set; }
 
     /// <summary>The voter whose disk makes this node reject producers; null while it accepts them.</summary>
     public VoterDisk? FullDisk => _isRejecting ? _limit?.Voter : null;
@@ -49,15 +48,14 @@ internal sealed class DiskBudget
     /// <returns>Null if it fits; otherwise the voter that lacks the space.</returns>
     public VoterDisk? Take(long bytes, bool mayUseReserve = false)
     {
-        if (!_isRejecting && Interlocked.Add(ref _unmeasuredBytes, bytes) >= _limit?.Voter.Disk!.ReserveBytesPerNode / 8)
-        {
-            Volatile.Write(ref _unmeasuredBytes, 0);
-            MeasurementDue?.Invoke();
-        }
-
         if (!mayUseReserve && FullDisk is { } full)
         {
             return full;
+        }
+
+        if (!mayUseReserve && space is { WasInReserve: true } && Local is { } local && space.Measure() is { HeadroomBytes: <= 0 } usage)
+        {
+            return local with { Disk = local.Disk! with { FreeBytes = usage.FreeBytes, ReserveBytes = usage.ReserveBytes } };
         }
 
         long left = Interlocked.Add(ref _bytes, -bytes);

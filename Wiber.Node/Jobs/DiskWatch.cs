@@ -4,7 +4,7 @@ using Wiber.Node.Jobs.Archiving;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
-using Wiber.Node.Storage;
+using Wiber.Node.Storage.Space;
 
 namespace Wiber.Node.Jobs;
 
@@ -12,27 +12,21 @@ namespace Wiber.Node.Jobs;
 /// Measures this node's disk, polls the other voters for theirs, and keeps the <see cref="DiskBudget"/> current. Followers do so
 /// too, so that a new leader knows the budget from its first request.
 /// </summary>
-internal sealed class DiskWatch(DiskWatchParts parts, DiskBudget budget, ILogger logger) : IJob, IAsyncDisposable
+internal sealed class DiskWatch(DiskWatchParts parts, DiskBudget budget, ILogger logger) : IJob
 {
-    /// <summary>Peers are polled when they connect, at every fifth tick, and by the leader at every tick while a disk is low.</summary>
-    private const int PollTicks = 5;
+    private const long PollIntervalMs = 1_000;
 
-    private const int MaintenanceTicks = 25;
+    /// <summary>The leader polls in every round while a voter grants less, because producers could use that up between polls.</summary>
+    private const long SmallGrantBytes = 1024 * 1024 * 1024;
 
-    /// <summary>A report that could not be renewed for this long is dropped.</summary>
-    private const long ReportLifetimeMs = 10_000;
-
+    private const long MaintenanceIntervalMs = 5_000;
     private const long WarningIntervalMs = 60 * 60 * 1000;
 
-    private readonly CancellationTokenSource _stop = new();
-    private readonly Lock _gate = new();
-    private readonly Dictionary<NodeId, (PeerDisk Disk, long ReceivedMs)> _reports = [];
-    private readonly Dictionary<NodeId, Task> _polls = [];
-    private readonly HashSet<NodeId> _polled = [];
-    private readonly DiskRecovery _recovery = new();
+    private readonly DiskReports _reports = new(parts);
     private bool _wasRejecting;
     private long _nextWarningMs;
-    private long _tick;
+    private long _nextMaintenanceMs;
+    private long _nextExpiryMs;
 
     public string Name => "disk_watch";
 
@@ -40,7 +34,7 @@ internal sealed class DiskWatch(DiskWatchParts parts, DiskBudget budget, ILogger
 
     public DiskBudget Budget => budget;
 
-    public DiskSpace Space => parts.Space;
+    public SpaceLedger Space => parts.Space;
 
     /// <summary>Describes a disk for an error or a log line.</summary>
     public static string Describe(VoterDisk voter)
@@ -57,15 +51,7 @@ internal sealed class DiskWatch(DiskWatchParts parts, DiskBudget budget, ILogger
             $"the disk of node {voter.Id} is full ({disk.FreeBytes >> 20} MiB free, {disk.ReserveBytes >> 20} MiB reserved{lag})");
     }
 
-    /// <summary>Sets the budget before the node accepts its first request.</summary>
-    public void Start()
-    {
-        parts.Space.Maintain();
-        Update();
-        budget.MeasurementDue += UpdateIfFull;
-    }
-
-    /// <summary>Measures this node's disk.</summary>
+    /// <summary>Measures this node's disk, and grants space to the log. For any thread.</summary>
     public PeerDisk Report()
     {
         // The position is read first: an entry that is applied in between then counts twice, and not zero times.
@@ -74,140 +60,65 @@ internal sealed class DiskWatch(DiskWatchParts parts, DiskBudget budget, ILogger
         {
             FreeBytes = usage.FreeBytes,
             ReserveBytes = usage.ReserveBytes,
-            ReserveBytesPerNode = usage.ReserveBytes / usage.Nodes,
-            HeadroomBytes = usage.HeadroomBytes,
+            ReserveBytesPerNode = usage.ReserveBytesPerNode,
+            HeadroomBytes = parts.Space.GrantToLog(usage),
             IsLow = usage.IsLow,
-            IsExhausted = report.IsExhausted || usage.IsExhausted,
-            IsRecovering = usage.ReserveBytes > 0 && _recovery.Update(
-                report.IsExhausted || usage.IsExhausted,
-                parts.Archiver.HasTemporaryCopies,
-                parts.Archiver.WriteCount,
-                Environment.TickCount64),
+            IsExhausted = report.IsExhausted || usage.Level == SpaceLevel.Exhausted,
         };
-    }
-
-    public async ValueTask DisposeAsync()
-    {
-        await _stop.CancelAsync();
-        await Task.WhenAll(_polls.Values);
-        _stop.Dispose();
     }
 
     public IEnumerable<ProposalBatch> Run(long nowMs)
     {
-        if (++_tick % MaintenanceTicks == 0 && !parts.IsWaitingForSpace())
-        {
-            parts.Space.Maintain();
-        }
-
-        bool isAnyLow = Update();
-        PollVoters(isDue: _tick % PollTicks == 0 || (isAnyLow && parts.Loop.Status.Role == Role.Leader));
+        Update(nowMs);
         return [];
     }
 
-    /// <summary>Each voter has at most one request in flight, so a silent one delays no other.</summary>
-    private void PollVoters(bool isDue)
+    /// <summary>Runs a round. The first one must precede the node's first request.</summary>
+    public void Update(long nowMs)
     {
-        foreach (NodeId done in _polls.Where(poll => poll.Value.IsCompleted).Select(poll => poll.Key).ToList())
-        {
-            _polls.Remove(done);
-        }
+        MaintainLedger(nowMs);
+        _reports.Receive(nowMs);
+        var self = new VoterDisk(parts.Self, Report());
+        ReplicaStatus status = parts.Status();
+        IReadOnlyList<NodeId> all = status.Membership.Voters;
+        VoterDisk[] voters = [.. all.Select(id => id == parts.Self ? self : _reports.Find(id)).OfType<VoterDisk>()];
+        bool isLeader = status.Role == Role.Leader;
+        int majority = (all.Count / 2) + 1;
+        long unapplied = status.LastIndex > parts.Broker.AppliedIndex ? status.UnappliedBytes : 0;
+        bool isBallastLow = self.Disk!.IsExhausted && parts.Space.IsBallastLow;
+        budget.Update(voters, majority, parts.Broker.LogBytes + unapplied, isBallastLow, isLeader);
+        budget.Local = self.Disk.IsExhausted ? null : self;
+        LogChanges(self.Disk, status.Role, nowMs);
 
-        foreach (Member member in parts.Loop.Status.Membership.Members)
-        {
-            if (member.Role == MemberRole.Voter && member.Id != parts.Self && !_polls.ContainsKey(member.Id)
-                && parts.Peers.IsConnected(member.Id) && (isDue || !WasPolled(member.Id)))
-            {
-                _polls[member.Id] = PollAsync(member);
-            }
-        }
+        bool isUrgent = isLeader
+            && voters.Any(voter => voter.Disk is { IsExhausted: true } or { ReserveBytes: > 0, HeadroomBytes: < SmallGrantBytes });
+        _reports.Poll(status.Membership, nowMs, isUrgent ? IntervalMs / 2 : PollIntervalMs);
     }
 
-    private bool WasPolled(NodeId id)
+    private void MaintainLedger(long nowMs)
     {
-        lock (_gate)
+        if (nowMs >= _nextExpiryMs)
         {
-            return _polled.Contains(id);
+            _nextExpiryMs = nowMs + DiskReports.LifetimeMs;
+            parts.Space.ExpireGrants();
         }
+
+        if (nowMs >= _nextMaintenanceMs && !parts.IsWaitingForSpace())
+        {
+            _nextMaintenanceMs = nowMs + MaintenanceIntervalMs;
+            parts.Space.Maintain();
+        }
+
+        parts.Space.PrepareReclaim(() => parts.Archiver.LargestFileBytes);
     }
 
-    private async Task PollAsync(Member member)
+    private void LogChanges(PeerDisk own, Role role, long nowMs)
     {
-        try
-        {
-            PeerDisk? disk = await parts.Client.GetDiskAsync(parts.Addresses.PeerUri(member), _stop.Token);
-            if (disk?.Node == member.Id.Value)
-            {
-                lock (_gate)
-                {
-                    _reports[member.Id] = (disk, Environment.TickCount64);
-                    _polled.Add(member.Id);
-                }
-
-                Update();
-            }
-        }
-        catch (Exception exception) when (exception is PeerAnswerException || _stop.IsCancellationRequested)
-        {
-            // The previous report counts until it expires.
-        }
-
-        lock (_gate)
-        {
-            _polled.Add(member.Id);
-        }
-    }
-
-    /// <summary>An update forgets the batches that are admitted but not yet in the log, so it is skipped while there is space.</summary>
-    private void UpdateIfFull()
-    {
-        if (parts.Space.Measure() is { ReserveBytes: > 0, HeadroomBytes: <= 0 })
-        {
-            Update();
-        }
-    }
-
-    /// <summary>Sets the budget. Returns true if a voter's disk is low.</summary>
-    private bool Update()
-    {
-        lock (_gate)
-        {
-            long expiredMs = Environment.TickCount64 - ReportLifetimeMs;
-            foreach (NodeId expired in _reports.Where(each => each.Value.ReceivedMs < expiredMs).Select(each => each.Key).ToList())
-            {
-                _reports.Remove(expired);
-            }
-
-            _polled.RemoveWhere(id => !_reports.ContainsKey(id) && !parts.Peers.IsConnected(id));
-            PeerDisk own = Report();
-            ReplicaStatus status = parts.Loop.Status;
-            IReadOnlyList<NodeId> all = status.Membership.Voters;
-
-            // A voter without a report counts as able to write, which suits a release that sends none, but not one that was never asked.
-            VoterDisk[] voters =
-            [
-                .. all.Where(id => id == parts.Self || (parts.Peers.IsConnected(id) && _polled.Contains(id)))
-                    .Select(id => new VoterDisk(id, id == parts.Self ? own : FindReport(id))),
-            ];
-            long unapplied = status.LastIndex > parts.Broker.AppliedIndex ? status.UnappliedBytes : 0;
-            bool isBallastLow = own.IsExhausted && parts.Space.IsBallastLow;
-            budget.Update(voters, (all.Count / 2) + 1, parts.Broker.LogBytes + unapplied, isBallastLow, status.Role == Role.Leader);
-            LogChanges(own, status.Role);
-            return voters.Any(voter => voter.Disk is { IsLow: true } or { IsExhausted: true });
-        }
-    }
-
-    private PeerDisk? FindReport(NodeId id) => _reports.TryGetValue(id, out (PeerDisk Disk, long ReceivedMs) report)
-        ? DiskRecovery.Expire(report.Disk, Environment.TickCount64 - report.ReceivedMs)
-        : null;
-
-    private void LogChanges(PeerDisk own, Role role)
-    {
-        if (own.IsLow && Environment.TickCount64 >= _nextWarningMs)
+        if (own.IsLow && nowMs >= _nextWarningMs)
         {
             logger.LogWarning(
                 "DISK -> low: {Free} MiB free, of which {Reserve} MiB are reserved", own.FreeBytes >> 20, own.ReserveBytes >> 20);
-            _nextWarningMs = Environment.TickCount64 + WarningIntervalMs;
+            _nextWarningMs = nowMs + WarningIntervalMs;
         }
 
         VoterDisk? full = budget.FullDisk;
@@ -225,13 +136,14 @@ internal sealed class DiskWatch(DiskWatchParts parts, DiskBudget budget, ILogger
 }
 
 /// <summary>The dependencies of <see cref="DiskWatch"/>.</summary>
-internal sealed record DiskWatchParts(
-    NodeId Self,
-    DiskSpace Space,
-    Func<bool> IsWaitingForSpace,
-    Archiver Archiver,
-    MessageBroker Broker,
-    ReplicaLoop Loop,
-    PeerNetwork Peers,
-    PeerClient Client,
-    NodeAddresses Addresses);
+internal sealed record DiskWatchParts(NodeId Self, SpaceLedger Space, MessageBroker Broker, Archiver Archiver)
+{
+    public required Func<ReplicaStatus> Status { get; init; }
+
+    public required Func<bool> IsWaitingForSpace { get; init; }
+
+    public required Func<NodeId, bool> IsConnected { get; init; }
+
+    /// <summary>Requests a member's report. The callback runs once, on any thread, with null if there is no report.</summary>
+    public required Action<Member, Action<PeerDisk?>> Poll { get; init; }
+}

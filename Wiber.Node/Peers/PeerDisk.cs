@@ -21,7 +21,7 @@ internal sealed record PeerDisk
     /// <summary>The node's share of <see cref="ReserveBytes"/>.</summary>
     public long ReserveBytesPerNode { get; init; }
 
-    /// <summary>The bytes that the node can write before it reaches the reserve; negative inside the reserve.</summary>
+    /// <summary>The bytes by which the node lets its log grow; negative inside the reserve.</summary>
     public long HeadroomBytes { get; init; }
 
     /// <summary>Whether the reserve is near.</summary>
@@ -30,7 +30,7 @@ internal sealed record PeerDisk
     /// <summary>Whether the reserve is gone, or a write is waiting for space.</summary>
     public bool IsExhausted { get; init; }
 
-    /// <summary>Whether the node is exhausted, but about to free the space of its archiver's temporary copies.</summary>
+    /// <summary>Set only by older releases: the node is exhausted, but about to delete its archiver's temporary copies.</summary>
     public bool IsRecovering { get; init; }
 
     /// <summary>Whether a part of the node's archive is missing or known to be corrupt.</summary>

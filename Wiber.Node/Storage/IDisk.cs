@@ -91,7 +91,17 @@ internal interface IDiskFile : IDisposable
 
 /// <summary>There is no room on the disk. The operation can be retried when space is available.</summary>
 internal sealed class DiskFullException(string message, Exception? inner = null)
-    : StorageException(message, inner!);
+    : StorageException(message, inner!), IDiskFullError
+{
+    public bool IsDenied { get; init; }
+}
+
+/// <summary>An exception that means a lack of disk space.</summary>
+internal interface IDiskFullError
+{
+    /// <summary>Whether the space ledger denied the space, and not the file system.</summary>
+    public bool IsDenied => false;
+}
 
 /// <summary>
 /// A file could not be created, opened, renamed or deleted, for example because a virus scanner has locked it. No stored data has

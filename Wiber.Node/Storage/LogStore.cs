@@ -1,4 +1,5 @@
 using Wiber.Node.Raft;
+using Wiber.Node.Storage.Space;
 
 namespace Wiber.Node.Storage;
 
@@ -160,7 +161,7 @@ internal sealed class LogStore : IDisposable
             PersistPlan plan = PersistPlan.Fold(batches);
             try
             {
-                LogChange change = PrepareWithBallast(plan);
+                LogChange change = _options.Space.WriteMetadata((Store: this, plan), static state => state.Store.Prepare(state.plan));
                 try
                 {
                     Execute(plan, change);
@@ -396,24 +397,6 @@ internal sealed class LogStore : IDisposable
         return after.Segment != before.Segment || after.Last < before.Last;
     }
 
-    private LogChange PrepareWithBallast(PersistPlan plan)
-    {
-        while (true)
-        {
-            try
-            {
-                return Prepare(plan);
-            }
-            catch (DiskFullException)
-            {
-                if (_options.Space?.TryReleaseBallast() != true)
-                {
-                    throw;
-                }
-            }
-        }
-    }
-
     private LogChange Prepare(PersistPlan plan)
     {
         ulong floor = Volatile.Read(ref _floor);
@@ -494,8 +477,7 @@ internal sealed record LogStoreOptions
     /// <summary>The length of a segment file; one record larger than this gets a segment of its own size.</summary>
     public int SegmentBytes { get; init; } = 64 * 1024 * 1024;
 
-    /// <summary>Shrinks segments and releases the ballast as the disk fills; null to do neither.</summary>
-    public DiskSpace? Space { get; init; }
+    public SpaceLedger Space { get; init; } = SpaceLedger.Unlimited;
 
     /// <summary>Whether an entry must be the first one of its segment.</summary>
     public Func<LogEntry, bool> StartsSegment { get; init; } = _ => false;
@@ -504,5 +486,5 @@ internal sealed record LogStoreOptions
     public LogIndex KnownCommitted { get; init; } = LogIndex.Zero;
 
     /// <summary>The length of a segment that is created now.</summary>
-    public long NextSegmentBytes() => Space?.NextSegmentBytes(SegmentBytes) ?? SegmentBytes;
+    public long NextSegmentBytes() => Space.NextSegmentBytes(SegmentBytes);
 }

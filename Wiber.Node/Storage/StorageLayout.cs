@@ -21,6 +21,9 @@ internal static class StorageLayout
     /// <summary>A synced copy of the state store.</summary>
     public const string Checkpoint = "checkpoint";
 
+    public const string Spare = "spare";
+    public const string ArchiveSpare = "spare-archive";
+
     public const string ArchiveFolder = "archive";
     public const string LogFolder = "log";
     public const string SnapshotFolder = "snapshot";

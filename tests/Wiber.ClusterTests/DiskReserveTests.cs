@@ -70,17 +70,20 @@ public sealed class DiskReserveTests : IAsyncLifetime
     public async Task A_follower_whose_archiver_takes_the_free_space_still_stops_producers()
     {
         await StartWithSmallFollowerAsync();
-        for (int i = 0; i < 60; i++)
+        for (int i = 0; i < 15; i++)
         {
             Assert.Null(await TryPublishAsync(Topic, PayloadBytes));
         }
 
-        // The archiver copies these messages into the same free space that the producers take. They keep trying meanwhile.
+        // The producers keep trying while the archiver copies these messages.
         await new SpaceReclaim(_cluster.Client, _ => { }).RunAsync(TimeSpan.Zero);
-        for (long endMs = Environment.TickCount64 + 3_000; Environment.TickCount64 < endMs; await Task.Delay(50))
-        {
-            await FillAsync();
-        }
+        await TestCluster.WaitUntilAsync(
+            async () =>
+            {
+                await FillAsync();
+                return (await _cluster.GetStatusesAsync()).Any(status => status is { Node: "n3", Storage.ArchiveBytes: > 2_000_000 });
+            },
+            "n3 to archive");
 
         Assert.InRange((await _cluster.Client.GetTopicAsync(Topic)).MessageCount * PayloadBytes, 0, 36L << 20);
         await _cluster.WaitForCatchUpAsync();
@@ -89,10 +92,10 @@ public sealed class DiskReserveTests : IAsyncLifetime
     }
 
     [SmallDiskFact]
-    public async Task A_delete_frees_the_active_segment_if_it_holds_all_the_data()
+    public async Task A_delete_frees_space_after_another_program_has_taken_part_of_the_reserve()
     {
         await StartAsync(nodes => nodes.Config.DataDirectory, megabytes: 120, TestProfile.Local, nodes: 1);
-        for (int i = 0; i < 50; i++)
+        for (int i = 0; i < 100; i++)
         {
             Assert.Null(await TryPublishAsync(Topic, PayloadBytes));
         }

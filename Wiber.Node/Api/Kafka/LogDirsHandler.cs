@@ -22,7 +22,7 @@ internal sealed class LogDirsHandler(NodeContext node)
         var directory = new DescribeLogDirsResponse.DescribeLogDirsResult
         {
             LogDir = Directory,
-            UsableBytes = Math.Max(node.Disk.Report().HeadroomBytes, 0),
+            UsableBytes = Math.Max(node.Disk.Space.Measure()?.HeadroomBytes ?? 0, 0),
             Topics =
             [
                 .. wanted.Where(topic => call.May(ClientAction.DescribeTopic, topic.Name))

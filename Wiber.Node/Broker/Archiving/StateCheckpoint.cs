@@ -2,6 +2,7 @@ using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Snapshots;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
+using Wiber.Node.Storage.Space;
 
 namespace Wiber.Node.Broker.Archiving;
 
@@ -49,9 +50,10 @@ internal sealed class StateCheckpoint
     /// <exception cref="DiskFullException">The disk is full; the previous checkpoint remains.</exception>
     /// <exception cref="BrokerStoreFullException">The disk is full; the previous checkpoint remains.</exception>
     /// <exception cref="FileAccessException">A file is locked; the previous checkpoint remains.</exception>
-    public void Save(IBrokerStore store)
+    public void Save(IBrokerStore store, SpaceLedger space)
     {
-        using IBrokerSnapshot state = CreateSnapshot(store);
+        using IBrokerSnapshot state = CreateSnapshot(store, space);
+        using IDisposable reservation = space.Reserve(SpacePurpose.Rewrite, SnapshotHeader.Bytes + state.Length);
         try
         {
             Write(state);
@@ -118,8 +120,10 @@ internal sealed class StateCheckpoint
         }
     }
 
-    private static IBrokerSnapshot CreateSnapshot(IBrokerStore store)
+    private IBrokerSnapshot CreateSnapshot(IBrokerStore store, SpaceLedger space)
     {
+        // The store must not take the checkpoint's space for a copy of its own.
+        using IDisposable? reservation = space.TryReserve(SpacePurpose.Rewrite, Bytes);
         try
         {
             return store.CreateSnapshot();

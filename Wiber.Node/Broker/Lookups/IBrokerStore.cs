@@ -6,6 +6,7 @@ using Wiber.Node.Broker.Snapshots;
 using Wiber.Node.Broker.Tokens;
 using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Raft;
+using Wiber.Node.Storage;
 
 namespace Wiber.Node.Broker.Lookups;
 
@@ -95,7 +96,7 @@ internal class BrokerStoreException(string message, Exception? innerException = 
 /// room.
 /// </summary>
 internal sealed class BrokerStoreFullException(string message, Exception? innerException = null)
-    : BrokerStoreException(message, innerException);
+    : BrokerStoreException(message, innerException), IDiskFullError;
 
 /// <summary>Whose state a store holds.</summary>
 internal sealed record BrokerStoreIdentity(string Cluster, string Node);

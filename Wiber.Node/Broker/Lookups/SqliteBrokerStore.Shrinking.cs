@@ -1,3 +1,5 @@
+using Wiber.Node.Storage.Space;
+
 namespace Wiber.Node.Broker.Lookups;
 
 // Returns the space of removed messages to the file system.
@@ -27,31 +29,29 @@ internal sealed partial class SqliteBrokerStore
     /// </summary>
     public bool Shrink() => Use(session =>
     {
-        long availableBytes = Space?.BackgroundBytes ?? long.MaxValue;
-        long stepBytes = Math.Min(StepBytesMax, availableBytes / WriteFactor);
-        if (session.IsWalFull || stepBytes < StepBytesMin)
-        {
-            LimitWal();
-            return false;
-        }
-
         // Sweeps advance with each change, but an idle or full cluster has none.
-        bool sweeps = _isIdle && session.IsSweeping;
+        bool hasSwept = _isIdle && session.IsSweeping && TryWrite(SpacePurpose.Rewrite, StepBytesMin, () => session.Write(null));
         _isIdle = true;
-        if (sweeps)
-        {
-            session.Write(null);
-            LimitWal();
-        }
-
-        _isShrinking = session.FreeBytes > (_isShrinking ? 0 : Math.Max(FreeBytesMin, session.UsedBytes / 3))
-            && (session.IsIncremental || session.UsedBytes <= Math.Min(RebuildBytesMax, availableBytes));
-        if (_isShrinking)
-        {
-            session.Vacuum(stepBytes);
-            LimitWal();
-        }
-
-        return _isShrinking || (sweeps && Space?.Measure() is { IsLow: true });
+        _isShrinking = session.FreeBytes > (_isShrinking ? 0 : Math.Max(FreeBytesMin, session.UsedBytes / 3));
+        return (_isShrinking && TryVacuum(session)) || (hasSwept && Space.Level >= SpaceLevel.Low);
     });
+
+    private bool TryVacuum(SqliteSession session)
+    {
+        long stepBytes = Math.Clamp(Space.Available(SpacePurpose.Rewrite) / WriteFactor, StepBytesMin, StepBytesMax);
+        long writtenBytes = session.IsIncremental ? WriteFactor * stepBytes : session.UsedBytes;
+        return writtenBytes <= RebuildBytesMax && TryWrite(SpacePurpose.Reclaim, writtenBytes, () => session.Vacuum(stepBytes));
+    }
+
+    private bool TryWrite(SpacePurpose purpose, long bytes, Action write)
+    {
+        using IDisposable? reservation = Session.IsWalFull ? null : Space.TryReserve(purpose, bytes);
+        if (reservation is not null)
+        {
+            write();
+        }
+
+        LimitWal();
+        return reservation is not null;
+    }
 }

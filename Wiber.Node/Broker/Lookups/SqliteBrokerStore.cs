@@ -7,6 +7,7 @@ using Wiber.Node.Broker.Filters;
 using Wiber.Node.Broker.Snapshots;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
+using Wiber.Node.Storage.Space;
 
 namespace Wiber.Node.Broker.Lookups;
 
@@ -18,6 +19,9 @@ namespace Wiber.Node.Broker.Lookups;
 /// </summary>
 internal sealed partial class SqliteBrokerStore : IBrokerStore
 {
+    /// <summary>With less headroom, the write-ahead log must stay small. It is twice the log's usual limit.</summary>
+    private const long TightHeadroomBytes = 32 * 1024 * 1024;
+
     private readonly SqliteFiles _files;
     private readonly BrokerStoreIdentity _identity;
 
@@ -35,8 +39,7 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
         _session = new SqliteSession(files.Main, identity);
     }
 
-    /// <summary>Limits the write-ahead log and releases the ballast as the disk fills; null to do neither.</summary>
-    public DiskSpace? Space { private get; set; }
+    public SpaceLedger Space { private get; set; } = SpaceLedger.Unlimited;
 
     /// <summary>The memory limit of each snapshot in <see cref="SqliteViews"/>.</summary>
     public long ViewMemoryBytesMax { private get; set; } = 128 * 1024 * 1024;
@@ -141,7 +144,7 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
         lock (_writeGate)
         {
             _isIdle = false;
-            WriteWithBallast(() =>
+            Commit(() =>
             {
                 Session.Write(delta);
                 return true;
@@ -153,7 +156,7 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
     {
         lock (_writeGate)
         {
-            return WriteWithBallast(() => Session.Flush());
+            return Commit(() => Session.Flush());
         }
     }
 
@@ -164,7 +167,8 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
         {
             try
             {
-                if (Use(session => session.UsedBytes) <= (Space?.BackgroundBytes ?? long.MaxValue))
+                using IDisposable? reservation = Space.TryReserve(SpacePurpose.Rewrite, Use(session => session.UsedBytes));
+                if (reservation is not null)
                 {
                     return Guard(Copy);
                 }
@@ -291,31 +295,19 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
     [LoggerMessage(EventId = 1, Level = LogLevel.Warning, Message = "rebuilding the state store {Path}: {Problem}")]
     private static partial void LogRebuild(ILogger logger, string path, string problem);
 
-    private T WriteWithBallast<T>(Func<T> write)
+    private T Commit<T>(Func<T> write)
     {
-        while (true)
-        {
-            try
-            {
-                T result = Guard(write);
-                LimitWal();
-                return result;
-            }
-            catch (BrokerStoreFullException)
-            {
-                if (Space?.TryReleaseBallast() != true)
-                {
-                    throw;
-                }
-            }
-        }
+        T result = Space.WriteMetadata(write, Guard);
+        LimitWal();
+        return result;
     }
 
     private void LimitWal()
     {
         try
         {
-            Guard(() => Session.LimitWal(Space is { IsTight: true } space ? space.Measure()?.FreeBytes : null));
+            long? freeBytes = Space.Measure() is { ReserveBytes: > 0, HeadroomBytes: < TightHeadroomBytes } usage ? usage.FreeBytes : null;
+            Guard(() => Session.LimitWal(freeBytes));
         }
         catch (BrokerStoreFullException)
         {

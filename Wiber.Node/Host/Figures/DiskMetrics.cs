@@ -1,13 +1,13 @@
 using Wiber.Node.Jobs;
 using Wiber.Node.Metrics;
-using Wiber.Node.Storage;
+using Wiber.Node.Storage.Space;
 
 namespace Wiber.Node.Host.Figures;
 
 /// <summary>The metrics of the free space, the reserve and backups.</summary>
 internal static class DiskMetrics
 {
-    public static IEnumerable<Metric> Of(DiskSpace space, DiskBudget budget, string dataDirectory) =>
+    public static IEnumerable<Metric> Of(SpaceLedger space, DiskBudget budget, string dataDirectory) =>
     [
         Metric.Gauge(
             "wiber.storage.disk.free", MetricUnit.Bytes, "Free space, including the reserve.", () => space.Measure()?.FreeBytes ?? 0),

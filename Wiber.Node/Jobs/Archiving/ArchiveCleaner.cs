@@ -1,6 +1,7 @@
 using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
+using Wiber.Node.Storage.Space;
 
 namespace Wiber.Node.Jobs.Archiving;
 
@@ -43,15 +44,15 @@ internal sealed class ArchiveCleaner(ArchiverParts parts, RangeRewriter rewriter
             return true;
         }
 
-        (ListedFile First, ListedFile Last)[] candidates = [.. FindCandidates(nowMs, lastReclaimedId)];
+        Candidate[] candidates = [.. FindCandidates(nowMs, lastReclaimedId)];
         if (candidates.Length == 0 || !_backoff.IsDue(nowMs))
         {
             return false;
         }
 
         // A range that keeps failing must not block the others.
-        (ListedFile first, ListedFile last) = candidates[_failures % candidates.Length];
-        bool isRewritten = _backoff.Note(rewriter.TryRewrite(first.After, last.Through), nowMs);
+        (ListedFile first, ListedFile last, SpacePurpose purpose) = candidates[_failures % candidates.Length];
+        bool isRewritten = _backoff.Note(rewriter.TryRewrite(first.After, last.Through, purpose), nowMs);
         _failures = isRewritten ? 0 : _failures + 1;
         return isRewritten;
     }
@@ -83,14 +84,12 @@ internal sealed class ArchiveCleaner(ArchiverParts parts, RangeRewriter rewriter
         }
         catch (DiskFullException)
         {
-            parts.Space?.TryReleaseBallast();
             return false;
         }
     }
 
-    private IEnumerable<(ListedFile First, ListedFile Last)> FindCandidates(long nowMs, ulong lastReclaimedId)
+    private IEnumerable<Candidate> FindCandidates(long nowMs, ulong lastReclaimedId)
     {
-        long writableBytes = parts.WritableBytes;
         bool mayWait = !IsMostlyDead && !parts.IsSpaceLow;
         bool IsDue(FileUsage each)
         {
@@ -102,9 +101,10 @@ internal sealed class ArchiveCleaner(ArchiverParts parts, RangeRewriter rewriter
         }
 
         return _usage.Files
-            .Where(each => each.Space.DeadBytes > 0 && each.Space.LiveBytes <= writableBytes && IsDue(each))
+            .Where(each => each.Space.DeadBytes > 0 && IsDue(each))
+            .Where(each => each.Space.LiveBytes <= parts.Space.Available(ArchiverParts.PurposeOf(each.Space)))
             .OrderByDescending(each => each.Space.DeadBytes - each.Space.LiveBytes)
-            .Select(each => (each.File.Listed, each.File.Listed))
+            .Select(each => new Candidate(each.File.Listed, each.File.Listed, ArchiverParts.PurposeOf(each.Space)))
             .Concat(FindMerges());
     }
 
@@ -112,7 +112,7 @@ internal sealed class ArchiveCleaner(ArchiverParts parts, RangeRewriter rewriter
     /// Finds adjacent files of which the largest has at most half of the data. Each merge then at least doubles the size of the file
     /// that a message is in, so a message is copied a logarithmic number of times.
     /// </summary>
-    private IEnumerable<(ListedFile First, ListedFile Last)> FindMerges()
+    private IEnumerable<Candidate> FindMerges()
     {
         IReadOnlyList<FileUsage> files = _usage.Files;
         long bytesMax = parts.FileBytesMax;
@@ -136,9 +136,11 @@ internal sealed class ArchiveCleaner(ArchiverParts parts, RangeRewriter rewriter
 
             if (end > first)
             {
-                yield return (files[first].File.Listed, files[end - 1].File.Listed);
+                yield return new Candidate(files[first].File.Listed, files[end - 1].File.Listed, SpacePurpose.Rewrite);
                 first = end - 1;
             }
         }
     }
+
+    private readonly record struct Candidate(ListedFile First, ListedFile Last, SpacePurpose Purpose);
 }

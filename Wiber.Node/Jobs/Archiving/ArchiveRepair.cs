@@ -1,6 +1,7 @@
 using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage.Archive;
+using Wiber.Node.Storage.Space;
 
 namespace Wiber.Node.Jobs.Archiving;
 
@@ -24,13 +25,13 @@ internal sealed class ArchiveRepair(ArchiverParts parts, RangeRewriter rewriter)
             return false;
         }
 
-        if (parts.WritableBytes < 2 * parts.Options.FileBytesMax && RefetchNext())
+        if (parts.Space.Available(SpacePurpose.Replicate) < 2 * parts.Options.FileBytesMax && RefetchNext())
         {
             return true;
         }
 
         LogIndex through = parts.Broker.FindDead() >= wanted ? wanted : FindFileEnd(after, wanted);
-        if (!_catchUpBackoff.Note(rewriter.TryRewrite(after, through, isMissing: true), nowMs))
+        if (!_catchUpBackoff.Note(rewriter.TryRewrite(after, through, SpacePurpose.Replicate, isMissing: true), nowMs))
         {
             // The other nodes may have deleted more by the next attempt.
             _refetchedThrough = LogIndex.Zero;
@@ -57,7 +58,8 @@ internal sealed class ArchiveRepair(ArchiverParts parts, RangeRewriter rewriter)
 
         // A node that has not applied a file's entries can copy none of it, and does not know its partitions.
         bool isMissing = file.IsLost || parts.Broker.AppliedIndex < file.Listed.Through;
-        bool isRepaired = _repairBackoff.Note(rewriter.TryRewrite(file.Listed.After, file.Listed.Through, isMissing), nowMs);
+        SpacePurpose purpose = file.IsLost ? SpacePurpose.Replicate : SpacePurpose.Reclaim;
+        bool isRepaired = _repairBackoff.Note(rewriter.TryRewrite(file.Listed.After, file.Listed.Through, purpose, isMissing), nowMs);
         _failures = isRepaired ? 0 : _failures + 1;
         if (isRepaired)
         {

@@ -2,6 +2,7 @@ using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
+using Wiber.Node.Storage.Space;
 
 namespace Wiber.Node.Jobs.Archiving;
 
@@ -41,13 +42,9 @@ internal sealed class Archiver
     /// <summary>Whether a <see cref="Reclaim"/> is in progress.</summary>
     public bool IsReclaiming => _parts.Broker.ReclaimRequestedAt > _parts.Archive.View.Marks.ReclaimedAt;
 
-    /// <summary>Whether messages are on the disk twice: a file is being written, or its originals are not deleted yet.</summary>
-    public bool HasTemporaryCopies => _rewriter.IsWriting
-        || _parts.Archive.PinnedBytes > 0
-        || (_parts.Log.Segments is [var oldest, _, ..] && oldest.Last <= _parts.Archive.View.Through);
-
-    /// <inheritdoc cref="RangeRewriter.WriteCount"/>
-    public long WriteCount => _rewriter.WriteCount;
+    /// <summary>The size of the largest segment or archive file.</summary>
+    public long LargestFileBytes =>
+        _parts.Log.Segments.Select(segment => segment.Bytes).Concat(_parts.Archive.View.Files.Select(file => file.Listed.Bytes)).Max();
 
     /// <summary>Whether slowing the work down would cost space or leave the node without data.</summary>
     public bool IsUrgent => IsReclaiming || _parts.IsSpaceLow || !Status.IsComplete || _cleaner.IsMostlyDead || _log.IsMostlyDead;
@@ -81,7 +78,7 @@ internal sealed class Archiver
     public bool Run(long nowMs)
     {
         bool hasWorked = _repair.CatchUp(FindWanted(), nowMs) | _repair.Repair(nowMs);
-        bool ignoresPins = _parts.Archive.PinnedBytes > 0 && _parts.Space is { IsAtReserve: true };
+        bool ignoresPins = _parts.Archive.PinnedBytes > 0 && _parts.Space.Level >= SpaceLevel.Reserve;
         _deletions.Record(_parts.Archive.DeleteReplaced(ignoresPins), nowMs);
         if (!_parts.Broker.HasArchive)
         {
@@ -142,7 +139,7 @@ internal sealed class Archiver
         }
         catch (DiskFullException)
         {
-            _parts.Space?.TryReleaseBallast();
+            // The next round retries.
         }
     }
 

@@ -3,6 +3,7 @@ using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
+using Wiber.Node.Storage.Space;
 
 namespace Wiber.Node.Jobs.Archiving;
 
@@ -16,18 +17,18 @@ internal sealed record ArchiverParts(
     /// <summary>Called between blocks. It may sleep, or throw <see cref="OperationCanceledException"/>.</summary>
     public Action Pace { get; init; } = () => { };
 
-    /// <summary>The free space of the disk; null if it is not measured.</summary>
-    public DiskSpace? Space { get; init; }
-
     public ArchiveOptions Options { get; init; } = new();
 
-    /// <summary>The bytes that a new file may take now.</summary>
-    public long WritableBytes => Space?.BackgroundBytes ?? long.MaxValue;
+    public SpaceLedger Space => Archive.Space;
 
-    public bool IsSpaceLow => Space?.Measure() is { IsLow: true };
+    public bool IsSpaceLow => Space.Level >= SpaceLevel.Low;
 
     /// <summary>Limits a file so that it can still be rewritten when the disk has filled up.</summary>
-    public long FileBytesMax => Math.Min(Options.FileBytesMax, WritableBytes / 8);
+    public long FileBytesMax => Math.Min(Math.Min(Options.FileBytesMax, Space.FileBytesMax), Space.Available(SpacePurpose.Rewrite));
+
+    /// <summary>A copy that gains little must leave the ballast, because another program may take the space that it frees.</summary>
+    public static SpacePurpose PurposeOf(SpaceUsage original) =>
+        original.DeadBytes > original.Bytes / 8 ? SpacePurpose.Reclaim : SpacePurpose.Rewrite;
 }
 
 /// <summary>The thresholds of archiving.</summary>

@@ -1,5 +1,7 @@
+using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
+using Wiber.Node.Storage.Space;
 
 namespace Wiber.Node.Jobs.Archiving;
 
@@ -36,8 +38,10 @@ internal sealed class LogArchiver(ArchiverParts parts, RangeRewriter rewriter)
 
         NoteAges(pending[^1].Last, nowMs);
         LogIndex after = parts.Archive.View.Through;
-        LogIndex through = FindEnd(pending, after, forcedBefore);
-        if (through == after || !_backoff.IsDue(nowMs) || !_backoff.Note(rewriter.TryRewrite(after, through), nowMs))
+        SpacePurpose purpose = ArchiverParts.PurposeOf(
+            new SpaceUsage(pending.Sum(segment => segment.Bytes), parts.Broker.CountLiveBytes(after, pending[^1].Last)));
+        LogIndex through = FindEnd(pending, after, forcedBefore, purpose);
+        if (through == after || !_backoff.IsDue(nowMs) || !_backoff.Note(rewriter.TryRewrite(after, through, purpose), nowMs))
         {
             return false;
         }
@@ -67,16 +71,19 @@ internal sealed class LogArchiver(ArchiverParts parts, RangeRewriter rewriter)
         }
     }
 
-    private LogIndex FindEnd(SegmentExtent[] pending, LogIndex after, LogIndex forcedBefore)
+    private LogIndex FindEnd(SegmentExtent[] pending, LogIndex after, LogIndex forcedBefore, SpacePurpose purpose)
     {
         LogIndex dead = parts.Broker.FindDead();
-        long writableBytes = parts.WritableBytes;
         long stepBytes = Math.Min(parts.Options.StepBytes, parts.FileBytesMax);
         bool isMostlyDead = IsMostlyDead;
 
         // While a backup or a follower holds archived segments in the log, archiving more would only store more data twice.
         long heldBytes = parts.Log.Segments.Where(segment => segment.Last <= after).Sum(segment => segment.Bytes);
         LogIndex settled = heldBytes > Math.Max(2 * stepBytes, parts.Checkpoint.Bytes) ? LogIndex.Zero : _settled;
+
+        // Earlier copies occupy the archiver's space until their segments are deleted.
+        long copiedBytes = heldBytes == 0 ? 0 : Math.Min(heldBytes, parts.Broker.CountLiveBytes(parts.Log.PreviousIndex, after));
+        long writableBytes = Math.Max(0, parts.Space.Available(purpose) - copiedBytes);
 
         LogIndex end = after;
         long liveBytes = 0;
@@ -87,7 +94,7 @@ internal sealed class LogArchiver(ArchiverParts parts, RangeRewriter rewriter)
                 || segment.Last <= settled
                 || segment.First < forcedBefore
                 || (isMostlyDead && liveBytes == 0);
-            if (!isDue || liveBytes + live > (liveBytes == 0 ? writableBytes : stepBytes))
+            if (!isDue || liveBytes + live > (liveBytes == 0 ? writableBytes : Math.Min(writableBytes, stepBytes)))
             {
                 break;
             }

@@ -17,6 +17,7 @@ internal sealed class LogRelease(ArchiverParts parts)
     private const int EarlyBytesPerMs = 4_000;
 
     private readonly Backoff _backoff = new(parts.Options.BackoffMs);
+    private readonly Backoff _spaceBackoff = new(parts.Options.BackoffMs);
     private readonly RetryLog _retries = new("writing the checkpoint", parts.Logger);
     private LogIndex? _versionAppliedAt;
     private long _earlyAtMs = long.MinValue;
@@ -35,7 +36,9 @@ internal sealed class LogRelease(ArchiverParts parts)
         LogIndex through = parts.Archive.View.Through;
         SegmentExtent[] waiting = [.. parts.Log.Segments.SkipLast(1).Where(each => each.Last > Removable && each.Last <= through)];
         bool isCheckpointUseless = parts.Checkpoint.Applied < parts.Log.PreviousIndex;
-        if ((waiting.Length == 0 && !isCheckpointUseless) || !_backoff.IsDue(nowMs))
+
+        // A lack of space delays the next checkpoint, but never the release of segments.
+        if ((waiting.Length == 0 && !(isCheckpointUseless && _spaceBackoff.IsDue(nowMs))) || !_backoff.IsDue(nowMs))
         {
             return;
         }
@@ -74,15 +77,12 @@ internal sealed class LogRelease(ArchiverParts parts)
     {
         try
         {
-            // The state store is copied twice: into a file of its own, and from there into the checkpoint.
-            if (parts.Checkpoint.Bytes <= parts.WritableBytes / 2)
-            {
-                parts.Checkpoint.Save(parts.Store);
-                _retries.Record(null, nowMs);
-                _backoff.Note(isSuccess: true, nowMs);
-                _earlyAtMs = nowMs + (parts.Checkpoint.Bytes / EarlyBytesPerMs);
-                return parts.Checkpoint.Applied;
-            }
+            parts.Checkpoint.Save(parts.Store, parts.Space);
+            _retries.Record(null, nowMs);
+            _backoff.Note(isSuccess: true, nowMs);
+            _spaceBackoff.Note(isSuccess: true, nowMs);
+            _earlyAtMs = nowMs + (parts.Checkpoint.Bytes / EarlyBytesPerMs);
+            return parts.Checkpoint.Applied;
         }
         catch (FileAccessException exception)
         {
@@ -91,15 +91,12 @@ internal sealed class LogRelease(ArchiverParts parts)
             _backoff.Note(isSuccess: false, nowMs);
             return parts.Checkpoint.Applied;
         }
-        catch (Exception exception) when (exception is DiskFullException or BrokerStoreFullException)
+        catch (Exception exception) when (exception is IDiskFullError)
         {
-            // The disk had less space than the measurement showed.
+            // A way out of a full disk matters more than a second copy of the state. The next round with space writes one again.
+            parts.Checkpoint.Delete();
+            _spaceBackoff.Note(isSuccess: false, nowMs);
+            return durable;
         }
-
-        _backoff.Note(isSuccess: false, nowMs);
-
-        // A way out of a full disk matters more than a second copy of the state. The next round with space writes one again.
-        parts.Checkpoint.Delete();
-        return durable;
     }
 }

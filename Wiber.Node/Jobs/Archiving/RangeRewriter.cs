@@ -2,6 +2,7 @@ using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
+using Wiber.Node.Storage.Space;
 
 namespace Wiber.Node.Jobs.Archiving;
 
@@ -13,14 +14,6 @@ internal sealed class RangeRewriter(ArchiverParts parts)
 {
     private long _fetchedBytes;
     private LogIndex _fetchedAt;
-    private long _writeCount;
-    private volatile bool _isWriting;
-
-    /// <summary>Whether a file is being written. For any thread.</summary>
-    public bool IsWriting => _isWriting;
-
-    /// <summary>The number of files that were started, including those that failed. For any thread.</summary>
-    public long WriteCount => Volatile.Read(ref _writeCount);
 
     /// <summary>The bytes that other nodes have supplied for the file that is being written. For any thread.</summary>
     public long FetchedBytes => Volatile.Read(ref _fetchedBytes);
@@ -28,21 +21,19 @@ internal sealed class RangeRewriter(ArchiverParts parts)
     /// <summary>Returns false, and changes nothing, if the disk is full or no node can supply some of the messages.</summary>
     /// <param name="after">The range starts after this entry.</param>
     /// <param name="through">The last entry of the range.</param>
+    /// <param name="purpose">Decides which space the new file can use.</param>
     /// <param name="isMissing">Whether this node lacks the whole range, and not just single blocks.</param>
-    public bool TryRewrite(LogIndex after, LogIndex through, bool isMissing = false) =>
-        TryReplace(after, through, (request, writer) => TryCopy(request, writer, isMissing));
+    public bool TryRewrite(LogIndex after, LogIndex through, SpacePurpose purpose, bool isMissing = false) =>
+        TryReplace(after, through, purpose, (request, writer) => TryCopy(request, writer, isMissing));
 
     /// <summary>Replaces a file with another node's copy, which omits the messages that this node does not know to be dead.</summary>
-    public bool TryRefetch(ListedFile file) => TryReplace(file.After, file.Through, TryFetch);
+    public bool TryRefetch(ListedFile file) => TryReplace(file.After, file.Through, SpacePurpose.Reclaim, TryFetch);
 
-    private bool TryReplace(LogIndex after, LogIndex through, Func<CopyRequest, ArchiveWriter, bool> tryFill)
+    private bool TryReplace(LogIndex after, LogIndex through, SpacePurpose purpose, Func<CopyRequest, ArchiveWriter, bool> tryFill)
     {
-        _isWriting = true;
-        Interlocked.Increment(ref _writeCount);
         try
         {
-            using ArchiveWriter writer = parts.Archive.CreateWriter(after, through, parts.Pace);
-            writer.BytesMax = parts.WritableBytes;
+            using ArchiveWriter writer = parts.Archive.CreateWriter(after, through, purpose, parts.Pace);
             LogIndex reclaimAt = LogIndex.Max(parts.Broker.ReclaimRequestedAt, parts.Archive.View.Marks.ReclaimedAt);
             if (!tryFill(new CopyRequest(after, through) { AppliedMin = reclaimAt }, writer))
             {
@@ -56,20 +47,12 @@ internal sealed class RangeRewriter(ArchiverParts parts)
         catch (DiskFullException exception)
         {
             parts.Logger.LogWarning("ARCHIVE -> waiting for free space: {Reason}", exception.Message);
-
-            // A range without live messages needs only a new manifest, for which the ballast is enough.
-            if (parts.WritableBytes == 0)
-            {
-                parts.Space?.TryReleaseBallast();
-            }
-
             return false;
         }
         finally
         {
             Volatile.Write(ref _fetchedBytes, 0);
             _fetchedAt = LogIndex.Zero;
-            _isWriting = false;
         }
     }
 

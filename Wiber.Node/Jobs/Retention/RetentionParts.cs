@@ -25,7 +25,7 @@ internal sealed record RetentionParts(
     /// <inheritdoc cref="Archiving.Archiver.IsReclaiming"/>
     public required Func<bool> IsReclaiming { get; init; }
 
-    /// <inheritdoc cref="DiskSpace.IsAtReserve"/>
+    /// <inheritdoc cref="Storage.Space.SpaceLevel.Reserve"/>
     public required Func<bool> IsAtReserve { get; init; }
 
     /// <summary>Whether a voter's disk makes this node reject producers.</summary>

@@ -1,4 +1,5 @@
 using Wiber.Node.Raft;
+using Wiber.Node.Storage.Space;
 
 namespace Wiber.Node.Storage.Archive;
 
@@ -17,8 +18,9 @@ internal sealed class ArchiveStore : IDisposable
     private bool _hasManifest;
     private long _writtenBytes;
 
-    private ArchiveStore(IDisk disk, ArchiveManifest? manifest)
+    private ArchiveStore(IDisk disk, ArchiveManifest? manifest, SpaceLedger? space)
     {
+        Space = space ?? SpaceLedger.Unlimited;
         _disk = disk;
         _hasManifest = manifest is not null;
         manifest ??= ArchiveManifest.Empty;
@@ -31,6 +33,8 @@ internal sealed class ArchiveStore : IDisposable
     }
 
     public ArchiveView View => _view;
+
+    public SpaceLedger Space { get; }
 
     /// <summary>The total size of the files that this process has published.</summary>
     public long WrittenBytes => Interlocked.Read(ref _writtenBytes);
@@ -49,7 +53,7 @@ internal sealed class ArchiveStore : IDisposable
 
     /// <summary>Opens the archive of a node's folder, and deletes the files that an interrupted change left behind.</summary>
     /// <exception cref="StorageException">The manifest is corrupt or missing, or the disk failed.</exception>
-    public static ArchiveStore Open(IDisk disk)
+    public static ArchiveStore Open(IDisk disk, SpaceLedger? space = null)
     {
         disk.CreateFolder(StorageLayout.ArchiveFolder);
         string[] found = [.. disk.List(StorageLayout.ArchiveFolder).Select(name => $"{StorageLayout.ArchiveFolder}/{name}")];
@@ -61,7 +65,7 @@ internal sealed class ArchiveStore : IDisposable
 
         if (!found.Contains(ArchiveManifest.Path))
         {
-            return dataFiles.Length == 0 ? new ArchiveStore(disk, null) : throw ArchiveManifest.Unusable(disk, "is missing");
+            return dataFiles.Length == 0 ? new ArchiveStore(disk, null, space) : throw ArchiveManifest.Unusable(disk, "is missing");
         }
 
         // The process may have been killed between renaming the manifest and syncing the folder.
@@ -72,23 +76,23 @@ internal sealed class ArchiveStore : IDisposable
             disk.Delete(path);
         }
 
-        return new ArchiveStore(disk, manifest);
+        return new ArchiveStore(disk, manifest, space);
     }
 
     /// <summary>Starts a file for the entries after one entry, up to and including another.</summary>
     /// <exception cref="DiskFullException">The disk is full.</exception>
-    public ArchiveWriter CreateWriter(LogIndex after, LogIndex through, Action pace)
+    public ArchiveWriter CreateWriter(LogIndex after, LogIndex through, SpacePurpose purpose, Action pace)
     {
         Invariant.Require(after < through && after <= _view.Through);
         if (!_hasManifest)
         {
             // Files without a manifest then always mean that it was lost, and are never mistaken for leftovers.
             _disk.SyncFolder("");
-            _view.ToManifest().Save(_disk);
+            Save(_view);
             _hasManifest = true;
         }
 
-        return new ArchiveWriter(_disk, new ListedFile(++_lastId, after, through, 0), pace, Discard);
+        return new ArchiveWriter(_disk, new ListedFile(++_lastId, after, through, 0), Space, purpose, pace, Discard);
     }
 
     /// <summary>Completes a file and publishes it. It replaces the files in its range, none of which may extend beyond it.</summary>
@@ -108,7 +112,7 @@ internal sealed class ArchiveStore : IDisposable
             Files = [.. view.Files[..first], .. added, .. view.Files[end..]],
             Marks = view.Marks.Raise(marks),
         };
-        writer.Publish(() => next.ToManifest().Save(_disk));
+        writer.Publish(() => Save(next));
         Interlocked.Add(ref _writtenBytes, bytes);
         Switch(next);
     }
@@ -118,7 +122,7 @@ internal sealed class ArchiveStore : IDisposable
     public void Update(IEnumerable<ArchiveFile> removed, ArchiveMarks marks)
     {
         ArchiveView next = _view with { Files = [.. _view.Files.Except(removed)], Marks = _view.Marks.Raise(marks) };
-        next.ToManifest().Save(_disk);
+        Save(next);
         Switch(next);
     }
 
@@ -185,6 +189,12 @@ internal sealed class ArchiveStore : IDisposable
             _disk.Delete(file.Listed.Path);
         }
     }
+
+    private void Save(ArchiveView view) => Space.WriteMetadata(view.ToManifest(), manifest =>
+    {
+        manifest.Save(_disk);
+        return true;
+    });
 
     private void QueueDeletion(ArchiveFile file)
     {

@@ -1,13 +1,17 @@
 using System.Buffers;
+using Wiber.Node.Storage.Space;
 
 namespace Wiber.Node.Storage.Archive;
 
 /// <summary>Writes one <see cref="ArchiveFile"/>. Disposing the writer deletes the file unless it was published.</summary>
 /// <param name="disk">The node's folder.</param>
 /// <param name="listed">The file's id and range.</param>
+/// <param name="space">Grants the space.</param>
+/// <param name="purpose">The purpose of the file.</param>
 /// <param name="pace">Called after each block that is written or verified. It may sleep, or throw to cancel.</param>
 /// <param name="discard">Deletes the file if it was not published.</param>
-internal sealed class ArchiveWriter(IDisk disk, ListedFile listed, Action pace, Action<ListedFile> discard) : IDisposable
+internal sealed class ArchiveWriter(
+    IDisk disk, ListedFile listed, SpaceLedger space, SpacePurpose purpose, Action pace, Action<ListedFile> discard) : IDisposable
 {
     private const int WriteBytes = 512 * 1024;
 
@@ -16,6 +20,9 @@ internal sealed class ArchiveWriter(IDisk disk, ListedFile listed, Action pace, 
 
     private readonly ArrayBufferWriter<byte> _buffer = new();
     private readonly List<ArchiveBlock> _blocks = [];
+
+    // Fixed at the start, because a later measurement cannot distinguish this file from the writes of producers.
+    private readonly long _bytesMax = space.Available(purpose);
     private IDiskFile? _output;
     private ArchiveFile? _completed;
     private long _syncedBytes;
@@ -23,9 +30,6 @@ internal sealed class ArchiveWriter(IDisk disk, ListedFile listed, Action pace, 
 
     /// <summary>The file's id and range, and the bytes written so far.</summary>
     public ListedFile Listed { get; private set; } = listed;
-
-    /// <summary>The size above which the disk counts as full, so that the rest of its reserve stays free.</summary>
-    public long BytesMax { get; set; } = long.MaxValue;
 
     /// <summary>Whether a block is in the file's range and in order.</summary>
     public bool Accepts(in ArchiveBlock block) =>
@@ -39,12 +43,6 @@ internal sealed class ArchiveWriter(IDisk disk, ListedFile listed, Action pace, 
         _buffer.Write(stored);
         if (_buffer.WrittenCount >= WriteBytes)
         {
-            if (Listed.Bytes + _buffer.WrittenCount > BytesMax)
-            {
-                throw new DiskFullException(
-                    $"not enough disk space to write {disk.Root}/{Listed.Path}: only {BytesMax} bytes are available");
-            }
-
             Flush();
         }
 
@@ -108,6 +106,12 @@ internal sealed class ArchiveWriter(IDisk disk, ListedFile listed, Action pace, 
 
     private void Flush()
     {
+        if (Listed.Bytes + _buffer.WrittenCount > _bytesMax)
+        {
+            throw new DiskFullException($"not enough disk space to write {disk.Root}/{Listed.Path}: only {_bytesMax} bytes are available");
+        }
+
+        using IDisposable reservation = space.Reserve(purpose, _buffer.WrittenCount);
         _output ??= disk.Create(Listed.Path, 0);
         _output.Write([_buffer.WrittenMemory], Listed.Bytes);
         Listed = Listed with { Bytes = Listed.Bytes + _buffer.WrittenCount };

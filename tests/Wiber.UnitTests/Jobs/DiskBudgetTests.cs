@@ -1,6 +1,7 @@
 using Wiber.Node.Jobs;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
+using Wiber.Node.Storage.Space;
 
 namespace Wiber.UnitTests.Jobs;
 
@@ -23,12 +24,16 @@ public sealed class DiskBudgetTests
     }
 
     [Fact]
-    public void Producers_get_less_than_an_eighth_of_the_reserve_after_another_program_has_taken_the_headroom()
+    public void Producers_stop_at_the_next_segment_after_another_program_has_taken_the_headroom()
     {
-        Update(Voter("n1", 50_000));
-        _budget.MeasurementDue += () => Update(Voter("n1", 0));
+        var space = new SpaceLedger(() => new Volume(Reserve - 1, 100_000), () => Reserve);
+        var budget = new DiskBudget(space) { Local = Voter("n1", 50_000) };
+        Assert.Null(budget.Take(10));
 
-        Assert.Equal(12, Enumerable.Range(0, 100).Count(_ => _budget.Take(10) is null));
+        space.NextSegmentBytes(100);
+
+        Assert.Equal(Reserve - 1, budget.Take(10)?.Disk?.FreeBytes);
+        Assert.Null(budget.Take(10, mayUseReserve: true));
     }
 
     [Fact]

@@ -142,37 +142,58 @@ public sealed class ArchiveSpaceTests
         Assert.Equal((reclaim, reclaim.Previous), (_node.Archiver.Status.ReclaimedAt, _node.Archive.View.Through));
     }
 
-    [Fact]
-    public void An_archived_segment_is_a_temporary_copy_until_it_is_deleted()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_delete_frees_files_that_another_topic_shares_after_another_program_has_filled_the_disk(bool isArchived)
     {
-        Create("t");
-        Publish("t", 60);
-        Apply(new Reclaim());
-        Assert.False(_node.Archiver.HasTemporaryCopies);
+        (_node.CapacityBytes, _node.ReserveBytes) = (2 << 20, 200_000);
+        _node.Restart();
+        Create("kept");
+        Create("deleted");
+        List<string> kept = [];
+        for (int round = 0; round < 100; round++)
+        {
+            kept.AddRange(Publish("kept", 1));
+            Publish("deleted", 2);
+        }
 
-        _node.Archiver.Run(nowMs: 0);
-        Assert.True(_node.Archiver.HasTemporaryCopies);
+        if (isArchived)
+        {
+            _node.Settle();
+        }
 
-        _node.Work();
-        Assert.False(_node.Archiver.HasTemporaryCopies);
+        _node.Archive.Space.Maintain();
+        _node.Archive.Space.PrepareReclaim(() => _node.Archiver.LargestFileBytes);
+        for (int round = 0; round < 3; round++)
+        {
+            _node.Disk.WriteAll($"other{round}", new byte[_node.Disk.CapacityBytes - _node.Disk.UsedBytes]);
+            _node.Settle();
+        }
+
+        Apply(new DeleteTopic("deleted"));
+        _node.Settle();
+
+        Assert.InRange(_node.MessageBytes, 0, 150_000);
+        Assert.Equal(kept, Payloads("kept"));
     }
 
     [Fact]
-    public void A_file_is_a_temporary_copy_while_it_is_written_and_is_counted_if_it_fails()
+    public void Copies_whose_segments_are_not_deleted_yet_leave_the_space_that_is_granted_to_the_log()
     {
+        (_node.CapacityBytes, _node.ReserveBytes) = (1 << 20, 300_000);
+        _node.Restart();
         Create("t");
-        Publish("t", 60);
+        Publish("t", 500);
         Apply(new Reclaim());
-        bool wasCopy = false;
-        _node.Pace = () =>
+        _node.Archive.Space.GrantToLog(_node.Archive.Space.Measure()!.Value);
+
+        for (int round = 0; round < 50; round++)
         {
-            wasCopy = _node.Archiver.HasTemporaryCopies;
-            _node.Disk.FullAt = _node.Disk.Operations + 1;
-        };
+            _node.Archiver.Run(nowMs: 0);
+        }
 
-        _node.Archiver.Run(nowMs: 0);
-
-        Assert.Equal((true, false, 1L), (wasCopy, _node.Archiver.HasTemporaryCopies, _node.Archiver.WriteCount));
+        Assert.InRange(_node.Archive.View.Bytes, 1, _node.ReserveBytes / 4);
     }
 
     [Fact]
@@ -261,7 +282,6 @@ public sealed class ArchiveSpaceTests
 
             pin.View.Files[0].Verify(0);
             Assert.True(_node.Archiver.IsReclaiming);
-            Assert.True(_node.Archiver.HasTemporaryCopies);
         }
 
         _node.Work();

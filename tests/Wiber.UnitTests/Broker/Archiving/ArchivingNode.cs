@@ -6,6 +6,7 @@ using Wiber.Node.Jobs.Archiving;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
+using Wiber.Node.Storage.Space;
 using Wiber.Simulation.Lookups;
 using Wiber.Simulation.Storage;
 using Wiber.UnitTests.Storage;
@@ -18,9 +19,6 @@ internal sealed class ArchivingNode
     public const int SegmentBytes = 16 * 1024;
 
     private const int PageBytes = 8 * 1024;
-
-    /// <summary>The end of a disk that background work never uses.</summary>
-    private const long UnusableBytes = DiskUsage.ExhaustedBytes + (1024 * 1024);
 
     private readonly ArchiveOptions _options;
     private readonly int _segmentBytes;
@@ -52,8 +50,10 @@ internal sealed class ArchivingNode
 
     public StateCheckpoint Checkpoint { get; private set; } = null!;
 
-    /// <summary>The size of the disk, without a reserve; null if it is unlimited. It takes effect at a restart.</summary>
+    /// <summary>The size of the disk; null if it is unlimited. It takes effect at a restart.</summary>
     public long? CapacityBytes { get; set; }
+
+    public long ReserveBytes { get; set; } = 1;
 
     /// <summary>Called between the blocks of a file that the archiver writes.</summary>
     public Action Pace { get; set; } = () => { };
@@ -73,7 +73,10 @@ internal sealed class ArchivingNode
         Store = losesState ? new MemoryBrokerStore() : Store;
         Log = LogStore.Open(
             Disk, StoreFixture.Options with { Group = 1, SegmentBytes = _segmentBytes, StartsSegment = Reclaim.IsIn });
-        Archive = ArchiveStore.Open(Disk);
+        SpaceLedger? space = CapacityBytes is { } capacity
+            ? new SpaceLedger(() => new Volume(capacity - Disk.UsedBytes, capacity), () => ReserveBytes, Disk) { BallastBytes = 32 * 1024 }
+            : null;
+        Archive = ArchiveStore.Open(Disk, space);
         Broker = new MessageBroker(Store, new StoreLogReader(Log, Archive));
         Checkpoint = new StateCheckpoint(Disk);
         Checkpoint.TryRestore(Broker, Log);
@@ -84,10 +87,7 @@ internal sealed class ArchivingNode
 
         var parts = new ArchiverParts(Broker, Store, Log, Archive, Checkpoint, NullLogger.Instance);
         Disk.CapacityBytes = CapacityBytes ?? Disk.CapacityBytes;
-        DiskSpace? space = CapacityBytes is { } capacity
-            ? new DiskSpace("", () => [], () => 1, _ => new Volume(UnusableBytes + capacity - Disk.UsedBytes, UnusableBytes + capacity))
-            : null;
-        Archiver = new Archiver(parts with { Fetch = Fetch, Pace = () => Pace(), Options = _options, Space = space });
+        Archiver = new Archiver(parts with { Fetch = Fetch, Pace = () => Pace(), Options = _options });
     }
 
     /// <summary>Loses power, and starts again.</summary>

@@ -6,6 +6,7 @@ using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Snapshots;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Storage;
+using Wiber.Node.Storage.Space;
 
 namespace Wiber.UnitTests.Broker.Lookups;
 
@@ -103,7 +104,7 @@ public sealed class StateStoreSpaceTests : IDisposable
     private SqliteBrokerStore Open(string node)
     {
         var store = SqliteBrokerStore.Open(PathOf(node), new BrokerStoreIdentity("wiber", node), _log.LastIndex, NullLogger.Instance);
-        store.Space = new DiskSpace(_folder.FullName, () => [], () => null, _ => new Volume(_freeBytes, 100_000_000));
+        store.Space = new SpaceLedger(() => new Volume(_freeBytes, 100_000_000), () => null);
         return store;
     }
 

@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Raft;
-using Wiber.Node.Storage;
+using Wiber.Node.Storage.Space;
 
 namespace Wiber.UnitTests.Broker.Lookups;
 
@@ -20,7 +20,7 @@ public sealed class WriteAheadLogTests : IDisposable
     {
         string path = Path.Combine(_folder.FullName, "broker.db");
         using SqliteBrokerStore store = SqliteBrokerStore.Open(path, new BrokerStoreIdentity("wiber", "n1"), LogIndex.Zero, NullLogger.Instance);
-        store.Space = new DiskSpace(_folder.FullName, () => [], () => null, _ => new Volume(20_000_000, 100_000_000));
+        store.Space = new SpaceLedger(() => new Volume(20_000_000, 100_000_000), () => null);
         var log = new TestLog { InitialVersion = version };
         MessageBroker broker = TestBroker.Open(store, log);
         broker.CreateTopics(log, "t");

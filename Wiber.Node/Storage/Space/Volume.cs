@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using System.Runtime.Versioning;
 
-namespace Wiber.Node.Storage;
+namespace Wiber.Node.Storage.Space;
 
 /// <summary>The size of the file system that holds a folder.</summary>
 /// <param name="FreeBytes">The bytes that this process can still allocate.</param>
