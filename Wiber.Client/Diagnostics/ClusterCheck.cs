@@ -213,6 +213,14 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
             yield break;
         }
 
+        int withSpace = usable.Count(node => node.Disk is not { } disk || disk.FreeBytes >= disk.ReserveBytes);
+        if (spare > 0 && withSpace == majority)
+        {
+            yield return ClusterFinding.Warning(
+                "Margin", _cluster, $"only {withSpace} of {voters.Length} voters have disk space for new messages", action);
+            yield break;
+        }
+
         spare = spare < 0 ? spare : Math.Min(spare, copies - majority);
         yield return spare switch
         {

@@ -139,7 +139,8 @@ internal sealed class NodeServices : IAsyncDisposable
             broker.Groups, () => Environment.TickCount64, (long)GroupSessionWatch.PauseMax.TotalMilliseconds);
         var budget = new DiskBudget(space);
         _diskPoller = new DiskPoller(PeerClient, addresses, _jobs.Stopping);
-        var diskParts = new DiskWatchParts(self, space, broker, _archiving.Archiver)
+        var usage = new UsageMeter(broker, log, _archiving.Archiver, () => _brokerStore.DiskBytes);
+        var diskParts = new DiskWatchParts(self, space, broker, _archiving.Archiver, usage)
         {
             Status = () => Loop.Status,
             IsWaitingForSpace = () => room.IsFull,
@@ -179,7 +180,7 @@ internal sealed class NodeServices : IAsyncDisposable
             IsDiskFull = () => room.IsFull,
             Disk = diskWatch,
             Archiver = _archiving.Archiver,
-            Usage = new UsageMeter(broker, log, _archiving.Archiver, () => _brokerStore.DiskBytes),
+            Usage = usage,
             Stall = stall,
             Tokens = security.Tokens is { } tokenStore
                 ? new Authenticator(tokenStore, tokenLoader, stall, admission.Audit, cluster.Raft.ElectionTimeoutMsMax)

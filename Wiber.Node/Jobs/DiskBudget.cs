@@ -5,12 +5,12 @@ using Wiber.Node.Storage.Space;
 namespace Wiber.Node.Jobs;
 
 /// <summary>
-/// The bytes that may still be appended to the log before a voter's disk reaches its reserve. <see cref="DiskWatch"/> sets it from
+/// The bytes that may still be appended to the log before no majority has any headroom left. <see cref="DiskWatch"/> sets it from
 /// measurements, and every batch subtracts its size, so no producer can run through the reserve between two measurements.
 /// </summary>
 /// <remarks>
-/// Every voter that can still write limits the budget, because a voter that runs out of space cannot store the entry that deletes
-/// a topic. A voter that is down, or whose reserve is gone, counts as failed and is ignored while the others are a majority.
+/// The majority with the most space limits the budget, because it must be able to store the entry that deletes a topic. The other
+/// voters fall behind when they run short. One that cannot do so safely limits the budget too, until its reserve is gone.
 /// </remarks>
 internal sealed class DiskBudget(SpaceLedger? space = null)
 {
@@ -86,9 +86,11 @@ internal sealed class DiskBudget(SpaceLedger? space = null)
         bool hasMajority = voters.Count(voter => voter.Disk is not { IsExhausted: true }) >= majority;
         VoterDisk[] limiting =
         [
-            .. voters.Where(voter => voter.Disk is { } disk
-                    && (disk.IsExhausted ? !hasMajority || disk.IsRecovering : disk.ReserveBytes > 0))
-                .Select(voter => voter with { LagBytes = CountLag(voter.Disk!, logBytes, _reachedSince[voter.Id]) }),
+            .. voters
+                .Select(voter => voter with { LagBytes = voter.Disk is { } disk ? CountLag(disk, logBytes, _reachedSince[voter.Id]) : 0 })
+                .OrderBy(voter => (voter.Disk is { IsExhausted: true }, voter.IsFarBehind(logBytes), -BytesLeft(voter)))
+                .Where((voter, rank) => voter.HasLimit
+                    && (rank < majority || voter.Disk is { CanFallBehind: false, IsExhausted: false } or { IsRecovering: true })),
         ];
         if (limiting.MinBy(BytesLeft) is not { Disk: { } tightest } voter)
         {
@@ -115,7 +117,9 @@ internal sealed class DiskBudget(SpaceLedger? space = null)
     }
 
     private static long BytesLeft(VoterDisk voter) =>
-        voter.Disk!.IsExhausted ? -voter.Disk.ReserveBytesPerNode : voter.Disk.HeadroomBytes - voter.LagBytes;
+        !voter.HasLimit ? Unlimited
+        : voter.Disk!.IsExhausted ? -voter.Disk.ReserveBytesPerNode
+        : voter.Disk.HeadroomBytes - voter.LagBytes;
 
     /// <summary>
     /// The entries that a voter has not applied yet will need space too. Retention may have removed most of the entries from before
@@ -138,4 +142,10 @@ internal sealed class DiskBudget(SpaceLedger? space = null)
 /// <param name="Id">The voter.</param>
 /// <param name="Disk">Null if it has sent none, like the releases without a reserve.</param>
 /// <param name="LagBytes">The space that <see cref="DiskBudget"/> counts for the entries that the voter has not applied yet.</param>
-internal sealed record VoterDisk(NodeId Id, PeerDisk? Disk, long LagBytes = 0);
+internal sealed record VoterDisk(NodeId Id, PeerDisk? Disk, long LagBytes = 0)
+{
+    public bool HasLimit => Disk is { IsExhausted: true } or { ReserveBytes: > 0 };
+
+    /// <summary>Whether the voter lags so much that commits must not depend on it.</summary>
+    public bool IsFarBehind(long logBytes) => Disk is { ReserveBytes: > 0 } && logBytes - Disk.LogBytes > 4 * Disk.ReserveBytesPerNode;
+}

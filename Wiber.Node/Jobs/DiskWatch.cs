@@ -62,6 +62,8 @@ internal sealed class DiskWatch(DiskWatchParts parts, DiskBudget budget, ILogger
             ReserveBytes = usage.ReserveBytes,
             ReserveBytesPerNode = usage.ReserveBytesPerNode,
             HeadroomBytes = parts.Space.GrantToLog(usage),
+            CanFallBehind = parts.Broker.HasArchive,
+            LiveBytes = parts.Usage.LastSizes?.LiveBytes,
             IsLow = usage.IsLow,
             IsExhausted = report.IsExhausted || usage.Level == SpaceLevel.Exhausted,
         };
@@ -87,12 +89,27 @@ internal sealed class DiskWatch(DiskWatchParts parts, DiskBudget budget, ILogger
         long unapplied = status.LastIndex > parts.Broker.AppliedIndex ? status.UnappliedBytes : 0;
         bool isBallastLow = self.Disk!.IsExhausted && parts.Space.IsBallastLow;
         budget.Update(voters, majority, parts.Broker.LogBytes + unapplied, isBallastLow, isLeader);
-        budget.Local = self.Disk.IsExhausted ? null : self;
+        var quorum = new DiskQuorum(self.Disk, [.. voters.Where(voter => voter.Id != parts.Self)], majority);
+        budget.Local = quorum.LimitsProducers ? self : null;
+        parts.Space.MayFallBehind = quorum.MayFallBehind(isLeader, unreachable: all.Count - voters.Length);
+        parts.Archiver.Shortage = FindShortage(quorum.LiveBytes);
         LogChanges(self.Disk, status.Role, nowMs);
 
-        bool isUrgent = isLeader
+        bool isUrgent = (isLeader || self.Disk.IsLow)
             && voters.Any(voter => voter.Disk is { IsExhausted: true } or { ReserveBytes: > 0, HeadroomBytes: < SmallGrantBytes });
         _reports.Poll(status.Membership, nowMs, isUrgent ? IntervalMs / 2 : PollIntervalMs);
+    }
+
+    private SpaceShortage FindShortage(long? clusterLiveBytes)
+    {
+        if (clusterLiveBytes is null || parts.Usage.LastSizes is not { } sizes || parts.Space.Measure() is not { } usage)
+        {
+            return SpaceShortage.None;
+        }
+
+        return clusterLiveBytes > sizes.DiskBytes + usage.HeadroomBytes + (usage.ReserveBytesPerNode / 2) ? SpaceShortage.DiskTooSmall
+            : parts.IsWaitingForSpace() ? SpaceShortage.StaleMessages
+            : SpaceShortage.None;
     }
 
     private void MaintainLedger(long nowMs)
@@ -136,7 +153,7 @@ internal sealed class DiskWatch(DiskWatchParts parts, DiskBudget budget, ILogger
 }
 
 /// <summary>The dependencies of <see cref="DiskWatch"/>.</summary>
-internal sealed record DiskWatchParts(NodeId Self, SpaceLedger Space, MessageBroker Broker, Archiver Archiver)
+internal sealed record DiskWatchParts(NodeId Self, SpaceLedger Space, MessageBroker Broker, Archiver Archiver, UsageMeter Usage)
 {
     public required Func<ReplicaStatus> Status { get; init; }
 

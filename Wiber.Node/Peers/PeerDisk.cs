@@ -30,6 +30,12 @@ internal sealed record PeerDisk
     /// <summary>Whether the reserve is gone, or a write is waiting for space.</summary>
     public bool IsExhausted { get; init; }
 
+    /// <summary>Whether the node protects its reserve by falling behind, so that producers need not stop for it.</summary>
+    public bool CanFallBehind { get; init; }
+
+    /// <summary>The space that the node's readable messages take; null if it is unknown.</summary>
+    public long? LiveBytes { get; init; }
+
     /// <summary>Set only by older releases: the node is exhausted, but about to delete its archiver's temporary copies.</summary>
     public bool IsRecovering { get; init; }
 

@@ -408,6 +408,10 @@ internal sealed class LogStore : IDisposable
         LogChange change = _log.Prepare(plan, term, _memberships);
         try
         {
+            // A new snapshot replaces the previous one.
+            using IDisposable? reservation = plan.Chunks is [{ Offset: 0 } first, ..]
+                ? _options.Space.ReserveForLog(Math.Max(0, first.TotalBytes - (_files.Snapshot.State?.TotalBytes ?? 0)))
+                : null;
             _files.Snapshot.Reserve(plan.Chunks);
             return change;
         }

@@ -1,7 +1,6 @@
 using System.Security.Cryptography;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
-using Wiber.Client.Lifecycle;
 using Wiber.Testing;
 using Wiber.Testing.Disks;
 
@@ -54,39 +53,20 @@ public sealed class DiskReserveTests : IAsyncLifetime
     }
 
     [SmallDiskFact]
-    public async Task A_follower_with_a_small_disk_stops_producers_while_it_can_still_delete()
+    public async Task A_voter_with_a_small_disk_falls_behind_and_recovers_after_a_delete()
     {
-        await StartWithSmallFollowerAsync();
+        await StartAsync(nodes => nodes.Address("n3").DataDirectory, megabytes: 40, TestProfile.Production);
+        await TestCluster.WaitUntilAsync(
+            async () => (await _cluster.GetStatusesAsync()).Count(status => status.ClusterVersion >= 3) == 3, "the cluster version");
 
-        (_, WiberApiException rejection) = await FillAsync();
-        await _cluster.WaitForCatchUpAsync();
-        Assert.Contains("node n3", rejection.Detail, StringComparison.Ordinal);
-        Assert.InRange(_disk.FreeBytes, 2L << 20, 16L << 20);
-
-        await DeleteAndResumeAsync();
-    }
-
-    [SmallDiskFact]
-    public async Task A_follower_whose_archiver_takes_the_free_space_still_stops_producers()
-    {
-        await StartWithSmallFollowerAsync();
-        for (int i = 0; i < 15; i++)
+        // A rejection is possible until the leader has a report from each voter.
+        for (int i = 0; i < 50; i++)
         {
-            Assert.Null(await TryPublishAsync(Topic, PayloadBytes));
+            await TestCluster.WaitUntilAsync(async () => await TryPublishAsync(Topic, 900_000) is null, "a publish");
         }
 
-        // The producers keep trying while the archiver copies these messages.
-        await new SpaceReclaim(_cluster.Client, _ => { }).RunAsync(TimeSpan.Zero);
         await TestCluster.WaitUntilAsync(
-            async () =>
-            {
-                await FillAsync();
-                return (await _cluster.GetStatusesAsync()).Any(status => status is { Node: "n3", Storage.ArchiveBytes: > 2_000_000 });
-            },
-            "n3 to archive");
-
-        Assert.InRange((await _cluster.Client.GetTopicAsync(Topic)).MessageCount * PayloadBytes, 0, 36L << 20);
-        await _cluster.WaitForCatchUpAsync();
+            async () => (await _cluster.GetStatusesAsync()).Any(status => status is { Node: "n3", DiskFull: true }), "n3 to wait");
 
         await DeleteAndResumeAsync();
     }
@@ -115,51 +95,6 @@ public sealed class DiskReserveTests : IAsyncLifetime
             profile: profile);
         await _cluster.Client.CreateTopicAsync(new NewTopic { Topic = Topic, Partitions = 1 });
     }
-
-    private async Task StartWithSmallFollowerAsync()
-    {
-        await StartAsync(nodes => nodes.Address("n3").DataDirectory, megabytes: 40, TestProfile.Production);
-        await TestCluster.WaitUntilAsync(
-            async () =>
-            {
-                string leader = await _cluster.WaitForLeaderAsync();
-                if (leader == "n3")
-                {
-                    await _cluster.Node("n3").StopAsync();
-                    await _cluster.Node("n3").StartAsync();
-                }
-
-                return leader != "n3";
-            },
-            "another node to lead");
-        await WaitUntilAllNodesWatchAsync("n3");
-    }
-
-    /// <summary>Waits until every node has a report of the disk: fills it until all of them report it as full, then frees it.</summary>
-    private async Task WaitUntilAllNodesWatchAsync(string id)
-    {
-        const long insideReserveBytes = 7 << 19;
-        string path = Path.Combine(_cluster.Address(id).DataDirectory, "other");
-        await using (var other = new FileStream(path, FileMode.CreateNew, FileAccess.Write, FileShare.None, bufferSize: 0))
-        {
-            await TestCluster.WaitUntilAsync(
-                async () =>
-                {
-                    // The node allocates and frees space meanwhile, so every round corrects the file's size.
-                    long excess = _disk.FreeBytes - insideReserveBytes;
-                    other.SetLength(other.Length + Math.Min(excess, 0));
-                    await other.WriteAsync(new byte[Math.Clamp(excess, 0, 3 << 20)]);
-                    return await AllReportFullAsync(id);
-                },
-                $"every node to report the full disk of {id}");
-        }
-
-        File.Delete(path);
-        await TestCluster.WaitUntilAsync(() => AllReportFullAsync(null), "every node to accept producers again");
-    }
-
-    private async Task<bool> AllReportFullAsync(string? id) =>
-        (await _cluster.GetStatusesAsync()).Count(status => status.Disk!.FullNode == id) == _cluster.Config.Nodes.Count;
 
     /// <summary>Publishes until every producer is rejected.</summary>
     private async Task<(int Stored, WiberApiException Rejection)> FillAsync()

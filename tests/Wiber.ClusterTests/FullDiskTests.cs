@@ -100,7 +100,7 @@ public sealed class FullDiskTests
         }
     }
 
-    /// <summary>A node that frees a part of its reserve would block the producers instead of falling behind.</summary>
+    /// <summary>Takes the space that the node frees, with which it could keep up with this light load.</summary>
     private static async Task KeepFullAsync(SmallDisk disk, Func<Task> start)
     {
         Task work = start();

@@ -91,12 +91,14 @@ internal sealed class ArchiveCleaner(ArchiverParts parts, RangeRewriter rewriter
     private IEnumerable<Candidate> FindCandidates(long nowMs, ulong lastReclaimedId)
     {
         bool mayWait = !IsMostlyDead && !parts.IsSpaceLow;
+        bool isAtReserve = parts.Space.Level >= SpaceLevel.Reserve;
         bool IsDue(FileUsage each)
         {
             // A file whose live part is still shrinking will probably expire as a whole.
             bool isSettled = nowMs - _unchanged[each.File].SinceMs >= parts.Options.SettleMs;
             return each.File.Listed.Id <= lastReclaimedId
                 || (each.Space.DeadBytes >= each.Space.LiveBytes && (isSettled || !mayWait))
+                || (isAtReserve && ArchiverParts.PurposeOf(each.Space) == SpacePurpose.Reclaim)
                 || each.DeletedTopicBytes >= each.Space.Bytes / DeletedTopicDivisor;
         }
 

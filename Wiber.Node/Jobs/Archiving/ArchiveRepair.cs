@@ -10,11 +10,44 @@ internal sealed class ArchiveRepair(ArchiverParts parts, RangeRewriter rewriter)
 {
     private readonly Backoff _catchUpBackoff = new(parts.Options.BackoffMs);
     private readonly Backoff _repairBackoff = new(parts.Options.BackoffMs);
+    private readonly Backoff _staleBackoff = new(parts.Options.BackoffMs);
     private readonly Queue<ArchiveFile> _unverified = new();
     private LogIndex _refetchedThrough;
+    private SpaceShortage _shortage;
     private int _nextSlot;
     private long _scrubAtMs = long.MinValue;
     private int _failures;
+
+    /// <summary>
+    /// A node whose log waits for space cannot reach the entry that deleted its messages, so it replaces its files with other nodes'
+    /// copies. Returns whether it tried one.
+    /// </summary>
+    public bool DropStale(SpaceShortage shortage, long nowMs)
+    {
+        if (_shortage == SpaceShortage.DiskTooSmall && shortage != _shortage)
+        {
+            _refetchedThrough = LogIndex.Zero;
+            _catchUpBackoff.Note(isSuccess: true, nowMs);
+        }
+
+        _shortage = shortage;
+        if (shortage != SpaceShortage.StaleMessages)
+        {
+            _staleBackoff.Note(isSuccess: true, nowMs);
+        }
+        else if (_staleBackoff.IsDue(nowMs))
+        {
+            if (RefetchNext() || TryRefetchSegment())
+            {
+                return true;
+            }
+
+            _refetchedThrough = LogIndex.Zero;
+            _staleBackoff.Note(isSuccess: false, nowMs);
+        }
+
+        return false;
+    }
 
     /// <summary>Extends the archive by one file towards an entry that this node's log does not cover; returns whether it did.</summary>
     public bool CatchUp(LogIndex wanted, long nowMs)
@@ -34,7 +67,7 @@ internal sealed class ArchiveRepair(ArchiverParts parts, RangeRewriter rewriter)
         if (!_catchUpBackoff.Note(rewriter.TryRewrite(after, through, SpacePurpose.Replicate, isMissing: true), nowMs))
         {
             // The other nodes may have deleted more by the next attempt.
-            _refetchedThrough = LogIndex.Zero;
+            _refetchedThrough = _shortage == SpaceShortage.DiskTooSmall ? _refetchedThrough : LogIndex.Zero;
             return false;
         }
 
@@ -118,9 +151,18 @@ internal sealed class ArchiveRepair(ArchiverParts parts, RangeRewriter rewriter)
             return false;
         }
 
-        rewriter.TryRefetch(file.Listed);
+        rewriter.TryRefetch(file.Listed.After, file.Listed.Through);
         _refetchedThrough = file.Listed.Through;
         return true;
+    }
+
+    /// <summary>Archives the next segment from another node, because a local copy would include the stale messages.</summary>
+    private bool TryRefetchSegment()
+    {
+        LogIndex after = parts.Archive.View.Through;
+        LogIndex through = parts.Log.Segments.SkipLast(1).Select(segment => segment.Last).FirstOrDefault(last => last > after);
+        _refetchedThrough = through;
+        return parts.Broker.HasArchive && through > after && through <= parts.Broker.AppliedIndex && rewriter.TryRefetch(after, through);
     }
 
     private static bool IsIntact(ArchiveFile file, int slot)
@@ -143,4 +185,17 @@ internal sealed class ArchiveRepair(ArchiverParts parts, RangeRewriter rewriter)
         var request = new CopyRequest(after, wanted) { From = new CopyPosition(ArchivedPartition.Last.Next, LogIndex.Zero) };
         return parts.Fetch(request)?.FileEnd is { } end && end > after && end < wanted ? end : wanted;
     }
+}
+
+/// <summary>Why a node lacks the space to catch up.</summary>
+internal enum SpaceShortage
+{
+    /// <summary>No shortage is known.</summary>
+    None,
+
+    /// <summary>The cluster's messages would fit, but the node stores messages that the others have removed.</summary>
+    StaleMessages,
+
+    /// <summary>The cluster's messages do not fit, so fetching the archive again would only load the other nodes.</summary>
+    DiskTooSmall,
 }

@@ -42,6 +42,8 @@ internal sealed class Archiver
     /// <summary>Whether a <see cref="Reclaim"/> is in progress.</summary>
     public bool IsReclaiming => _parts.Broker.ReclaimRequestedAt > _parts.Archive.View.Marks.ReclaimedAt;
 
+    public SpaceShortage Shortage { private get; set; }
+
     /// <summary>The size of the largest segment or archive file.</summary>
     public long LargestFileBytes =>
         _parts.Log.Segments.Select(segment => segment.Bytes).Concat(_parts.Archive.View.Files.Select(file => file.Listed.Bytes)).Max();
@@ -77,7 +79,7 @@ internal sealed class Archiver
     /// <param name="nowMs">A monotonic clock.</param>
     public bool Run(long nowMs)
     {
-        bool hasWorked = _repair.CatchUp(FindWanted(), nowMs) | _repair.Repair(nowMs);
+        bool hasWorked = _repair.DropStale(Shortage, nowMs) | _repair.CatchUp(FindWanted(), nowMs) | _repair.Repair(nowMs);
         bool ignoresPins = _parts.Archive.PinnedBytes > 0 && _parts.Space.Level >= SpaceLevel.Reserve;
         _deletions.Record(_parts.Archive.DeleteReplaced(ignoresPins), nowMs);
         if (!_parts.Broker.HasArchive)

@@ -26,8 +26,8 @@ internal sealed class RangeRewriter(ArchiverParts parts)
     public bool TryRewrite(LogIndex after, LogIndex through, SpacePurpose purpose, bool isMissing = false) =>
         TryReplace(after, through, purpose, (request, writer) => TryCopy(request, writer, isMissing));
 
-    /// <summary>Replaces a file with another node's copy, which omits the messages that this node does not know to be dead.</summary>
-    public bool TryRefetch(ListedFile file) => TryReplace(file.After, file.Through, SpacePurpose.Reclaim, TryFetch);
+    /// <summary>Replaces a range with another node's copy, which omits the messages that this node does not know to be dead.</summary>
+    public bool TryRefetch(LogIndex after, LogIndex through) => TryReplace(after, through, SpacePurpose.Reclaim, TryFetch);
 
     private bool TryReplace(LogIndex after, LogIndex through, SpacePurpose purpose, Func<CopyRequest, ArchiveWriter, bool> tryFill)
     {

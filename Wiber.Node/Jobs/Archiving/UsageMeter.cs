@@ -29,6 +29,9 @@ internal sealed class UsageMeter(MessageBroker broker, LogStore log, Archiver ar
     /// <summary>The usage of each topic, by its number. A topic that is newer than the measurement is missing.</summary>
     public IReadOnlyDictionary<int, SpaceUsage> Topics => Read().Topics;
 
+    /// <summary>The sizes of the last measurement; null before the first one.</summary>
+    public StorageStatus? LastSizes => _last?.Sizes;
+
     /// <summary>The sizes of the last measurement, with the current health of the archive.</summary>
     public StorageStatus Status
     {

@@ -40,6 +40,9 @@ internal sealed class SpaceLedger(Func<Volume?> measure, Func<long?> reserveByte
     /// <summary>The size of the ballast for metadata. A running node keeps a quarter of it for its next start.</summary>
     public long BallastBytes { private get; init; } = DefaultBallastBytes;
 
+    /// <summary>Whether the log should wait for space instead of using up the reserve. A node assumes so at startup.</summary>
+    public bool MayFallBehind { private get; set; } = true;
+
     public SpaceLevel Level => Measure()?.Level ?? SpaceLevel.Normal;
 
     /// <summary>Whether the last measurement found no headroom. The log measures before each segment.</summary>
@@ -130,6 +133,13 @@ internal sealed class SpaceLedger(Func<Volume?> measure, Func<long?> reserveByte
     /// <exception cref="DiskFullException">The space is not available for this purpose.</exception>
     public IDisposable Reserve(SpacePurpose purpose, long bytes) => TryReserve(purpose, bytes)
         ?? throw new DiskFullException($"not enough disk space to write {bytes} bytes: the rest is reserved") { IsDenied = true };
+
+    /// <summary>
+    /// Reserves space for messages in the log, or for a received snapshot. If the cluster needs this node, they count as metadata,
+    /// because no delete can be committed before them.
+    /// </summary>
+    /// <exception cref="DiskFullException">The node must fall behind.</exception>
+    public IDisposable? ReserveForLog(long bytes) => MayFallBehind ? Reserve(SpacePurpose.Replicate, bytes) : null;
 
     /// <summary>Runs a write without which the node could not free space. On a full disk, it releases ballast and retries.</summary>
     public TResult WriteMetadata<TState, TResult>(TState state, Func<TState, TResult> write)

@@ -146,10 +146,10 @@ internal sealed class Events(Hosts hosts, EnduranceCluster cluster, ClientFleet 
         long from = Recorder.Now;
         await FillAllAsync();
 
-        // The program also takes what the node frees. A voter with only part of its reserve left blocks producers by design.
+        // One node keeps the space that it frees, so it has a part of its reserve. With all disks full, the program takes that too.
         for (Task hold = hosts.DelayAsync(Hold); !hold.IsCompleted; await Task.Delay(50))
         {
-            await FillAllAsync();
+            await (members.Count > 1 ? FillAllAsync() : Task.CompletedTask);
         }
 
         foreach (Member member in members)

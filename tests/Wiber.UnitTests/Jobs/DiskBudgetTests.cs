@@ -5,7 +5,7 @@ using Wiber.Node.Storage.Space;
 
 namespace Wiber.UnitTests.Jobs;
 
-/// <summary>Goal: producers stop before any voter that can still write reaches its reserve, and a failed voter stops nobody.</summary>
+/// <summary>Goal: producers stop before the voters that must store their messages reach the reserve.</summary>
 public sealed class DiskBudgetTests
 {
     private const long Reserve = 1_000;
@@ -37,7 +37,36 @@ public sealed class DiskBudgetTests
     }
 
     [Fact]
-    public void The_follower_with_the_least_space_limits_the_cluster_and_is_named()
+    public void Only_the_majority_with_the_most_space_limits_the_cluster()
+    {
+        Update(Yielding("n1", -100), Yielding("n2", 300), Yielding("n3", 50_000));
+
+        Assert.Null(_budget.Take(300));
+        Assert.Equal("n2", _budget.Take(1)?.Id.Value);
+    }
+
+    [Fact]
+    public void A_voter_that_is_far_behind_does_not_replace_a_full_one()
+    {
+        Update(Yielding("n1", 50_000), Yielding("n2", -100), Yielding("n3", 50_000, lag: Position));
+
+        Assert.Equal("n2", _budget.Take(1)?.Id.Value);
+    }
+
+    [Theory]
+    [InlineData(100, 0, true, false)]
+    [InlineData(-100, 0, true, true)]
+    [InlineData(-600, 0, false, true)]
+    [InlineData(-600, 300, true, true)]
+    public void A_node_uses_up_its_reserve_only_if_that_lets_the_cluster_commit(long otherHeadroom, long lag, bool waits, bool limits)
+    {
+        var quorum = new DiskQuorum(Yielding("n1", -500, lag).Disk!, [Yielding("n2", 50_000), Yielding("n3", otherHeadroom)], majority: 2);
+
+        Assert.Equal((waits, limits), (quorum.MayFallBehind(isLeader: false, unreachable: 0), quorum.LimitsProducers));
+    }
+
+    [Fact]
+    public void A_follower_that_cannot_fall_behind_limits_the_cluster_and_is_named()
     {
         Update(Voter("n1", 50_000), Voter("n2", 300), Voter("n3", 50_000));
 
@@ -184,6 +213,9 @@ public sealed class DiskBudgetTests
         ReserveBytesPerNode = Reserve,
         IsExhausted = isExhausted,
     });
+
+    private static VoterDisk Yielding(string id, long headroom, long lag = 0) =>
+        new(new NodeId(id), Voter(id, headroom).Disk! with { CanFallBehind = true, LogBytes = Position - lag });
 
     private static VoterDisk Exhausted(string id) => Voter(id, -Reserve, isExhausted: true);
 

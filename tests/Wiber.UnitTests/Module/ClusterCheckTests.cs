@@ -252,6 +252,15 @@ public sealed class ClusterCheckTests
     }
 
     [Fact]
+    public void A_voter_inside_its_reserve_does_not_count_as_margin()
+    {
+        NodeAnswer[] nodes = Three();
+        nodes[2] = nodes[2] with { Disk = new DiskStatus { FreeBytes = 9, ReserveBytes = 10 } };
+
+        Assert.Equal("only 2 of 3 voters have disk space for new messages", Assert.Single(Bad(nodes)).Message);
+    }
+
+    [Fact]
     public void A_low_disk_is_a_warning_and_the_disk_that_stops_producers_is_an_error()
     {
         NodeAnswer[] nodes = Three();

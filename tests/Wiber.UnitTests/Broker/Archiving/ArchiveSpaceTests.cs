@@ -178,6 +178,28 @@ public sealed class ArchiveSpaceTests
         Assert.Equal(kept, Payloads("kept"));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_node_that_cannot_reach_a_delete_drops_its_messages_only_if_it_can_then_catch_up(bool fits)
+    {
+        Create("kept");
+        Create("deleted");
+        string[] kept = Publish("kept", 3);
+        string archived = Publish("deleted", 60)[0];
+        _node.Settle();
+        string inLog = Publish("deleted", 60)[0];
+        _log.AppendCommand(new DeleteTopic("deleted"));
+        _node.Peers.Add(new ArchivingNode());
+        _node.Peers[0].Follow(_log);
+
+        _node.Archiver.Shortage = fits ? SpaceShortage.StaleMessages : SpaceShortage.DiskTooSmall;
+        _node.Work();
+
+        Assert.Equal((!fits, !fits), (IsOnDisk(archived), IsOnDisk(inLog)));
+        Assert.Equal(kept, Payloads("kept"));
+    }
+
     [Fact]
     public void Copies_whose_segments_are_not_deleted_yet_leave_the_space_that_is_granted_to_the_log()
     {

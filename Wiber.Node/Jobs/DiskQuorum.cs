@@ -1,0 +1,31 @@
+using Wiber.Node.Peers;
+
+namespace Wiber.Node.Jobs;
+
+/// <summary>Decides whether the cluster needs this node's disk.</summary>
+/// <param name="own">This node's report.</param>
+/// <param name="others">The other voters that are reachable.</param>
+/// <param name="majority">The number of voters that must store an entry.</param>
+internal sealed class DiskQuorum(PeerDisk own, IReadOnlyList<VoterDisk> others, int majority)
+{
+    private readonly long _logBytes = others.Select(voter => voter.Disk?.LogBytes ?? 0).Append(own.LogBytes).Max();
+
+    /// <summary>Whether producers must stop when this node has no headroom.</summary>
+    public bool LimitsProducers => !own.IsExhausted
+        && (!own.CanFallBehind || others.Count(voter => HasSpace(voter, 0) && !voter.IsFarBehind(_logBytes)) < majority);
+
+    /// <summary>The space that the readable messages take on the voter that has applied the most; null if it is unknown.</summary>
+    public long? LiveBytes => others.Where(voter => voter.Disk?.LogBytes == _logBytes).Min(voter => voter.Disk!.LiveBytes);
+
+    /// <summary>
+    /// A node keeps the second half of its reserve, with which it can free space later. It gives that up only if no majority has
+    /// space, even with the unreachable voters, and if its backlog is known to be small.
+    /// </summary>
+    public bool MayFallBehind(bool isLeader, int unreachable) =>
+        others.Count(voter => HasSpace(voter, -voter.Disk?.ReserveBytesPerNode / 2)) + unreachable >= majority
+        || _logBytes - own.LogBytes > own.ReserveBytesPerNode / 4
+        || (!isLeader && others.Count == 0);
+
+    private static bool HasSpace(VoterDisk voter, long? headroomMin) =>
+        !voter.HasLimit || (!voter.Disk!.IsExhausted && voter.Disk.HeadroomBytes > headroomMin);
+}
