@@ -53,9 +53,12 @@ internal sealed class LoadPlan
     /// <summary>Kafka clients in groups.</summary>
     public int KafkaConsumers { get; }
 
+    /// <summary>Whether disks are small, and the only client is a <see cref="FillingProducer"/>.</summary>
+    public bool FillsDisks { get; init; }
+
     /// <summary>The newest cluster version that all nodes support at a time.</summary>
     public int VersionAt(long nowUs) =>
-        nowUs >= _archiveUs ? ClusterVersion.Archive : nowUs >= _kafkaUs ? ClusterVersion.Kafka : ClusterVersion.First;
+        FillsDisks || nowUs >= _archiveUs ? ClusterVersion.Archive : nowUs >= _kafkaUs ? ClusterVersion.Kafka : ClusterVersion.First;
 
     private static int Interval(Random random, int min, int max) => random.Next(2) == 0 ? 0 : random.Next(min, max);
 }

@@ -111,7 +111,7 @@ internal sealed partial class SimulatedNode
             _disk.PowerLossAt = _disk.Operations + _world.Random.Next(1, 20);
         }
 
-        _archiveRecord.BeginRun(_brokerStore.IsFull);
+        _archiveRecord.BeginRun(_brokerStore.IsFull || CapacityBytes is not null);
         bool hasWorked = false;
         try
         {

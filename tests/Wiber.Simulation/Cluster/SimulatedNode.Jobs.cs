@@ -6,6 +6,7 @@ using Wiber.Node.Jobs;
 using Wiber.Node.Jobs.Delays;
 using Wiber.Node.Jobs.Retention;
 using Wiber.Node.Replica;
+using Wiber.Node.Storage.Space;
 using Wiber.Simulation.Runs;
 
 namespace Wiber.Simulation.Cluster;
@@ -24,6 +25,7 @@ internal sealed partial class SimulatedNode
 
     private void StartJobs(HybridClock times)
     {
+        StartDiskWatch();
         StartRetention(times);
         StartLane(new VersionRaiser(Broker, ReadStatus, () => _world.Load.VersionAt(_world.Events.NowUs), NullLogger.Instance));
         _sessions = new GroupSessions(Broker.Groups, () => NowMs, (long)GroupSessionWatch.PauseMax.TotalMilliseconds);
@@ -39,7 +41,7 @@ internal sealed partial class SimulatedNode
 
         long aheadUs = _world.Mutant == Mutant.DelayedDeliveredEarly ? 1_000_000 : 0;
         var delays = new DelayedDelivery(() => new ClockReading(Clock.TrueUs + aheadUs, 0), WakeDelayedDelivery);
-        _delivery = StartLane(new DelayedDeliveryJob(Broker, ReadStatus, delays, new DiskBudget(), NullLogger.Instance));
+        _delivery = StartLane(new DelayedDeliveryJob(Broker, ReadStatus, delays, Budget, NullLogger.Instance));
     }
 
     private void StartRetention(HybridClock times)
@@ -52,8 +54,8 @@ internal sealed partial class SimulatedNode
             FlushState = () => _world.Mutant == Mutant.PrefixRemovedBeforeFlush ? Broker.AppliedIndex : _brokerStore.Flush(),
             Archived = FindArchived,
             IsReclaiming = () => _archiver!.IsReclaiming,
-            IsAtReserve = () => !_profile.WaitsForFollowers || _brokerStore.IsFull,
-            IsDiskFull = () => _brokerStore.IsFull,
+            IsAtReserve = () => !_profile.WaitsForFollowers || _brokerStore.IsFull || _space.Level >= SpaceLevel.Reserve,
+            IsDiskFull = () => _brokerStore.IsFull || Budget.FullDisk is not null,
             RequestRemovePrefix = _storage!.RequestRemovePrefix,
             SnapshotIdleMs = 20 * _profile.CompactionUs / 1000,
         };

@@ -227,6 +227,7 @@ internal sealed partial class SimulatedNode
     {
         Life++;
         _delta = null;
+        OpenLedger();
         _store = LogStore.Open(
             LyingDisk.Over(_disk, _world.Mutant),
             new LogStoreOptions
@@ -237,6 +238,7 @@ internal sealed partial class SimulatedNode
                 Group = NodeProfile.Group,
                 SegmentBytes = _profile.SegmentBytes,
                 StartsSegment = Reclaim.IsIn,
+                Space = _space,
             });
         IReadOnlyList<LogEntry> entries = ReadAll(_store);
         Identify(_store.Recovered.Disk);
@@ -244,7 +246,7 @@ internal sealed partial class SimulatedNode
         RecoveredLog recovered = StorageMutants.Change(_world.Mutant, _store.Recovered, entries);
         int life = Life;
         var archiveDisk = new ArchiveDisk(_disk, _world.Mutant, () => life != Life);
-        _archive = ArchiveStore.Open(archiveDisk);
+        _archive = ArchiveStore.Open(archiveDisk, _space);
         var reader = new StoreLogReader(_store, _archive);
         _broker = new MessageBroker(_brokerStore, reader);
         OpenArchiver(archiveDisk);

@@ -23,6 +23,8 @@ internal sealed class SimulatedStorage(World world, SimulatedNode node, Simulate
     /// <summary>Whether old segments are being deleted.</summary>
     public bool IsRemoving { get; private set; }
 
+    public bool IsWaitingForSpace { get; private set; }
+
     public void Persist(PersistBatch batch)
     {
         Check.That(_queue.Count < QueuedBatchesMax, $"{node.Name}: {_queue.Count} writes wait");
@@ -66,7 +68,8 @@ internal sealed class SimulatedStorage(World world, SimulatedNode node, Simulate
     private void Work()
     {
         LosePowerSoon();
-        if (_writing.Count > 0 && !TryWrite())
+        IsWaitingForSpace = _writing.Count > 0 && !TryWrite();
+        if (IsWaitingForSpace)
         {
             RemovePrefix();
             disk.PowerLossAt = null;

@@ -38,6 +38,9 @@ internal sealed class FaultPlan
         ArchiveRotInterval = Interval(random, 100, 1_500);
     }
 
+    /// <summary>A full voter already counts as a failure, so runs with small disks lose no other voter for good.</summary>
+    public void KeepVoters() => (ChangeInterval, WipeInterval, RotInterval, StateLossInterval) = (0, 0, 0, 0);
+
     public int LossPerMille { get; }
 
     public int DuplicatePerMille { get; }
@@ -87,16 +90,16 @@ internal sealed class FaultPlan
     public int TransferInterval { get; }
 
     /// <summary>Between two changes of members.</summary>
-    public int ChangeInterval { get; }
+    public int ChangeInterval { get; private set; }
 
     /// <summary>Between two disks that are lost.</summary>
-    public int WipeInterval { get; }
+    public int WipeInterval { get; private set; }
 
     /// <summary>Between two losses of the broker's files.</summary>
-    public int StateLossInterval { get; }
+    public int StateLossInterval { get; private set; }
 
     /// <summary>Between two bits that flip on a disk.</summary>
-    public int RotInterval { get; }
+    public int RotInterval { get; private set; }
 
     /// <summary>Between two bits that flip in an archive file.</summary>
     public int ArchiveRotInterval { get; }

@@ -58,6 +58,9 @@ internal sealed class PeerCalls(World world, SimulatedNetwork network, IReadOnly
             ? node
             : null;
 
+    public bool IsConnected(SimulatedNode from, NodeId to) =>
+        nodes[NodeProfile.NumberOf(to.Value)] is { IsUp: true } node && node.Id == to && network.IsOpen(from.Number, node.Number);
+
     private static void DoIfUp(SimulatedNode node, Action<SimulatedNode> action)
     {
         if (node.IsUp)

@@ -182,6 +182,12 @@ public enum Mutant
     /// <summary>The state store keeps the rows of finished jobs.</summary>
     AcknowledgementsNotStored,
 
+    /// <summary>A voter that is short of space keeps storing messages.</summary>
+    LogIgnoresReserve,
+
+    /// <summary>After a node has rejected producers, it ignores the space that the other voters free.</summary>
+    FreedSpaceIgnored,
+
     /// <summary>The state store omits the aborted offsets.</summary>
     AbortsNotStored,
 

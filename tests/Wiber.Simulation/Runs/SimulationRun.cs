@@ -48,7 +48,8 @@ public sealed class SimulationRun
     private readonly List<QueueWorker> _workers = [];
     private readonly List<TransactionalClient> _transactional = [];
     private readonly DelayedProducer? _delayed;
-    private readonly TopicKeeper _keeper;
+    private readonly FillingProducer? _filler;
+    private readonly TopicKeeper? _keeper;
     private readonly LogModel _model = new();
     private long _tick;
 
@@ -59,8 +60,13 @@ public sealed class SimulationRun
         var events = new EventQueue();
         int voters = options.Nodes > 0 ? options.Nodes : random.Next(3) == 0 ? 5 : 3;
         var plan = new FaultPlan(random) { BytesPerSecond = options.Seed % 4 == 0 ? random.Next(8_000, 60_000) : 0 };
-        var load = new LoadPlan(random);
-        var oracle = new ClientOracle(["alpha", "beta"], _model);
+        var load = new LoadPlan(random) { FillsDisks = options.Seed % 10 == 9 };
+        if (load.FillsDisks)
+        {
+            plan.KeepVoters();
+        }
+
+        var oracle = new ClientOracle(load.FillsDisks ? ["large", "kept"] : ["alpha", "beta"], _model);
         _world = new World(events, random, new Trace(events, trace), plan, load, new Tally(), options.Mutant, oracle)
         {
             RunTick = Tick,
@@ -72,12 +78,15 @@ public sealed class SimulationRun
         raft = plan.BytesPerSecond == 0 ? raft : raft with { BacklogBytesMin = 200, TransitTicksMax = random.Next(10, 200) };
         var retention = new RetentionLimits(
             random.Next(2) == 0 ? 0 : random.Next(1_000, 40_000), random.Next(4) > 0 ? 0 : random.Next(200, 20_000));
+        retention = load.FillsDisks ? new RetentionLimits(0, 0) : retention;
         var calls = new PeerCalls(_world, _network, _nodes);
         for (int number = 0; number < machines; number++)
         {
             var node = new SimulatedNode(_world, _checker, new NodeProfile(number, random, raft, retention), _network);
             node.Started = new SimulatedFounder(_world, node, calls).Start;
             node.Connect = peer => calls.Connect(node, peer);
+            node.IsConnected = peer => calls.IsConnected(node, peer);
+            node.CapacityBytes = load.FillsDisks ? random.Next(2, 5) * 100_000 : null;
             _nodes.Add(node);
         }
 
@@ -85,6 +94,13 @@ public sealed class SimulationRun
         var file = new ClusterFile(_nodes.Take(voters).Select(node => node.Name));
         var budget = new LossBudget(_nodes, _checker);
         _operator = new ClusterOperator(_world, _nodes, file, budget, calls);
+        _faults = new FaultInjector(_world, _nodes, _network, file, budget);
+        if (load.FillsDisks)
+        {
+            _filler = new FillingProducer(_world, _nodes, _model.Topics);
+            return;
+        }
+
         int clients = random.Next(1, 6);
         for (int number = 0; number < clients; number++)
         {
@@ -120,7 +136,6 @@ public sealed class SimulationRun
 
         _delayed = options.Seed % 3 == 2 ? new DelayedProducer(_world, DelayedClient, _nodes, _model.Topics) : null;
         _keeper = new TopicKeeper(_world, _nodes);
-        _faults = new FaultInjector(_world, _nodes, _network, file, budget);
     }
 
     /// <summary>Runs a simulation to its end or to the first thing that must not be.</summary>
@@ -163,6 +178,7 @@ public sealed class SimulationRun
             () => _clients.All(client => client.LastAcknowledgedBegunUs >= healedUs)
                 && _producers.All(producer => producer.LastAcknowledgedBegunUs >= healedUs),
             "something new from every client");
+        WaitFor(() => _filler is not { HasResumed: false }, "publishing resumes after the delete");
         _clients.ForEach(client => client.IsStopping = true);
         _producers.ForEach(producer => producer.IsStopping = true);
         List<SimulatedNode>? members = null;
@@ -192,7 +208,8 @@ public sealed class SimulationRun
         _workers.ForEach(worker => worker.Step());
         _transactional.ForEach(client => client.Step());
         _delayed?.Step();
-        _keeper.Step();
+        _filler?.Step();
+        _keeper?.Step();
         while (_world.Events.RunNext(_tick * World.TickUs))
         {
             // Each event does its own checks.
@@ -302,5 +319,6 @@ public sealed class SimulationRun
         ? $"{node.Name} {node.Core.Role} term {node.Core.CurrentTerm} log {node.Core.PreviousIndex} to {node.Core.LastIndex}, "
             + $"commit {node.Core.CommitIndex} applied {node.AppliedIndex}, members {node.Core.Membership}"
             + (node.IsArchiveAtRest ? "" : ", archive not at rest")
+            + (node.IsWaitingForSpace ? $", waiting for space with {node.DescribeDisk()}" : "")
         : $"{node.Name} down"));
 }

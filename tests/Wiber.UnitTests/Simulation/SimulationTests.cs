@@ -68,6 +68,15 @@ public sealed class SimulationTests
         Enumerable.Range(firstSeed, 100),
         seed => SimulationRun.Run(new SimulationOptions(seed, Ticks, Nodes: 3, mutant)).Failure is not null);
 
+    /// <summary>Every tenth seed has small disks.</summary>
+    [Theory]
+    [InlineData(Mutant.LogIgnoresReserve, 9, "exhausted its own disk")]
+    [InlineData(Mutant.FreedSpaceIgnored, 9, "publishing resumes")]
+    public void A_bug_in_the_use_of_disk_space_is_found(Mutant mutant, int firstSeed, string failure) => Assert.Contains(
+        Enumerable.Range(0, 100),
+        i => SimulationRun.Run(new SimulationOptions(firstSeed + (10 * i), Ticks, Nodes: 3, mutant)).Failure?
+            .Contains(failure, StringComparison.Ordinal) == true);
+
     /// <summary>Every third seed has transactions.</summary>
     [Theory]
     [InlineData(Mutant.AbortsNotStored, 1)]

@@ -1,0 +1,112 @@
+using Microsoft.Extensions.Logging.Abstractions;
+using Wiber.Node.Jobs;
+using Wiber.Node.Jobs.Archiving;
+using Wiber.Node.Peers;
+using Wiber.Node.Raft;
+using Wiber.Node.Replica;
+using Wiber.Node.Storage.Archive;
+using Wiber.Node.Storage.Space;
+using Wiber.Simulation.Checks;
+using Wiber.Simulation.Runs;
+
+namespace Wiber.Simulation.Cluster;
+
+// The space ledger and the disk watch, in runs with small disks.
+internal sealed partial class SimulatedNode
+{
+    private SpaceLedger _space = SpaceLedger.Unlimited;
+    private DiskWatch? _diskWatch;
+    private bool _ignoresFreedSpace;
+
+    // A node that replaces an exhausted voter must store messages that were admitted for that voter's disk.
+    private bool _replacesVoter;
+
+    /// <summary>The size of the disk; null if it is unlimited. Set it before the first start.</summary>
+    public long? CapacityBytes { get; set; }
+
+    public DiskBudget Budget { get; private set; } = new();
+
+    /// <summary>Whether a connection to another node is open, even if it loses messages.</summary>
+    public Func<NodeId, bool> IsConnected { private get; set; } = _ => false;
+
+    public bool IsWaitingForSpace => _storage!.IsWaitingForSpace;
+
+    public string DescribeDisk() => $"{_disk.UsedBytes} of {CapacityBytes} bytes used, archive {_archive!.View.Bytes}";
+
+    private void OpenLedger()
+    {
+        if (CapacityBytes is not { } capacity)
+        {
+            return;
+        }
+
+        long reserve = capacity / 5;
+        _space = new SpaceLedger(() => Measure(), () => reserve, _disk) { BallastBytes = reserve / 8 };
+        Budget = new DiskBudget(_space);
+        _disk.OnSync = () =>
+        {
+            // On these tiny disks, a second manifest is a large part of the space for metadata.
+            long manifestBytes = _disk.Exists(ArchiveManifest.TemporaryPath) ? _disk.ReadAll(ArchiveManifest.TemporaryPath).Length : 0;
+            if (!_replacesVoter
+                && new DiskUsage(Measure().FreeBytes + manifestBytes, capacity, reserve, Nodes: 1).Level == SpaceLevel.Exhausted)
+            {
+                throw new SimulationException($"{Name} exhausted its own disk: {DescribeDisk()}");
+            }
+        };
+    }
+
+    /// <summary>The injected full disk is not measured, like a quota.</summary>
+    private Volume Measure() => new(CapacityBytes!.Value - _disk.UsedBytes, CapacityBytes.Value);
+
+    private void StartDiskWatch()
+    {
+        if (CapacityBytes is null)
+        {
+            return;
+        }
+
+        var usage = new UsageMeter(Broker, _store!, _archiver!, () => 0);
+        var parts = new DiskWatchParts(Id, _space, Broker, _archiver!, usage)
+        {
+            Status = ReadStatus,
+            IsWaitingForSpace = () => IsWaitingForSpace,
+            IsConnected = IsConnected,
+            Poll = PollDisk,
+        };
+        _diskWatch = new DiskWatch(parts, Budget, NullLogger.Instance);
+        var lane = new JobLane(NullLogger.Instance, _diskWatch);
+        lane.Succeeded += _ => AfterDiskWatch();
+        new SimulatedLane(_world, this, lane).Wake();
+        StartLane(usage);
+    }
+
+    private void PollDisk(Member member, Action<PeerDisk?> onEnd)
+    {
+        PeerDisk? report = Connect(member.Id)?._diskWatch!.Report();
+        _ignoresFreedSpace |= _world.Mutant == Mutant.FreedSpaceIgnored && Budget.FullDisk is not null;
+        report = report is not null && _ignoresFreedSpace ? report with { HeadroomBytes = 0 } : report;
+        _replacesVoter = report is { IsExhausted: true } || (_replacesVoter && _space.Level >= SpaceLevel.Low);
+        After(_world.Random.Next(_world.Plan.DelayUsMax), () => onEnd(report));
+    }
+
+    private void AfterDiskWatch()
+    {
+        if (_world.Mutant == Mutant.LogIgnoresReserve)
+        {
+            _space.MayFallBehind = false;
+        }
+
+        // A node cannot free entries that it cannot apply, so an operator must add space if they fill its disk.
+        bool isBlocked = AppliedIndex < Core.PreviousIndex || (AppliedIndex < _store!.LastIndex && Core.LeaderCommitIndex > Core.LastIndex);
+        if (_world.IsHealed && isBlocked && (IsWaitingForSpace || _space.Level >= SpaceLevel.Low))
+        {
+            _world.Tally.Add("disks enlarged for unapplied entries");
+            CapacityBytes += 10_000;
+        }
+
+        if (IsWaitingForSpace && Core is { Role: Role.Leader, IsTransferring: false })
+        {
+            Offer(new ReplicaEvent.TransferRequested());
+        }
+    }
+}
