@@ -322,6 +322,13 @@ internal sealed class NodeHost : INodeLifetime
         }
 
         Exception? failure = await _end.Task;
+        if (failure is BrokerStoreException { IsCorrupt: true })
+        {
+            logger.LogError("[{Node}] restarting to rebuild its state: {Reason}", _node.Id, failure.Message);
+            _isRestartRequested = true;
+            failure = null;
+        }
+
         if (!Restarts)
         {
             // After this notice, systemd kills a process that does not exit.

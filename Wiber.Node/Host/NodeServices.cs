@@ -88,6 +88,7 @@ internal sealed class NodeServices : IAsyncDisposable
             log.LastIndex,
             _logger);
         _brokerStore.Space = space;
+        _brokerStore.OnCorruption = onFatal;
         var reader = new StoreLogReader(log, archive);
         LogIndex restoredTo = RestoredMark.Read(disk);
         var broker = new MessageBroker(_brokerStore, reader) { RestoredTo = restoredTo };

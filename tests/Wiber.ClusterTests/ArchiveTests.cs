@@ -54,6 +54,28 @@ public sealed class ArchiveTests : IDisposable
     }
 
     [Fact]
+    public async Task A_running_node_rebuilds_a_state_store_in_which_a_lookup_finds_a_corrupt_page()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(nodes: 1);
+        OutgoingMessage[] messages = [.. Enumerable.Range(0, 1_000).Select(id => OutgoingMessage.Text("m") with { Id = $"{id}" })];
+        await cluster.Client.PublishAsync(Kept, messages);
+        await cluster.Node("n1").StopAsync();
+        await cluster.Node("n1").StartAsync();
+        await cluster.WaitForLeaderAsync();
+        string path = Path.Combine(cluster.Address("n1").DataDirectory, "broker.db");
+        using (FileStream file = File.Open(path, FileMode.Open, FileAccess.Write, FileShare.ReadWrite))
+        {
+            file.Position = file.Length / 2;
+            file.Write(new byte[file.Length / 2]);
+        }
+
+        await cluster.Client.PublishAsync(Kept, messages);
+
+        await TestCluster.WaitUntilAsync(() => Task.FromResult(cluster.LogLines("n1", "restarting to rebuild").Any()), "the report");
+        Assert.Equal(messages.Length, (await cluster.Client.PublishAsync(Kept, OutgoingMessage.Text("next"))).Offset);
+    }
+
+    [Fact]
     public async Task A_single_node_rebuilds_its_state_store_and_its_backup_restores_a_cluster()
     {
         await using TestCluster saved = await TestCluster.StartAsync(nodes: 1, log: Small);

@@ -13,7 +13,7 @@ namespace Wiber.Node.Broker.Lookups;
 
 /// <summary>
 /// The broker's lookups in an SQLite file. Everything in it can be made again, from the log or from another node's, so a file
-/// that cannot be trusted is deleted, and writing waits for the disk only when SQLite moves its write-ahead log into the file
+/// that cannot be trusted is set aside, and writing waits for the disk only when SQLite moves its write-ahead log into the file
 /// (synchronous=NORMAL), which keeps the file whole even if the machine fails; the newest transactions may then be gone, unless
 /// they were flushed, and the log has them.
 /// </summary>
@@ -31,6 +31,10 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
     // For whoever writes. Looking up does not wait for it, but is never done while a snapshot is installed.
     private readonly Lock _writeGate = new();
     private volatile SqliteSession? _session;
+    private volatile bool _isCorrupt;
+
+    // Open loads the state to verify its pages. It is kept for the first Load, unless the file changes before that.
+    private BrokerState? _initialState;
 
     private SqliteBrokerStore(SqliteFiles files, BrokerStoreIdentity identity)
     {
@@ -44,45 +48,17 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
     /// <summary>The memory limit of each snapshot in <see cref="SqliteViews"/>.</summary>
     public long ViewMemoryBytesMax { private get; set; } = 128 * 1024 * 1024;
 
+    /// <summary>Notified of a corrupt page, even if the caller that read it tolerates failures.</summary>
+    public Action<Exception>? OnCorruption { private get; set; }
+
     private SqliteSession Session =>
         _session ?? throw new BrokerStoreException($"{_files.Main}: the state store was closed after an earlier failure; restart the node");
-
-    /// <summary>
-    /// Opens the file, or makes an empty one if there is none, if it is damaged, of another version, cluster or node. Then the
-    /// entries it lacks must be applied again, or, if the log no longer has them, a snapshot be installed.
-    /// </summary>
-    /// <param name="path">The file; its folder exists. Copies of it are made in the folder <c>snapshot</c> beside it.</param>
-    /// <param name="identity">Whose state it must be.</param>
-    /// <param name="lastLogIndex">The end of this node's log.</param>
-    /// <param name="logger">Told when a file is given up.</param>
-    /// <exception cref="BrokerStoreException">The file can be neither used nor replaced, or it is ahead of the log.</exception>
-    public static SqliteBrokerStore Open(string path, BrokerStoreIdentity identity, LogIndex lastLogIndex, ILogger logger)
-    {
-        try
-        {
-            var files = new SqliteFiles(path);
-            files.DeleteLeftovers();
-            if (File.Exists(path) && SqliteFileCheck.FindProblem(path, identity, lastLogIndex) is { } problem)
-            {
-                LogRebuild(logger, path, problem);
-                files.DeleteMain();
-            }
-
-            return new SqliteBrokerStore(files, identity);
-        }
-        catch (Exception exception) when (IsFailure(exception))
-        {
-            throw IsFull(exception)
-                ? new BrokerStoreFullException($"{path}: no space left on the disk", exception)
-                : new BrokerStoreException($"cannot open {path}: {exception.Message}", exception);
-        }
-    }
 
     public BrokerState Load()
     {
         lock (_writeGate)
         {
-            return Guard(() => Session.Load());
+            return Interlocked.Exchange(ref _initialState, null) ?? Guard(() => Session.Load());
         }
     }
 
@@ -144,6 +120,7 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
         lock (_writeGate)
         {
             _isIdle = false;
+            _initialState = null;
             Commit(() =>
             {
                 Session.Write(delta);
@@ -194,7 +171,7 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
         }
     }
 
-    /// <summary>Marks the file as closed properly and lets go of it.</summary>
+    /// <summary>Closes the file. A corrupt one is set aside, so that the next start rebuilds it.</summary>
     public void Dispose()
     {
         lock (_copyGate)
@@ -204,6 +181,10 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
                 SqliteSession? session = _session;
                 _session = null;
                 Guard(() => session?.Dispose());
+                if (_isCorrupt && session is not null)
+                {
+                    Guard(_files.SetAside);
+                }
             }
         }
     }
@@ -243,9 +224,8 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
     {
         // On a connection of its own, so that the store is written and read meanwhile; the copy is of one moment all the same.
         using (SqliteConnection source = SqliteSession.Connect(_files.Main, SqliteOpenMode.ReadOnly))
-        using (var vacuum = new SqliteStatement(source, "VACUUM INTO ?"))
         {
-            vacuum.Bind(copy).Run();
+            source.CopyTo(copy);
         }
 
         using SqliteConnection made = SqliteSession.Connect(copy, SqliteOpenMode.ReadOnly);
@@ -277,6 +257,7 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
     private void ReplaceFile()
     {
         SqliteSession old = Session;
+        _initialState = null;
         _session = null;
         try
         {
@@ -291,9 +272,6 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
 
     private static bool IsFailure(Exception exception) =>
         exception is SqliteException or IOException or UnauthorizedAccessException or StorageException;
-
-    [LoggerMessage(EventId = 1, Level = LogLevel.Warning, Message = "rebuilding the state store {Path}: {Problem}")]
-    private static partial void LogRebuild(ILogger logger, string path, string problem);
 
     private T Commit<T>(Func<T> write)
     {
@@ -333,16 +311,30 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
         }
     }
 
-    private BrokerStoreException Failure(Exception exception) => IsFull(exception)
-        ? new BrokerStoreFullException($"{_files.Main}: no space left on the disk", exception)
-        : new BrokerStoreException(
-            $"{_files.Main}: {exception.Message}. If the error persists, stop the node and delete this file; "
-            + "the node rebuilds it at the next start.",
-            exception)
+    private BrokerStoreException Failure(Exception exception)
+    {
+        if (exception is SqliteException { SqliteErrorCode: raw.SQLITE_CORRUPT or raw.SQLITE_NOTADB })
         {
-            IsFileUnavailable =
-                exception is IOException or UnauthorizedAccessException or SqliteException { SqliteErrorCode: raw.SQLITE_CANTOPEN },
-        };
+            var corruption = new BrokerStoreException($"the state store {_files.Main} is corrupt, and is moved to {_files.Unusable}", exception)
+            {
+                IsCorrupt = true,
+            };
+            _isCorrupt = true;
+            OnCorruption?.Invoke(corruption);
+            return corruption;
+        }
+
+        return IsFull(exception)
+            ? new BrokerStoreFullException($"{_files.Main}: no space left on the disk", exception)
+            : new BrokerStoreException(
+                $"{_files.Main}: {exception.Message}. If the error persists, stop the node and delete this file; "
+                + "the node rebuilds it at the next start.",
+                exception)
+            {
+                IsFileUnavailable =
+                    exception is IOException or UnauthorizedAccessException or SqliteException { SqliteErrorCode: raw.SQLITE_CANTOPEN },
+            };
+    }
 
     /// <summary>SQLite has another word for it where it makes the index of its write-ahead log.</summary>
     private static bool IsFull(Exception exception) => exception switch

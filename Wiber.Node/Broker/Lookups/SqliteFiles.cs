@@ -2,6 +2,7 @@ using Microsoft.Data.Sqlite;
 using Microsoft.Win32.SafeHandles;
 using SQLitePCL;
 using Wiber.Client.Files;
+using Wiber.Node.Broker.Lookups.Checksums;
 using Wiber.Node.Broker.Snapshots;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
@@ -27,12 +28,16 @@ internal sealed class SqliteFiles(string path)
     /// <summary>What is to take the place of the store's file, still being made.</summary>
     public string Next { get; } = path + StorageLayout.TemporarySuffix;
 
+    /// <summary>The last file that was set aside.</summary>
+    public string Unusable { get; } = path + ".unusable";
+
     private string SnapshotFolder => Path.Combine(_folder.Root, "snapshot");
 
     /// <summary>Deletes what an earlier process left unfinished.</summary>
     public void DeleteLeftovers()
     {
         Delete(Next);
+        Delete(Next + StorageLayout.TemporarySuffix);
         if (Directory.Exists(SnapshotFolder))
         {
             foreach (string file in Directory.GetFiles(SnapshotFolder, MadePrefix + "*"))
@@ -45,11 +50,19 @@ internal sealed class SqliteFiles(string path)
     /// <summary>The size of the store's file, its companions, and all copies of it.</summary>
     public long MeasureBytes() =>
         Companions.Select(companion => Main + companion)
-            .Concat([Main, Next, Path.Combine(_folder.Root, StorageLayout.Checkpoint)])
+            .Concat([Main, Next, Unusable, Path.Combine(_folder.Root, StorageLayout.Checkpoint)])
             .Concat(ListSnapshots())
             .Sum(each => new FileInfo(each) is { Exists: true } file ? file.Length : 0);
 
-    public void DeleteMain() => Delete(Main);
+    /// <summary>Renames the closed file instead of deleting it, because it may be the only copy of the state.</summary>
+    public void SetAside()
+    {
+        Delete(Unusable);
+        foreach (string suffix in Companions.Prepend("").Where(suffix => File.Exists(Main + suffix)))
+        {
+            SharedFile.Move(Main + suffix, Unusable + suffix, overwrite: true);
+        }
+    }
 
     public void DeleteNext() => Delete(Next);
 
@@ -131,15 +144,8 @@ internal static class SqliteFileCheck
     /// build.</exception>
     public static string? FindProblem(string path, BrokerStoreIdentity identity, LogIndex lastLogIndex)
     {
-        try
-        {
-            using SqliteConnection connection = SqliteSession.Connect(path, SqliteOpenMode.ReadWrite);
-            return FindProblem(connection, path, identity, lastLogIndex);
-        }
-        catch (SqliteException exception) when (IsDamage(exception))
-        {
-            return exception.Message;
-        }
+        using SqliteConnection connection = SqliteSession.Connect(path, SqliteOpenMode.ReadWrite);
+        return FindProblem(connection, path, identity, lastLogIndex);
     }
 
     /// <summary>Why the copy of another node's file cannot be taken over, or nothing.</summary>
@@ -173,14 +179,14 @@ internal static class SqliteFileCheck
     /// <summary>
     /// What the file holds is wrong. Not so when it is in use or must not be opened: then it is not ours to delete.
     /// </summary>
-    private static bool IsDamage(SqliteException exception) =>
+    public static bool IsDamage(SqliteException exception) =>
         exception.SqliteErrorCode is raw.SQLITE_ERROR or raw.SQLITE_CORRUPT or raw.SQLITE_NOTADB;
 
     /// <summary>To be asked first and alone: another version may have other columns.</summary>
-    private static long? ReadVersion(SqliteConnection connection) =>
+    public static long? ReadVersion(SqliteConnection connection) =>
         connection.ExecuteScalar("SELECT format_version FROM meta") as long?;
 
-    private static bool IsWhole(SqliteConnection connection) =>
+    public static bool IsWhole(SqliteConnection connection) =>
         connection.ExecuteScalar("PRAGMA quick_check(1)") is "ok";
 
     private static string? FindProblem(
@@ -220,7 +226,7 @@ internal static class SqliteFileCheck
 
         // What a killed process wrote is whole, the system has it. Only a failed machine can leave damage, and only then is
         // reading the whole file worth its time.
-        bool mayBeDamaged = !clean && (boot.Length == 0 || boot != BootIdentity.Read());
+        bool mayBeDamaged = !clean && !BootIdentity.IsCurrent(boot);
         return mayBeDamaged && !IsWhole(connection) ? "it is corrupt" : null;
     }
 }
@@ -236,6 +242,15 @@ internal static class SqliteAdoption
     /// <exception cref="InvalidSnapshotException">It cannot be used.</exception>
     public static void Adopt(string path, string cluster, LogHash applied, BrokerStoreIdentity identity)
     {
+        try
+        {
+            ChecksumMigration.TryRun(new SqliteFiles(path));
+        }
+        catch (SqliteException exception) when (SqliteFileCheck.IsDamage(exception))
+        {
+            throw new InvalidSnapshotException($"the snapshot cannot be used: {exception.Message}");
+        }
+
         if (SqliteFileCheck.FindProblem(path, cluster, applied) is { } problem)
         {
             throw new InvalidSnapshotException($"the snapshot cannot be used: {problem}");
@@ -305,6 +320,14 @@ internal static class BootIdentity
 {
     private const string LinuxPath = "/proc/sys/kernel/random/boot_id";
 
-    /// <summary>What stays the same until the machine starts again; empty where the system does not say.</summary>
-    public static string Read() => File.Exists(LinuxPath) ? File.ReadAllText(LinuxPath).Trim() : "";
+    /// <summary>Every release overwrites the boot id when it opens a file, so this shows whether the last one updated the checksums.</summary>
+    private const string Prefix = "crc32c:";
+
+    /// <summary>The value for <c>meta.boot</c>. Only Linux has a boot id.</summary>
+    public static string Read() => Prefix + (File.Exists(LinuxPath) ? File.ReadAllText(LinuxPath).Trim() : "");
+
+    public static bool IsCurrent(string boot) => boot != Prefix && boot == Read();
+
+    /// <summary>False for a corrupt prefix.</summary>
+    public static bool IsFromEarlierRelease(string boot) => boot.Length == 0 || Guid.TryParse(boot, out _);
 }

@@ -4,6 +4,7 @@ using SQLitePCL;
 using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Filters;
+using Wiber.Node.Broker.Lookups.Checksums;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Lookups;
@@ -39,7 +40,11 @@ internal sealed class SqliteSession : IDisposable
     private long _walBytesMax;
 
     // The ADO.NET layer looks for SQLite by the names of types, which native code does not have.
-    static SqliteSession() => Batteries_V2.Init();
+    static SqliteSession()
+    {
+        Batteries_V2.Init();
+        ChecksumVfs.Register();
+    }
 
     /// <summary>Opens a file, or makes an empty one if there is none, and marks it as in use.</summary>
     public SqliteSession(string path, BrokerStoreIdentity identity)
@@ -100,13 +105,18 @@ internal sealed class SqliteSession : IDisposable
     /// <inheritdoc cref="SqliteDeltaWriter.IsSweeping"/>
     public bool IsSweeping => _writer.IsSweeping;
 
-    public static SqliteConnection Connect(string path, SqliteOpenMode mode, int cacheKiB = ScanCacheKiB)
+    public static SqliteConnection Connect(string path, SqliteOpenMode mode, int cacheKiB = ScanCacheKiB, string? vfs = ChecksumVfs.Name)
     {
-        var settings = new SqliteConnectionStringBuilder { DataSource = path, Mode = mode, Pooling = false };
+        var settings = new SqliteConnectionStringBuilder { DataSource = path, Mode = mode, Pooling = false, Vfs = vfs };
         var connection = new SqliteConnection(settings.ToString());
         try
         {
             connection.Open();
+            if (new FileInfo(path) is { Exists: true, Length: 0 })
+            {
+                ChecksumVfs.Reserve(connection);
+            }
+
             // On macOS a sync without fullfsync ends in the memory of the drive; elsewhere it changes nothing.
             connection.Execute($"PRAGMA synchronous = NORMAL; PRAGMA fullfsync = ON; PRAGMA cache_size = -{cacheKiB}");
             return connection;
@@ -222,10 +232,9 @@ internal sealed class SqliteSession : IDisposable
             {
                 _connection.Execute("UPDATE meta SET clean = 1");
             }
-            catch (SqliteException exception) when (exception.SqliteErrorCode == raw.SQLITE_FULL)
+            catch (SqliteException exception) when (exception.SqliteErrorCode is raw.SQLITE_FULL or raw.SQLITE_CORRUPT)
             {
-                // The file is whole all the same; without the mark, it is read through if the machine fails before the next
-                // start.
+                // The flag only saves a check of the whole file after the next reboot.
             }
         }
     }
@@ -267,6 +276,16 @@ internal static class SqliteCommands
     }
 
     public static long ReadPragma(this SqliteConnection connection, string name) => (long)connection.ExecuteScalar($"PRAGMA {name}")!;
+
+    /// <summary>Creates a compact copy of the database, with checksums.</summary>
+    public static void CopyTo(this SqliteConnection connection, string path)
+    {
+        // SQLite would otherwise not write a page that it has freed, and could read that gap later.
+        connection.Execute("PRAGMA secure_delete = ON");
+        ChecksumVfs.Reserve(connection);
+        using var vacuum = new SqliteStatement(connection, "VACUUM INTO ?");
+        vacuum.Bind(path).Run();
+    }
 
     /// <summary>Reads every row of a query.</summary>
     public static List<T> ReadAll<T>(this SqliteConnection connection, string sql, Func<SqliteDataReader, T> read)

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using Microsoft.Data.Sqlite;
 using Microsoft.Win32.SafeHandles;
+using Wiber.Node.Broker.Lookups.Checksums;
 using Wiber.Node.Broker.Snapshots;
 
 namespace Wiber.Node.Broker.Lookups;
@@ -33,6 +34,13 @@ internal sealed class SqliteViews(SqliteConnection connection, string path) : ID
         if (!FindFrames(wal).All(frame => view.TryKeep(frame.Key, wal, frame.Value)))
         {
             throw Ended();
+        }
+
+        Span<byte> header = stackalloc byte[PageChecksum.FileHeaderBytes];
+        Fill(_file, header, 0);
+        if (PageChecksum.IsEnabledIn(header))
+        {
+            view.WriteChecksums();
         }
 
         lock (_gate)
@@ -128,6 +136,15 @@ internal sealed class SqliteViews(SqliteConnection connection, string path) : ID
             }
 
             return (long)_pages.Count * owner._pageBytes <= memoryBytesMax;
+        }
+
+        /// <summary>The pages in the write-ahead log have none yet.</summary>
+        public void WriteChecksums()
+        {
+            foreach ((long page, byte[] content) in _pages)
+            {
+                PageChecksum.Write(content, page * owner._pageBytes);
+            }
         }
 
         public int Read(long offset, Span<byte> buffer)

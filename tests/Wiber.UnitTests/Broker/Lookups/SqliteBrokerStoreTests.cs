@@ -256,8 +256,7 @@ public sealed class SqliteBrokerStoreTests : IDisposable
 
     private void Execute(string sql)
     {
-        using var connection = new SqliteConnection($"Data Source={DatabasePath};Pooling=False");
-        connection.Open();
+        using SqliteConnection connection = SqliteSession.Connect(DatabasePath, SqliteOpenMode.ReadWrite);
         using SqliteCommand command = connection.CreateCommand();
         command.CommandText = sql;
         command.ExecuteNonQuery();

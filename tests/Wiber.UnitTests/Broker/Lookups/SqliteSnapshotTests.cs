@@ -360,9 +360,8 @@ public sealed class SqliteSnapshotTests : IDisposable
             File.WriteAllBytes(path, content);
         }
 
-        using (var connection = new SqliteConnection($"Data Source={path};Pooling=False"))
+        using (SqliteConnection connection = SqliteSession.Connect(path, SqliteOpenMode.ReadWrite))
         {
-            connection.Open();
             using SqliteCommand command = connection.CreateCommand();
             command.CommandText = sql;
             command.ExecuteNonQuery();

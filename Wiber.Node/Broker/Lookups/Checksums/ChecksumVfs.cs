@@ -1,0 +1,151 @@
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
+using System.Runtime.InteropServices.Marshalling;
+using Microsoft.Data.Sqlite;
+using SQLitePCL;
+
+namespace Wiber.Node.Broker.Lookups.Checksums;
+
+/// <summary>
+/// An SQLite VFS that writes a <see cref="PageChecksum"/> with each page of a database file, and returns SQLITE_CORRUPT for a page
+/// that does not match. It wraps the default VFS. The packaged library does not include SQLite's own checksum extension.
+/// </summary>
+/// <remarks>The structures are those of https://www.sqlite.org/c3ref/vfs.html and io_methods.html, in version 3.</remarks>
+internal static unsafe partial class ChecksumVfs
+{
+    public const string Name = "wiber";
+
+    private const string Library = "e_sqlite3";
+    private const int ReserveBytesControl = 38;
+    private const int SubpageReadCapability = 0x8000;
+
+    // Counted in pointers from the start of sqlite3_io_methods.
+    private const int ReadSlot = 2;
+    private const int WriteSlot = 3;
+    private const int CapabilitiesSlot = 12;
+
+    private static Vfs* s_default;
+
+    /// <summary>Call it once. SQLite uses the memory until the process exits.</summary>
+    public static void Register()
+    {
+        s_default = FindVfs(null);
+        Invariant.Require(s_default->Version == 3);
+        var own = (Vfs*)NativeMemory.Alloc((nuint)sizeof(Vfs));
+        *own = *s_default;
+        own->Name = Utf8StringMarshaller.ConvertToUnmanaged(Name);
+        own->FileBytes += sizeof(FileState);
+        own->Open = &Open;
+        Invariant.Require(RegisterVfs(own, isDefault: 0) == raw.SQLITE_OK);
+    }
+
+    /// <summary>Reserves space for checksums in an empty database, and in the copies that VACUUM INTO creates.</summary>
+    public static void Reserve(SqliteConnection connection)
+    {
+        int bytes = PageChecksum.Bytes;
+        SqliteException.ThrowExceptionForRC(ControlFile(connection.Handle!, null, ReserveBytesControl, &bytes), connection.Handle);
+    }
+
+    [UnmanagedCallersOnly]
+    private static int Open(Vfs* _, byte* name, FileState** file, int flags, int* actualFlags)
+    {
+        int result = s_default->Open(s_default, name, file, flags, actualFlags);
+        if (result == raw.SQLITE_OK && (flags & raw.SQLITE_OPEN_MAIN_DB) != 0)
+        {
+            var state = (FileState*)((byte*)file + s_default->FileBytes);
+            state->DefaultMethods = (void**)*file;
+            state->Methods = (*file)->Methods;
+            state->Methods[ReadSlot] = (nint)(delegate* unmanaged<FileState**, byte*, int, long, int>)&Read;
+            state->Methods[WriteSlot] = (nint)(delegate* unmanaged<FileState**, byte*, int, long, int>)&Write;
+            state->Methods[CapabilitiesSlot] = (nint)(delegate* unmanaged<FileState**, int>)&GetCapabilities;
+
+            // A new file gets its header last.
+            state->HasChecksums = true;
+            *file = state;
+        }
+
+        return result;
+    }
+
+    /// <summary>SQLite reads the file header when it opens a database, and afterwards only whole pages or parts of that header.</summary>
+    [UnmanagedCallersOnly]
+    private static int Read(FileState** file, byte* buffer, int count, long position)
+    {
+        int result = Transfer(ReadSlot, file, buffer, count, position);
+        var bytes = new ReadOnlySpan<byte>(buffer, count);
+        if (result == raw.SQLITE_OK && position == 0 && count == PageChecksum.FileHeaderBytes)
+        {
+            (*file)->HasChecksums = PageChecksum.IsEnabledIn(bytes);
+        }
+
+        // SQLite can read a new page that is past the end of the file, and expects zeros.
+        bool isPage = count > PageChecksum.FileHeaderBytes
+            && (result == raw.SQLITE_OK || (result == raw.SQLITE_IOERR_SHORT_READ && bytes.ContainsAnyExcept((byte)0)));
+        return isPage && (*file)->HasChecksums && !PageChecksum.Matches(bytes, position) ? raw.SQLITE_CORRUPT : result;
+    }
+
+    [UnmanagedCallersOnly]
+    private static int Write(FileState** file, byte* buffer, int count, long position)
+    {
+        if ((*file)->HasChecksums)
+        {
+            // Without reserved space, the checksum would overwrite data.
+            var page = new Span<byte>(buffer, count);
+            if (count != PageChecksum.PageBytes || (position == 0 && !PageChecksum.IsEnabledIn(page)))
+            {
+                return raw.SQLITE_IOERR_WRITE;
+            }
+
+            PageChecksum.Write(page, position);
+        }
+
+        return Transfer(WriteSlot, file, buffer, count, position);
+    }
+
+    /// <summary>SQLite would otherwise read large values without the ends of their pages.</summary>
+    [UnmanagedCallersOnly]
+    private static int GetCapabilities(FileState** file) =>
+        ((delegate* unmanaged<FileState**, int>)(*file)->DefaultMethods[CapabilitiesSlot])(file) & ~SubpageReadCapability;
+
+    private static int Transfer(int slot, FileState** file, byte* buffer, int count, long position) =>
+        ((delegate* unmanaged<FileState**, byte*, int, long, int>)(*file)->DefaultMethods[slot])(file, buffer, count, position);
+
+    [LibraryImport(Library, EntryPoint = "sqlite3_vfs_find")]
+    private static partial Vfs* FindVfs(byte* name);
+
+    [LibraryImport(Library, EntryPoint = "sqlite3_vfs_register")]
+    private static partial int RegisterVfs(Vfs* vfs, int isDefault);
+
+    [LibraryImport(Library, EntryPoint = "sqlite3_file_control")]
+    private static partial int ControlFile(SafeHandle database, byte* schema, int operation, int* argument);
+
+    [StructLayout(LayoutKind.Sequential)]
+    private struct Vfs
+    {
+        public int Version;
+        public int FileBytes;
+        public int PathBytesMax;
+        public Vfs* Next;
+        public byte* Name;
+        public void* AppData;
+        public delegate* unmanaged<Vfs*, byte*, FileState**, int, int*, int> Open;
+        public InlineArray15<nint> OtherMethods;
+    }
+
+    /// <summary>
+    /// Follows the default VFS's sqlite3_file. That begins with a pointer to its methods, which is redirected to this structure.
+    /// </summary>
+    [StructLayout(LayoutKind.Sequential)]
+    private struct FileState
+    {
+        public FileMethods Methods;
+        public void** DefaultMethods;
+        public bool HasChecksums;
+    }
+
+    [InlineArray(19)]
+    private struct FileMethods
+    {
+        private nint _slot;
+    }
+}

@@ -1,0 +1,82 @@
+using Microsoft.Data.Sqlite;
+using Wiber.Node.Broker.Lookups.Checksums;
+using Wiber.Node.Raft;
+
+namespace Wiber.Node.Broker.Lookups;
+
+// Decides at startup whether the file is used or rebuilt.
+internal sealed partial class SqliteBrokerStore
+{
+    /// <summary>
+    /// Opens the file. Creates an empty one if it is missing, corrupt, too old, or from another cluster or node. The caller must
+    /// then replay the log, or install a snapshot if the log no longer has the entries.
+    /// </summary>
+    /// <param name="path">The file, whose folder must exist. Its copies are created in the folder <c>snapshot</c> beside it.</param>
+    /// <param name="identity">The owner of the state.</param>
+    /// <param name="lastLogIndex">The end of this node's log.</param>
+    /// <param name="logger">Receives a warning if the file is rebuilt.</param>
+    /// <exception cref="BrokerStoreException">The file can be neither used nor replaced, or it is ahead of the log.</exception>
+    public static SqliteBrokerStore Open(string path, BrokerStoreIdentity identity, LogIndex lastLogIndex, ILogger logger)
+    {
+        try
+        {
+            var files = new SqliteFiles(path);
+            files.DeleteLeftovers();
+            if (File.Exists(path))
+            {
+                if (TryOpenExisting(files, identity, lastLogIndex, logger) is { } existing)
+                {
+                    return existing;
+                }
+
+                files.SetAside();
+            }
+
+            return new SqliteBrokerStore(files, identity);
+        }
+        catch (Exception exception) when (IsFailure(exception))
+        {
+            throw IsFull(exception)
+                ? new BrokerStoreFullException($"{path}: no space left on the disk", exception)
+                : new BrokerStoreException($"cannot open {path}: {exception.Message}", exception);
+        }
+    }
+
+    private static SqliteBrokerStore? TryOpenExisting(SqliteFiles files, BrokerStoreIdentity identity, LogIndex lastLogIndex, ILogger logger)
+    {
+        SqliteBrokerStore? store = null;
+        try
+        {
+            if (!ChecksumMigration.TryRun(files))
+            {
+                LogNoChecksums(logger, files.Main);
+            }
+
+            if (SqliteFileCheck.FindProblem(files.Main, identity, lastLogIndex) is { } problem)
+            {
+                LogRebuild(logger, files.Main, problem, files.Unusable);
+                return null;
+            }
+
+            store = new SqliteBrokerStore(files, identity);
+            store._initialState = store.Session.Load();
+            return store;
+        }
+        catch (SqliteException exception) when (SqliteFileCheck.IsDamage(exception))
+        {
+            store?.Dispose();
+            LogRebuild(logger, files.Main, exception.Message, files.Unusable);
+            return null;
+        }
+    }
+
+    [LoggerMessage(
+        EventId = 1, Level = LogLevel.Warning, Message = "rebuilding the state store {Path}: {Problem} (the old file is now {Old})")]
+    private static partial void LogRebuild(ILogger logger, string path, string problem, string old);
+
+    [LoggerMessage(
+        EventId = 2,
+        Level = LogLevel.Warning,
+        Message = "the state store {Path} has no checksums; to add them, restart the node with twice the file's size free on its disk")]
+    private static partial void LogNoChecksums(ILogger logger, string path);
+}

@@ -1,0 +1,204 @@
+using Microsoft.Data.Sqlite;
+using Microsoft.Extensions.Logging.Abstractions;
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.Lookups;
+using Wiber.Node.Broker.Lookups.Checksums;
+using Wiber.Node.Broker.Snapshots;
+
+namespace Wiber.UnitTests.Broker.Lookups;
+
+/// <summary>A corrupt state store returns no wrong result, and the files of earlier releases get checksums.</summary>
+public sealed class StateChecksumTests : IDisposable
+{
+    private const int Ids = 2_000;
+    private const int Page = PageChecksum.PageBytes;
+
+    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("wiber-checksums-");
+    private readonly TestLog _log = new();
+    private readonly string _expected;
+
+    public StateChecksumTests()
+    {
+        using SqliteBrokerStore store = Open();
+        MessageBroker broker = TestBroker.Open(store, _log);
+        broker.CreateTopics(_log, "orders");
+        broker.Apply(_log.AppendMessages("orders", [.. Enumerable.Range(0, Ids).Select(id => new TestMessage("m", $"{id}"))]));
+        broker.Checkpoint(store);
+        _expected = broker.Describe();
+    }
+
+    private string FilePath => Path.Combine(_folder.FullName, "broker.db");
+
+    public void Dispose() => _folder.Delete(recursive: true);
+
+    [Fact]
+    public void Seeded_corruptions_are_repaired_from_the_log_and_never_returned()
+    {
+        int seeds = int.TryParse(Environment.GetEnvironmentVariable("WIBER_CORRUPTIONS"), out int count) ? count : 40;
+        byte[] intact = File.ReadAllBytes(FilePath);
+        for (int seed = 0; seed < seeds; seed++)
+        {
+            File.WriteAllBytes(FilePath, Corrupt([.. intact], seed));
+            try
+            {
+                AssertState();
+            }
+            catch (BrokerStoreException exception) when (exception.IsCorrupt)
+            {
+                AssertState();
+            }
+        }
+    }
+
+    [Fact]
+    public void A_flipped_bit_in_the_loaded_state_is_found_at_startup()
+    {
+        FlipTopicName();
+
+        AssertState();
+
+        Assert.True(File.Exists(FilePath + ".unusable"));
+    }
+
+    [Fact]
+    public void A_page_that_becomes_corrupt_while_the_store_is_open_is_reported_and_not_copied()
+    {
+        using (SqliteBrokerStore store = Open())
+        {
+            Exception? reported = null;
+            store.OnCorruption = exception => reported = exception;
+            FlipTopicName();
+
+            Assert.Same(Assert.Throws<BrokerStoreException>(store.CreateSnapshot), reported);
+        }
+
+        Assert.False(File.Exists(FilePath));
+        AssertState();
+    }
+
+    [Fact]
+    public void A_value_that_spans_pages_is_verified()
+    {
+        Execute(ChecksumVfs.Name, "CREATE TABLE large AS SELECT hex(zeroblob(9000)) || 'needle' || hex(zeroblob(9000)) AS value");
+        Execute(ChecksumVfs.Name, "SELECT value FROM large");
+
+        Flip("needle"u8);
+
+        Assert.Throws<SqliteException>(() => Execute(ChecksumVfs.Name, "SELECT value FROM large"));
+    }
+
+    [Theory]
+    [InlineData("", true)]
+    [InlineData("8f0f1c0e-5b0a-4c52-9d51-0c7f6b1f7a11", true)]
+    [InlineData("", false)]
+    public void A_file_that_an_earlier_release_has_written_is_kept_and_gets_checksums(string boot, bool hadChecksums)
+    {
+        if (!hadChecksums)
+        {
+            RemoveReservedSpace();
+        }
+
+        Execute(vfs: null, $"UPDATE meta SET boot = '{boot}'; CREATE TABLE changed AS SELECT zeroblob(20000)");
+        byte[] content = File.ReadAllBytes(FilePath);
+        Assert.Equal(hadChecksums, PageChecksum.IsEnabledIn(content));
+        string snapshot = Path.Combine(_folder.FullName, "snapshot.db");
+        File.WriteAllBytes(snapshot, content);
+
+        using (SqliteBrokerStore store = Open())
+        {
+            Assert.Equal(_expected, TestBroker.Open(store, _log).Describe());
+            SqliteAdoption.Adopt(snapshot, "wiber", store.Load().Applied, new BrokerStoreIdentity("wiber", "n2"));
+        }
+
+        Assert.All([FilePath, snapshot], path => Assert.All(
+            File.ReadAllBytes(path).Chunk(Page), (page, index) => Assert.True(PageChecksum.Matches(page, index * Page))));
+    }
+
+    [Fact]
+    public void A_snapshot_that_was_corrupt_before_it_was_sent_is_rejected()
+    {
+        FlipTopicName();
+
+        var failure = Assert.Throws<InvalidSnapshotException>(
+            () => SqliteAdoption.Adopt(FilePath, "wiber", LogHash.Start, new BrokerStoreIdentity("wiber", "n2")));
+
+        Assert.Matches("corrupt|malformed", failure.Message);
+    }
+
+    private static byte[] Corrupt(byte[] file, int seed)
+    {
+        var random = new Random(seed);
+        Span<byte> PickPage() => file.AsSpan(random.Next(file.Length / Page) * Page, Page);
+        int[] used = [.. Enumerable.Range(0, file.Length).Where(position => file[position] != 0)];
+        switch (seed % 5)
+        {
+            case 0:
+                return file[..random.Next(file.Length)];
+            case 1:
+                PickPage().Clear();
+                break;
+            case 2:
+                PickPage().CopyTo(PickPage());
+                break;
+            case 3:
+                file[random.Next(PageChecksum.FileHeaderBytes)] ^= (byte)(1 << random.Next(8));
+                break;
+            default:
+                file[used[random.Next(used.Length)]] ^= (byte)(1 << random.Next(8));
+                break;
+        }
+
+        return file;
+    }
+
+    private SqliteBrokerStore Open() =>
+        SqliteBrokerStore.Open(FilePath, new BrokerStoreIdentity("wiber", "n1"), _log.LastIndex, NullLogger.Instance);
+
+    private void AssertState()
+    {
+        using SqliteBrokerStore store = Open();
+        MessageBroker broker = TestBroker.Open(store, _log);
+        if (broker.AppliedIndex < _log.LastIndex)
+        {
+            broker.ApplyAll(_log);
+            broker.Checkpoint(store);
+        }
+
+        Assert.Equal(_expected, broker.Describe());
+        for (int id = 0; id < Ids; id++)
+        {
+            Assert.True(store.TryFindMessageId(0, System.Text.Encoding.UTF8.GetBytes($"{id}"), out var place));
+            Assert.Equal(id, place.Offset);
+        }
+    }
+
+    private void FlipTopicName() => Flip("orders"u8);
+
+    private void Flip(ReadOnlySpan<byte> text)
+    {
+        using FileStream file = File.Open(FilePath, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite);
+        byte[] content = new byte[file.Length];
+        file.ReadExactly(content);
+        file.Position = content.AsSpan().IndexOf(text);
+        file.WriteByte((byte)(text[0] ^ 1));
+    }
+
+    private void Execute(string? vfs, string sql)
+    {
+        using SqliteConnection connection = SqliteSession.Connect(FilePath, SqliteOpenMode.ReadWrite, vfs: vfs);
+        connection.Execute(sql);
+    }
+
+    /// <summary>Copies the tables one by one, because VACUUM keeps the reserved space.</summary>
+    private void RemoveReservedSpace()
+    {
+        File.Move(FilePath, FilePath + ".source");
+        using var connection = new SqliteConnection($"Data Source={FilePath};Pooling=False");
+        connection.Open();
+        connection.Execute($"PRAGMA synchronous = OFF; ATTACH '{FilePath}.source' AS source");
+        connection.ReadAll(
+            "SELECT sql, name FROM source.sqlite_master WHERE type = 'table'",
+            row => $"{row.GetString(0)}; INSERT INTO main.{row.GetString(1)} SELECT * FROM source.{row.GetString(1)}")
+            .ForEach(connection.Execute);
+    }
+}
