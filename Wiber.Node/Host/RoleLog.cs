@@ -32,6 +32,7 @@ internal sealed class RoleLog(NodeAddresses addresses, NodeId self, ILogger logg
     {
         bool isNews = !members.Members.SequenceEqual(_members.Members);
         bool wasMember = _members.Find(self) is not null;
+        WriteDemotions(members);
         _members = members;
         if (!isNews)
         {
@@ -54,6 +55,19 @@ internal sealed class RoleLog(NodeAddresses addresses, NodeId self, ILogger logg
         else
         {
             logger.LogInformation("[{Node}] DISK has room again", self);
+        }
+    }
+
+    /// <summary>Only on the leader: a follower also sees a voter become a joiner when it truncates a promotion.</summary>
+    private void WriteDemotions(Membership next)
+    {
+        foreach (NodeId id in _members.Voters.Where(id => _role == Role.Leader && next.Find(id) is { Role: MemberRole.Joiner }))
+        {
+            logger.LogWarning(
+                "[{Node}] REVERTED: {Peer} lacks entries that it has acknowledged, so its data folder is an older copy or its disk "
+                + "lost writes; it is not a voter until it has caught up",
+                self,
+                id);
         }
     }
 

@@ -11,6 +11,15 @@ internal sealed class Progress(NodeId id, MemberRole role, LogIndex next)
 
     public bool IsVoter => Role == MemberRole.Voter;
 
+    /// <summary>The voter was reverted, and counts toward no quorum even though the membership still lists it.</summary>
+    public bool AwaitsDemotion { get; set; }
+
+    /// <summary>A match that a rejection has contradicted, and the read round whose reply decides.</summary>
+    public (ulong Round, LogIndex Match)? Doubt { get; set; }
+
+    /// <summary>Replies to earlier read rounds may predate a revert.</summary>
+    public ulong FirstRound { get; init; }
+
     /// <summary>The last entry known to be on the follower's disk.</summary>
     public LogIndex Match { get; private set; } = LogIndex.Zero;
 
@@ -32,7 +41,7 @@ internal sealed class Progress(NodeId id, MemberRole role, LogIndex next)
     /// <summary>The follower answered since the last look of check-quorum (thesis §6.2).</summary>
     public bool IsActive { get; private set; }
 
-    /// <summary>The follower answered in this or the last period of check-quorum.</summary>
+    /// <summary>The follower answered in this or the last period of check-quorum, and is not awaiting demotion.</summary>
     public bool IsRecentlyActive { get; private set; }
 
     /// <summary>The follower's state machine needs a snapshot, though its log may be fine.</summary>
@@ -68,13 +77,13 @@ internal sealed class Progress(NodeId id, MemberRole role, LogIndex next)
     public void Heard()
     {
         IsActive = true;
-        IsRecentlyActive = true;
+        IsRecentlyActive = !AwaitsDemotion;
     }
 
     /// <summary>A period of check-quorum ends.</summary>
     public void EndPeriod()
     {
-        IsRecentlyActive = IsActive;
+        IsRecentlyActive &= IsActive;
         IsActive = false;
     }
 

@@ -116,7 +116,11 @@ public sealed partial class RaftCore
 
         _granted.Clear();
         _refused.Clear();
-        _granted.Add(Self);
+        if (!LacksCommitted(_log.LastTerm, _log.LastIndex))
+        {
+            _granted.Add(Self);
+        }
+
         var request = new RequestVote(term, _log.LastIndex, _log.LastTerm, isPreVote, !isPreVote && _isTransferCampaign);
         foreach (NodeId voter in Membership.Voters)
         {
@@ -136,6 +140,7 @@ public sealed partial class RaftCore
             : VotedFor is null || VotedFor == from;
         bool isGranted = isFree
             && (request.IsLeaderTransfer || !HasLeaderLease())
+            && !LacksCommitted(request.LastLogTerm, request.LastLogIndex)
             && (IsUpToDate(request) || Has(RaftDefects.VotesForShortLogs));
 
         if (request.IsPreVote)

@@ -13,6 +13,7 @@ public sealed partial class RaftCore
         Term? ownTerm = _log.TermAt(request.PreviousIndex);
         if (request.PreviousIndex >= CommitIndex && ownTerm != request.PreviousTerm)
         {
+            NoteRejected(request);
             (LogIndex hintIndex, Term hintTerm) = _log.FindAgreement(request.PreviousIndex, request.PreviousTerm);
             Send(
                 from,

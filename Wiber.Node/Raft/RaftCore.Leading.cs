@@ -135,6 +135,7 @@ public sealed partial class RaftCore
 
         _recentCommits /= 2;
         TickTransfer();
+        DemoteReverted();
         TickJoiners();
         TickSnapshots();
         if (++_ticksSinceQuorumCheck >= _options.ElectionTimeoutTicksMin)
@@ -173,7 +174,7 @@ public sealed partial class RaftCore
     {
         foreach (Progress follower in _followers)
         {
-            if (AwaitsCommit(follower) || follower.Transfer is not null || follower.Role == MemberRole.Joiner)
+            if (AwaitsCommit(follower) || follower.Transfer is not null || follower.Role == MemberRole.Joiner || follower.AwaitsDemotion)
             {
                 return 1;
             }
@@ -253,14 +254,24 @@ public sealed partial class RaftCore
     private void OnAppendEntriesReply(NodeId from, AppendEntriesReply reply)
     {
         Progress? follower = FindFollower(from);
-        if (Role != Role.Leader || follower is null)
+        if (Role != Role.Leader || follower is null || reply.ReadRound < follower.FirstRound)
         {
+            return;
+        }
+
+        if (ProvesRevert(follower, reply))
+        {
+            OnReverted(follower);
             return;
         }
 
         NoteReached(follower);
         follower.NeedsState = reply.NeedsState;
-        AnswerReadRound(follower, reply.ReadRound);
+        if (!Contradicts(reply, follower.Match))
+        {
+            AnswerReadRound(follower, reply.ReadRound);
+        }
+
         if (reply.IsSuccess)
         {
             Invariant.Require(reply.Index <= _log.LastIndex, "a follower acknowledged an entry that its leader does not have");
@@ -321,7 +332,7 @@ public sealed partial class RaftCore
         {
             if (follower.IsVoter)
             {
-                values[count++] = reached(follower);
+                values[count++] = follower.AwaitsDemotion ? 0 : reached(follower);
             }
         }
 

@@ -17,6 +17,12 @@ public sealed partial class RaftCore
     private bool IsVoter => Membership.IsVoter(Self);
 
     /// <summary>
+    /// Without the first condition a change of an earlier leader could be undone and redone with majorities that do not meet
+    /// (Ongaro, "bug in single-server membership changes", raft-dev 2015).
+    /// </summary>
+    private bool IsChangePending => CommitIndex < _firstIndexOfTerm || CommitIndex < MembershipIndex;
+
+    /// <summary>
     /// A voter that has the entry by which it goes, while others do not, may be the only one that can win and commit it (thesis
     /// §4.2.2, figure 4.6). It does not count its own vote.
     /// </summary>
@@ -56,9 +62,7 @@ public sealed partial class RaftCore
             return MembershipStatus.NotLeader;
         }
 
-        // Without the first condition a change of an earlier leader could be undone and redone with majorities that do not meet
-        // (Ongaro, "bug in single-server membership changes", raft-dev 2015).
-        if ((CommitIndex < _firstIndexOfTerm || CommitIndex < MembershipIndex) && !Has(RaftDefects.ChangesMembersTwice))
+        if (IsChangePending && !Has(RaftDefects.ChangesMembersTwice))
         {
             return MembershipStatus.InProgress;
         }

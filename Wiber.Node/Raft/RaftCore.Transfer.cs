@@ -19,7 +19,7 @@ public sealed partial class RaftCore
     public bool TransferLeadership(NodeId? target)
     {
         Progress? follower = _followers
-            .Where(each => each.IsVoter && (target is null ? each.IsReplicating : each.Id == target))
+            .Where(each => each.IsVoter && !each.AwaitsDemotion && (target is null ? each.IsReplicating : each.Id == target))
             .MaxBy(each => (each.IsActive, !each.NeedsState, each.Match));
         if (Role != Role.Leader || follower is null)
         {

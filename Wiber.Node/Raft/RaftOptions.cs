@@ -120,4 +120,10 @@ internal enum RaftDefects
     /// A snapshot is taken over although the log in front of it is there, and with it goes what was acknowledged.
     /// </summary>
     ResetsMatchingLog = 1024,
+
+    /// <summary>A leader keeps the match index of a follower that was reverted to an older copy.</summary>
+    IgnoresRevert = 2048,
+
+    /// <summary>A leader takes a late rejection as proof of a revert.</summary>
+    TrustsLateRejection = 4096,
 }

@@ -18,6 +18,8 @@ internal sealed class ArchiveRecord(string node)
     /// <summary>The file with a flipped bit; null if there is none, or it was replaced.</summary>
     public string? CorruptFile { get; set; }
 
+    public ArchiveRecord Copy() => (ArchiveRecord)MemberwiseClone();
+
     /// <summary>Checks the archive that a new process found.</summary>
     public void Recover(ArchiveView view, IDisk disk)
     {

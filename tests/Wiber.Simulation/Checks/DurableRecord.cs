@@ -45,6 +45,15 @@ internal sealed class DurableRecord(string node)
     public bool HasReceived(ulong snapshotId, long bytes) =>
         !_receivedMax.TryGetValue(snapshotId, out long max) || bytes <= max || (!AwaitsState && LastIndex > LogIndex.Zero);
 
+    /// <summary>The record of a copy of the disk, taken with no write in flight. <see cref="Recover"/> must be its next call.</summary>
+    public DurableRecord Copy()
+    {
+        var copy = new DurableRecord(node) { HardState = HardState, Previous = Previous, Snapshot = Snapshot };
+        copy._log.AddRange(_log);
+        copy._memberships.Reset(_memberships.At(Previous.Index));
+        return copy;
+    }
+
     /// <summary>These batches are being written: if the node goes down now, any part of them may be found.</summary>
     public void Begin(IReadOnlyList<PersistBatch> batches)
     {

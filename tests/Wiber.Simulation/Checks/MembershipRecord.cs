@@ -12,6 +12,13 @@ internal sealed class MembershipRecord
     private readonly Dictionary<(LogIndex Index, Term Term), Membership> _written = [];
     private readonly List<PlacedMembership> _committed = [];
 
+    /// <summary>The members that were ever reverted to an older copy. No other voter may be demoted.</summary>
+    public HashSet<NodeId> Reverted { get; } = [];
+
+    public int Demotions { get; private set; }
+
+    public bool WasSoleVoter(NodeId node) => _written.Values.Any(each => each.Voters is [var sole] && sole == node);
+
     /// <summary>The newest that is committed, and all that may be by and by; none before the first is committed.</summary>
     public IEnumerable<Membership> InForce(LogIndex committed) => _committed.Count == 0
         ? []
@@ -36,6 +43,11 @@ internal sealed class MembershipRecord
         Check.That(
             before.Index <= core.CommitIndex && core.TermAt(core.CommitIndex) == entry.Term,
             $"{node} changes the members in entry {entry.Index} before entry {before.Index} and one of its own term are committed");
+        foreach (NodeId demoted in before.Membership.Voters.Where(id => next.Find(id) is { Role: MemberRole.Joiner }))
+        {
+            Check.That(Reverted.Contains(demoted), $"{node} demotes {demoted}, which has lost nothing");
+            Demotions++;
+        }
     }
 
     /// <summary>An entry is taken as committed.</summary>

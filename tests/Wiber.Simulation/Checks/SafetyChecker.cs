@@ -46,6 +46,22 @@ internal sealed class SafetyChecker(LogModel model, Func<long> nowUs)
         Check.That(isNew || _media[node] == medium, $"two disks have the number {node.Disk:x}");
     }
 
+    public int Demotions => _members.Demotions;
+
+    public bool WasSoleVoter(NodeId node) => _members.WasSoleVoter(node);
+
+    /// <summary>A disk was replaced by an older copy of itself, which does not know the later votes.</summary>
+    public void Reverted(NodeId node, DurableRecord copy)
+    {
+        for (Term term = copy.HardState.Term; term <= _media[node].HardState.Term; term = term.Next)
+        {
+            _votes.Remove((node, term));
+        }
+
+        _media[node] = copy;
+        _members.Reverted.Add(node);
+    }
+
     /// <summary>A node hands a write to its disk.</summary>
     public void Written(NodeId node, RaftCore core, PersistBatch batch)
     {

@@ -26,7 +26,7 @@ internal sealed partial class SimulatedNode
     public bool IsStateLost { get; private set; }
 
     /// <summary>Nothing on the disk is corrupt or lost.</summary>
-    public bool IsWhole => !IsRotten && !IsStateLost && !HasCorruptArchive;
+    public bool IsWhole => !IsRotten && !IsStateLost && !HasCorruptArchive && !IsReverted;
 
     public bool IsPaused => _world.Events.NowUs < _resumeUs;
 

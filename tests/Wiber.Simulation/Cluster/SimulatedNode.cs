@@ -128,6 +128,7 @@ internal sealed partial class SimulatedNode
 
         _disk.PowerLossAt = null;
         Config = config;
+        TakeCopy();
         Started();
         return true;
     }

@@ -15,6 +15,7 @@ internal sealed class FaultInjector(
     private const int Second = 1_000_000;
 
     private readonly long[] _startUs = new long[nodes.Count];
+    private readonly Reverter _reverter = new(world, budget);
     private long _fallingUntilUs;
     private Term _fallenTerm;
 
@@ -36,6 +37,7 @@ internal sealed class FaultInjector(
             BreakDisks();
             BreakOthers();
             LoseDisks();
+            _reverter.Step();
         }
     }
 
@@ -62,6 +64,18 @@ internal sealed class FaultInjector(
         }
     }
 
+    /// <summary>Stops a follower that its next start will revert; false if there is none.</summary>
+    public bool RevertFollower(IEnumerable<SimulatedNode> members)
+    {
+        SimulatedNode? follower = members.FirstOrDefault(node => node.HasCopy && node != Leader() && budget.MayRevert(node));
+        if (follower is not null)
+        {
+            Down(follower, losesPower: false);
+        }
+
+        return follower is not null;
+    }
+
     private void Start(SimulatedNode node)
     {
         if (node.HasRefusedDisk)
@@ -70,6 +84,7 @@ internal sealed class FaultInjector(
             ReplaceIfRotten(node);
         }
 
+        _reverter.RevertIfTolerable(node);
         if (!node.Start(file.Config))
         {
             StartLater(node);
@@ -193,7 +208,7 @@ internal sealed class FaultInjector(
 
     private void BreakNodes()
     {
-        if (IsDue(world.Plan.CrashInterval))
+        if (IsDue(world.Plan.CrashInterval) || IsDue(world.Plan.RevertInterval))
         {
             Down(Any(), losesPower: false);
         }

@@ -95,6 +95,9 @@ internal sealed class FaultPlan
     /// <summary>Between two disks that are lost.</summary>
     public int WipeInterval { get; private set; }
 
+    /// <summary>Between two crashes after which a node's folder is copied, or reverted to that copy.</summary>
+    public int RevertInterval { get; init; }
+
     /// <summary>Between two losses of the broker's files.</summary>
     public int StateLossInterval { get; private set; }
 

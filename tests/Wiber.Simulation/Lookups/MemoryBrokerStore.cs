@@ -45,6 +45,15 @@ internal sealed class MemoryBrokerStore : IBrokerStore
         }
     }
 
+    /// <summary>An independent store with everything that was written so far.</summary>
+    public MemoryBrokerStore Copy()
+    {
+        lock (_gate)
+        {
+            return new MemoryBrokerStore { _flushed = MemoryBrokerCodec.Decode(MemoryBrokerCodec.Encode(Fold())) };
+        }
+    }
+
     public BrokerState Load()
     {
         lock (_gate)

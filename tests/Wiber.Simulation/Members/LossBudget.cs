@@ -36,6 +36,17 @@ internal sealed class LossBudget(IReadOnlyList<SimulatedNode> nodes, SafetyCheck
             && (BeingRemoved is not { } name || inForce.All(membership => Survives(Without(membership, name), victim)));
     }
 
+    /// <summary>
+    /// Whether a machine may be reverted to an older copy. It votes until a leader reaches it, so Raft's guarantees hold only if
+    /// every other node has all that it forgets, and if no membership lets it elect itself.
+    /// </summary>
+    public bool MayRevert(SimulatedNode victim) =>
+        MayLose(victim)
+        && !checker.WasSoleVoter(victim.Id)
+        && victim.Record.LastTerm == victim.Record.HardState.Term
+        && nodes.All(node => node.Record.Holds(victim.Record.LastIndex, victim.Record.LastTerm)
+            || (node.Record.LastIndex == LogIndex.Zero && !checker.MembershipsInForce.Any(each => each.IsVoter(node.Id))));
+
     /// <summary>Whether a member may be removed.</summary>
     public bool MayRemove(string name)
     {

@@ -98,6 +98,12 @@ public enum Mutant
     /// <summary>A snapshot is taken over although the log in front of it is there.</summary>
     ResetsMatchingLog,
 
+    /// <summary>A leader keeps the match index of a follower that was reverted to an older copy.</summary>
+    IgnoresRevert,
+
+    /// <summary>A leader takes a late rejection as proof of a revert.</summary>
+    TrustsLateRejection,
+
     /// <summary>A machine whose disk was lost comes back under the number of the old one.</summary>
     WipedDiskKeepsNumber,
 

@@ -59,7 +59,11 @@ public sealed class SimulationRun
         var random = new Random(options.Seed);
         var events = new EventQueue();
         int voters = options.Nodes > 0 ? options.Nodes : random.Next(3) == 0 ? 5 : 3;
-        var plan = new FaultPlan(random) { BytesPerSecond = options.Seed % 4 == 0 ? random.Next(8_000, 60_000) : 0 };
+        var plan = new FaultPlan(random)
+        {
+            BytesPerSecond = options.Seed % 4 == 0 ? random.Next(8_000, 60_000) : 0,
+            RevertInterval = options.Seed % 5 == 0 ? random.Next(50, 300) : 0,
+        };
         var load = new LoadPlan(random) { FillsDisks = options.Seed % 10 == 9 };
         if (load.FillsDisks)
         {
@@ -188,10 +192,18 @@ public sealed class SimulationRun
                 && _delayed is not { IsIdle: false }
                 && (members = FindMembersAtRest()) is not null,
             "all members at rest");
+
+        // An election hides a leader that ignores a revert, so the last revert comes when no fault causes one.
+        if (_faults.RevertFollower(members!))
+        {
+            WaitFor(() => (members = FindMembersAtRest()) is not null, "a reverted follower at rest");
+        }
+
         CheckEqual(members!);
         _world.Tally.Add("terms with a leader", _checker.Leaders);
         _world.Tally.Add("entries committed", (long)_checker.Committed.Value);
         _world.Tally.Add("changes of members", _checker.MembershipChanges);
+        _world.Tally.Add("reverted voters demoted", _checker.Demotions);
         _world.Tally.Add("trims", _model.Offsets.Trims);
         _world.Tally.Add("topics", _model.Topics.All.Count);
     }

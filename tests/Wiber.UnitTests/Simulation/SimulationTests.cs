@@ -77,6 +77,15 @@ public sealed class SimulationTests
         i => SimulationRun.Run(new SimulationOptions(firstSeed + (10 * i), Ticks, Nodes: 3, mutant)).Failure?
             .Contains(failure, StringComparison.Ordinal) == true);
 
+    /// <summary>Every fifth seed has reverts.</summary>
+    [Theory]
+    [InlineData(Mutant.IgnoresRevert, 15, "at rest")]
+    [InlineData(Mutant.TrustsLateRejection, 7, "which has lost nothing")]
+    public void A_bug_in_the_detection_of_reverts_is_found(Mutant mutant, int firstSeed, string failure) => Assert.Contains(
+        Enumerable.Range(0, 100),
+        i => SimulationRun.Run(new SimulationOptions(firstSeed + (5 * i), Ticks, Nodes: 3, mutant)).Failure?
+            .Contains(failure, StringComparison.Ordinal) == true);
+
     /// <summary>Every third seed has transactions.</summary>
     [Theory]
     [InlineData(Mutant.AbortsNotStored, 1)]

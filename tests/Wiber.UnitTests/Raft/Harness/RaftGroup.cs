@@ -205,6 +205,18 @@ internal sealed class RaftGroup
         return this;
     }
 
+    /// <summary>Restarts a member with only its first entries, and the term of the last of them.</summary>
+    public RaftGroup Revert(int number, int kept)
+    {
+        RaftMember member = this[number];
+        member.Crash();
+        LogEntry[] entries = [.. member.Disk.Entries.Take(kept)];
+        member.Disk.Prepare(new HardState(entries[^1].Term, null), entries);
+        Checker.Forget(member);
+        member.Start();
+        return this;
+    }
+
     /// <summary>
     /// Delivers a message that no member sent. The group's history is not a real one from then on, so its safety is not checked.
     /// </summary>

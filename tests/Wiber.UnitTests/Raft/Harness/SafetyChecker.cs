@@ -21,6 +21,9 @@ internal sealed class SafetyChecker(IReadOnlyList<RaftMember> members)
     /// <summary>The first entries were committed, by another group that is no more.</summary>
     public void TakeAsCommitted(IEnumerable<LogEntry> entries) => _committed.AddRange(entries.Select(entry => entry.Term));
 
+    /// <summary>Allows the term of a reverted member to decrease.</summary>
+    public void Forget(RaftMember member) => _seen.Remove(member.Id);
+
     public void Check(RaftMember member)
     {
         CheckElectionSafety(member);
