@@ -38,6 +38,8 @@ internal sealed class NodeHost : INodeLifetime
     private ILogger _logger = NullLogger.Instance;
     private volatile bool _isStopRequested;
     private volatile bool _isRestartRequested;
+    private bool _wasUp;
+    private Exception? _corruption;
 
     private NodeHost(NodeCommandLine commandLine, Action? onUp, CancellationToken stop)
     {
@@ -140,7 +142,7 @@ internal sealed class NodeHost : INodeLifetime
                     return exitCode;
                 }
 
-                isRestarted = true;
+                isRestarted |= host._wasUp;
                 continue;
             }
             catch (Exception exception) when (!commandLine.IsOffline && IsDiskFull(exception))
@@ -253,7 +255,7 @@ internal sealed class NodeHost : INodeLifetime
         ILogger logger = loggers.CreateLogger(_node.Id);
         try
         {
-            return await ServeAsync(self, loggers, logger);
+            return await ServeOrRebuildAsync(self, loggers, logger);
         }
         catch (Exception exception) when (!IsDiskFull(exception))
         {
@@ -262,6 +264,46 @@ internal sealed class NodeHost : INodeLifetime
             logger.LogCritical("[{Node}] ENDS: {Reason}", _node.Id, reason);
             throw;
         }
+    }
+
+    /// <summary>Older segments are verified after startup, so corruption can also end a node that is up.</summary>
+    private async Task<int> ServeOrRebuildAsync(NodePidFile self, ILoggerFactory loggers, ILogger logger)
+    {
+        int exitCode = ExitCode.Failed;
+        try
+        {
+            exitCode = await ServeAsync(self, loggers, logger);
+        }
+        catch (Exception exception) when (!_isStopRequested && Rebuild.CanRepair(_cluster, exception))
+        {
+            _corruption = exception;
+        }
+
+        if (_corruption is null || _isStopRequested)
+        {
+            return exitCode;
+        }
+
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(_stop);
+        using SignalWatch signals = SignalWatch.Start(reason =>
+        {
+            Stop(reason);
+            stop.Cancel();
+        });
+
+        // An unhandled SIGHUP would end the process. The restart reads the settings anyway.
+        using IDisposable? reloads = SignalWatch.StartReloads(_commandLine.IsDetached, () => { });
+        try
+        {
+            await new Rebuild(_cluster, _node, logger).RunAsync(_corruption, stop.Token);
+            _isRestartRequested = true;
+        }
+        catch (OperationCanceledException) when (stop.IsCancellationRequested)
+        {
+            _isStopRequested = true;
+        }
+
+        return ExitCode.Done;
     }
 
     private async Task<int> ServeAsync(NodePidFile self, ILoggerFactory loggers, ILogger logger)
@@ -321,6 +363,7 @@ internal sealed class NodeHost : INodeLifetime
             _onUp?.Invoke();
         }
 
+        _wasUp = true;
         Exception? failure = await _end.Task;
         if (failure is BrokerStoreException { IsCorrupt: true })
         {
@@ -329,7 +372,8 @@ internal sealed class NodeHost : INodeLifetime
             failure = null;
         }
 
-        if (!Restarts)
+        _corruption = Rebuild.CanRepair(_cluster, failure) ? failure : null;
+        if (!Restarts && _corruption is null)
         {
             // After this notice, systemd kills a process that does not exit.
             Notify(SystemdNotice.Stopping, logger);

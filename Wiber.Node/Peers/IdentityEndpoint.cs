@@ -29,6 +29,7 @@ internal sealed class IdentityEndpoint(
             IsMembershipCommitted = status.IsMembershipCommitted,
             IsRestored = restoredTo > LogIndex.Zero && members.IsUnknown,
             Members = [.. members.Members.Select(member => MemberDocument.Of(member, addresses))],
+            IsLeader = status.Role == Role.Leader,
             LeaderPeerUrl = LeaderPeerUrl(status),
         };
     }

@@ -100,6 +100,9 @@ internal sealed record PeerIdentity
     /// <summary>The members; none if the node does not know them.</summary>
     public required IReadOnlyList<ClusterMember> Members { get; init; }
 
+    /// <summary>Whether the node is the leader. Releases up to 0.3.0 do not report it.</summary>
+    public bool IsLeader { get; init; }
+
     /// <summary>Base address of the leader's peer RPC, if the node knows a leader.</summary>
     public Uri? LeaderPeerUrl { get; init; }
 }

@@ -47,7 +47,7 @@ internal sealed class DoubleSlotFile : IDisposable
         {
             if (!isNew)
             {
-                throw new StorageException($"{name}: the file is missing, and the node cannot start: {need}");
+                throw StorageException.Corrupt($"{name}: the file is missing, and the node cannot start: {need}");
             }
 
             byte[] content = new byte[Distance(format) + format.Bytes];
@@ -86,7 +86,7 @@ internal sealed class DoubleSlotFile : IDisposable
         Slot? second = format.Read(name, content.AsSpan(Distance(format)));
         if (first is null && second is null)
         {
-            throw new StorageException(
+            throw StorageException.Corrupt(
                 $"{name}: corrupt: neither of the two copies of the record in this file has a valid checksum; "
                 + "to rebuild this node from healthy peers, move its data folder away and start it again");
         }
@@ -94,7 +94,7 @@ internal sealed class DoubleSlotFile : IDisposable
         if (first is { } left && second is { } right
             && left.Sequence == right.Sequence && !left.Content.AsSpan().SequenceEqual(right.Content))
         {
-            throw new StorageException(
+            throw StorageException.Corrupt(
                 $"{name}: corrupt: both copies of the record in this file have sequence number {left.Sequence}, "
                 + "but their contents differ; to rebuild this node from healthy peers, "
                 + "move its data folder away and start it again");
@@ -193,7 +193,7 @@ internal sealed class VoteFile : IDisposable
     {
         if (content.Length < NameOffset || !Utf8.IsValid(content[NameOffset..]))
         {
-            throw new StorageException($"{file}: corrupt: the stored vote cannot be decoded; "
+            throw StorageException.Corrupt($"{file}: corrupt: the stored vote cannot be decoded; "
                 + "to rebuild this node from healthy peers, move its data folder away and start it again");
         }
 
@@ -311,7 +311,7 @@ internal sealed class MembersFile : IDisposable
 
         return left == 0 && content.IsEmpty
             ? saved
-            : throw new StorageException($"{name}: corrupt: the stored cluster membership cannot be decoded; "
+            : throw StorageException.Corrupt($"{name}: corrupt: the stored cluster membership cannot be decoded; "
                 + "to rebuild this node from healthy peers, move its data folder away and start it again");
     }
 
@@ -375,7 +375,7 @@ internal sealed class SlotFormat(string magic, int bytes)
         int contentBytes = BinaryPrimitives.ReadInt32LittleEndian(source[12..]);
         if (contentBytes < 0 || contentBytes > ChecksumOffset - ContentOffset)
         {
-            throw new StorageException(
+            throw StorageException.Corrupt(
                 $"{file}: corrupt: a record in this file has a valid checksum but an invalid length of {contentBytes} bytes; "
                 + "to rebuild this node from healthy peers, move its data folder away and start it again");
         }

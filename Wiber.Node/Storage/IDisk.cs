@@ -124,4 +124,9 @@ internal class StorageException : Exception
         : base(message, inner)
     {
     }
+
+    /// <summary>Whether the log, the vote or the membership is corrupt or missing, which only the other nodes can repair.</summary>
+    public bool IsCorruption { get; private init; }
+
+    public static StorageException Corrupt(string message) => new(message) { IsCorruption = true };
 }

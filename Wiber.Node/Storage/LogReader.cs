@@ -92,7 +92,7 @@ internal static class LogReader
     }
 
     private static StorageException Damage(SegmentSpan span, long position, string what) =>
-        new($"{span.Segment.FullName}: corrupt at byte {position}: {what}");
+        StorageException.Corrupt($"{span.Segment.FullName}: corrupt at byte {position}: {what}");
 
     /// <summary>Where an entry is in the file and in the buffer.</summary>
     private readonly record struct Extent(LogIndex Index, long Position, int BufferStart, int Bytes)

@@ -42,7 +42,7 @@ internal sealed class LogRecovery(IDisk disk, LogStoreOptions options)
         {
             if (!isNew)
             {
-                throw new StorageException(
+                throw StorageException.Corrupt(
                     $"{disk.Root}/{StorageLayout.LogFolder}: corrupt: the log folder contains no segment files; "
                     + "to rebuild this node from healthy peers, move its data folder away and start it again");
             }
@@ -165,7 +165,7 @@ internal sealed class LogRecovery(IDisk disk, LogStoreOptions options)
             long end = WalkSealed(segment, header, name).Span.End;
             if (end != segment.Capacity)
             {
-                throw new StorageException(
+                throw StorageException.Corrupt(
                     $"{segment.FullName}: corrupt: the log segment has the wrong length: "
                     + $"its last entry (index {header.Previous.Index}) ends at byte {end}, "
                     + $"but the file is {segment.Capacity} bytes long; "
@@ -201,7 +201,7 @@ internal sealed class LogRecovery(IDisk disk, LogStoreOptions options)
 
         if (walk.Last != end || next.FirstWrite < walk.Write)
         {
-            throw new StorageException(
+            throw StorageException.Corrupt(
                 $"{nextName}: corrupt: a log segment is missing or out of order between {segment.FullName} and this file; "
                 + "to rebuild this node from healthy peers, move its data folder away and start it again "
                 + $"(the earlier file ends with {walk.Last}, before disk write number {walk.Write}; "
@@ -268,7 +268,7 @@ internal sealed class LogRecovery(IDisk disk, LogStoreOptions options)
         segment.File.Sync();
     }
 
-    private static StorageException Damage(Segment segment, SegmentWalk walk, string evidence) => new(
+    private static StorageException Damage(Segment segment, SegmentWalk walk, string evidence) => StorageException.Corrupt(
         $"{segment.FullName}: corrupt at byte {walk.Position}: entry {walk.Last.Index.Next} was expected, but {walk.Fault}{evidence}");
 }
 

@@ -358,7 +358,7 @@ internal sealed class LogStore : IDisposable
 
         if (_log.Last.Index < _options.KnownCommitted)
         {
-            throw new StorageException(
+            throw StorageException.Corrupt(
                 $"{_log.View.Active.Segment.FullName}: corrupt: "
                 + "committed entries are missing: "
                 + $"the log ends with entry {_log.Last.Index}, but entry {_options.KnownCommitted} was committed; "
@@ -367,7 +367,7 @@ internal sealed class LogStore : IDisposable
 
         if (Recovered.State.HardState.Term < _log.Last.Term)
         {
-            throw new StorageException(
+            throw StorageException.Corrupt(
                 $"{_disk.Root}/{StorageLayout.Vote}: corrupt: "
                 + "the stored Raft vote is older than the log: "
                 + $"its term {Recovered.State.HardState.Term} is lower than term {_log.Last.Term} of the last log entry; "

@@ -87,7 +87,7 @@ internal sealed class Segment : IDisposable
 
             if (header.Previous.Index.Next != first)
             {
-                throw new StorageException(
+                throw StorageException.Corrupt(
                     $"{name}: corrupt: its header specifies first entry {header.Previous.Index.Next}, "
                     + "which does not match the file name; "
                     + "to rebuild this node from healthy peers, move its data folder away and start it again");
@@ -223,7 +223,7 @@ internal readonly record struct SegmentHeader(
     {
         if (source.Length < Bytes || !source.StartsWith(Magic))
         {
-            throw new StorageException($"{file}: corrupt: it does not begin with the magic bytes of a log segment; "
+            throw StorageException.Corrupt($"{file}: corrupt: it does not begin with the magic bytes of a log segment; "
                 + "to rebuild this node from healthy peers, move its data folder away and start it again");
         }
 
@@ -232,7 +232,7 @@ internal readonly record struct SegmentHeader(
 
         if (Crc32C.Compute(source[..ChecksumOffset]) != BinaryPrimitives.ReadUInt32LittleEndian(source[ChecksumOffset..]))
         {
-            throw new StorageException($"{file}: corrupt: checksum mismatch in the segment header; "
+            throw StorageException.Corrupt($"{file}: corrupt: checksum mismatch in the segment header; "
                 + "to rebuild this node from healthy peers, move its data folder away and start it again");
         }
 

@@ -221,7 +221,8 @@ internal static class SqliteFileCheck
             // log is wrong.
             throw new BrokerStoreException(
                 $"{path}: this node had applied log index {applied}, but its log ends at {lastLogIndex}: "
-                + "acknowledged entries are missing from the log folder. Restore the complete log folder before you start the node.");
+                + "acknowledged entries are missing from the log folder. Restore the complete log folder before you start the node.",
+                StorageException.Corrupt($"the log entries after {lastLogIndex} are missing"));
         }
 
         // What a killed process wrote is whole, the system has it. Only a failed machine can leave damage, and only then is

@@ -176,6 +176,7 @@ public sealed class SqliteBrokerStoreTests : IDisposable
         BrokerStoreException exception = Assert.Throws<BrokerStoreException>(
             () => SqliteBrokerStore.Open(DatabasePath, Identity, EndOfLog.Previous, NullLogger.Instance));
         Assert.Contains("acknowledged entries are missing", exception.Message, StringComparison.Ordinal);
+        Assert.True(exception.InnerException is Wiber.Node.Storage.StorageException { IsCorruption: true });
     }
 
     [Fact]
