@@ -85,6 +85,7 @@ public sealed partial class WiberClient
                 .Where(each => each.Role is "follower" or "learner" or "leader" or "candidate")
                 .OrderBy(each => each.Storage is { IsComplete: false })
                 .ThenBy(each => rejected.LastIndexOf(each.Id))
+                .ThenBy(each => each.Health is not (null or "ok"))
                 .ThenByDescending(each => each.AppliedIndex / 1_000)
                 .ThenBy(each => each.Role == "leader")
                 .FirstOrDefault();

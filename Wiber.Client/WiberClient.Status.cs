@@ -290,6 +290,7 @@ public sealed partial class WiberClient
         CommitLatency = answer?.CommitLatency,
         IsolatedFrom = answer?.IsolatedFrom,
         Slowdown = answer?.Slowdown,
+        Health = answer?.Health,
         DiskFull = answer?.DiskFull,
         Disk = answer?.Disk,
         Storage = answer?.Storage,

@@ -110,6 +110,10 @@ public sealed record ClusterNodeStatus
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public NodeSlowdown? Slowdown { get; init; }
 
+    /// <summary>Gets the health verdict. See <see cref="NodeStatus.Health"/>.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Health { get; init; }
+
     /// <summary>Gets the progress of a node that is catching up, or null if it is current or there is no leader.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public CatchUpStatus? CatchUp { get; init; }
@@ -204,6 +208,17 @@ public sealed record NodeStatus
     /// <summary>Gets the rate of replicated data from other nodes in the last 5 seconds, or null from an older node.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public long? ReceivedBytesPerSecond { get; init; }
+
+    /// <summary>
+    /// Gets <c>ok</c>, or why the node is not a usable copy: <c>disk_full</c>, <c>disk_stalled</c>, <c>rebuilding</c> or
+    /// <c>catching_up</c>. Later releases may add reasons. The value is null from an older node.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Health { get; init; }
+
+    /// <summary>Gets the names of the background jobs that keep failing, or null from an older node.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<string>? FailingJobs { get; init; }
 
     /// <summary>Gets true while the node cannot store anything because its disk is full; otherwise, null.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]

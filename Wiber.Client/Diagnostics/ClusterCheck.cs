@@ -89,12 +89,9 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
             yield return ClusterFinding.Warning("Node", node.Node, $"the node is slowed ({node.Slowdown})", advice.Heal(node.Node));
         }
 
-        foreach (NodeStatus node in answers.Where(node => node.DiskFull is true))
+        foreach (ClusterFinding finding in answers.SelectMany(node => HealthFindings.Of(node, advice)))
         {
-            yield return ClusterFinding.Error(
-                "Node", node.Node,
-                "the node cannot store messages because its disk is full",
-                "Free disk space; the node resumes automatically.");
+            yield return finding;
         }
 
         HashSet<string> members = [.. Members().Select(member => member.Id)];
@@ -200,8 +197,8 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
 
         int majority = (voters.Length / 2) + 1;
         NodeStatus[] up = [.. answers.Where(answer => voters.Any(voter => voter.Id == answer.Node))];
-        NodeStatus[] usable = [.. up.Where(node => node.Role != "waiting" && node.DiskFull is not true && _links.IsInTouch(node))];
-        int copies = usable.Count(node => node.Storage is not { IsComplete: false });
+        NodeStatus[] usable = [.. up.Where(node => node.Role != "waiting" && HealthFindings.CanWrite(node) && _links.IsInTouch(node))];
+        int copies = usable.Count(node => HealthFindings.IsHealthy(node) && node.Storage is not { IsComplete: false });
         int spare = Math.Min(usable.Length - majority, Math.Max(0, ClusterLinks.CountTolerableFailures(usable, majority)));
         string action = up.Length == voters.Length
             ? "All voters are running; fix the problems reported for them."

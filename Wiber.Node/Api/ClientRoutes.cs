@@ -89,7 +89,7 @@ internal sealed class ClientRoutes(
         var leader = new LeaderEndpoint(node, changes);
         var status = new StatusEndpoint(node);
         var time = new TimeEndpoint(node.Self, node.Clocks);
-        var health = new HealthEndpoints(node.Loop, node.Applier, node.Peers, node.Archiver, node.Broker);
+        var health = new HealthEndpoints(node);
         var messages = new PeerMessagesEndpoint(node.Self, node.Peers.Traffic.Messages);
         var certificate = new CertificateEndpoint(node);
         var isolation = new IsolationEndpoint(node, logger);

@@ -57,6 +57,12 @@ internal sealed record NodeContext(
     /// <summary>Signals that the node receives no new messages.</summary>
     public required StallWatch Stall { get; init; }
 
+    /// <summary>Whether this node is a usable copy.</summary>
+    public HealthVerdict Health => Loop.Status.JudgeHealth(Applier.AppliedIndex, Archiver.Status.LacksRange);
+
+    /// <summary>Runs the background jobs.</summary>
+    public required JobRunner Jobs { get; init; }
+
     /// <summary>Delivers messages that wait for their time.</summary>
     public required DelayedDelivery Delays { get; init; }
 

@@ -1,11 +1,7 @@
 namespace Wiber.Node.Host;
 
-/// <summary>
-/// Whether the node waits for room on its disk. A leader that cannot write answers nobody; another one can, so it hands over.
-/// </summary>
-/// <param name="roles">Tells people.</param>
-/// <param name="handOver">Gives leadership away, if this node has it.</param>
-internal sealed class DiskRoom(RoleLog roles, Action handOver)
+/// <summary>Whether the node waits for free space on its disk.</summary>
+internal sealed class DiskRoom(RoleLog roles)
 {
     private int _waiting;
 
@@ -19,11 +15,6 @@ internal sealed class DiskRoom(RoleLog roles, Action handOver)
         if (waiting == (isFull ? 1 : 0))
         {
             roles.WriteDiskFull(isFull);
-        }
-
-        if (isFull)
-        {
-            handOver();
         }
     }
 }

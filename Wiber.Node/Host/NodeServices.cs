@@ -80,7 +80,7 @@ internal sealed class NodeServices : IAsyncDisposable
         _log = log;
         _archive = archive;
         _roles = new RoleLog(addresses, self, _logger);
-        var room = new DiskRoom(_roles, () => Loop!.TryBring(new ReplicaEvent.TransferRequested()));
+        var room = new DiskRoom(_roles);
         var identity = new BrokerStoreIdentity(cluster.Name, node.Id);
         _brokerStore = SqliteBrokerStore.Open(
             Path.Combine(node.DataDirectory, StorageLayout.Broker),
@@ -119,7 +119,7 @@ internal sealed class NodeServices : IAsyncDisposable
             CreateCore(cluster, self, state, clock, through => _archiving!.TryCover(through)),
             output,
             clock,
-            CreateReplicaOptions(cluster.Raft),
+            CreateReplicaOptions(cluster.Raft) with { IsDiskFull = () => room.IsFull, OnHandover = _roles.WriteHandover },
             change =>
             {
                 _roles.Write(change);
@@ -183,6 +183,7 @@ internal sealed class NodeServices : IAsyncDisposable
             Archiver = _archiving.Archiver,
             Usage = usage,
             Stall = stall,
+            Jobs = _jobs,
             Tokens = security.Tokens is { } tokenStore
                 ? new Authenticator(tokenStore, tokenLoader, stall, admission.Audit, cluster.Raft.ElectionTimeoutMsMax)
                 : null,
@@ -205,6 +206,7 @@ internal sealed class NodeServices : IAsyncDisposable
             .. ClockMetrics.Of(Clocks),
             .. TlsMetrics.Of(security.Tls),
             JobMetrics.Of(_jobs),
+            HealthMetrics.Of(() => Context.Health),
         ]);
         _ages = new EntryAgeWatch(disk, broker, log, clock, synchronized.Read, () => synchronized.Source.MonotonicUs);
         var retention = new RetentionParts(broker, log, _snapshots, backups.Hold, _ages, _logger)

@@ -46,6 +46,9 @@ internal sealed class RoleLog(NodeAddresses addresses, NodeId self, ILogger logg
         }
     }
 
+    public void WriteHandover(NodeId target, string reason) =>
+        logger.LogWarning("[{Node}] HANDOVER -> {Target}: {Reason}", self, target, reason);
+
     public void WriteDiskFull(bool isFull)
     {
         if (isFull)

@@ -16,6 +16,9 @@ internal sealed class JobLane(ILogger logger, params IReadOnlyList<IJob> jobs) :
     /// <summary>Whether a job failed in the last round.</summary>
     public bool HasFailed { get; private set; }
 
+    /// <summary>The names of the jobs that keep failing. Any thread may read it.</summary>
+    public IEnumerable<string> FailingJobs => jobs.Where((_, i) => _retries[i].KeepsFailing).Select(job => job.Name);
+
     /// <inheritdoc cref="IJob.IntervalMs"/>
     public int IntervalMs => HasFailed ? FailurePolicy.RetryMs : jobs.Min(job => job.IntervalMs);
 

@@ -22,6 +22,9 @@ internal sealed class JobRunner(Func<IReadOnlyList<PendingProposal>, bool> tryPr
     /// <summary>When each job last completed a round without an error; the Unix epoch if it has not yet.</summary>
     public IReadOnlyDictionary<string, DateTimeOffset> LastSuccess => _lastSuccess;
 
+    /// <inheritdoc cref="JobLane.FailingJobs"/>
+    public IEnumerable<string> FailingJobs => _lanes.SelectMany(each => each.Lane.FailingJobs);
+
     /// <summary>Adds a <see cref="JobLane"/> that runs on the thread pool.</summary>
     public void Add(IReadOnlyList<IJob> jobs, JobSignal? signal = null)
     {

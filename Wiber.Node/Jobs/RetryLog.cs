@@ -4,13 +4,21 @@ namespace Wiber.Node.Jobs;
 internal sealed class RetryLog(string work, ILogger logger)
 {
     private const long WarningIntervalMs = 60_000;
+    private const long PersistentMs = 10_000;
 
     private long _nextWarningMs = long.MinValue;
     private bool _hasWarned;
+    private long? _failingSinceMs;
+    private volatile bool _keepsFailing;
+
+    /// <summary>Whether every attempt has failed for longer than a virus scanner locks a file. Any thread may read it.</summary>
+    public bool KeepsFailing => _keepsFailing;
 
     /// <summary>Records an attempt, which succeeded if <paramref name="failure"/> is null.</summary>
     public void Record(Exception? failure, long nowMs)
     {
+        _failingSinceMs = failure is null ? null : _failingSinceMs ?? nowMs;
+        _keepsFailing = nowMs - _failingSinceMs >= PersistentMs;
         if (failure is not null && nowMs >= _nextWarningMs)
         {
             (_hasWarned, _nextWarningMs) = (true, nowMs + WarningIntervalMs);

@@ -72,6 +72,21 @@ internal sealed record ReplicaStatus(
 
     /// <summary>Whether the membership in force can no longer be taken back.</summary>
     public bool IsMembershipCommitted => MembershipIndex <= CommitIndex;
+
+    /// <summary>The part of the verdict that the replica can see. <see cref="JudgeHealth"/> completes it.</summary>
+    public HealthVerdict ReplicaHealth { get; init; }
+
+    /// <inheritdoc cref="CatchUpTarget"/>
+    public LogIndex CatchUpIndex { get; init; }
+
+    /// <inheritdoc cref="CatchUpTarget.IsKnown"/>
+    public bool KnowsCommitIndex { get; init; }
+
+    /// <summary>Returns the node's health verdict, given the state that other threads own.</summary>
+    public HealthVerdict JudgeHealth(LogIndex applied, bool lacksArchive) => ReplicaHealth != HealthVerdict.Ok ? ReplicaHealth
+        : lacksArchive ? HealthVerdict.LacksArchive
+        : applied < CatchUpIndex ? HealthVerdict.CatchingUp
+        : HealthVerdict.Ok;
 }
 
 /// <summary>Limits of one replica. Times are in ticks.</summary>
@@ -112,4 +127,16 @@ internal sealed record ReplicaOptions
     /// When the connection to the leader breaks, a follower waits this long for every node before it in order, then campaigns.
     /// </summary>
     public int DisconnectDelayTicksPerRank { get; init; } = 4;
+
+    /// <summary>A node is unhealthy if its disk completes no write for this long, or if it lags by this long.</summary>
+    public int UnhealthyTicks { get; init; } = 500;
+
+    /// <summary>The first backoff after a failed handover.</summary>
+    public int HandoverTicks { get; init; } = 200;
+
+    /// <summary>Whether the node waits for free disk space. It must not block.</summary>
+    public Func<bool> IsDiskFull { get; init; } = () => false;
+
+    /// <summary>Called with the follower and the reason when an unhealthy leader offers its leadership.</summary>
+    public Action<NodeId, string> OnHandover { get; init; } = (_, _) => { };
 }

@@ -10,7 +10,7 @@ namespace Wiber.Node.Replica;
 /// depends on is durable. Deterministic and single-threaded; <see cref="ReplicaLoop"/> runs it in a daemon, a simulator runs it
 /// in a test.
 /// </summary>
-internal sealed class Replica
+internal sealed partial class Replica
 {
     /// <summary>Proposals that may be appended together.</summary>
     public const int ProposalGroupMax = 1_024;
@@ -45,6 +45,8 @@ internal sealed class Replica
         _onRoleChange = onRoleChange;
         _proposals = new ProposalTable(core, options);
         _membershipChanges = new MembershipChangeTable(core, options);
+        _catchUp = new CatchUpTarget(core, options.UnhealthyTicks);
+        _handover = new Handover(core, options);
         _handedOver = output.AppliedIndex;
         _lastReadId = options.FirstReadId;
         core.Restore(output.AppliedIndex);
@@ -70,6 +72,9 @@ internal sealed class Replica
         _core.MembershipIndex,
         IsBehindSnapshot)
     {
+        ReplicaHealth = Health,
+        CatchUpIndex = _catchUp.Index,
+        KnowsCommitIndex = _catchUp.IsKnown,
         VotedFor = _core.VotedFor,
         LeaderCommitIndex = _core.LeaderCommitIndex,
         ProgressCount = _core.ProgressCount,
@@ -110,11 +115,7 @@ internal sealed class Replica
             Sweep();
         }
 
-        if (LeadsBehindSnapshot && !_core.IsTransferring)
-        {
-            // It may have been needed to lead, for its log; but it can answer nobody.
-            _core.TransferLeadership(null);
-        }
+        TickHealth();
     }
 
     /// <summary>A message arrived from a peer.</summary>
@@ -127,6 +128,10 @@ internal sealed class Replica
             {
                 _clock.Observe(entry.Header.HybridTime);
             }
+        }
+        else if (message is TimeoutNow && !Health.AcceptsLeadership())
+        {
+            return;
         }
 
         _core.Step(from, message);
@@ -195,6 +200,7 @@ internal sealed class Replica
         }
 
         _persistedSequence = sequence;
+        _stalledTicks = 0;
         _core.Persisted(sequence);
         _proposals.EndDurable();
         int kept = 0;
@@ -287,7 +293,7 @@ internal sealed class Replica
 
         foreach (SnapshotLoad load in ready.SnapshotLoads)
         {
-            _output.LoadSnapshot(load);
+            LoadSnapshot(load);
         }
 
         foreach (ConfirmedRead read in ready.Reads)
@@ -299,6 +305,7 @@ internal sealed class Replica
         }
 
         _membershipChanges.EndCommitted();
+        _catchUp.Update();
         HandOver(ready.ApplicableIndex);
     }
 

@@ -64,6 +64,9 @@ public sealed class WiberNode
     /// <summary>The delay and rate that Limit-WiberNode set; null if there are none.</summary>
     public NodeSlowdown? Slowdown { get; init; }
 
+    /// <summary>The health verdict: ok, disk_full, disk_stalled, rebuilding or catching_up; null if the node reported none.</summary>
+    public string? Health { get; init; }
+
     /// <summary>The remaining bytes, the rate and the time left while the node is catching up; otherwise, null.</summary>
     public CatchUpStatus? CatchUp { get; init; }
 
@@ -107,6 +110,7 @@ public sealed class WiberNode
         Storage = node.Storage,
         IsolatedFrom = node.IsolatedFrom,
         Slowdown = node.Slowdown,
+        Health = node.Health,
         CatchUp = node.CatchUp,
         Uri = new Uri(node.Url),
         ProcessId = node.Pid,

@@ -79,6 +79,9 @@ internal static class ClusterStatusText
     private static string[] KafkaLine(ClusterStatus status) => status.Kafka is null ? [] : [$"Kafka: {status.Kafka}"];
 
     private static IEnumerable<string> Notes(ClusterStatus status) => status.FindProblems()
+        .Concat(status.Nodes
+            .Where(node => HealthText.Reason(node.Health) is not null)
+            .Select(node => $"{node.Id} is unhealthy: {HealthText.Reason(node.Health)}; run wiber doctor"))
         .Concat(status.Nodes.Select(node => status.DescribeArchive(node.Id)).OfType<string>())
         .Concat(status.Nodes.Where(node => node.CatchUp is not null).Select(node => $"{node.Id} is catching up: {node.CatchUp}"))
         .Concat(status.Nodes
@@ -100,7 +103,7 @@ internal static class ClusterStatusText
             .Where(node => node.Disk is { Low: true })
             .Select(node => $"{node.Id} has {node.Disk!.FreeBytes >> 20} MiB free, of which {node.Disk.ReserveBytes >> 20} MiB are reserved"))
         .Concat(status.Nodes
-            .Where(node => node.DiskFull is true)
+            .Where(node => node is { DiskFull: true, Health: null })
             .Select(node => $"{node.Id} cannot store messages because its disk is full"))
         .Concat(status.Nodes
             .Where(node => node.Member is false)

@@ -21,8 +21,8 @@ internal static class StatusVerb
             The leader is marked with *. ROLE is joining for a node that becomes a voter when it has caught up, learner for a node
             that never votes, and waiting for a node that is not a member. LAG is the number of committed entries that the node has
             not applied yet. For a node that does not respond within a second, only its process state is shown. The output also
-            lists the version of the nodes, isolated and slowed nodes, and members that are not in cluster.toml. If nodes have a kafka_port, it
-            includes the Kafka bootstrap servers. The exit code is 0 regardless of the state of the cluster.
+            lists the version of the nodes, unhealthy, isolated and slowed nodes, and members that are not in cluster.toml. If nodes have
+            a kafka_port, it includes the Kafka bootstrap servers. The exit code is 0 regardless of the state of the cluster.
 
             DISK is the size of the node's log and archive, LIVE the part that holds readable messages, and RECLAIMABLE the rest,
             which wiber reclaim frees. A node that is catching up is listed below the table with its rate and the time left, as is one
@@ -30,7 +30,7 @@ internal static class StatusVerb
 
             With --json: {"cluster", "leader", "term", "kafka", "nodes": [{"id", "url", "pid", "state": "up|down|suspended", "version",
             "role", "term", "commitIndex", "appliedIndex", "lastLogIndex", "clock", "commitLatency", "isolatedFrom", "member",
-            "configured", "problem", "disk", "storage"}]}. Unknown values are null.
+            "configured", "problem", "health", "disk", "storage"}]}. Unknown values are null.
             "kafka" is present only if nodes have a kafka_port, a node's "slowdown" only after wiber slow, and its "catchUp"
             {"remainingBytes", "bytesPerSecond", "remainingMs"} only while it is catching up.
 

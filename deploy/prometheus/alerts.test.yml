@@ -45,6 +45,21 @@ tests:
       - {expr: *firing, eval_time: 16m, exp_samples: [{labels: '{alertname="WiberNoMargin"}', value: 1}]}
       - {expr: *firing, eval_time: 22m, exp_samples: [{labels: '{alertname="WiberNoLeader"}', value: 1}]}
 
+  - name: one node becomes unhealthy, and a background job of another stops succeeding
+    interval: 1m
+    input_series:
+      - *up
+      - {series: 'wiber_health{job="wiber", instance="a", verdict="ok"}', values: 1x19 0x20}
+      - {series: 'wiber_health{job="wiber", instance="b", verdict="disk_full"}', values: 0x40}
+      - {series: 'wiber_background_job_last_success_timestamp_seconds{job="wiber", instance="b", name="archive"}', values: 0+60x19 1140x20}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 19m}
+      - expr: *firing
+        eval_time: 37m
+        exp_samples:
+          - {labels: '{alertname="WiberNodeUnhealthy", instance="a"}', value: 1}
+          - {labels: '{alertname="WiberBackgroundJobFailing", instance="b"}', value: 1}
+
   - name: a disk fills up
     interval: 1m
     input_series:

@@ -33,6 +33,18 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "One more node failure would stop {{ $labels.job }}."}
 
+      - alert: WiberNodeUnhealthy
+        expr: wiber_health{verdict="ok"} == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations: {summary: "Node {{ $labels.instance }} is not a usable copy. Run `wiber doctor`."}
+
+      - alert: WiberBackgroundJobFailing
+        expr: time() - wiber_background_job_last_success_timestamp_seconds > 300
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "The background job {{ $labels.name }} of {{ $labels.instance }} keeps failing or hangs."}
+
       - alert: WiberRepeatedElections
         expr: increase(wiber_raft_elections_total[5m]) > 5
         labels: {severity: warning}

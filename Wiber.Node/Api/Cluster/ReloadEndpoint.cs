@@ -6,6 +6,7 @@ using Wiber.Node.Api.Reading;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Jobs;
 using Wiber.Node.Raft;
+using Wiber.Node.Replica;
 using Problem = Wiber.Node.Api.Problems.Problem;
 
 namespace Wiber.Node.Api.Cluster;
@@ -52,6 +53,11 @@ internal sealed class BackupEndpoint(NodeContext node, ReadGate gate, ILogger lo
         Query.AllowOnly(context.Request, "consistency");
         string consistency = Query.Choice(context.Request, "consistency", ReadGate.Linearizable, ReadGate.Leader, ReadGate.Local);
         await gate.PassAsync(context, consistency);
+        if (node.Health is var health && !health.ServesCopies())
+        {
+            throw new ProblemException(Problem.NotReady($"{health.Describe()}; back up another node"));
+        }
+
         HttpResponse response = context.Response;
         response.ContentType = BackupFile.MediaType;
         if (HeadRequests.IsHead(response))

@@ -42,6 +42,7 @@ internal sealed class StatusEndpoint(NodeContext node)
             json.WriteString("certificateExpiresAt"u8, TimestampConverter.ToText(tls.ExpiresAt));
         }
 
+        WriteHealth(json);
         WriteDisk(json);
         json.WritePropertyName("storage"u8);
         JsonSerializer.Serialize(json, node.Usage.Status, WiberJsonContext.Default.StorageStatus);
@@ -61,6 +62,18 @@ internal sealed class StatusEndpoint(NodeContext node)
         json.WriteNumber("clusterVersion"u8, node.Broker.ClusterVersion);
         json.WriteNumber("uptimeMs"u8, (long)Stopwatch.GetElapsedTime(_started).TotalMilliseconds);
         json.WriteEndObject();
+    }
+
+    private void WriteHealth(Utf8JsonWriter json)
+    {
+        json.WriteString("health"u8, node.Health.Code());
+        json.WriteStartArray("failingJobs"u8);
+        foreach (string job in node.Jobs.FailingJobs)
+        {
+            json.WriteStringValue(job);
+        }
+
+        json.WriteEndArray();
     }
 
     private void WriteDisk(Utf8JsonWriter json)

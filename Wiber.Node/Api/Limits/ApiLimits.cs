@@ -60,9 +60,6 @@ internal static class ApiLimits
     /// <summary>Bytes that the ordered reads of a node hold back together.</summary>
     public const long OrderedBytesHeldMax = 256L * 1024 * 1024;
 
-    /// <summary>How far applying may be behind for a node to count as ready.</summary>
-    public const ulong ReadyLagMax = 1_000;
-
     /// <summary>Messages that a stream takes from the log at a time.</summary>
     public const int StreamMessagesMax = 500;
 

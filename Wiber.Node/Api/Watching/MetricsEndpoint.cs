@@ -1,15 +1,7 @@
 using System.Text;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
-using Wiber.Node.Api.Limits;
-using Wiber.Node.Api.Problems;
-using Wiber.Node.Broker;
-using Wiber.Node.Jobs;
-using Wiber.Node.Jobs.Archiving;
 using Wiber.Node.Metrics;
-using Wiber.Node.Peers;
-using Wiber.Node.Raft;
-using Wiber.Node.Replica;
 
 namespace Wiber.Node.Api.Watching;
 
@@ -28,54 +20,6 @@ internal sealed class MetricsEndpoint(MetricRegistry metrics)
         context.Response.ContentType = PrometheusText.ContentType;
         context.Response.ContentLength = page.Length;
         return context.Response.Body.WriteAsync(page, context.RequestAborted).AsTask();
-    }
-}
-
-/// <summary>
-/// <c>/healthz</c>: the process works. <c>/readyz</c>: it leads or has a working link to the leader, has applied nearly all
-/// that it knows to be committed, and lacks no range of the archive. A leader has also raised the cluster version if it can.
-/// </summary>
-internal sealed class HealthEndpoints(
-    ReplicaLoop loop, Applier applier, PeerNetwork peers, Archiver archiver, MessageBroker broker)
-{
-    public static Task HandleHealthAsync(HttpContext context) => context.Response.WriteAsync("ok\n", context.RequestAborted);
-
-    public Task HandleReadyAsync(HttpContext context)
-    {
-        ReplicaStatus status = loop.Status;
-        if (status.AwaitsSnapshot)
-        {
-            return ProblemWriter.WriteAsync(context, Problem.NotReady("this node is installing a snapshot from the leader"));
-        }
-
-        if (archiver.Status.LacksRange)
-        {
-            return ProblemWriter.WriteAsync(context, Problem.NotReady(
-                "this node lacks archived messages and is fetching them from other nodes; run `wiber doctor` if this persists"));
-        }
-
-        if (status.Leader is not { } leader)
-        {
-            return ProblemWriter.WriteAsync(context, Problem.NotReady(
-                "this node knows no leader; check that a majority of the nodes is running and reachable"));
-        }
-
-        // A follower that receives heartbeats but cannot reply is of no use to the cluster.
-        if (status.Role != Role.Leader && !peers.IsConnected(leader))
-        {
-            return ProblemWriter.WriteAsync(context, Problem.NotReady("this node has no working connection to the leader"));
-        }
-
-        if (status.Role == Role.Leader && broker.ClusterVersion < VersionRaiser.AllowedBy(peers.CommonVersion))
-        {
-            return ProblemWriter.WriteAsync(context, Problem.NotReady("this node is raising the cluster version; retry shortly"));
-        }
-
-        ulong applied = applier.AppliedIndex.Value;
-        return applied + ApiLimits.ReadyLagMax < status.CommitIndex.Value
-            ? ProblemWriter.WriteAsync(context, Problem.NotReady(
-                $"this node is catching up: it has applied {applied} of {status.CommitIndex} committed entries"))
-            : context.Response.WriteAsync("ready\n", context.RequestAborted);
     }
 }
 

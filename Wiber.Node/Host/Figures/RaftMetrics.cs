@@ -60,7 +60,10 @@ internal static class RaftMetrics
     private static MetricSample[] FailureTolerance(ReplicaStatus status)
     {
         IReadOnlyList<NodeId> voters = status.Membership.Voters;
-        int active = voters.Count(id => id == status.Leader || status.Followers.Any(each => each.Id == id && each.IsActive));
+        int active = voters.Count(id => id == status.Leader
+            ? status.ReplicaHealth == HealthVerdict.Ok
+            : status.Followers.Any(
+                each => each.Id == id && each is { IsActive: true, SnapshotBytesSent: null } && each.Match >= status.CatchUpIndex));
         return status.Role == Role.Leader ? [new MetricSample(Math.Max(0, active - Quorum.Size(voters.Count)))] : [];
     }
 

@@ -83,6 +83,7 @@ internal static class StatusReducer
                 AppliedIndex = status.AppliedIndex,
                 CommitLatency = status.CommitLatency,
                 IsolatedFrom = string.Join(',', status.IsolatedFrom ?? []),
+                HealthReason = HealthText.Reason(status.Health),
                 Slowdown = status.Slowdown,
                 Clock = isClockDue ? status.Clock : node.Clock,
                 ClockAt = isClockDue ? now : node.ClockAt,

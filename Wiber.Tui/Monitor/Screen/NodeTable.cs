@@ -54,6 +54,7 @@ internal static class NodeTable
         { Run: NodeRunState.Suspended } => new Cell("suspended", Tone.Warning),
         { Answers: false } => new Cell("no response", Tone.Warning),
         { IsolatedFrom.Length: > 0 } => new Cell($"isolated from {node.IsolatedFrom}", Tone.Warning),
+        { HealthReason: { } reason } => new Cell(reason, Tone.Warning),
         { Slowdown: not null } => new Cell("slowed", Tone.Warning),
         _ => new Cell("up", Tone.Good),
     };

@@ -108,7 +108,8 @@ internal sealed record MonitorState
     /// <summary>What the cluster can do, with or without a node.</summary>
     /// <param name="gone">A node that is taken away; null for none.</param>
     public Outlook Without(string? gone) => new(
-        Nodes.Count(node => node is { Answers: true, Run: NodeRunState.Up, IsolatedFrom.Length: 0 } && node.Id != gone),
+        Nodes.Count(node => node is { Answers: true, Run: NodeRunState.Up, IsolatedFrom.Length: 0, HealthReason: null }
+            && node.Id != gone),
         Nodes.Length);
 
     /// <summary>Why a command cannot run now, whether by key, menu, name or click; null if it can.</summary>

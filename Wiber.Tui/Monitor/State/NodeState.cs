@@ -39,6 +39,9 @@ internal sealed record NodeState
     /// <summary>Ids of the nodes that it is cut off from, with commas between; empty for none.</summary>
     public string IsolatedFrom { get; init; } = "";
 
+    /// <summary>Why the node is unhealthy; null if it is healthy.</summary>
+    public string? HealthReason { get; init; }
+
     public NodeSlowdown? Slowdown { get; init; }
 
     public ClockSummary? Clock { get; init; }

@@ -265,7 +265,7 @@ internal sealed partial class SimulatedNode
         var clock = new HybridClock(() => new ClockReading(Clock.NowUs, null));
         clock.Observe(recovered.LatestHybridTime);
         _core = new RaftCore(_profile.Raft(Id, clock.NextTime, HasMessagesThrough), recovered.State);
-        _replica = new Replica(_core, this, clock, _profile.Replica(_world.Random), NoteRole);
+        _replica = new Replica(_core, this, clock, WithHealth(_profile.Replica(_world.Random)), NoteRole);
         Membership = _core.Membership;
         _commitBefore = _core.CommitIndex;
         IsUp = true;

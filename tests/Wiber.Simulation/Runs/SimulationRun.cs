@@ -293,6 +293,7 @@ public sealed class SimulationRun
                 && node.Core.LastIndex == leader.Core.LastIndex
                 && node.Core.CommitIndex == node.Core.LastIndex
                 && node.AppliedIndex == node.Core.LastIndex
+                && node.IsHealthy
                 && node.IsArchiveAtRest
                 && node.Broker.Transactions.Open.Count == 0
                 && node.Broker.Groups.ListSessions().Count + node.Broker.Groups.ListClassic().Count == 0;

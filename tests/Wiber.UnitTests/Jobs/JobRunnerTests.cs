@@ -34,6 +34,23 @@ public sealed class JobRunnerTests
         Assert.Equal(["JOB -> a failed and will be retried: locked", "JOB -> a has recovered"], log.Lines);
     }
 
+    [Fact]
+    public void A_job_is_reported_after_ten_seconds_of_failures_and_until_it_succeeds()
+    {
+        using var log = new RecordedLog();
+        int attempts = 0;
+        using var lane = new JobLane(
+            log, new Job("a", () => []), new Job("b", () => ++attempts != 4 ? throw new FileAccessException("locked") : []));
+
+        string[] reported = [.. ((long[])[0, 9_000, 10_000, 11_000, 12_000]).Select(nowMs =>
+        {
+            lane.Step(nowMs);
+            return string.Concat(lane.FailingJobs);
+        })];
+
+        Assert.Equal(["", "", "b", "", ""], reported);
+    }
+
     [Theory]
     [InlineData(typeof(StorageException))]
     [InlineData(typeof(InvariantException))]

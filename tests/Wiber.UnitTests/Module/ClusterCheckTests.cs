@@ -27,6 +27,31 @@ public sealed class ClusterCheckTests
         Assert.Equal(FindingSeverity.Warning, bad[1].Severity);
     }
 
+    [Theory]
+    [InlineData("disk_stalled", "disk stalled", FindingSeverity.Error)]
+    [InlineData("disk_full", "disk full", FindingSeverity.Error)]
+    [InlineData("catching_up", "catching up", FindingSeverity.Warning)]
+    [InlineData("later_reason", "later reason", FindingSeverity.Warning)]
+    public void An_unhealthy_node_is_reported_and_does_not_count_as_margin(string health, string reason, FindingSeverity severity)
+    {
+        NodeAnswer[] nodes = Three();
+        nodes[2] = nodes[2] with { Health = health };
+
+        WiberFinding[] bad = Bad(nodes);
+
+        Assert.Equal(["Node", "Margin"], bad.Select(finding => finding.Check));
+        Assert.Equal(("n3", $"the node is unhealthy: {reason}", severity), (bad[0].Target, bad[0].Message, bad[0].Severity));
+    }
+
+    [Fact]
+    public void A_failing_background_job_is_reported()
+    {
+        NodeAnswer[] nodes = Three();
+        nodes[2] = nodes[2] with { Health = "ok", FailingJobs = ["archive"] };
+
+        Assert.Equal("the background job archive keeps failing", Assert.Single(Bad(nodes)).Message);
+    }
+
     [Fact]
     public void Without_a_majority_nothing_can_be_stored()
     {
@@ -340,6 +365,8 @@ public sealed class ClusterCheckTests
         LogHash = new LogHash { Index = node.Applied, Hash = node.Hash },
         Version = node.Version,
         Disk = node.Disk,
+        Health = node.Health,
+        FailingJobs = node.FailingJobs,
         CommitLatency = node.Latency,
         CertificateExpiresAt = node.CertificateExpiresAt,
         Storage = node.Storage,
@@ -366,6 +393,10 @@ public sealed class ClusterCheckTests
 
     private sealed record NodeAnswer(string Id, string Role)
     {
+        public string? Health { get; init; }
+
+        public IReadOnlyList<string>? FailingJobs { get; init; }
+
         public CommitLatency? Latency { get; init; }
 
         public string State { get; init; } = "up";

@@ -9,7 +9,7 @@ namespace Wiber.UnitTests.Replica;
 /// The replica between core and world: what it holds back until the disk is done, and how proposals end. Its output is a
 /// recorder; peers are played by hand.
 /// </summary>
-public sealed class ReplicaTests
+public sealed partial class ReplicaTests
 {
     private const int ProposalsPendingMax = 100;
 
@@ -49,6 +49,9 @@ public sealed class ReplicaTests
             SweepTicks = 1,
             ProposalsPendingMax = ProposalsPendingMax,
             FirstReadId = 1,
+            UnhealthyTicks = UnhealthyTicks,
+            IsDiskFull = () => _isDiskFull,
+            OnHandover = (target, _) => _offers.Add(target),
         };
         _replica = new Node.Replica.Replica(
             core, _output, new HybridClock(() => new ClockReading(1_800_000_000_000_000, null)), replicaOptions, _ => { });
@@ -408,6 +411,8 @@ public sealed class ReplicaTests
 
         public List<(NodeId To, RaftMessage Message)> Sent { get; } = [];
 
+        public List<SnapshotLoad> SnapshotLoads { get; } = [];
+
         public List<ApplyJob> Jobs { get; } = [];
 
         public LogIndex AppliedIndex => Jobs.Count == 0 ? LogIndex.Zero : Jobs[^1].To;
@@ -420,9 +425,7 @@ public sealed class ReplicaTests
 
         public void Load(LoadRequest request) => throw new InvalidOperationException("everything is in memory here");
 
-        public void LoadSnapshot(SnapshotLoad request)
-        {
-        }
+        public void LoadSnapshot(SnapshotLoad request) => SnapshotLoads.Add(request);
 
         public void Install(InstallJob job)
         {

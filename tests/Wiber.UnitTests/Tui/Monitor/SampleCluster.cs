@@ -81,7 +81,8 @@ internal sealed class SampleCluster
         long applied = 4_711,
         string[]? isolatedFrom = null,
         Dictionary<string, long>? matches = null,
-        NodeSlowdown? slowdown = null) => Happen(
+        NodeSlowdown? slowdown = null,
+        string? health = null) => Happen(
         new MonitorEvent.NodePolled(node, new NodeProcessState(NodeRunState.Up, 4_000 + node[1]), new NodeStatus
         {
             Node = node,
@@ -94,6 +95,7 @@ internal sealed class SampleCluster
                 ? null
                 : new CommitLatency { P50Ms = 0.914, P99Ms = 12.34, Count = 420, WindowMs = 10_000 },
             IsolatedFrom = isolatedFrom ?? [],
+            Health = health,
             Slowdown = slowdown,
             Peers = matches is null ? null : System.Text.Json.JsonSerializer.SerializeToElement(
                 matches.Select(match => new { id = match.Key, matchIndex = match.Value })),

@@ -193,6 +193,15 @@ public sealed class SteeringTests
     }
 
     [Fact]
+    public void An_unhealthy_node_has_a_reason_and_does_not_count_toward_the_majority()
+    {
+        SampleCluster cluster = SampleCluster.Running().Up("n2", "follower", 1, health: "disk_stalled").Up("n3", "follower", 1, health: "ok");
+
+        Assert.Equal("disk stalled", cluster.State.Find("n2")!.HealthReason);
+        Assert.Equal(1, cluster.State.Without("n1").Up);
+    }
+
+    [Fact]
     public void A_slowdown_from_elsewhere_is_reported_and_can_be_healed()
     {
         SampleCluster cluster = SampleCluster.Running().Up("n2", "follower", 1, slowdown: new() { LinkBitsPerSecond = 1_500_000 });

@@ -39,12 +39,23 @@ function sentence(state, roles) {
   const isCut = node => (node.status?.isolatedFrom ?? []).length > 0;
   const cutCount = state.nodes.filter((node, i) => !downRoles.includes(roles[i]) && isCut(node)).length;
   const upCount = roles.filter(role => !downRoles.includes(role)).length;
-  const spare = upCount - cutCount - (Math.floor(roles.length / 2) + 1);
+  const unhealthyCount = state.nodes.filter((node, i) => !downRoles.includes(roles[i]) && !isCut(node) && isUnhealthy(node.status)).length;
+  const connectedSpare = upCount - cutCount - (Math.floor(roles.length / 2) + 1);
+  const spare = connectedSpare - unhealthyCount;
   return upCount === 0 ? 'No node is up. Start the cluster to publish and read.'
-    : spare < 0 ? `${upCount - cutCount} of ${roles.length} nodes are connected: no majority, so publishing fails.`
+    : connectedSpare < 0 ? `${upCount - cutCount} of ${roles.length} nodes are connected: no majority, so publishing fails.`
     : state.leader === null ? 'The nodes are electing a leader.'
+    : spare < 0 ? `${state.leader} leads term ${state.term}, but no majority of the nodes is healthy.`
     : spare === 0 && roles.length > 1 ? `${state.leader} leads term ${state.term}. One more failure would lose the majority.`
     : `${state.leader} leads term ${state.term}. ${spare === 0 ? 'It is the only node.' : `The cluster tolerates ${plural(spare, 'node failure')}.`}`;
+}
+
+/**
+ * @param {{ health?: string } | null | undefined} status
+ * @returns {boolean}
+ */
+function isUnhealthy(status) {
+  return (status?.health ?? 'ok') !== 'ok';
 }
 
 function makeCard(node, index) {
@@ -119,6 +130,7 @@ function noteOf(node, role, status) {
     : cut.length > 0 ? `Isolated from ${cut.join(', ')}.`
     : status?.storage?.missingEntries > 0 ? `Fetching the archive: ${bytes(status.storage.archiveBytes + status.storage.fetchedBytes)}.`
     : status?.storage?.corruptFiles > 0 ? `Repairing ${plural(status.storage.corruptFiles, 'archive file')}.`
+    : isUnhealthy(status) ? `Unhealthy: ${status.health.replaceAll('_', ' ')}.`
     : status?.slowdown ? slowdownNote(status.slowdown)
     : missing.length > 0 ? `Not connected to ${missing.join(', ')}.`
     : role === 'leader' ? 'Handles all writes.' : status?.leader ? `Follows ${status.leader}.` : 'No leader is known.';

@@ -1,0 +1,39 @@
+using Wiber.Client.Api;
+
+namespace Wiber.Client.Diagnostics;
+
+/// <summary>Turns a node's health verdict and failing background jobs into findings.</summary>
+internal static class HealthFindings
+{
+    public static bool IsHealthy(NodeStatus node) => VerdictOf(node) == "ok";
+
+    /// <summary>Whether the node can acknowledge writes, at least after it has caught up.</summary>
+    public static bool CanWrite(NodeStatus node) => VerdictOf(node) is not ("disk_full" or "disk_stalled");
+
+    public static IEnumerable<ClusterFinding> Of(NodeStatus node, IClusterAdvice advice)
+    {
+        string verdict = VerdictOf(node);
+        string message = $"the node is unhealthy: {verdict.Replace('_', ' ')}";
+        if (!CanWrite(node))
+        {
+            string remedy = verdict == "disk_full"
+                ? "Free disk space; the node resumes automatically."
+                : "Check or replace the disk; the node resumes when its writes complete.";
+            yield return ClusterFinding.Error("Node", node.Node, message, remedy);
+        }
+        else if (!IsHealthy(node))
+        {
+            yield return ClusterFinding.Warning(
+                "Node", node.Node, message, $"The node recovers automatically; if it makes no progress: {advice.ShowLog(node.Node)}");
+        }
+
+        foreach (string job in node.FailingJobs ?? [])
+        {
+            yield return ClusterFinding.Warning(
+                "Node", node.Node, $"the background job {job} keeps failing", $"Look for JOB in the log: {advice.ShowLog(node.Node)}");
+        }
+    }
+
+    /// <summary>An older node reports only a full disk.</summary>
+    private static string VerdictOf(NodeStatus node) => node.Health ?? (node.DiskFull is true ? "disk_full" : "ok");
+}

@@ -1,0 +1,49 @@
+namespace Wiber.Node.Replica;
+
+/// <summary>Whether a node is a usable copy. If several reasons apply, the verdict is the first in this order.</summary>
+internal enum HealthVerdict
+{
+    Ok,
+
+    /// <summary>The log or the state store waits for free space.</summary>
+    DiskFull,
+
+    /// <summary>A write to the log does not complete.</summary>
+    DiskStalled,
+
+    /// <summary>The state machine can continue only from a snapshot.</summary>
+    AwaitsSnapshot,
+
+    /// <summary>A range of the archive must be fetched from other nodes.</summary>
+    LacksArchive,
+
+    /// <summary>The node has not applied the <see cref="CatchUpTarget"/>.</summary>
+    CatchingUp,
+}
+
+/// <summary>The name and the consequences of each verdict. Only <see cref="HealthVerdict.Ok"/> is ready and counts as margin.</summary>
+internal static class HealthRules
+{
+    /// <summary>The name in the status and the metrics.</summary>
+    public static string Code(this HealthVerdict verdict) => Find(verdict).Code;
+
+    /// <summary>The detail of a <c>not_ready</c> error.</summary>
+    public static string Describe(this HealthVerdict verdict) => $"this node {Find(verdict).Text}";
+
+    /// <summary>A node that cannot write would depose the leader without replacing it.</summary>
+    public static bool AcceptsLeadership(this HealthVerdict verdict) => verdict is not (HealthVerdict.DiskFull or HealthVerdict.DiskStalled);
+
+    /// <summary>Whether the node serves snapshots and backups. On a full disk it does, so that the data can move to a larger one.</summary>
+    public static bool ServesCopies(this HealthVerdict verdict) => verdict is not (HealthVerdict.DiskStalled or HealthVerdict.AwaitsSnapshot);
+
+    private static (string Code, string Text) Find(HealthVerdict verdict) => verdict switch
+    {
+        HealthVerdict.Ok => ("ok", "is healthy"),
+        HealthVerdict.DiskFull => ("disk_full", "cannot write because its disk is full"),
+        HealthVerdict.DiskStalled => ("disk_stalled", "cannot write because its disk makes no progress"),
+        HealthVerdict.AwaitsSnapshot => ("rebuilding", "is installing a snapshot from the leader"),
+        HealthVerdict.LacksArchive => ("rebuilding", "lacks archived messages and is fetching them from other nodes"),
+        HealthVerdict.CatchingUp => ("catching_up", "is catching up"),
+        _ => throw new ArgumentOutOfRangeException(nameof(verdict)),
+    };
+}

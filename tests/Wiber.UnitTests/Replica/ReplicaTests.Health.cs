@@ -1,0 +1,134 @@
+using Wiber.Node.Raft;
+using Wiber.Node.Replica;
+
+namespace Wiber.UnitTests.Replica;
+
+// The health verdict and its consequences.
+public sealed partial class ReplicaTests
+{
+    private const int UnhealthyTicks = 500;
+
+    private readonly List<NodeId> _offers = [];
+    private bool _isDiskFull;
+    private LogEntry? _lastReceived;
+
+    private HealthVerdict Verdict => _replica.Status.JudgeHealth(_output.AppliedIndex, lacksArchive: false);
+
+    [Fact]
+    public void A_new_follower_is_catching_up_even_if_it_lacks_only_one_entry()
+    {
+        ReceiveEntry(leaderCommit: 2);
+        PersistAll();
+        Assert.Equal(HealthVerdict.CatchingUp, Verdict);
+
+        ReceiveEntry(leaderCommit: 2);
+        PersistAll();
+        Assert.Equal(HealthVerdict.Ok, Verdict);
+    }
+
+    [Fact]
+    public void A_follower_may_lag_briefly()
+    {
+        ReceiveEntry(leaderCommit: 1);
+        PersistAll();
+
+        Follow(UnhealthyTicks, leaderCommit: 1_000_000);
+        Assert.Equal(HealthVerdict.Ok, Verdict);
+        Follow(1, leaderCommit: 1_000_000);
+        Assert.Equal(HealthVerdict.CatchingUp, Verdict);
+    }
+
+    [Fact]
+    public void A_follower_that_returns_from_a_partition_is_catching_up_at_once()
+    {
+        ReceiveEntry(leaderCommit: 1);
+        PersistAll();
+        for (int tick = 0; tick < 2 * UnhealthyTicks; tick++)
+        {
+            Tick();
+        }
+
+        Follow(1, leaderCommit: 2);
+
+        Assert.Equal(HealthVerdict.CatchingUp, Verdict);
+    }
+
+    [Fact]
+    public void A_follower_with_a_stalled_disk_ignores_a_transfer_until_the_write_completes()
+    {
+        ReceiveEntry(leaderCommit: 0);
+        Follow(UnhealthyTicks - 1, leaderCommit: 0);
+        Assert.Equal(HealthVerdict.Ok, Verdict);
+
+        Follow(1, leaderCommit: 0);
+        Receive(Second, new TimeoutNow(new Term(1)));
+        Assert.Equal((HealthVerdict.DiskStalled, Role.Follower), (Verdict, _replica.Role));
+
+        PersistAll();
+        Receive(Second, new TimeoutNow(new Term(1)));
+        Assert.Equal((HealthVerdict.Ok, Role.Candidate), (Verdict, _replica.Role));
+    }
+
+    [Fact]
+    public void A_leader_with_a_full_disk_asks_each_follower_and_then_backs_off()
+    {
+        BecomeLeader();
+        _isDiskFull = true;
+
+        Lead(200, _replica.Status.LastIndex);
+        Assert.Equal([Second, Third], _offers);
+        Assert.False(_replica.Status.IsTransferring);
+
+        Lead(400, _replica.Status.LastIndex);
+        Assert.Equal([Second, Third, Second, Third], _offers);
+    }
+
+    [Fact]
+    public void A_leader_with_a_stalled_disk_serves_no_snapshot()
+    {
+        BecomeLeader();
+        LogIndex match = _replica.Status.LastIndex;
+        var needsState = new AppendEntriesReply(new Term(1), true, match, LogIndex.Zero, Term.Zero, 0, NeedsState: true);
+        Propose();
+        Lead(UnhealthyTicks, match);
+
+        Receive(Third, needsState);
+        Assert.Empty(_output.SnapshotLoads);
+
+        PersistAll();
+        Lead(1, match);
+        Receive(Third, needsState);
+        Assert.NotEmpty(_output.SnapshotLoads);
+    }
+
+    private void ReceiveEntry(ulong leaderCommit)
+    {
+        LogEntry entry = Entry(_replica.Status.LastIndex.Value + 1, 1, _lastReceived?.Header.Checksum ?? 0);
+        ReceiveAppend([entry], leaderCommit);
+        _lastReceived = entry;
+    }
+
+    private void ReceiveAppend(LogEntry[] entries, ulong leaderCommit) => Receive(
+        Second,
+        new AppendEntries(new Term(1), _replica.Status.LastIndex, _lastReceived?.Term ?? Term.Zero, entries, new LogIndex(leaderCommit), 0));
+
+    private void Follow(int ticks, ulong leaderCommit)
+    {
+        for (int tick = 0; tick < ticks; tick++)
+        {
+            ReceiveAppend([], leaderCommit);
+            Tick();
+        }
+    }
+
+    /// <summary>Both followers reply at every tick. Without <paramref name="match"/>, they have the whole log.</summary>
+    private void Lead(int ticks, LogIndex? match = null)
+    {
+        for (int tick = 0; tick < ticks; tick++)
+        {
+            Acknowledge(Second, match ?? _replica.Status.LastIndex);
+            Acknowledge(Third, match ?? _replica.Status.LastIndex);
+            Tick();
+        }
+    }
+}
