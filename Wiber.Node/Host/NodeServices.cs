@@ -34,6 +34,7 @@ internal sealed class NodeServices : IAsyncDisposable
 {
     private const int TickMs = 10;
     private const int ProposalTimeoutMs = 5_000;
+    private const int HandoverMsMin = 2_000;
 
     // The core's own limits keep less under way than this, also while the disk hangs: one write for every proposal that may wait
     // for it.
@@ -409,6 +410,7 @@ internal sealed class NodeServices : IAsyncDisposable
     {
         ProposalTimeoutTicks = Ticks(ProposalTimeoutMs),
         ProposalTimeoutAfterLossTicks = Ticks(raft.ElectionTimeoutMsMax),
+        HandoverTicks = Ticks(Math.Max(HandoverMsMin, raft.ElectionTimeoutMsMax)),
         FirstReadId = (ulong)Random.Shared.NextInt64(),
     };
 

@@ -76,6 +76,9 @@ internal sealed record ReplicaStatus(
     /// <summary>The part of the verdict that the replica can see. <see cref="JudgeHealth"/> completes it.</summary>
     public HealthVerdict ReplicaHealth { get; init; }
 
+    /// <summary>Whether this follower's disk keeps it from applying entries that other nodes can serve.</summary>
+    public bool IsBlockedByDisk => Role != Role.Leader && ReplicaHealth == HealthVerdict.DiskStalled && DurableIndex < KnownCommitIndex;
+
     /// <inheritdoc cref="CatchUpTarget"/>
     public LogIndex CatchUpIndex { get; init; }
 
@@ -131,7 +134,7 @@ internal sealed record ReplicaOptions
     /// <summary>A node is unhealthy if its disk completes no write for this long, or if it lags by this long.</summary>
     public int UnhealthyTicks { get; init; } = 500;
 
-    /// <summary>The first backoff after a failed handover.</summary>
+    /// <summary>How long a leader's disk may hang while a majority's disks work; also the first backoff after a failed handover.</summary>
     public int HandoverTicks { get; init; } = 200;
 
     /// <summary>Whether the node waits for free disk space. It must not block.</summary>

@@ -338,7 +338,7 @@ internal sealed class ProposalTable(RaftCore core, ReplicaOptions options)
         }
     }
 
-    /// <summary>Ends all; the node is going down.</summary>
+    /// <summary>Ends all with an unknown outcome.</summary>
     public void Abandon()
     {
         foreach (PendingProposal pending in _byIndex.Values.Concat(_awaitingDisk))

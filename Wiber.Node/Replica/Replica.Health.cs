@@ -5,6 +5,11 @@ namespace Wiber.Node.Replica;
 // The replica's part of the health verdict. It counts ticks, so a paused or starved process does not blame its disk.
 internal sealed partial class Replica
 {
+    /// <summary>The limit on messages that wait for a write while the disk is stalled.</summary>
+    public const int HeldMessagesMax = 1_024;
+
+    private readonly HangingDiskCheck _hangingDisk;
+    private readonly SlowDiskCheck _slowDisk;
     private readonly CatchUpTarget _catchUp;
     private readonly Handover _handover;
 
@@ -12,21 +17,34 @@ internal sealed partial class Replica
     private long _stalledTicks;
 
     private HealthVerdict Health => _options.IsDiskFull() ? HealthVerdict.DiskFull
-        : _stalledTicks >= _options.UnhealthyTicks ? HealthVerdict.DiskStalled
+        : _hangingDisk.Hangs || _stalledTicks >= _options.UnhealthyTicks ? HealthVerdict.DiskStalled
         : IsBehindSnapshot ? HealthVerdict.AwaitsSnapshot
         : HealthVerdict.Ok;
+
+    /// <summary>A stalled disk alone is not a reason: if the other disks stall too, an election only adds to the pause.</summary>
+    private string? HandoverReason => Health == HealthVerdict.DiskFull || _hangingDisk.Hangs ? Health.Describe()
+        : _slowDisk.IsSlow ? "this node's disk is far slower than those of its followers"
+        : null;
 
     private void TickHealth()
     {
         _stalledTicks += _handedToDisk > _persistedSequence ? 1 : 0;
         _catchUp.Tick(_nowTick);
+        _hangingDisk.Tick(_stalledTicks);
+        _slowDisk.Tick();
+        if (_stalledTicks >= _options.UnhealthyTicks && _held.Count > HeldMessagesMax)
+        {
+            // After a new term, the reply to every heartbeat waits for the disk. Raft tolerates their loss.
+            _held.RemoveRange(0, _held.Count - HeldMessagesMax);
+        }
+
         if (LeadsBehindSnapshot && !_core.IsTransferring)
         {
             // Its log may have been needed to win the election, but it cannot serve any client.
             _core.TransferLeadership(null);
         }
 
-        _handover.Tick(_nowTick, Health == HealthVerdict.DiskFull ? Health.Describe() : null);
+        _handover.Tick(_nowTick, HandoverReason);
     }
 
     private void LoadSnapshot(SnapshotLoad load)

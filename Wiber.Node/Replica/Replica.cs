@@ -46,6 +46,8 @@ internal sealed partial class Replica
         _proposals = new ProposalTable(core, options);
         _membershipChanges = new MembershipChangeTable(core, options);
         _catchUp = new CatchUpTarget(core, options.UnhealthyTicks);
+        _hangingDisk = new HangingDiskCheck(core, options);
+        _slowDisk = new SlowDiskCheck(core, options);
         _handover = new Handover(core, options);
         _handedOver = output.AppliedIndex;
         _lastReadId = options.FirstReadId;
@@ -201,6 +203,7 @@ internal sealed partial class Replica
 
         _persistedSequence = sequence;
         _stalledTicks = 0;
+        _hangingDisk.NoteWriteCompleted();
         _core.Persisted(sequence);
         _proposals.EndDurable();
         int kept = 0;
@@ -420,6 +423,12 @@ internal sealed partial class Replica
         if (change.Role == Role.Leader)
         {
             return;
+        }
+
+        if (_hangingDisk.Hangs)
+        {
+            // This node cannot apply them, so their clients should retry at the next leader now.
+            _proposals.Abandon();
         }
 
         CommitLatency.Forget();

@@ -69,8 +69,8 @@ internal sealed class StallWatch : IAsyncDisposable
             bool isCurrent = status.Role == Role.Leader
                 || (status.Leader is not null && applied >= status.KnownCommitIndex);
             ReplicationMark mark = ReplicationMark.Of(status, applied);
-            _checksWithoutProgress = isCurrent || mark.HasAdvancedSince(_lastMark)
-                ? 0
+            _checksWithoutProgress = isCurrent || mark.HasAdvancedSince(_lastMark) ? 0
+                : status.IsBlockedByDisk ? _checksMax
                 : Math.Min(_checksWithoutProgress + failedChecks, _checksMax);
             _lastMark = mark;
             if (_checksWithoutProgress == _checksMax)

@@ -79,6 +79,8 @@ internal sealed class ReadGate(ReplicaLoop loop, Leadership leadership, Applier 
         {
             using var timeout = CancellationTokenSource.CreateLinkedTokenSource(aborted, stopping);
             timeout.CancelAfter(timeoutMs);
+            using CancellationTokenRegistration handover = loop.LeaderChanged.Register(() => CancelIfBlocked(timeout));
+            CancelIfBlocked(timeout);
             try
             {
                 LogIndex index = await read.Task.WaitAsync(timeout.Token) ?? throw new ProblemException(NotConfirmed());
@@ -93,6 +95,15 @@ internal sealed class ReadGate(ReplicaLoop loop, Leadership leadership, Applier 
                     throw new ProblemException(NotConfirmed());
                 }
             }
+        }
+    }
+
+    private void CancelIfBlocked(CancellationTokenSource timeout)
+    {
+        if (loop.Status.IsBlockedByDisk)
+        {
+            // The reader must not continue inside the callback whose registration it disposes.
+            timeout.CancelAfter(0);
         }
     }
 

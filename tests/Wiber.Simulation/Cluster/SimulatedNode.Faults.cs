@@ -28,6 +28,9 @@ internal sealed partial class SimulatedNode
     /// <summary>Nothing on the disk is corrupt or lost.</summary>
     public bool IsWhole => !IsRotten && !IsStateLost && !HasCorruptArchive && !IsReverted;
 
+    /// <summary>The time that is added to each write of the log.</summary>
+    public long WriteDelayUs { get; set; }
+
     public bool IsPaused => _world.Events.NowUs < _resumeUs;
 
     /// <summary>The machine loses its power, and with it what was not synced, in part or whole.</summary>
@@ -126,6 +129,7 @@ internal sealed partial class SimulatedNode
 
     public void HealDisk()
     {
+        WriteDelayUs = 0;
         _slowUntilUs = 0;
         _hungUntilUs = 0;
         _isFailureExpected = false;

@@ -1,4 +1,5 @@
 using Wiber.Node.Replica;
+using Wiber.Simulation.Runs;
 
 namespace Wiber.Simulation.Cluster;
 
@@ -8,11 +9,15 @@ internal sealed partial class SimulatedNode
     public bool IsHealthy => _replica!.Status is { KnowsCommitIndex: true } status
         && status.JudgeHealth(AppliedIndex, lacksArchive: false) == HealthVerdict.Ok;
 
+    public int HandoverOffers { get; private set; }
+
     private ReplicaOptions WithHealth(ReplicaOptions options) => options with
     {
-        IsDiskFull = () => _brokerStore.IsFull,
+        HandoverTicks = _world.Mutant == Mutant.LeaderIgnoresItsDisk ? 1_000_000 : options.HandoverTicks,
+        IsDiskFull = () => _brokerStore.IsFull || (_world.Mutant == Mutant.LeaderIgnoresOtherDisks && _world.Events.NowUs < _hungUntilUs),
         OnHandover = (target, reason) =>
         {
+            HandoverOffers++;
             _world.Tally.Add($"handovers: {reason}");
             _world.Trace.Line(Name, $"offers leadership to {target}: {reason}");
         },

@@ -61,7 +61,7 @@ internal sealed class SimulatedStorage(World world, SimulatedNode node, Simulate
             _isBusy = true;
             _writing.AddRange(_queue);
             _queue.Clear();
-            node.After(node.DiskDelayUs(), Work);
+            node.After(node.DiskDelayUs() + node.WriteDelayUs, Work);
         }
     }
 

@@ -279,8 +279,7 @@ internal sealed class FaultInjector(
     {
         if (IsDue(world.Plan.SlowDiskInterval))
         {
-            Note("slow disks");
-            Any().SlowDisk(world.Random.Next(8 * Second));
+            DelayDisk(Any(), world.Random.Next(8 * Second));
         }
 
         if (IsDue(world.Plan.FullDiskInterval))
@@ -295,6 +294,20 @@ internal sealed class FaultInjector(
         {
             Note("failed syncs and writes");
             failing.FailNextSync(isWrite: world.Random.Next(3) == 0);
+        }
+    }
+
+    private void DelayDisk(SimulatedNode node, int durationUs)
+    {
+        if (durationUs % 3 == 0)
+        {
+            Note("hanging disks");
+            (Leader() ?? node).HangDisk(durationUs);
+        }
+        else
+        {
+            Note("slow disks");
+            node.SlowDisk(durationUs);
         }
     }
 

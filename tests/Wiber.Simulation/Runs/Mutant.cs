@@ -214,4 +214,10 @@ public enum Mutant
 
     /// <summary>After a delivery, the leader also removes the next delayed message.</summary>
     DelayedRemovedUndelivered,
+
+    /// <summary>A leader whose disk hangs or is slow keeps leading.</summary>
+    LeaderIgnoresItsDisk,
+
+    /// <summary>A leader whose disk hangs hands over even if the other disks hang too.</summary>
+    LeaderIgnoresOtherDisks,
 }

@@ -199,6 +199,12 @@ public sealed class SimulationRun
             WaitFor(() => (members = FindMembersAtRest()) is not null, "a reverted follower at rest");
         }
 
+        if (_options.Seed % 4 == 1)
+        {
+            new DiskDrill(_world, members!).Run();
+            WaitFor(() => (members = FindMembersAtRest()) is not null, "all members at rest after the disk drill");
+        }
+
         CheckEqual(members!);
         _world.Tally.Add("terms with a leader", _checker.Leaders);
         _world.Tally.Add("entries committed", (long)_checker.Committed.Value);

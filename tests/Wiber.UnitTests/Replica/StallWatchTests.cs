@@ -18,6 +18,7 @@ public sealed class StallWatchTests : IAsyncLifetime
     private NodeId? _leader = Leader;
     private ulong _leaderCommit;
     private ulong _applied;
+    private HealthVerdict _health;
 
     public StallWatchTests() => _watch = new StallWatch(Status, () => new LogIndex(_applied), electionTimeoutMsMax: 600);
 
@@ -79,6 +80,19 @@ public sealed class StallWatchTests : IAsyncLifetime
         Assert.False(token.IsCancellationRequested);
     }
 
+    [Fact]
+    public void A_follower_with_a_stalled_disk_stalls_as_soon_as_other_nodes_are_ahead()
+    {
+        _health = HealthVerdict.DiskStalled;
+        Check(1);
+        Assert.False(_watch.IsStalled);
+
+        _leaderCommit = 1;
+        Check(1);
+
+        Assert.True(_watch.IsStalled);
+    }
+
     private void Check(int count)
     {
         for (int i = 0; i < count; i++)
@@ -92,6 +106,7 @@ public sealed class StallWatchTests : IAsyncLifetime
         var applied = new LogIndex(_applied);
         return new ReplicaStatus(Role.Follower, Term.Zero, _leader, applied, applied, applied, 0, [], Membership.Unknown, LogIndex.Zero, false)
         {
+            ReplicaHealth = _health,
             LeaderCommitIndex = new LogIndex(_leaderCommit),
         };
     }

@@ -86,6 +86,16 @@ public sealed class SimulationTests
         i => SimulationRun.Run(new SimulationOptions(firstSeed + (5 * i), Ticks, Nodes: 3, mutant)).Failure?
             .Contains(failure, StringComparison.Ordinal) == true);
 
+    /// <summary>Every fourth seed ends with a disk drill, which needs no long run before it.</summary>
+    [Theory]
+    [InlineData(Mutant.LeaderIgnoresItsDisk, "still leads with a hanging disk")]
+    [InlineData(Mutant.LeaderIgnoresItsDisk, "still leads with a slow disk")]
+    [InlineData(Mutant.LeaderIgnoresOtherDisks, "although all disks hang")]
+    public void A_bug_in_the_handover_is_found(Mutant mutant, string failure) => Assert.Contains(
+        Enumerable.Range(0, 100),
+        i => SimulationRun.Run(new SimulationOptions(1 + (4 * i), Ticks: 100, Nodes: 3, mutant)).Failure?
+            .Contains(failure, StringComparison.Ordinal) == true);
+
     /// <summary>Every third seed has transactions.</summary>
     [Theory]
     [InlineData(Mutant.AbortsNotStored, 1)]
