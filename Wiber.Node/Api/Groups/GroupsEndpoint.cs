@@ -26,9 +26,9 @@ namespace Wiber.Node.Api.Groups;
 /// </remarks>
 internal sealed class GroupsEndpoint(MessageBroker broker, Leadership leadership, LogProposer proposer, ReadGate gate)
 {
-    public Task HandleListAsync(HttpContext context)
+    public async Task HandleListAsync(HttpContext context)
     {
-        gate.RequireState();
+        await gate.RequireCompleteListAsync(context.RequestAborted);
         var caller = Caller.Of(context.Request);
         var list = new GroupList
         {
@@ -38,15 +38,20 @@ internal sealed class GroupsEndpoint(MessageBroker broker, Leadership leadership
                     .Select(GroupDocuments.Of),
             ],
         };
-        return context.Response.WriteAsJsonAsync(
+        await context.Response.WriteAsJsonAsync(
             list, WiberJsonContext.Default.GroupList, cancellationToken: context.RequestAborted);
     }
 
-    public Task HandleOneAsync(HttpContext context)
+    public async Task HandleOneAsync(HttpContext context)
     {
         string group = GroupPath.Group(context);
         gate.RequireState();
-        return WriteAsync(context, group);
+        if (broker.Groups.DescribeGroup(group) is null)
+        {
+            await gate.ConfirmAbsenceAsync(context.RequestAborted);
+        }
+
+        await WriteAsync(context, group);
     }
 
     public async Task HandleCommitAsync(HttpContext context)

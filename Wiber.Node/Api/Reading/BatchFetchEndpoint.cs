@@ -29,6 +29,11 @@ internal sealed class BatchFetchEndpoint(NodeContext node, ReadGate gate)
         BatchFetchQuery query = BatchFetchQuery.Read(context);
         node.Limits.RequireAnswerRoom();
         await gate.PassAsync(context, query.Consistency);
+        if (node.Broker.FindBounds(query.Topic, query.Partition ?? 0) is null)
+        {
+            await gate.ConfirmAbsenceAsync(context.RequestAborted);
+        }
+
         using BatchReadResult found = await ReadAsync(query, context);
         BatchReadResult result =
             KnowsNewest(context.Request) ? found : found with { Batches = [.. found.Batches.Select(batch => batch.ToText())] };

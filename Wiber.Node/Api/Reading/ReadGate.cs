@@ -45,6 +45,28 @@ internal sealed class ReadGate(ReplicaLoop loop, Leadership leadership, Applier 
     }
 
     /// <summary>
+    /// Call this if a topic, partition or group is missing, and look it up again afterward. It may be in a committed entry that
+    /// this node has not applied.
+    /// </summary>
+    /// <exception cref="ProblemException">The node is catching up.</exception>
+    public Task ConfirmAbsenceAsync(CancellationToken aborted) =>
+        loop.Status is { KnowsCommitIndex: true } status && applier.AppliedIndex >= status.KnownCommitIndex
+            ? Task.CompletedTask
+            : CatchUpAsync(aborted);
+
+    /// <summary>Call this before listing topics or groups. Without a leader, a node lists what it has, unless it has no state at all.</summary>
+    /// <exception cref="ProblemException">The node is catching up.</exception>
+    public Task RequireCompleteListAsync(CancellationToken aborted)
+    {
+        RequireState();
+        ReplicaStatus status = loop.Status;
+        LogIndex applied = applier.AppliedIndex;
+        return applied == LogIndex.Zero || (status.Leader is not null && applied < status.CatchUpIndex)
+            ? CatchUpAsync(aborted)
+            : Task.CompletedTask;
+    }
+
+    /// <summary>
     /// Waits until this node has applied everything that was acknowledged before. A node that began to lead a moment ago may not
     /// have, and must not say that something does not exist before it has looked again.
     /// </summary>
@@ -62,6 +84,16 @@ internal sealed class ReadGate(ReplicaLoop loop, Leadership leadership, Applier 
         catch (ProblemException)
         {
             return false;
+        }
+    }
+
+    private async Task CatchUpAsync(CancellationToken aborted)
+    {
+        await leadership.WaitAsync(ApiLimits.PositionTimeoutMs, aborted);
+        if (!await TryConfirmAsync(aborted))
+        {
+            throw new ProblemException(
+                Problem.NotReady($"{HealthVerdict.CatchingUp.Describe()}; retry later, or read from another node"));
         }
     }
 

@@ -78,6 +78,11 @@ internal static class StartQuery
         StartOffset start,
         OrderedCursor? ordered)
     {
+        if (broker.FindBounds(read.Topic, read.Partition ?? 0) is null)
+        {
+            await gate.ConfirmAbsenceAsync(context.RequestAborted);
+        }
+
         TopicCursor? position = start.Kind == StartKind.Offset
             ? TopicCursor.At(read.Partition ?? 0, start.Value)
             : ordered?.Reached ?? start.Cursor;

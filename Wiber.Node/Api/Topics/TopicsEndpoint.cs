@@ -33,18 +33,23 @@ namespace Wiber.Node.Api.Topics;
 internal sealed class TopicsEndpoint(
     MessageBroker broker, ReadGate gate, TopicChanges changes, AdmissionControl admission, UsageMeter usage)
 {
-    public Task HandleListAsync(HttpContext context)
+    public async Task HandleListAsync(HttpContext context)
     {
-        gate.RequireState();
-        return JsonAnswer.WriteAsync(context.Response, json => WriteAll(json, Caller.Of(context.Request)));
+        await gate.RequireCompleteListAsync(context.RequestAborted);
+        await JsonAnswer.WriteAsync(context.Response, json => WriteAll(json, Caller.Of(context.Request)));
     }
 
-    public Task HandleOneAsync(HttpContext context)
+    public async Task HandleOneAsync(HttpContext context)
     {
         string name = Query.Topic(context);
         gate.RequireState();
+        if (broker.FindConfig(name) is null)
+        {
+            await gate.ConfirmAbsenceAsync(context.RequestAborted);
+        }
+
         TopicDescription topic = broker.FindTopic(name) ?? throw new ProblemException(Problem.UnknownTopic(name));
-        return JsonAnswer.WriteAsync(context.Response, json => Write(json, topic, usage.Topics));
+        await JsonAnswer.WriteAsync(context.Response, json => Write(json, topic, usage.Topics));
     }
 
     public async Task HandleCreateAsync(HttpContext context)
