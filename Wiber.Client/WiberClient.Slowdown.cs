@@ -7,13 +7,13 @@ namespace Wiber.Client;
 public sealed partial class WiberClient
 {
     /// <summary>
-    /// Gives a node's links to its peers a delay and a rate limit, until <see cref="HealAsync"/> is called or the node restarts.
+    /// Slows a node's links to its peers, or its disk, until <see cref="HealAsync"/> is called or the node restarts.
     /// Client connections are not limited. The call replaces any previous slowdown.
     /// </summary>
     /// <param name="node">
     /// The base address of the node's client API. The node accepts this request only from its own machine.
     /// </param>
-    /// <param name="slowdown">The delay and the rate.</param>
+    /// <param name="slowdown">The delays and the rate.</param>
     /// <param name="cancellationToken">The token to cancel the operation.</param>
     /// <exception cref="WiberApiException">The request was rejected, or the node did not respond in time.</exception>
     public async Task<NodeIsolation> SlowAsync(Uri node, NodeSlowdown slowdown, CancellationToken cancellationToken = default)

@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using Wiber.Client.Text;
 
 namespace Wiber.Client.Api;
@@ -11,11 +12,19 @@ public sealed record NodeSlowdown
     /// <summary>Gets the rate limit for each direction of the node's peer traffic: 64 kbit/s to 100 Gbit/s, or 0 for none.</summary>
     public long LinkBitsPerSecond { get; init; }
 
-    /// <summary>Returns the values that are set, such as <c>100ms, 10mbit</c>.</summary>
-    public override string ToString() => (LinkDelayMs, LinkBitsPerSecond) switch
+    /// <summary>Gets the milliseconds that are added to each write to the node's log, up to 3,600,000.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public long DiskDelayMs { get; init; }
+
+    /// <summary>Returns the values that are set, such as <c>100ms, 10mbit, disk 2s</c>.</summary>
+    public override string ToString()
     {
-        (_, 0) => Quantity.Time(LinkDelayMs),
-        (0, _) => Quantity.Rate(LinkBitsPerSecond),
-        _ => $"{Quantity.Time(LinkDelayMs)}, {Quantity.Rate(LinkBitsPerSecond)}",
-    };
+        string?[] values =
+        [
+            LinkDelayMs == 0 ? null : Quantity.Time(LinkDelayMs),
+            LinkBitsPerSecond == 0 ? null : Quantity.Rate(LinkBitsPerSecond),
+            DiskDelayMs == 0 ? null : $"disk {Quantity.Time(DiskDelayMs)}",
+        ];
+        return string.Join(", ", values.OfType<string>());
+    }
 }

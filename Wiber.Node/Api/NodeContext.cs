@@ -60,6 +60,9 @@ internal sealed record NodeContext(
     /// <summary>Whether this node is a usable copy.</summary>
     public HealthVerdict Health => Loop.Status.JudgeHealth(Applier.AppliedIndex, Archiver.Status.LacksRange);
 
+    /// <inheritdoc cref="Storage.DiskDelay"/>
+    public required DiskDelay DiskDelay { get; init; }
+
     /// <summary>Runs the background jobs.</summary>
     public required JobRunner Jobs { get; init; }
 

@@ -185,6 +185,7 @@ internal sealed class NodeServices : IAsyncDisposable
             Usage = usage,
             Stall = stall,
             Jobs = _jobs,
+            DiskDelay = _storage.Delay,
             Tokens = security.Tokens is { } tokenStore
                 ? new Authenticator(tokenStore, tokenLoader, stall, admission.Audit, cluster.Raft.ElectionTimeoutMsMax)
                 : null,
@@ -298,6 +299,7 @@ internal sealed class NodeServices : IAsyncDisposable
     /// </summary>
     public async ValueTask DisposeAsync()
     {
+        _storage.Delay.Milliseconds = 0;
         await (Context.Tokens?.DisposeAsync() ?? ValueTask.CompletedTask);
         await Context.Stall.DisposeAsync();
         await _jobs.DisposeAsync();

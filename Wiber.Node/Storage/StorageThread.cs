@@ -61,6 +61,8 @@ internal sealed class StorageThread : IDisposable
         _thread.Start();
     }
 
+    public DiskDelay Delay { get; } = new();
+
     /// <summary>Batches that wait, and their bytes, without those that are being written.</summary>
     public (int Batches, long Bytes) Queued
     {
@@ -335,6 +337,7 @@ internal sealed class StorageThread : IDisposable
         SetWaiting(wait);
         try
         {
+            Delay.Wait();
             Persist(batches);
         }
         finally

@@ -7,9 +7,10 @@ using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell.Nodes;
 
-/// <summary>Slows the links of nodes on this machine to simulate a slow or distant network.</summary>
+/// <summary>Slows the links or disks of nodes on this machine to simulate distant or failing nodes.</summary>
 /// <remarks>
-/// Delays and limits the traffic between the node and its peers. Specify -Delay, -Rate or both. Client connections are not limited. A
+/// Delays and limits the traffic between the node and its peers, or delays the writes to its log. Specify at least one of -Delay, -Rate
+/// and -DiskDelay. Client connections are not limited. A leader with a slow disk hands over, and a link
 /// delay near the election timeout can cause elections. The cmdlet replaces any previous slowdown of the node, which lasts until you
 /// run Connect-WiberNode or the node restarts.
 /// </remarks>
@@ -38,10 +39,21 @@ public sealed class LimitWiberNodeCommand : NodeCommand
     [ArgumentCompleter(typeof(LinkRateCompleter))]
     public object? Rate { get; set; }
 
+    /// <summary>Specifies the time to add to each write to the log, in seconds or as a duration such as 200ms. The maximum is 1 hour.</summary>
+    [Parameter]
+    [DurationTransformation]
+    [ValidateDuration(0, 3_600_000)]
+    [ArgumentCompleter(typeof(LinkDelayCompleter))]
+    public object DiskDelay { get; set; } = TimeSpan.Zero;
+
     internal override string ActionName => $"Slow ({Slowdown})";
 
-    private NodeSlowdown Slowdown =>
-        new() { LinkDelayMs = (long)((TimeSpan)Delay).TotalMilliseconds, LinkBitsPerSecond = (long?)Rate ?? 0 };
+    private NodeSlowdown Slowdown => new()
+    {
+        LinkDelayMs = (long)((TimeSpan)Delay).TotalMilliseconds,
+        LinkBitsPerSecond = (long?)Rate ?? 0,
+        DiskDelayMs = (long)((TimeSpan)DiskDelay).TotalMilliseconds,
+    };
 
     internal override Task ActAsync(ClusterConnection connection, NodeControl control, CancellationToken cancellationToken) =>
         connection.Client.SlowAsync(control.Node.ClientUri, Slowdown, cancellationToken);

@@ -11,7 +11,7 @@ namespace Wiber.Tui.Verbs;
 internal static class IsolationVerbs
 {
     private const string JsonNote = """
-        With --json: {"node", "isolatedFrom": [ids]}, and "slowdown": {"linkDelayMs", "linkBitsPerSecond"} if the node is slowed.
+        With --json: {"node", "isolatedFrom": [ids]}, and "slowdown": {"linkDelayMs", "linkBitsPerSecond", "diskDelayMs"?} if it is slowed.
         """;
 
     public static Verb CreateCut(CommandRunner runner)
@@ -57,34 +57,43 @@ internal static class IsolationVerbs
             HelpName = "RATE",
             CustomParser = QuantityRule.Rate("--rate"),
         };
+        var disk = new Option<long?>("--disk-delay")
+        {
+            Description = "The time to add to each write to the log, up to 1h. Default: none.",
+            HelpName = "TIME",
+            CustomParser = QuantityRule.Time("--disk-delay", examples: "200ms or 1h"),
+        };
         Verb verb = Create(
             runner,
             "slow",
-            "Slow a node's links to simulate a slow or distant network.",
+            "Slow a node's links or disk to simulate a distant or failing node.",
             $"""
-            Delays and limits the traffic between the node and its peers. Client connections are not limited. A delay near the
-            election timeout can cause elections. The command replaces any previous slowdown of the node, and lasts until
+            Delays and limits the traffic between the node and its peers, or delays the writes to its log. Client connections are not
+            limited. A link delay near the election timeout can cause elections, and a leader with a slow disk hands over.
+            The command replaces any previous slowdown of the node, and lasts until
             `wiber heal` or until the node restarts. A node accepts this command only from its own machine.
             {JsonNote}
 
             Examples:
               wiber slow n1 --delay 100ms --rate 10mbit; wiber status
               wiber slow n2 --rate 500kbit
+              wiber slow n3 --disk-delay 1h    # a disk that hangs
             """,
-            [delay, rate],
+            [delay, rate, disk],
             (client, node, context) => client.SlowAsync(
                 node,
                 new NodeSlowdown
                 {
                     LinkDelayMs = context.Arguments.GetValue(delay) ?? 0,
                     LinkBitsPerSecond = context.Arguments.GetValue(rate) ?? 0,
+                    DiskDelayMs = context.Arguments.GetValue(disk) ?? 0,
                 },
                 context.CancellationToken));
         verb.Validators.Add(result =>
         {
-            if (result.GetResult(delay) is null && result.GetResult(rate) is null)
+            if (result.GetResult(delay) is null && result.GetResult(rate) is null && result.GetResult(disk) is null)
             {
-                result.AddError("specify --delay, --rate or both, such as --delay 100ms --rate 10mbit");
+                result.AddError("specify --delay, --rate or --disk-delay, such as --delay 100ms --rate 10mbit");
             }
         });
         return verb;

@@ -62,6 +62,36 @@ public sealed class SlowdownTests
         Assert.Contains("\"offset\":12,", await response.Content.ReadAsStringAsync(), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task A_leader_whose_disk_hangs_hands_over_and_is_unhealthy_until_it_is_healed()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(raft: LongTimeouts);
+        await PublishAsync(cluster, 1);
+        await cluster.WaitForCatchUpAsync();
+        string leader = await cluster.WaitForLeaderAsync();
+        Uri address = cluster.Address(leader).ClientUri;
+        using HttpClient http = cluster.CreateHttpClient();
+
+        Assert.Contains("is slowed (disk 1h)", await RunAsync(cluster, "slow", leader, "--disk-delay", "1h"));
+        await PublishAsync(cluster, 1);
+
+        await WaitForOutputAsync(cluster, "status", $"{leader} is unhealthy: disk stalled");
+        Assert.Contains("disk makes no progress", await GetAsync("/readyz"));
+        Assert.Contains("disk makes no progress", await GetAsync("/v1/backup?consistency=local"));
+        Assert.Contains("wiber_health{verdict=\"disk_stalled\"} 1", await GetAsync("/metrics"));
+
+        await cluster.Client.HealAsync(address);
+        await TestCluster.WaitUntilAsync(async () => await GetAsync("/readyz") == "ready\n", "readiness");
+        await cluster.WaitForCatchUpAsync();
+        Assert.Equal(2, (await cluster.ReadAllAsync(leader, "t")).Count);
+
+        async Task<string> GetAsync(string path)
+        {
+            using HttpResponseMessage response = await http.GetAsync(new Uri(address, path));
+            return await response.Content.ReadAsStringAsync();
+        }
+    }
+
     /// <summary>On a busy machine, a node can miss the time limit of one status request.</summary>
     private static Task WaitForOutputAsync(TestCluster cluster, string command, string pattern) => TestCluster.WaitUntilAsync(
         async () => Regex.IsMatch(await RunAsync(cluster, command), pattern), $"wiber {command} to print {pattern}");

@@ -9,7 +9,7 @@ namespace Wiber.Node.Api.Cluster;
 
 /// <summary>
 /// <c>PUT /v1/isolation</c>: cuts this node off from other nodes. <c>DELETE /v1/isolation</c>: heals it. <c>GET</c>: says whom it
-/// is cut off from. <c>PUT /v1/slowdown</c>: slows its links until it is healed. For people who break a cluster on purpose.
+/// is cut off from. <c>PUT /v1/slowdown</c>: slows its links or disk until it is healed. For people who break a cluster on purpose.
 /// </summary>
 /// <remarks>
 /// All answer with a <see cref="NodeIsolation"/>, and say the same however often they are asked. Whoever could cut nodes off from
@@ -43,15 +43,19 @@ internal sealed class IsolationEndpoint(NodeContext node, ILogger logger)
     public async Task HandleSlowAsync(HttpContext context)
     {
         RequireThisMachine(context.Connection);
-        LinkSlowdown slowdown = await SlowdownDocument.ReadAsync(context.Request);
-        Change(isolation => isolation.Slowdown = slowdown);
+        NodeSlowdown slowdown = await SlowdownDocument.ReadAsync(context.Request);
+        Change(_ => SlowdownDocument.Apply(slowdown, node));
         await AnswerAsync(context);
     }
 
     public Task HandleHealAsync(HttpContext context)
     {
         RequireThisMachine(context.Connection);
-        Change(isolation => isolation.Heal());
+        Change(isolation =>
+        {
+            isolation.Heal();
+            node.DiskDelay.Milliseconds = 0;
+        });
         return AnswerAsync(context);
     }
 
@@ -85,9 +89,9 @@ internal sealed class IsolationEndpoint(NodeContext node, ILogger logger)
     {
         PeerIsolation isolation = node.Peers.Isolation;
         string before = Describe();
-        NodeSlowdown? slowdownBefore = SlowdownDocument.Of(isolation);
+        NodeSlowdown? slowdownBefore = SlowdownDocument.Of(node);
         change(isolation);
-        if (SlowdownDocument.Of(isolation) is var slowdown && slowdown != slowdownBefore)
+        if (SlowdownDocument.Of(node) is var slowdown && slowdown != slowdownBefore)
         {
             logger.LogInformation("[{Node}] SLOWDOWN -> {State}", node.Self, slowdown?.ToString() ?? "ended");
         }
@@ -130,7 +134,7 @@ internal sealed class IsolationEndpoint(NodeContext node, ILogger logger)
         {
             Node = node.Self.Value,
             IsolatedFrom = node.IsolatedFrom,
-            Slowdown = SlowdownDocument.Of(node.Peers.Isolation),
+            Slowdown = SlowdownDocument.Of(node),
         },
         WiberJsonContext.Default.NodeIsolation,
         cancellationToken: context.RequestAborted);

@@ -113,7 +113,7 @@ internal sealed class StatusEndpoint(NodeContext node)
 
     private void WriteIsolation(Utf8JsonWriter json)
     {
-        if (SlowdownDocument.Of(node.Peers.Isolation) is { } slowdown)
+        if (SlowdownDocument.Of(node) is { } slowdown)
         {
             json.WritePropertyName("slowdown"u8);
             JsonSerializer.Serialize(json, slowdown, WiberJsonContext.Default.NodeSlowdown);

@@ -98,6 +98,9 @@ internal sealed class JsonValueGenerator(JsonNode document, NodeConfig someNode,
         // The default peer port is derived from the client port, and may belong to another program.
         "host" or "port" or "peerPort" => true,
 
+        // A slow disk would make the following requests time out.
+        "diskDelayMs" => false,
+
         // Optional in the schema, but the request needs them to succeed.
         "member" or "joinedAt" when !isRequired => episode.Recall("joinedAt", "").Length > 0 != choices.IsOdd(),
         "to" or "linkDelayMs" => !choices.IsOdd(),

@@ -224,6 +224,8 @@ public sealed class OpenApiAnswerTests(SingleNode node) : IClassFixture<SingleNo
         await CheckAsync("PUT /v1/isolation", "/v1/isolation", 400, """{"peer":["n2"]}""");
         await CheckAsync("PUT /v1/isolation", "/v1/isolation", 404, """{"peers":["n9"]}""");
         await CheckAsync("PUT /v1/slowdown", "/v1/slowdown", 400, """{}""");
+        await CheckAsync("PUT /v1/slowdown", "/v1/slowdown", 400, """{"diskDelayMs":-1}""");
+        await CheckAsync("PUT /v1/slowdown", "/v1/slowdown", 400, """{"diskDelayMs":3600001}""");
         await CheckAsync("PUT /v1/slowdown", "/v1/slowdown", 400, """{"linkDelayMs":-1}""");
         await CheckAsync("PUT /v1/slowdown", "/v1/slowdown", 400, """{"linkDelayMs":10001}""");
         await CheckAsync("PUT /v1/slowdown", "/v1/slowdown", 400, """{"linkBitsPerSecond":63999}""");

@@ -111,11 +111,11 @@ function clockText(clock) {
 }
 
 /**
- * @param {{ linkDelayMs: number, linkBitsPerSecond: number }} slowdown
+ * @param {{ linkDelayMs: number, linkBitsPerSecond: number, diskDelayMs?: number }} slowdown
  * @returns {string}
  */
-function slowdownNote({ linkDelayMs, linkBitsPerSecond }) {
-  const parts = [linkDelayMs > 0 && `${linkDelayMs} ms`, linkBitsPerSecond > 0 && `${linkBitsPerSecond / 1e6} Mbit/s`];
+function slowdownNote({ linkDelayMs, linkBitsPerSecond, diskDelayMs }) {
+  const parts = [linkDelayMs > 0 && `${linkDelayMs} ms`, linkBitsPerSecond > 0 && `${linkBitsPerSecond / 1e6} Mbit/s`, diskDelayMs && `disk ${diskDelayMs} ms`];
   return `Slowed: ${parts.filter(Boolean).join(', ')}.`;
 }
 
