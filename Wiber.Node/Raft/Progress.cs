@@ -47,6 +47,9 @@ internal sealed class Progress(NodeId id, MemberRole role, LogIndex next)
     /// <summary>The follower's state machine needs a snapshot, though its log may be fine.</summary>
     public bool NeedsState { get; set; }
 
+    /// <summary>The leadership transfers to this follower that timed out, as they do if it is unhealthy.</summary>
+    public int FailedTransfers { get; set; }
+
     /// <summary>The snapshot that is on its way to the follower, if there is one.</summary>
     public SnapshotTransfer? Transfer { get; set; }
 

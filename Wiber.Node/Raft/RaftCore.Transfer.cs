@@ -14,13 +14,13 @@ public sealed partial class RaftCore
     /// Hands leadership to a follower: brings its log up to date, then asks it to campaign at once. Given up after an election
     /// timeout in which replication has not advanced.
     /// </summary>
-    /// <param name="target">The follower, or nothing for the one that is furthest along.</param>
+    /// <param name="target">The follower, or null for the most current one among those with the fewest failed transfers.</param>
     /// <returns>Whether a transfer began.</returns>
     public bool TransferLeadership(NodeId? target)
     {
         Progress? follower = _followers
             .Where(each => each.IsVoter && !each.AwaitsDemotion && (target is null ? each.IsReplicating : each.Id == target))
-            .MaxBy(each => (each.IsActive, !each.NeedsState, each.Match));
+            .MaxBy(each => (each.IsActive, !each.NeedsState, -each.FailedTransfers, each.Match));
         if (Role != Role.Leader || follower is null)
         {
             return false;
@@ -46,6 +46,7 @@ public sealed partial class RaftCore
     {
         if (_transferTarget is not null && ++_transferTicks >= _options.ElectionTimeoutTicksMax)
         {
+            Array.Find(_followers, each => each.Id == _transferTarget)?.FailedTransfers += 1;
             _transferTarget = null;
         }
     }

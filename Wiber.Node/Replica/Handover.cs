@@ -8,7 +8,7 @@ namespace Wiber.Node.Replica;
 /// </summary>
 internal sealed class Handover(RaftCore core, ReplicaOptions options)
 {
-    private const int DoublingsMax = 8;
+    private const int DoublingsMax = 4;
 
     private readonly HashSet<NodeId> _asked = [];
     private int _doublings;

@@ -64,6 +64,19 @@ public sealed partial class ReplicaTests
     }
 
     [Fact]
+    public void A_follower_that_ignored_a_transfer_is_not_chosen_for_the_next_one()
+    {
+        BecomeLeader();
+        for (int attempt = 0; attempt < 2; attempt++)
+        {
+            Assert.True(_replica.TransferLeadership(null));
+            Lead(100);
+        }
+
+        Assert.Equal([Second, Third], _output.Sent.Where(sent => sent.Message is TimeoutNow).Select(sent => sent.To));
+    }
+
+    [Fact]
     public void The_write_of_a_probe_causes_no_further_probe()
     {
         BecomeLeader();
