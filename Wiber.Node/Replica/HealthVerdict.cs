@@ -8,7 +8,7 @@ internal enum HealthVerdict
     /// <summary>The log or the state store waits for free space.</summary>
     DiskFull,
 
-    /// <summary>A write to the log does not complete.</summary>
+    /// <summary>A write to the log does not complete, or the state store blocks the state machine.</summary>
     DiskStalled,
 
     /// <summary>The state machine can continue only from a snapshot.</summary>

@@ -16,19 +16,33 @@ internal sealed partial class Replica
     /// <summary>The ticks for which a write has been pending without any write completing.</summary>
     private long _stalledTicks;
 
+    /// <summary>The ticks for which the state machine has had entries to apply without applying any.</summary>
+    private long _unappliedTicks;
+
+    private LogIndex _lastApplied;
+
+    /// <summary>Under a heavy load, a healthy state store can delay the state machine for seconds.</summary>
+    private bool StateStoreHangs => _unappliedTicks >= 2L * _options.UnhealthyTicks;
+
+    /// <summary>If the cause of the leader's stall is shared, this node has also been stalled for a while.</summary>
+    private bool AcceptsLeadership => Health.AcceptsLeadership() && _unappliedTicks < _options.UnhealthyTicks;
+
     private HealthVerdict Health => _options.IsDiskFull() ? HealthVerdict.DiskFull
-        : _hangingDisk.Hangs || _stalledTicks >= _options.UnhealthyTicks ? HealthVerdict.DiskStalled
+        : _hangingDisk.Hangs || StateStoreHangs || _stalledTicks >= _options.UnhealthyTicks ? HealthVerdict.DiskStalled
         : IsBehindSnapshot ? HealthVerdict.AwaitsSnapshot
         : HealthVerdict.Ok;
 
     /// <summary>A stalled disk alone is not a reason: if the other disks stall too, an election only adds to the pause.</summary>
-    private string? HandoverReason => Health == HealthVerdict.DiskFull || _hangingDisk.Hangs ? Health.Describe()
+    private string? HandoverReason => Health == HealthVerdict.DiskFull || _hangingDisk.Hangs || StateStoreHangs ? Health.Describe()
         : _slowDisk.IsSlow ? "this node's disk is far slower than those of its followers"
         : null;
 
     private void TickHealth()
     {
         _stalledTicks += _handedToDisk > _persistedSequence ? 1 : 0;
+        LogIndex applied = _output.AppliedIndex;
+        bool isWaiting = applied == _lastApplied && applied < _handedOver && _installing is null && !IsBehindSnapshot;
+        (_unappliedTicks, _lastApplied) = (isWaiting ? _unappliedTicks + 1 : 0, applied);
         _catchUp.Tick(_nowTick);
         _hangingDisk.Tick(_stalledTicks);
         _slowDisk.Tick();

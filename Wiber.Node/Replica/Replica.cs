@@ -131,7 +131,7 @@ internal sealed partial class Replica
                 _clock.Observe(entry.Header.HybridTime);
             }
         }
-        else if (message is TimeoutNow && !Health.AcceptsLeadership())
+        else if (message is TimeoutNow && !AcceptsLeadership)
         {
             return;
         }

@@ -77,6 +77,38 @@ public sealed partial class ReplicaTests
     }
 
     [Fact]
+    public void A_leader_whose_state_store_hangs_hands_over()
+    {
+        BecomeLeader();
+        _output.HangsAt = _output.AppliedIndex;
+        Propose();
+        PersistAll();
+        Lead(990);
+        Assert.Empty(_offers);
+
+        Lead(15);
+        Assert.NotEmpty(_offers);
+        Assert.Equal(HealthVerdict.DiskStalled, Verdict);
+
+        _output.HangsAt = null;
+        Lead(1);
+        Assert.Equal(HealthVerdict.Ok, Verdict);
+    }
+
+    [Fact]
+    public void A_follower_whose_state_store_also_hangs_ignores_a_transfer()
+    {
+        _output.HangsAt = LogIndex.Zero;
+        ReceiveEntry(leaderCommit: 1);
+        PersistAll();
+        Follow(600, leaderCommit: 1);
+
+        Receive(Second, new TimeoutNow(new Term(1)));
+
+        Assert.Equal(Role.Follower, _replica.Role);
+    }
+
+    [Fact]
     public void The_write_of_a_probe_causes_no_further_probe()
     {
         BecomeLeader();

@@ -415,7 +415,9 @@ public sealed partial class ReplicaTests
 
         public List<ApplyJob> Jobs { get; } = [];
 
-        public LogIndex AppliedIndex => Jobs.Count == 0 ? LogIndex.Zero : Jobs[^1].To;
+        public LogIndex? HangsAt { get; set; }
+
+        public LogIndex AppliedIndex => HangsAt ?? (Jobs.Count == 0 ? LogIndex.Zero : Jobs[^1].To);
 
         public void Persist(PersistBatch batch) => Writes.Add(batch);
 
