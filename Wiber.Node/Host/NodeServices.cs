@@ -112,7 +112,7 @@ internal sealed class NodeServices : IAsyncDisposable
         var output = new NodeOutput(log, _snapshots, Applier, Peers, _roles, _logger, onFatal);
         var synchronized = new SynchronizedClock(clockSource, new DriftLimit(cluster.Clock.DriftPpmMax));
         HybridClock clock = Recovery.CreateClock(log, synchronized.Read);
-        Clocks = CreateClocks(cluster, self, synchronized, clock, addresses, onFatal);
+        Clocks = CreateClocks(cluster, self, synchronized, clock, addresses);
         PersistentState state = Recovery.TakeState(log, broker, restoredTo);
         var delaySignal = new JobSignal();
         var delays = new DelayedDelivery(synchronized.Read, delaySignal.Set);
@@ -231,7 +231,9 @@ internal sealed class NodeServices : IAsyncDisposable
         _jobs.Add([transactions]);
         _jobs.Add([new VersionRaiser(broker, () => Loop.Status, () => VersionRaiser.AllowedBy(Peers.CommonVersion), _logger)]);
         _jobs.Add([new DelayedDeliveryJob(broker, () => Loop.Status, delays, budget, _logger)], delaySignal);
-        _founder = new Founder(cluster, self, state.RestoredTo, Loop, Peers, PeerClient, _logger, onFatal);
+        _founder = new Founder(cluster, self, state.RestoredTo, Loop, Peers, PeerClient, _logger);
+        _jobs.Add([_founder], _founder.Signal);
+        _jobs.Add([Clocks], Clocks.Signal);
     }
 
     public ReplicaLoop Loop { get; }
@@ -286,9 +288,7 @@ internal sealed class NodeServices : IAsyncDisposable
             _log.LastIndex, _log.Recovered.State.HardState.Term, Applier.AppliedIndex, _log.TornBytes);
         Loop.Start();
         Peers.Start();
-        Clocks.Start();
         Context.Disk.Update(Environment.TickCount64);
-        _founder.Start();
         _jobs.Start();
         Context.Stall.Start();
         Context.Tokens?.Start(Context.OnFatal);
@@ -388,8 +388,7 @@ internal sealed class NodeServices : IAsyncDisposable
         NodeId self,
         SynchronizedClock clock,
         HybridClock times,
-        NodeAddresses addresses,
-        Action<Exception> onFatal)
+        NodeAddresses addresses)
     {
         var options = new DisciplineOptions
         {
@@ -405,7 +404,7 @@ internal sealed class NodeServices : IAsyncDisposable
             Peers,
             new ClockPeers(addresses, PeerClient, clock.Source),
             new NtpCheck(cluster.Clock.NtpServers, clock, _logger));
-        return new ClockSynchronizer(parts, new ClockLog(self.Value, _logger), onFatal);
+        return new ClockSynchronizer(parts, new ClockLog(self.Value, _logger));
     }
 
     private static ReplicaOptions CreateReplicaOptions(Wiber.Client.Configuration.RaftOptions raft) => new()

@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using System.Threading.Channels;
 using Wiber.Node.Clock;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
@@ -10,18 +9,17 @@ namespace Wiber.Node.Jobs;
 /// Keeps a node's clock in step with the cluster's: measures the other nodes' clocks in rounds, and lets
 /// <see cref="ClockDiscipline"/> decide. It runs beside the replica's loop, which never waits for it.
 /// </summary>
-internal sealed class ClockSynchronizer : IAsyncDisposable
+internal sealed class ClockSynchronizer : IJob, IAsyncDisposable
 {
     private const long WallJumpUsMin = 10_000;
     private const long SearchIntervalUs = 250_000;
     private const long SettlingIntervalUs = 2_000_000;
     private const long SettledLookIntervalUs = 1_000_000;
-    private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(250);
+    private const int LookIntervalMs = 250;
 
     private readonly ulong _epoch = RandomNumber.Next();
-    private readonly Channel<bool> _wake = Channel.CreateBounded<bool>(
-        new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
     private readonly CancellationTokenSource _stop = new();
+    private readonly JobRequests _round = new();
 
     // Of what the rounds, the looks and those who ask share.
     private readonly Lock _sync = new();
@@ -34,7 +32,6 @@ internal sealed class ClockSynchronizer : IAsyncDisposable
     private readonly PeerNetwork _network;
     private readonly ClockPeers _peers;
     private readonly NtpCheck _ntp;
-    private readonly Action<Exception> _onFatal;
 
     // Replaced as a whole by the replica's loop, which must not wait.
     private volatile StrongBox<RoleChange>? _role;
@@ -45,10 +42,8 @@ internal sealed class ClockSynchronizer : IAsyncDisposable
     private long? _roundBeganUs;
     private bool _isRoundDue = true;
     private bool _isSettled;
-    private Task _round = Task.CompletedTask;
-    private Task _run = Task.CompletedTask;
 
-    public ClockSynchronizer(ClockSynchronizerParts parts, ClockLog log, Action<Exception> onFatal)
+    public ClockSynchronizer(ClockSynchronizerParts parts, ClockLog log)
     {
         Clock = parts.Clock;
         _self = parts.Self;
@@ -60,10 +55,15 @@ internal sealed class ClockSynchronizer : IAsyncDisposable
         _skewUsMax = parts.Options.SkewUsMax;
         _discipline = new ClockDiscipline(parts.Self.Value, parts.Clock, parts.Options);
         _log = log;
-        _onFatal = onFatal;
     }
 
     public SynchronizedClock Clock { get; }
+
+    public JobSignal Signal { get; } = new();
+
+    public string Name => "clock";
+
+    public int IntervalMs { get; private set; }
 
     /// <summary>The clock and what it rests on, as of now.</summary>
     public ClockStatus Status
@@ -82,13 +82,23 @@ internal sealed class ClockSynchronizer : IAsyncDisposable
     /// <summary>What this node says of its clocks at a moment.</summary>
     public ClockAnnouncement Announce(ClockMoment now) => ClockAnnouncement.Of(_epoch, now, Clock.Setting, Clock.Drift);
 
-    public void Start() => _run = Task.Run(RunAsync);
+    public IEnumerable<ProposalBatch> Run(long nowMs)
+    {
+        bool isDue = Look();
+        IntervalMs = _isSettled ? (int)(Math.Min(SettledLookIntervalUs, _intervalUs) / 1_000) : LookIntervalMs;
+        if (_round.IsIdle() && isDue)
+        {
+            _round.Start(RunRoundAsync());
+        }
+
+        return [];
+    }
 
     /// <summary>Hears of elections. Called by the replica's loop, and returns at once.</summary>
     public void NoteRole(RoleChange change)
     {
         _role = new StrongBox<RoleChange>(change);
-        _wake.Writer.TryWrite(true);
+        Signal.Set();
     }
 
     /// <summary>Measures all clocks now and returns what came of it; all who ask before it begins get the same round.</summary>
@@ -101,62 +111,20 @@ internal sealed class ClockSynchronizer : IAsyncDisposable
             done = _requested.Task;
         }
 
-        _wake.Writer.TryWrite(true);
+        Signal.Set();
         return done.WaitAsync(cancellationToken);
     }
 
     public async ValueTask DisposeAsync()
     {
         await _stop.CancelAsync();
-        await _run;
-        await _round;
+        await _round.DrainAsync();
         lock (_sync)
         {
             _requested?.TrySetCanceled();
         }
 
         _stop.Dispose();
-    }
-
-    private async Task RunAsync()
-    {
-        try
-        {
-            while (true)
-            {
-                if (Look() && _round.IsCompleted)
-                {
-                    _round = RunRoundAsync();
-                }
-
-                await WaitAsync();
-            }
-        }
-        catch (OperationCanceledException) when (_stop.IsCancellationRequested)
-        {
-            // The node stops.
-        }
-        catch (InvariantException exception)
-        {
-            _onFatal(exception);
-        }
-    }
-
-    /// <summary>Waits for the next look, or until there is a reason for one at once.</summary>
-    private async Task WaitAsync()
-    {
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
-        timeout.CancelAfter(_isSettled
-            ? TimeSpan.FromMicroseconds(Math.Min(SettledLookIntervalUs, _intervalUs))
-            : LookInterval);
-        try
-        {
-            await _wake.Reader.ReadAsync(timeout.Token);
-        }
-        catch (OperationCanceledException) when (!_stop.IsCancellationRequested)
-        {
-            // Time for a look.
-        }
     }
 
     /// <summary>Decides on what is known, and returns whether it is time to measure.</summary>
@@ -261,10 +229,10 @@ internal sealed class ClockSynchronizer : IAsyncDisposable
         {
             requested?.TrySetCanceled();
         }
-        catch (InvariantException exception)
+        catch (Exception exception)
         {
             requested?.TrySetException(exception);
-            _onFatal(exception);
+            throw;
         }
     }
 

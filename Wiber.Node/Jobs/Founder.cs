@@ -12,12 +12,13 @@ namespace Wiber.Node.Jobs;
 /// waits, as <see cref="FoundingRule"/> says. A member that hears of no leader for long asks too: it may have been removed while
 /// it was away, and nobody else tells it.
 /// </summary>
-internal sealed class Founder : IAsyncDisposable
+internal sealed class Founder : IJob, IAsyncDisposable
 {
-    private static readonly TimeSpan PollMin = TimeSpan.FromMilliseconds(10);
-    private static readonly TimeSpan PollMax = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan SettledPoll = TimeSpan.FromMilliseconds(500);
-    private static readonly TimeSpan LeaderlessPatience = TimeSpan.FromSeconds(5);
+    private const int PollMsMin = 10;
+    private const int PollMsMax = 1_000;
+    private const int SettledPollMs = 500;
+    private const int LeaderlessMsMax = 5_000;
+
     private static readonly TimeSpan ConnectPatience = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan ConnectPoll = TimeSpan.FromMilliseconds(5);
 
@@ -29,11 +30,11 @@ internal sealed class Founder : IAsyncDisposable
     private readonly PeerNetwork _network;
     private readonly PeerClient _peers;
     private readonly ILogger _logger;
-    private readonly Action<Exception> _onFatal;
+    private readonly JobRequests _attempt = new();
 
-    private Task _run = Task.CompletedTask;
     private string? _lastLine;
-    private long _lastLed;
+    private bool _hasChanged;
+    private long? _leaderSeenMs;
 
     public Founder(
         ClusterConfig cluster,
@@ -42,8 +43,7 @@ internal sealed class Founder : IAsyncDisposable
         ReplicaLoop loop,
         PeerNetwork network,
         PeerClient peers,
-        ILogger logger,
-        Action<Exception> onFatal)
+        ILogger logger)
     {
         _cluster = cluster;
         _self = self;
@@ -52,57 +52,63 @@ internal sealed class Founder : IAsyncDisposable
         _network = network;
         _peers = peers;
         _logger = logger;
-        _onFatal = onFatal;
     }
 
-    public void Start()
+    public JobSignal Signal { get; } = new();
+
+    public string Name => "bootstrap";
+
+    public int IntervalMs { get; private set; }
+
+    public IEnumerable<ProposalBatch> Run(long nowMs)
     {
-        _lastLed = Stopwatch.GetTimestamp();
-        _run = Task.Run(RunAsync);
+        // The interval backs off until the decision changes.
+        bool hasChanged = Interlocked.Exchange(ref _hasChanged, false);
+        IntervalMs = hasChanged ? PollMsMin : Math.Clamp(IntervalMs * 3 / 2, PollMsMin, PollMsMax);
+        if (hasChanged || !_attempt.IsIdle())
+        {
+            return [];
+        }
+
+        if (HasPlace(nowMs))
+        {
+            IntervalMs = SettledPollMs;
+            return [];
+        }
+
+        _attempt.Start(AttemptAsync());
+        return [];
     }
 
     public async ValueTask DisposeAsync()
     {
         await _stop.CancelAsync();
-        await _run;
+        await _attempt.DrainAsync();
         _stop.Dispose();
     }
 
-    private async Task RunAsync()
+    private async Task AttemptAsync()
     {
         try
         {
-            TimeSpan pause = PollMin;
-            while (true)
-            {
-                string? before = _lastLine;
-                bool isSettled = HasPlace() || await ActAsync(await AskAllAsync()) is FoundingStep.Settled;
-                pause = isSettled ? SettledPoll
-                    : _lastLine != before ? PollMin
-                    : TimeSpan.FromTicks(Math.Min(pause.Ticks * 3 / 2, PollMax.Ticks));
-                await Task.Delay(pause, _stop.Token);
-            }
+            await ActAsync(await AskAllAsync());
         }
-        catch (Exception exception) when (exception is OperationCanceledException or ChannelClosedException)
+        catch (ChannelClosedException)
         {
-            // The node stops.
-        }
-        catch (InvariantException exception)
-        {
-            _onFatal(exception);
+            // The node is stopping.
         }
     }
 
     /// <summary>A member of a group that has had a leader not long ago.</summary>
-    private bool HasPlace()
+    private bool HasPlace(long nowMs)
     {
         ReplicaStatus status = _loop.Status;
-        if (status.Leader is not null)
+        if (status.Leader is not null || _leaderSeenMs is null)
         {
-            _lastLed = Stopwatch.GetTimestamp();
+            _leaderSeenMs = nowMs;
         }
 
-        return status.Membership.Find(_self) is not null && Stopwatch.GetElapsedTime(_lastLed) < LeaderlessPatience;
+        return status.Membership.Find(_self) is not null && nowMs - _leaderSeenMs < LeaderlessMsMax;
     }
 
     private async Task<Dictionary<string, PeerIdentity>> AskAllAsync()
@@ -125,7 +131,7 @@ internal sealed class Founder : IAsyncDisposable
         }
     }
 
-    private async Task<FoundingStep> ActAsync(Dictionary<string, PeerIdentity> answers)
+    private async Task ActAsync(Dictionary<string, PeerIdentity> answers)
     {
         ReplicaStatus status = _loop.Status;
         FoundingStep step = _rule.Decide(new PlacedMembership(status.MembershipIndex, status.Membership), answers);
@@ -141,8 +147,6 @@ internal sealed class Founder : IAsyncDisposable
                 await JoinAsync(join.Leader);
                 break;
         }
-
-        return step;
     }
 
     /// <summary>
@@ -183,6 +187,8 @@ internal sealed class Founder : IAsyncDisposable
         if (line != _lastLine)
         {
             _lastLine = line;
+            _hasChanged = true;
+            Signal.Set();
             _logger.LogInformation("[{Node}] {Line}", _self, line);
         }
     }

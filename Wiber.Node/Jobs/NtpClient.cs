@@ -36,7 +36,7 @@ internal sealed class NtpClient(NtpServer server, IClockSource clock)
         {
             Latest = new NtpMeasurement { Server = server.ToString(), Problem = "no response within one second" };
         }
-        catch (SocketException exception)
+        catch (Exception exception) when (exception is SocketException or ArgumentException)
         {
             Latest = new NtpMeasurement { Server = server.ToString(), Problem = exception.Message };
         }
@@ -45,8 +45,9 @@ internal sealed class NtpClient(NtpServer server, IClockSource clock)
     private async Task<NtpMeasurement> ExchangeAsync(CancellationToken cancellationToken)
     {
         IPAddress[] addresses = await Dns.GetHostAddressesAsync(server.Host, cancellationToken);
-        using var socket = new UdpClient(addresses[0].AddressFamily);
-        await socket.Client.ConnectAsync(addresses[0], server.Port, cancellationToken);
+        IPAddress address = addresses.FirstOrDefault() ?? throw new SocketException((int)SocketError.HostNotFound);
+        using var socket = new UdpClient(address.AddressFamily);
+        await socket.Client.ConnectAsync(address, server.Port, cancellationToken);
         byte[] question = new byte[NtpAnswer.PacketBytes];
         ulong cookie = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)));
         NtpAnswer.WriteQuestion(question, cookie);
