@@ -17,6 +17,12 @@ public sealed partial class WiberClient
 
     private const int MisroutedAttemptsMax = 8;
 
+    private static readonly TimeSpan CommandTimeoutMin = TimeSpan.FromSeconds(4);
+
+    /// <summary>A status table can omit a busy node, but a command for that node must wait for it.</summary>
+    private TimeSpan CommandTimeout =>
+        _options.StatusTimeout > TimeSpan.Zero && _options.StatusTimeout < CommandTimeoutMin ? CommandTimeoutMin : _options.StatusTimeout;
+
     /// <summary>Gets the status of one node, without failover.</summary>
     /// <param name="node">The base address of the node's client API.</param>
     /// <param name="cancellationToken">The token to cancel the operation.</param>
@@ -27,13 +33,20 @@ public sealed partial class WiberClient
         return AskOneAsync(node, request, WiberJsonContext.Default.NodeStatus, cancellationToken);
     }
 
+    /// <summary>Gets the status of one node with a longer timeout, for a command that fails without it.</summary>
+    internal Task<NodeStatus> RequireStatusAsync(Uri node, CancellationToken cancellationToken)
+    {
+        ApiRequest request = Get("/v1/status", TimeSpan.Zero) with { AttemptTimeout = CommandTimeout };
+        return AskOneAsync(node, request, WiberJsonContext.Default.NodeStatus, cancellationToken);
+    }
+
     /// <summary>Makes a node reread its cluster.toml and apply the settings that do not require a restart.</summary>
     /// <param name="node">The base address of the node's client API.</param>
     /// <param name="cancellationToken">The token to cancel the operation. The node might still reload.</param>
     /// <exception cref="WiberApiException">The file is invalid, or the node did not respond in time.</exception>
     public Task<ReloadAnswer> ReloadAsync(Uri node, CancellationToken cancellationToken = default)
     {
-        ApiRequest request = Change(HttpMethod.Post, "/v1/reload", default) with { AttemptTimeout = _options.StatusTimeout };
+        ApiRequest request = Change(HttpMethod.Post, "/v1/reload", default) with { AttemptTimeout = CommandTimeout };
         return AskOneAsync(node, request, WiberJsonContext.Default.ReloadAnswer, cancellationToken);
     }
 

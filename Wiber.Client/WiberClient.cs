@@ -226,7 +226,7 @@ public sealed record WiberClientOptions
 
     /// <summary>
     /// Gets how long each node may take to respond to a status request. Name resolution does not count, and a new connection
-    /// adds up to 2 seconds. The default is 1 second.
+    /// adds up to 2 seconds. The default is 1 second. A reload, and the check before a remote stop, wait at least 4 seconds.
     /// </summary>
     public TimeSpan StatusTimeout { get; init; } = TimeSpan.FromSeconds(1);
 

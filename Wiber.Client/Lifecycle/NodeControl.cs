@@ -173,7 +173,7 @@ public sealed class NodeControl(
 
         try
         {
-            NodeStatus status = await connect().GetStatusAsync(node.ClientUri, cancellationToken).ConfigureAwait(false);
+            NodeStatus status = await connect().RequireStatusAsync(node.ClientUri, cancellationToken).ConfigureAwait(false);
             bool isOwn = status.Node == node.Id && (status.Cluster ?? config.Name) == config.Name;
             return isOwn || BelongsHere
                 ? isOwn

@@ -8,6 +8,7 @@ using Wiber.Client.Processes;
 using Wiber.Client.Security;
 using Wiber.UnitTests.Api.OpenApi;
 using Wiber.UnitTests.Api.Security;
+using Wiber.UnitTests.Client.Failover;
 using Wiber.UnitTests.Tui;
 
 namespace Wiber.UnitTests.Client.Lifecycle;
@@ -62,6 +63,24 @@ public sealed class RemoteControlTests(GuardedNode guarded, SingleNode open)
 
         Assert.True(run.ExitCode == exitCode, run.ToString());
         Assert.Contains(text, run.Output + run.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_command_waits_longer_for_a_busy_node_than_a_status_does()
+    {
+        await using FakeApiNode busy = await FakeApiNode.StartAsync(async (context, _) =>
+        {
+            await Task.Delay(100);
+            await FakeApiNode.JsonAsync(context, """{"node":"n1","role":"leader","term":1}""");
+        });
+        using var client = new WiberClient([busy.Uri], new WiberClientOptions { StatusTimeout = TimeSpan.FromMilliseconds(10) });
+        string folder = Path.Combine(open.Context.Node.DataDirectory, "copy");
+        NodeConfig node = open.Context.Node with { Port = busy.Uri.Port, DataDirectory = folder };
+
+        NodeControlException error =
+            await Assert.ThrowsAsync<NodeControlException>(() => new NodeControl(open.Context.Cluster, node, () => client).KillAsync());
+
+        Assert.Contains("has no process in", error.Message, StringComparison.Ordinal);
     }
 
     [Fact]
