@@ -26,26 +26,13 @@ internal sealed partial class MessageBroker
             ? string.Create(CultureInfo.InvariantCulture, $"{MessageId.ToString(message, index, position)}-{timestampUs:x}")
             : MessageId.ToString(message, index, position);
 
-    /// <summary>
-    /// Whether a waiting message was already delivered with the id that it had before
-    /// <see cref="ClusterFeature.TimestampedDelayedIds"/>. A mirrored message can have the same id, but has more headers.
-    /// </summary>
-    public bool WasDeliveredAs(string shortId, StoredMessage waiting, string target, int senderHeaders)
-    {
-        // A history that has an epoch had the feature from its start.
-        if ((History.FirstEpoch != 0 && waiting.Entry.Index > _state.Horizon.RaisedAt)
-            || _state.Topics.Find(target) is not { } topic
-            || FindId(topic.Number, Encoding.UTF8.GetBytes(shortId)) is not { } place
-            || FindMessage(target, place.Partition, place.Offset) is not { } found)
-        {
-            return false;
-        }
+    /// <summary>Whether an entry can date from a cluster version without histories, whose first epoch is 0.</summary>
+    public bool MayPredateHistories(LogIndex index) => History.FirstEpoch == 0 || index <= _state.Horizon.RaisedAt;
 
-        MessageView delivered = found.Open();
-        return found.Entry.Index > waiting.Entry.Index
-            && delivered.Headers.ToArray().Length == senderHeaders
-            && delivered.Payload.SequenceEqual(waiting.Open().Payload);
-    }
+    public StoredMessage? FindMessageById(string topic, string id) =>
+        _state.Topics.Find(topic) is { } found && FindId(found.Number, Encoding.UTF8.GetBytes(id)) is { } place
+            ? FindMessage(topic, place.Partition, place.Offset)
+            : null;
 
     /// <summary>
     /// Whether the topic that a delayed message was sent to was deleted. A topic that was created after the message is another

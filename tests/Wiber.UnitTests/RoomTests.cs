@@ -73,7 +73,7 @@ public sealed partial class RoomTests
     [InlineData("Compatibility", "NodeWebServer")]
     [InlineData(
         "Legacy",
-        "BrokerCommand CommandApplier DelayedDeliveryJob MessageBroker PartitionState RetentionParts "
+        "BrokerCommand CommandApplier DelaySchedule DelayedDeliveryJob DeliveryRound MessageBroker PartitionState RetentionParts "
         + "SqliteIdReader SqliteIdWriter TrimApplier")]
     public void Only_the_listed_types_use_code_that_is_kept_for_compatibility(string folder, string users)
     {

@@ -1,8 +1,7 @@
 using Wiber.Client.Api;
-using Wiber.Client.Messages;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Reading;
-using Wiber.Node.Raft;
+using Wiber.Node.Jobs.Legacy;
 using TopicDescription = Wiber.Node.Broker.Topics.TopicDescription;
 
 namespace Wiber.Node.Jobs.Delays;
@@ -20,12 +19,10 @@ internal sealed class DelaySchedule(MessageBroker broker)
     private const int GoneMax = 10_000;
 
     private readonly PriorityQueue<long, (long DueUs, long Offset)> _places = new();
-
-    /// <summary>The offsets, by id, of the copies in the last entry that has any.</summary>
-    private readonly Dictionary<string, long> _copies = [];
-    private LogIndex _copiedAt;
     private int? _topicNumber;
     private long _nextOffset;
+
+    public ShortDelayedIds ShortIds { get; } = new(broker);
 
     /// <summary>When the next one is due, microseconds since 1970; nothing if none waits.</summary>
     public long? NextDueUs => _places.TryPeek(out _, out (long DueUs, long) first) ? first.DueUs : null;
@@ -54,7 +51,7 @@ internal sealed class DelaySchedule(MessageBroker broker)
                 {
                     long dueUs = (planned.Time.UtcTicks - DateTime.UnixEpoch.Ticks) / TimeSpan.TicksPerMicrosecond;
                     Put(new DuePlace(stored.Offset, dueUs));
-                    NoteCopy(stored, planned.Id);
+                    ShortIds.NoteCopy(stored, planned.Id);
                 }
             }
 
@@ -81,29 +78,6 @@ internal sealed class DelaySchedule(MessageBroker broker)
         bool isDue = _places.TryPeek(out _, out (long DueUs, long Offset) first) && first.DueUs <= nowUs;
         place = isDue ? new DuePlace(first.Offset, first.DueUs) : default;
         return isDue && _places.TryDequeue(out _, out _);
-    }
-
-    /// <summary>Whether a <see cref="Legacy.DelayRenewal"/> copied a message under this id, and failed to remove it.</summary>
-    public bool HasCopy(string id, StoredMessage original) =>
-        _copies.TryGetValue(id, out long offset)
-        && broker.FindMessage(PlannedDelivery.WaitingTopic, 0, offset) is { } copy
-        && copy.Open().Payload.SequenceEqual(original.Open().Payload);
-
-    /// <summary>Each renewal starts at the front of the topic, so the last one covers all originals that are left.</summary>
-    private void NoteCopy(StoredMessage stored, string? id)
-    {
-        if (!DefaultMessageId.IsMatch(id))
-        {
-            return;
-        }
-
-        if (_copiedAt != stored.Entry.Index)
-        {
-            _copiedAt = stored.Entry.Index;
-            _copies.Clear();
-        }
-
-        _copies[id] = stored.Offset;
     }
 
     private void RemoveGone(int topicNumber, long firstOffset)

@@ -1,7 +1,6 @@
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Raft;
 using TopicDescription = Wiber.Node.Broker.Topics.TopicDescription;
@@ -73,23 +72,11 @@ internal sealed class DeliveryRound(MessageBroker broker, DelaySchedule schedule
         }
 
         headers.RemoveRange(senderHeaders, headers.Count - senderHeaders);
-        string id = planned.Id ?? ChooseId(stored, message, topic.Name, senderHeaders);
+        string id = planned.Id ?? schedule.ShortIds.Choose(stored, message, topic.Name, senderHeaders);
         DeliveryPart part = FindPart(topic, planned.Partition, message, place.Offset);
         bool isAdded = message.Payload.Length <= topic.Config.MessageBytesMax
             && part.Batch.TryAdd(StoredContent.With(message, id, headers.ToArray()), out _);
         (isAdded ? part.Places : TooLarge).Add(place);
-    }
-
-    /// <summary>
-    /// Generated ids change with the cluster version. A message keeps its earlier id if a delivery or a copy has already used it.
-    /// </summary>
-    private string ChooseId(StoredMessage stored, in MessageView message, string topic, int senderHeaders)
-    {
-        string shortId = MessageId.ToString(message, stored.Entry.Index, stored.Position);
-        string id = broker.GenerateDelayedId(message, stored.Entry.Index, stored.Position, stored.TimestampUs);
-        return id != shortId && (schedule.HasCopy(shortId, stored) || broker.WasDeliveredAs(shortId, stored, topic, senderHeaders))
-            ? shortId
-            : id;
     }
 
     private StoredMessage? Find(long offset)
