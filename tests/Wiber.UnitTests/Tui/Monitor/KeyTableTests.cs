@@ -31,7 +31,7 @@ public sealed class KeyTableTests
     public void The_help_and_the_documentation_have_every_row()
     {
         string help = string.Join('\n', new HelpPage(IsReadOnly: false).Lines(80));
-        string document = File.ReadAllText(Path.Combine(Root(), "docs", "guides", "monitor.md"));
+        string document = File.ReadAllText(Path.Combine(Root(), "docs", "reference", "monitor.md"));
         Assert.All(KeyTable.All, binding =>
         {
             Assert.Contains(binding.Help, help, StringComparison.Ordinal);
