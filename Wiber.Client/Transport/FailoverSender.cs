@@ -190,8 +190,8 @@ internal sealed class FailoverSender(
     /// <summary>Sends a request once, and abandons it if its node goes silent while there are others to try.</summary>
     private async Task<Attempt> TryWatchedAsync(ApiRequest request, Uri node, CancellationToken cancellationToken)
     {
-        bool isOnlyNode = directory.Nodes is [var only] && only == node;
-        using AttemptWatch? watch = probe is null || isOnlyNode ? null : new AttemptWatch(probe, node, request.Wait, cancellationToken);
+        using AttemptWatch? watch =
+            probe?.HasAlternative(node) == true ? new AttemptWatch(probe, node, request.Wait, cancellationToken) : null;
         return await exchange.TryAsync(request, node, watch?.Token ?? cancellationToken).ConfigureAwait(false);
     }
 

@@ -41,6 +41,9 @@ internal sealed class LivenessProbe(NodeDirectory directory, NodeExchange exchan
 
     private readonly Dictionary<(Uri Node, int Round), Task<bool>> _checks = [];
 
+    /// <summary>Whether a request could move to another node, without which a check is of no use.</summary>
+    public bool HasAlternative(Uri node) => directory.Nodes is not [var only] || only != node;
+
     /// <summary>How long a request may be in flight before its node is checked.</summary>
     /// <param name="node">The node.</param>
     /// <param name="wait">How long the request allows the node to delay its response.</param>

@@ -44,6 +44,7 @@ internal sealed class PublishConnection : IDisposable
     private readonly BlockingStream _socket;
     private readonly Uri _node;
     private readonly RequestProgress _progress;
+    private readonly ConnectionWatch _liveness;
     private readonly Timer _watch;
     private readonly byte[] _input = new byte[AnswerBytesMax];
     private ArrayBufferWriter<byte> _next = new();
@@ -71,6 +72,7 @@ internal sealed class PublishConnection : IDisposable
         _stream = stream;
         _socket = socket;
         _node = node;
+        _liveness = new ConnectionWatch(node);
         _watch = new Timer(static connection => ((PublishConnection)connection!).Watch(), this, Timeout.Infinite, Timeout.Infinite);
         StartReading();
     }
@@ -340,6 +342,7 @@ internal sealed class PublishConnection : IDisposable
         }
 
         var late = new List<PendingMessage>();
+        bool isSilent;
         lock (_gate)
         {
             PollProgress(now);
@@ -352,6 +355,12 @@ internal sealed class PublishConnection : IDisposable
                 }
             }
 
+            isSilent = _liveness.IsSilent;
+            if (_pending.Count == 0)
+            {
+                _liveness.Stop();
+            }
+
             _idleWatches = _pending.Count > 0 ? 0 : _idleWatches + 1;
             if (_idleWatches >= IdleWatchesMax && _broken is null)
             {
@@ -361,7 +370,11 @@ internal sealed class PublishConnection : IDisposable
         }
 
         late.ForEach(GiveUp);
-        if (late.Count > 0 && now - Volatile.Read(ref _lastProgress) >= late[0].Timeout.Idle.TotalMilliseconds)
+        if (isSilent)
+        {
+            Break(new IOException("the node missed a health check that another node passed"));
+        }
+        else if (late.Count > 0 && now - Volatile.Read(ref _lastProgress) >= late[0].Timeout.Idle.TotalMilliseconds)
         {
             // Nothing may ever say that the way is gone; a new connection may find another one.
             Break(new IOException("no response arrived before the timeout"));
@@ -376,7 +389,9 @@ internal sealed class PublishConnection : IDisposable
         if (now - _lastPoll >= RequestProgress.PollMs && _pending.Values.MinBy(pending => pending.Sent) is { } oldest)
         {
             _lastPoll = now;
-            _lastProgress = Math.Max(_lastProgress, _progress.Poll(Math.Max(oldest.Sent, lastRead), oldest.Timeout.Probe));
+            long due = Math.Max(oldest.Sent, lastRead);
+            _lastProgress = Math.Max(_lastProgress, _progress.Poll(due, oldest.Timeout.Probe));
+            _liveness.StartIfOverdue(oldest.Timeout.Probe, due);
         }
     }
 
@@ -404,6 +419,7 @@ internal sealed class PublishConnection : IDisposable
             Volatile.Write(ref _broken, error);
             pending = [.. _pending.Values];
             _pending.Clear();
+            _liveness.Stop();
         }
 
         _watch.Dispose();

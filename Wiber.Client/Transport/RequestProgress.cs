@@ -34,8 +34,15 @@ internal sealed class RequestProgress(NodeHealth health, Uri node)
 
     public void Attach(SocketMeter meter) => _meter = meter;
 
-    /// <summary>Records a response on a publish connection, which frees a slot for a queued call.</summary>
-    public void NoteResponse(long now) => health.LastProgress = now;
+    /// <summary>Records a response on a publish connection, which frees a slot for a queued call and proves the node alive.</summary>
+    public void NoteResponse(long now)
+    {
+        health.LastProgress = now;
+        if (_contact.LastResponse < now)
+        {
+            _contact.NoteResponse();
+        }
+    }
 
     /// <summary>Returns the time of the last progress, or 0 if there was none.</summary>
     /// <param name="due">Since when a response is expected.</param>

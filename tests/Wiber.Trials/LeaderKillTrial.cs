@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using Wiber.Testing;
-using Wiber.Testing.Endurance;
 
 namespace Wiber.Trials;
 
@@ -8,7 +7,7 @@ namespace Wiber.Trials;
 internal static class LeaderKillTrial
 {
     private static readonly TimeSpan KillBound = TimeSpan.FromSeconds(1.5);
-    private static readonly TimeSpan SilenceBound = TimeSpan.FromMilliseconds(PauseChecker.LimitMs);
+    private static readonly TimeSpan SilenceBound = TimeSpan.FromSeconds(3);
 
     public static async Task<int> RunAsync(int times, double messagesPerSecond, bool suspends = false)
     {

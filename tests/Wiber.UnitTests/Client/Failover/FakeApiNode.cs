@@ -22,6 +22,10 @@ internal sealed class FakeApiNode : IAsyncDisposable
     /// <summary>Handles health checks, which are not recorded.</summary>
     public Func<HttpContext, Task> Health { get; set; } = _ => Task.CompletedTask;
 
+    /// <summary>Handles requests for a publish connection, which are not recorded. By default, the node has no such route.</summary>
+    public Func<HttpContext, Task> PublishConnection { get; set; } =
+        context => Task.FromResult(context.Response.StatusCode = StatusCodes.Status404NotFound);
+
     /// <summary>Requests in the order of their arrival.</summary>
     public ConcurrentQueue<Recorded> Requests { get; } = new();
 
@@ -96,8 +100,7 @@ internal sealed class FakeApiNode : IAsyncDisposable
     {
         if (context.Request.Path == PublishFrame.Path)
         {
-            // A node of the release before there were such connections; who asks for one is not the test's call.
-            context.Response.StatusCode = StatusCodes.Status404NotFound;
+            await PublishConnection(context);
             return;
         }
 

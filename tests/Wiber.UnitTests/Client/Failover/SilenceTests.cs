@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
@@ -65,6 +66,59 @@ public sealed class SilenceTests
             .WaitAsync(Deadline);
 
         Assert.Equal("2", second.Requests.Last(request => request.Producer != "").Sequence);
+    }
+
+    [Fact]
+    public async Task A_message_on_a_publish_connection_waits_for_a_slow_node_and_leaves_a_silent_one()
+    {
+        await using FakeApiNode first = await FakeApiNode.StartAsync(RespondAsync);
+        await using FakeApiNode second = await FakeApiNode.StartAsync(RespondAsync);
+        using var checks = new SemaphoreSlim(0);
+        var silenced = new TaskCompletionSource();
+
+        // On a busy machine, the first node could otherwise miss a check too early.
+        second.Health = context => silenced.Task.WaitAsync(context.RequestAborted);
+        first.PublishConnection = async context =>
+        {
+            Stream frames = await context.Features.GetRequiredFeature<IHttpUpgradeFeature>().UpgradeAsync();
+            await frames.ReadExactlyAsync(new byte[1]);
+            first.Health = _ => Task.FromResult(checks.Release());
+            for (int i = 0; i < 3; i++)
+            {
+                await checks.WaitAsync(context.RequestAborted);
+            }
+
+            Silence(first);
+            silenced.SetResult();
+            await frames.CopyToAsync(Stream.Null);
+        };
+        using var client = new WiberClient([first.Uri, second.Uri], NoTimeouts);
+        int published = 0;
+
+        await TestCluster.WaitUntilAsync(
+            async () =>
+            {
+                published++;
+                await client.PublishAsync("t", Hello).WaitAsync(Deadline);
+                return !second.Requests.IsEmpty;
+            },
+            "a message at the second node");
+
+        Assert.True(silenced.Task.IsCompleted);
+        Assert.Equal($"{published}", second.Requests.First().Sequence);
+    }
+
+    [Fact]
+    public void A_response_on_a_publish_connection_outweighs_a_missed_check()
+    {
+        var node = new Uri("http://127.0.0.1:1");
+        var health = new NodeHealth();
+        long checkStart = Environment.TickCount64;
+
+        new RequestProgress(health, node).NoteResponse(checkStart);
+        health[node].NoteSilence(checkStart);
+
+        Assert.False(health[node].IsSilent);
     }
 
     [Fact]
