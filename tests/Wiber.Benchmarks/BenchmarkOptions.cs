@@ -2,6 +2,7 @@ using System.Globalization;
 using Wiber.Benchmarks.Everyday;
 using Wiber.Benchmarks.Load;
 using Wiber.Benchmarks.Machine;
+using Wiber.Benchmarks.Pauses;
 using Wiber.Benchmarks.Systems;
 using Wiber.Client.Messages;
 
@@ -46,6 +47,11 @@ internal sealed record BenchmarkOptions
 
           --links N,...              the rates of the links in Mbit/s, such as 10,1; each has a round trip of 50 ms
 
+        Or it measures the longest pause of a client while the leader or a follower of wiber, nats and etcd has a fault. A fault
+        lasts for --seconds, and the table has the worst of --rounds. This needs root, iproute2 and strace.
+
+          --pauses all|NAME,...      none, crash, freeze, silence, slow-link, hanging-disk, slow-disk, full-disk
+
         Environment variables:
 
           WIBER_NODE                 the wiber-node to measure, such as a native one (that of the build)
@@ -87,6 +93,9 @@ internal sealed record BenchmarkOptions
 
     /// <summary>The rates of the slow links to measure instead of the workloads.</summary>
     public IReadOnlyList<double> LinkMegabits { get; init; } = [];
+
+    /// <summary>The faults whose pauses to measure instead of the workloads.</summary>
+    public IReadOnlyList<string> Faults { get; init; } = [];
 
     public int Kills { get; init; } = 5;
 
@@ -153,6 +162,7 @@ internal sealed record BenchmarkOptions
                 "--cases" => options with { Cases = value == "all" ? EverydayCase.Ids : Choices(name, value, EverydayCase.Ids) },
                 "--lines" => options with { Lines = [.. value.Split(',').Select(count => (long)Number(name, count, 2, 100_000_000))] },
                 "--links" => options with { LinkMegabits = [.. value.Split(',').Select(rate => Number(name, rate, 0.1, 100))] },
+                "--pauses" => options with { Faults = value == "all" ? Fault.Names : Choices(name, value, Fault.Names) },
                 "--kills" => options with { Kills = (int)Number(name, value, 1, 100) },
                 "--markdown" => options with { MarkdownFile = value },
                 _ => throw new ArgumentException($"there is no option {name}"),

@@ -3,6 +3,7 @@ using Wiber.Benchmarks;
 using Wiber.Benchmarks.Everyday;
 using Wiber.Benchmarks.Floor;
 using Wiber.Benchmarks.Links;
+using Wiber.Benchmarks.Pauses;
 using Wiber.Benchmarks.Reports;
 using Wiber.Benchmarks.Systems;
 using Wiber.Benchmarks.Systems.Etcd;
@@ -41,7 +42,7 @@ IBenchmarkSystem[] known =
 var systems = new List<IBenchmarkSystem>();
 var skipped = new List<string>();
 foreach (IBenchmarkSystem system in known.Where(
-    system => options is { Cases: [], LinkMegabits: [] }
+    system => options is { Cases: [], LinkMegabits: [], Faults: [] }
         && options.Systems.Contains(system.Name) && options.Workloads.Any(system.Measures)))
 {
     if (system.FindObstacle() is { } obstacle)
@@ -70,6 +71,12 @@ try
     if (options.LinkMegabits.Count > 0)
     {
         return await LinkRun.RunAsync(options, stop.Token);
+    }
+
+    if (options.Faults.Count > 0)
+    {
+        return await PauseRun.RunAsync(
+            options, [wiber, new NatsSystem(isSynced: false), new NatsSystem(isSynced: true), new EtcdSystem()], stop.Token);
     }
 
     if (options.Cases.Count > 0)

@@ -31,14 +31,17 @@ internal static class Deadline
     /// <summary>Waits until somebody listens on a port of this machine.</summary>
     /// <exception cref="TimeoutException">Nobody did.</exception>
     public static Task WaitForPortAsync(int port, string what, CancellationToken cancellationToken) =>
-        WaitUntilAsync(() => IsListeningAsync(port, cancellationToken), what, cancellationToken);
+        WaitForPortAsync(new IPEndPoint(IPAddress.Loopback, port), what, cancellationToken);
 
-    private static async Task<bool> IsListeningAsync(int port, CancellationToken cancellationToken)
+    public static Task WaitForPortAsync(IPEndPoint address, string what, CancellationToken cancellationToken) =>
+        WaitUntilAsync(() => IsListeningAsync(address, cancellationToken), what, cancellationToken);
+
+    private static async Task<bool> IsListeningAsync(IPEndPoint address, CancellationToken cancellationToken)
     {
         using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         try
         {
-            await socket.ConnectAsync(IPAddress.Loopback, port, cancellationToken);
+            await socket.ConnectAsync(address, cancellationToken);
             return true;
         }
         catch (SocketException)

@@ -92,6 +92,19 @@ public sealed class SmallDisk : IDisposable
         }
     }
 
+    /// <summary>Fills an ext4 disk at once, because it allocates most of the space without writing it.</summary>
+    public void FillByAllocating()
+    {
+        // The command fails at the end of the disk, but the file keeps what it has got.
+        SystemCommand.TryRun("fallocate", "--length", $"{new DriveInfo(_folder).TotalSize}", Path.Combine(_folder, Filler));
+        Fill();
+    }
+
+    /// <summary>Blocks all writes until <see cref="Thaw"/>. A process that is blocked cannot even be killed.</summary>
+    public void Freeze() => SystemCommand.Run("fsfreeze", "--freeze", _folder);
+
+    public void Thaw() => SystemCommand.Run("fsfreeze", "--unfreeze", _folder);
+
     /// <summary>Gives the room back.</summary>
     public void Free() => File.Delete(Path.Combine(_folder, Filler));
 

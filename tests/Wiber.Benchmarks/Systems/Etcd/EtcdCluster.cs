@@ -1,10 +1,7 @@
 namespace Wiber.Benchmarks.Systems.Etcd;
 
 /// <summary>Three etcd servers.</summary>
-/// <param name="program">The server.</param>
-/// <param name="folder">Where their files go.</param>
-/// <param name="ports">For each the port of clients and that of the other servers.</param>
-internal sealed class EtcdCluster(string program, string folder, int[] ports) : IBenchmarkCluster
+internal sealed class EtcdCluster(ServerSite[] sites) : IBenchmarkCluster
 {
     public const int ServerCount = 3;
 
@@ -27,10 +24,10 @@ internal sealed class EtcdCluster(string program, string folder, int[] ports) : 
 
             _servers[i]?.Dispose();
             _servers[i] = ServerProcess.Start(
-                program,
+                sites[i].Program,
                 [
                     "--name", $"n{i}",
-                    "--data-dir", Path.Combine(folder, $"n{i}"),
+                    "--data-dir", sites[i].Folder,
                     "--listen-client-urls", ClientUrl(i),
                     "--advertise-client-urls", ClientUrl(i),
                     "--listen-peer-urls", PeerUrl(i),
@@ -39,7 +36,7 @@ internal sealed class EtcdCluster(string program, string folder, int[] ports) : 
                     "--initial-cluster-state", "new",
                     "--quota-backend-bytes", (8L << 30).ToString(System.Globalization.CultureInfo.InvariantCulture),
                 ],
-                Path.Combine(folder, $"n{i}.log"));
+                sites[i].LogFile);
         }
     }
 
@@ -100,7 +97,7 @@ internal sealed class EtcdCluster(string program, string folder, int[] ports) : 
                     ? EtcdStatus.Read(answer)
                     : (EtcdStatus?)null));
 
-    private string ClientUrl(int index) => $"http://127.0.0.1:{ports[index * 2]}";
+    private string ClientUrl(int index) => $"http://{sites[index].Client}";
 
-    private string PeerUrl(int index) => $"http://127.0.0.1:{ports[(index * 2) + 1]}";
+    private string PeerUrl(int index) => $"http://{sites[index].Peer}";
 }

@@ -1,9 +1,9 @@
-using Wiber.Client.Processes;
+using Wiber.Benchmarks.Pauses;
 
 namespace Wiber.Benchmarks.Systems.Etcd;
 
 /// <summary>etcd: three servers, a key for each message.</summary>
-internal sealed class EtcdSystem : IBenchmarkSystem
+internal sealed class EtcdSystem : IPauseSystem
 {
     private const string Program = "etcd";
 
@@ -13,10 +13,18 @@ internal sealed class EtcdSystem : IBenchmarkSystem
 
     public string? FindObstacle() => ServerProcess.Find(Program) is null ? $"{Program} is not installed" : null;
 
-    public async Task<IBenchmarkCluster> StartAsync(string folder, CancellationToken cancellationToken)
+    public async Task<IBenchmarkCluster> StartAsync(string folder, CancellationToken cancellationToken) =>
+        await StartAsync(ServerSite.OnLoopback(ServerProcess.Find(Program)!, folder, EtcdCluster.ServerCount), cancellationToken);
+
+    public async Task<IPauseCluster> StartAsync(PauseHosts hosts, CancellationToken cancellationToken)
     {
-        int[] ports = FreePorts.Pick(EtcdCluster.ServerCount * 2);
-        var cluster = new EtcdCluster(ServerProcess.Find(Program)!, folder, ports);
+        EtcdCluster cluster = await StartAsync(hosts.Place(ServerProcess.Find(Program)!), cancellationToken);
+        return new OtherPauseCluster(cluster, server => new EtcdTopic(cluster, $"{Guid.NewGuid():N}", server));
+    }
+
+    private static async Task<EtcdCluster> StartAsync(ServerSite[] sites, CancellationToken cancellationToken)
+    {
+        var cluster = new EtcdCluster(sites);
         try
         {
             cluster.StartServers();

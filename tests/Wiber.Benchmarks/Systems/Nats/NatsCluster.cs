@@ -1,14 +1,10 @@
-using System.Net;
 using NATS.Client.Core;
 using NATS.Net;
 
 namespace Wiber.Benchmarks.Systems.Nats;
 
 /// <summary>Three NATS servers.</summary>
-/// <param name="program">The server.</param>
-/// <param name="folder">Where their files go.</param>
-/// <param name="ports">For each the port of clients and that of the other servers.</param>
-internal sealed class NatsCluster(string program, string folder, int[] ports) : IBenchmarkCluster
+internal sealed class NatsCluster(ServerSite[] sites) : IBenchmarkCluster
 {
     public const int ServerCount = 3;
 
@@ -21,18 +17,18 @@ internal sealed class NatsCluster(string program, string folder, int[] ports) : 
 
     public void Configure(bool isSynced)
     {
-        string routes = string.Join(", ", Enumerable.Range(0, ServerCount).Select(i => $"nats-route://127.0.0.1:{RoutePort(i)}"));
+        string routes = string.Join(", ", Enumerable.Range(0, ServerCount).Select(i => $"nats-route://{sites[i].Peer}"));
         for (int i = 0; i < ServerCount; i++)
         {
             File.WriteAllText(ConfigFile(i), $$"""
                 server_name: n{{i}}
-                listen: 127.0.0.1:{{ClientPort(i)}}
+                listen: {{sites[i].Client}}
                 jetstream {
-                  store_dir: "{{Path.Combine(folder, $"n{i}")}}"
+                  store_dir: "{{sites[i].Folder}}"
                   max_file_store: 50GB
                   {{(isSynced ? "sync_interval: always" : "")}}
                 }
-                cluster { name: benchmark, listen: 127.0.0.1:{{RoutePort(i)}}, routes: [{{routes}}] }
+                cluster { name: benchmark, listen: {{sites[i].Peer}}, routes: [{{routes}}] }
                 """);
         }
     }
@@ -44,7 +40,7 @@ internal sealed class NatsCluster(string program, string folder, int[] ports) : 
             if (_servers[i] is not { IsRunning: true })
             {
                 _servers[i]?.Dispose();
-                _servers[i] = ServerProcess.Start(program, ["-c", ConfigFile(i)], Path.Combine(folder, $"n{i}.log"));
+                _servers[i] = ServerProcess.Start(sites[i].Program, ["-c", ConfigFile(i)], sites[i].LogFile);
             }
         }
     }
@@ -53,7 +49,7 @@ internal sealed class NatsCluster(string program, string folder, int[] ports) : 
     {
         for (int i = 0; i < ServerCount; i++)
         {
-            await Deadline.WaitForPortAsync(ClientPort(i), "nats-server", cancellationToken);
+            await Deadline.WaitForPortAsync(sites[i].Client, "nats-server", cancellationToken);
         }
     }
 
@@ -69,7 +65,7 @@ internal sealed class NatsCluster(string program, string folder, int[] ports) : 
     /// <summary>A client that connects to this server, and to the others when it is gone.</summary>
     public NatsClient CreateClient(int server) => new(new NatsOpts
     {
-        Url = string.Join(',', Enumerable.Range(server, ServerCount).Select(i => $"nats://{Server(i % ServerCount)}")),
+        Url = string.Join(',', Enumerable.Range(server, ServerCount).Select(i => $"nats://{sites[i % ServerCount].Client}")),
         NoRandomize = true,
         RequestTimeout = RequestTimeout,
     });
@@ -90,11 +86,5 @@ internal sealed class NatsCluster(string program, string folder, int[] ports) : 
         return ValueTask.CompletedTask;
     }
 
-    private IPEndPoint Server(int index) => new(IPAddress.Loopback, ClientPort(index));
-
-    private int ClientPort(int index) => ports[index * 2];
-
-    private int RoutePort(int index) => ports[(index * 2) + 1];
-
-    private string ConfigFile(int index) => Path.Combine(folder, $"n{index}.conf");
+    private string ConfigFile(int index) => $"{sites[index].Folder}.conf";
 }

@@ -1,12 +1,12 @@
 using System.Diagnostics;
 using System.Text.RegularExpressions;
-using Wiber.Client.Processes;
+using Wiber.Benchmarks.Pauses;
 
 namespace Wiber.Benchmarks.Systems.Nats;
 
 /// <summary>NATS JetStream: three servers, a stream with three replicas in files.</summary>
 /// <param name="isSynced">Sync every write to disk before it is acknowledged; servers before 2.10 cannot.</param>
-internal sealed partial class NatsSystem(bool isSynced) : IBenchmarkSystem
+internal sealed partial class NatsSystem(bool isSynced) : IPauseSystem
 {
     /// <summary>Environment variable that names the server's program.</summary>
     public const string PathVariable = "NATS_SERVER";
@@ -31,10 +31,18 @@ internal sealed partial class NatsSystem(bool isSynced) : IBenchmarkSystem
             ? $"nats-server {version} cannot sync on every write; {SyncAlwaysVersion} and later can, and {PathVariable} may name one"
             : null;
 
-    public async Task<IBenchmarkCluster> StartAsync(string folder, CancellationToken cancellationToken)
+    public async Task<IBenchmarkCluster> StartAsync(string folder, CancellationToken cancellationToken) =>
+        await StartAsync(ServerSite.OnLoopback(_program, folder, NatsCluster.ServerCount), cancellationToken);
+
+    public async Task<IPauseCluster> StartAsync(PauseHosts hosts, CancellationToken cancellationToken)
     {
-        int[] ports = FreePorts.Pick(NatsCluster.ServerCount * 2);
-        var cluster = new NatsCluster(_program, folder, ports);
+        NatsCluster cluster = await StartAsync(hosts.Place(_program), cancellationToken);
+        return new OtherPauseCluster(cluster, server => new NatsTopic(cluster, IPauseCluster.Topic, server));
+    }
+
+    private async Task<NatsCluster> StartAsync(ServerSite[] sites, CancellationToken cancellationToken)
+    {
+        var cluster = new NatsCluster(sites);
         try
         {
             cluster.Configure(isSynced);

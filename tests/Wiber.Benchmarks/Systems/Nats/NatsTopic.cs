@@ -25,7 +25,7 @@ internal sealed class NatsTopic : IBenchmarkTopic, IConsumedTopic
     /// <summary>With the client's own timeout: who has thousands of messages outstanding waits for each.</summary>
     private readonly INatsJSContext _pipeline;
 
-    private NatsTopic(NatsCluster cluster, string name, int server)
+    public NatsTopic(NatsCluster cluster, string name, int server)
     {
         _cluster = cluster;
         _name = name;

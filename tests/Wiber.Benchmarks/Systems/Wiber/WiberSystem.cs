@@ -1,4 +1,5 @@
 using System.Text;
+using Wiber.Benchmarks.Pauses;
 using Wiber.Client.Configuration;
 using Wiber.Client.Files;
 using Wiber.Client.Processes;
@@ -9,7 +10,7 @@ namespace Wiber.Benchmarks.Systems.Wiber;
 /// <summary>Wiber: three nodes with default settings.</summary>
 /// <param name="way">How messages come to them.</param>
 /// <param name="program">The node executable, or null for that of this build.</param>
-internal sealed class WiberSystem(WiberWay way, string? program = null) : IBenchmarkSystem
+internal sealed class WiberSystem(WiberWay way, string? program = null) : IPauseSystem
 {
     private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(1);
 
@@ -70,6 +71,9 @@ internal sealed class WiberSystem(WiberWay way, string? program = null) : IBench
             throw;
         }
     }
+
+    public Task<IPauseCluster> StartAsync(PauseHosts hosts, CancellationToken cancellationToken) =>
+        Task.FromResult<IPauseCluster>(new WiberPauseCluster(hosts, _program));
 
     /// <summary>Writes certificates, a token file and the login that clients of the configuration use.</summary>
     private static ClusterConfig Secure(ClusterConfig config, string folder)

@@ -1,0 +1,71 @@
+using System.Net;
+using Wiber.Benchmarks.Systems;
+using Wiber.Client.Configuration;
+using Wiber.Testing.Disks;
+using Wiber.Testing.Networks;
+
+namespace Wiber.Benchmarks.Pauses;
+
+/// <summary>Three hosts, each with its own network namespace and ext4 file system.</summary>
+internal sealed class PauseHosts : IDisposable
+{
+    public const int Count = 3;
+    public const string DataFolder = "data";
+
+    private const int DiskMegabytes = 1024;
+
+    /// <summary>Two threads would choose the same subnet.</summary>
+    private static readonly Lock NetworkLock = new();
+
+    private readonly List<SmallDisk> _disks = [];
+
+    public PauseHosts()
+    {
+        lock (NetworkLock)
+        {
+            Network = NodeNetwork.Create(Count);
+        }
+
+        Folder = Directory.CreateTempSubdirectory("wiber-benchmark-pauses-").FullName;
+        try
+        {
+            foreach (NodeConfig host in Addresses)
+            {
+                _disks.Add(SmallDisk.Mount(FolderOf(host), DiskMegabytes, SmallDisk.Usual));
+            }
+        }
+        catch
+        {
+            Dispose();
+            throw;
+        }
+    }
+
+    public string Folder { get; }
+
+    public NodeNetwork Network { get; }
+
+    public IReadOnlyList<NodeConfig> Addresses => Network.Surroundings.Addresses!;
+
+    public static string? FindObstacle() => NodeNetwork.FindShapingObstacle() ?? SmallDisk.FindObstacle(SmallDisk.Usual);
+
+    public ServerSite[] Place(string program) =>
+    [
+        .. Addresses.Select(host => new ServerSite(
+            Network.ProgramOn(host.Id, program),
+            FolderOf(host),
+            IPEndPoint.Parse($"{host.Host}:{host.Port}"),
+            IPEndPoint.Parse($"{host.Host}:{host.PeerPort}"))),
+    ];
+
+    public FaultTarget Select(int index, int pid) => new(pid, Network, Addresses[index].Id, _disks[index], Folder);
+
+    public void Dispose()
+    {
+        _disks.ForEach(disk => disk.Dispose());
+        Network.Dispose();
+        Directory.Delete(Folder, recursive: true);
+    }
+
+    private string FolderOf(NodeConfig host) => Path.Combine(Folder, DataFolder, host.Id);
+}
