@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
+using Wiber.Client.Transport;
 
 namespace Wiber.Client.Reading;
 
@@ -20,6 +21,7 @@ internal sealed class PageReader : IAsyncDisposable
     private readonly int _messagesMax;
     private int _messages;
     private bool _hasBacklog;
+    private bool _hadMessages;
     private (FetchStart Start, Task<FetchAnswer> Page, CancellationTokenSource Cancel)? _prefetch;
 
     /// <param name="fetch">Fetches one page.</param>
@@ -49,7 +51,7 @@ internal sealed class PageReader : IAsyncDisposable
         if (_prefetch is not { Page.IsFaulted: false } prefetch || prefetch.Start != start)
         {
             await CancelPrefetchAsync().ConfigureAwait(false);
-            return await MeasureAsync(start, wait, _cancellationToken).ConfigureAwait(false);
+            return await MeasureAsync(start, LivenessProbe.LimitWait(wait, _hadMessages), _cancellationToken).ConfigureAwait(false);
         }
 
         _prefetch = null;
@@ -98,6 +100,7 @@ internal sealed class PageReader : IAsyncDisposable
         }
 
         _hasBacklog = page.Complete is false;
+        _hadMessages = page.Messages.Count > 0;
         long bytes = page.Messages.Sum(message => (long)message.Size);
         _sizer.NoteTransfer(bytes, Stopwatch.GetElapsedTime(sentAt), _hasBacklog ? TimeSpan.Zero : wait);
         _messages = _sizer.IsSlow ? (int)Math.Clamp(page.Messages.Count * _sizer.Growth, _messagesMin, _messagesMax) : _messagesMin;

@@ -41,6 +41,13 @@ internal sealed class LivenessProbe(NodeDirectory directory, NodeExchange exchan
 
     private readonly Dictionary<(Uri Node, int Round), Task<bool>> _checks = [];
 
+    /// <summary>
+    /// Returns the wait of a consumer's next long poll. Silence shows only when a poll is overdue, so the poll after a delivery is
+    /// short. That costs one request when the messages stop, while an earlier check would cost a second connection.
+    /// </summary>
+    public static TimeSpan LimitWait(TimeSpan wait, bool followsDelivery) =>
+        followsDelivery && wait > QuietMin - Step ? QuietMin - Step : wait;
+
     /// <summary>Whether a request could move to another node, without which a check is of no use.</summary>
     public bool HasAlternative(Uri node) => directory.Nodes is not [var only] || only != node;
 

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
+using Wiber.Client.Transport;
 
 namespace Wiber.Client.Consuming.Queues;
 
@@ -186,6 +187,7 @@ internal sealed class QueueSession
 
     private async Task LeaseOnDemandAsync()
     {
+        bool hadJobs = false;
         while (true)
         {
             ValueTask<int> wanted = _buffer.WaitForDemandAsync(Ended);
@@ -197,13 +199,14 @@ internal sealed class QueueSession
 
             int demand = await wanted.ConfigureAwait(false);
             LeaseRequest request = CreateRequest() with { Max = _receiver.FindMax(demand) };
-            TimeSpan wait = _expectsJobs ? TimeSpan.Zero : PollWait;
+            TimeSpan wait = _expectsJobs ? TimeSpan.Zero : LivenessProbe.LimitWait(PollWait, hadJobs);
             long sentAt = Stopwatch.GetTimestamp();
             try
             {
                 LeaseResponse lease = await SendAsync(request, wait, Ended).ConfigureAwait(false);
                 _stalls.Clear(this);
-                _expectsJobs = lease.Messages.Count > 0 && _receiver.IsSlow;
+                hadJobs = lease.Messages.Count > 0;
+                _expectsJobs = hadJobs && _receiver.IsSlow;
                 if (lease.Messages.Count == 0 && wait > TimeSpan.Zero)
                 {
                     _buffer.ResetPrefetch();

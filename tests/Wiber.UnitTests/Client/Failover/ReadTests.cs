@@ -120,6 +120,18 @@ public sealed class ReadTests
     }
 
     [Fact]
+    public async Task Only_the_poll_after_a_delivery_is_short()
+    {
+        int polls = 0;
+        await using FakeApiNode node = await FakeApiNode.StartAsync((context, _) => ServeAsync(context, end: ++polls < 3 ? 1 : 2));
+        using var client = new WiberClient([node.Uri], new WiberClientOptions { AttemptTimeout = TimeSpan.FromMinutes(1) });
+
+        await client.ReceiveAsync("t", FetchStart.At(0)).Take(2).CountAsync();
+
+        Assert.Equal(["0", "750", "2000"], node.Requests.Take(3).Select(request => request.Target.Split("waitMs=")[1]));
+    }
+
+    [Fact]
     public async Task Cancelling_ends_receiving()
     {
         await using FakeApiNode node = await FakeApiNode.StartAsync((context, _) => ServeAsync(context, end: 0));
