@@ -205,9 +205,9 @@ internal sealed class QueueSession
             {
                 LeaseResponse lease = await SendAsync(request, wait, Ended).ConfigureAwait(false);
                 _stalls.Clear(this);
-                hadJobs = lease.Messages.Count > 0;
-                _expectsJobs = hadJobs && _receiver.IsSlow;
-                if (lease.Messages.Count == 0 && wait > TimeSpan.Zero)
+                hadJobs = lease.Messages.Count > 0 || (hadJobs && wait == TimeSpan.Zero);
+                _expectsJobs = lease.Messages.Count > 0 && _receiver.IsSlow;
+                if (!hadJobs && wait == PollWait)
                 {
                     _buffer.ResetPrefetch();
                     await Task.Delay(EmptyPause, Ended).ConfigureAwait(false);

@@ -208,6 +208,38 @@ public sealed class QueueLeaseTests
     }
 
     [Fact]
+    public async Task The_poll_after_a_job_is_short()
+    {
+        var nextWait = new TaskCompletionSource<string?>();
+        int polls = 0;
+        await using FakeApiNode node = await FakeApiNode.StartAsync(async (context, _) =>
+        {
+            await Task.Delay(20);
+            if (!context.Request.Path.Value!.EndsWith("/leases", StringComparison.Ordinal))
+            {
+                await FakeApiNode.JsonAsync(context, Assignment.Replace("1000", "60000", StringComparison.Ordinal));
+                return;
+            }
+
+            string? wait = context.Request.Query["waitMs"];
+            int poll = wait == "0" ? 0 : Interlocked.Increment(ref polls);
+            if (poll == 2)
+            {
+                nextWait.SetResult(wait);
+            }
+
+            await RespondAsync(context, poll == 1 ? 7 : 0, hasJob: poll == 1);
+        });
+        using var client = new WiberClient([node.Uri]);
+        await using GroupConsumer worker = await GroupConsumer.JoinAsync(
+            client, "q", Options with { SessionTimeout = TimeSpan.FromMinutes(1) });
+
+        _ = worker.HandleAsync((_, _) => Task.CompletedTask);
+
+        Assert.Equal("750", await nextWait.Task.WaitAsync(TimeSpan.FromSeconds(30)));
+    }
+
+    [Fact]
     public async Task An_older_node_is_named_as_the_reason_why_queues_and_pausing_fail()
     {
         await using FakeApiNode node = await FakeApiNode.StartAsync((context, _) => HttpMethods.IsPut(context.Request.Method)
