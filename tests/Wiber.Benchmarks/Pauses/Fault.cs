@@ -22,10 +22,14 @@ internal sealed record Fault(string Name, Action<FaultTarget> Inject)
         new("slow-link", target => target.Shape(new LinkShape(Megabits: 1, RoundTripMs: 200))),
         new("hanging-disk", target => target.FreezeDisk()),
         new("slow-disk", target => target.DelaySyncs(delayMs: 300)),
-        new("full-disk", target => target.FillDisk()),
+
+        // Small messages would fit into the log file that a server has preallocated.
+        new("full-disk", target => target.FillDisk()) { PayloadBytes = 256 * 1024 },
     ];
 
     public static string[] Names => [.. All.Select(fault => fault.Name)];
+
+    public int PayloadBytes { get; init; } = 256;
 }
 
 /// <summary>The server that gets a fault. Disposing undoes what would keep it from being killed.</summary>
