@@ -1,0 +1,29 @@
+using Wiber.Client.Api;
+
+namespace Wiber.Client.Diagnostics;
+
+/// <summary>The statuses that the checks of a cluster judge, and the facts that several checks derive from them.</summary>
+internal sealed class ClusterSurvey
+{
+    public ClusterSurvey(ClusterStatus status, IReadOnlyList<NodeStatus> responses)
+    {
+        Status = status;
+        Responses = responses;
+        Members = responses.Where(node => node.Members is { Count: > 0 }).MaxBy(node => node.CommitIndex)?.Members ?? [];
+        Links = new ClusterLinks(status, responses);
+    }
+
+    public ClusterStatus Status { get; }
+
+    /// <summary>The status of each node that responded. These are newer than <see cref="Status"/>.</summary>
+    public IReadOnlyList<NodeStatus> Responses { get; }
+
+    /// <summary>The membership, as the node with the highest commit index knows it.</summary>
+    public IReadOnlyList<ClusterMember> Members { get; }
+
+    public ClusterLinks Links { get; }
+
+    public string Name => Status.Cluster ?? "?";
+
+    public string[] Joiners => [.. Members.Where(member => member.Role == "joining").Select(member => member.Id)];
+}

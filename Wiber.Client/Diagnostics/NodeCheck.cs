@@ -1,0 +1,115 @@
+using Wiber.Client.Api;
+
+namespace Wiber.Client.Diagnostics;
+
+/// <summary>Checks that each node responds, is healthy, reaches its peers and is a member.</summary>
+internal sealed class NodeCheck(ClusterSurvey cluster, IClusterAdvice advice)
+{
+    public IEnumerable<ClusterFinding> CheckNodes()
+    {
+        bool isAllUp = true;
+        foreach (ClusterNodeStatus node in cluster.Status.Nodes.Where(node => node.Role is null))
+        {
+            isAllUp = false;
+            string name = Name(node);
+            yield return node.State switch
+            {
+                _ when node.Problem is not null => ClusterFinding.Error("Node", name, node.Problem, null),
+                "suspended" => ClusterFinding.Warning("Node", name, "the process is suspended", advice.Resume(name)),
+                "up" => ClusterFinding.Warning(
+                    "Node", name,
+                        "the process is running but does not respond", $"{advice.ShowLog(name)}; {advice.Restart(name)}"),
+                _ => ClusterFinding.Warning("Node", name, $"the node is down or unreachable at {node.Url}", advice.Start(name)),
+            };
+        }
+
+        foreach (NodeStatus node in cluster.Responses.Where(node => node.IsolatedFrom is { Count: > 0 }))
+        {
+            string peers = string.Join(", ", node.IsolatedFrom!);
+            yield return ClusterFinding.Warning("Node", node.Node, $"the node is isolated from {peers}", advice.Heal(node.Node));
+        }
+
+        foreach (NodeStatus node in cluster.Responses.Where(node => node.Slowdown is not null))
+        {
+            yield return ClusterFinding.Warning("Node", node.Node, $"the node is slowed ({node.Slowdown})", advice.Heal(node.Node));
+        }
+
+        foreach (ClusterFinding finding in cluster.Responses.SelectMany(node => HealthFindings.Of(node, advice)))
+        {
+            yield return finding;
+        }
+
+        HashSet<string> members = [.. cluster.Members.Select(member => member.Id)];
+        foreach (NodeStatus node in cluster.Responses.Where(node => node.Role == "waiting" && members.Contains(node.Node)))
+        {
+            isAllUp = false;
+            yield return ClusterFinding.Warning(
+                "Node",
+                node.Node,
+                cluster.Joiners.Contains(node.Node)
+                    ? "the node is joining, and cannot vote until it has caught up"
+                    : "the node is a member but has lost its data, and cannot vote until the cluster readmits it",
+                $"Check again shortly; {advice.ShowLog(node.Node)}");
+        }
+
+        // A requested isolation was reported above.
+        foreach (NodeStatus node in cluster.Responses.Where(node => !cluster.Links.IsInTouch(node) && !IsIsolated(node)))
+        {
+            isAllUp = false;
+            yield return cluster.Links.Describe(node, advice);
+        }
+
+        NodeStatus[] reached = [.. cluster.Responses.Where(node => cluster.Links.IsInTouch(node) && !IsIsolated(node))];
+        foreach (ClusterFinding finding in ClusterLinks.FindBrokenLinks(reached, advice))
+        {
+            isAllUp = false;
+            yield return finding;
+        }
+
+        if (isAllUp)
+        {
+            yield return ClusterFinding.Ok("Node", cluster.Name, $"all {cluster.Status.Nodes.Count} nodes respond");
+        }
+    }
+
+    public IEnumerable<ClusterFinding> CheckMembership()
+    {
+        bool isAsConfigured = true;
+        foreach (ClusterNodeStatus node in cluster.Status.Nodes.Where(node => node.Member == false))
+        {
+            isAsConfigured = false;
+            yield return ClusterFinding.Warning(
+                "Member",
+                Name(node),
+                "the node is in the configuration file but is not a cluster member",
+                $"{advice.TakeIn(Name(node))}, or remove it from the file.");
+        }
+
+        foreach (ClusterNodeStatus node in cluster.Status.Nodes.Where(node => !node.Configured))
+        {
+            isAsConfigured = false;
+            yield return ClusterFinding.Warning(
+                "Member", Name(node), "the node is a cluster member but is not in the configuration file", "Add it to the file.");
+        }
+
+        foreach (ClusterNodeStatus node in cluster.Status.Nodes.Where(node => node.ConfiguredUrl is not null))
+        {
+            isAsConfigured = false;
+            yield return ClusterFinding.Warning(
+                "Member",
+                Name(node),
+                $"the node is at {node.Url}, but the local configuration file lists {node.ConfiguredUrl}",
+                "Update its address in the file.");
+        }
+
+        if (isAsConfigured)
+        {
+            yield return ClusterFinding.Ok("Member", cluster.Name, "the membership matches the configuration");
+        }
+    }
+
+    private bool IsIsolated(NodeStatus node) =>
+        node.IsolatedFrom is { Count: > 0 } || cluster.Links.Center?.IsolatedFrom?.Contains(node.Node) == true;
+
+    private static string Name(ClusterNodeStatus node) => node.Id ?? node.Url;
+}

@@ -1,0 +1,116 @@
+using Wiber.Client.Api;
+
+namespace Wiber.Client.Diagnostics;
+
+/// <summary>Checks that the cluster has a leader, and how many more voters may fail.</summary>
+internal sealed class QuorumCheck(ClusterSurvey cluster, IClusterAdvice advice)
+{
+    public IEnumerable<ClusterFinding> CheckLeader()
+    {
+        string[] leaders =
+        [
+            .. cluster.Responses.Where(node => node.Role == "leader").Select(node => $"{node.Node} in term {node.Term}"),
+        ];
+        yield return cluster.Status.Leader is null
+            ? ClusterFinding.Error(
+                "Leader",
+                cluster.Name,
+                "the cluster has no leader, so it cannot accept writes",
+                HasLostMajority() ? "Restore the cluster; see the finding Margin."
+                : cluster.Responses.Count > cluster.Status.Nodes.Count / 2
+                    ? "A majority is running. Check again shortly; if this persists, check the network between the nodes."
+                    : "Start nodes until a majority is up.")
+            : leaders.Length > 1
+                ? ClusterFinding.Warning(
+                    "Leader",
+                    cluster.Name,
+                    $"{string.Join(" and ", leaders)} each claim to be the leader",
+                    "Check again shortly: the leader with the lower term will step down.")
+                : ClusterFinding.Ok("Leader", cluster.Name, $"{cluster.Status.Leader} is the leader in term {cluster.Status.Term}");
+    }
+
+    public IEnumerable<ClusterFinding> CheckMargin()
+    {
+        ClusterMember[] voters = cluster.Members.Where(member => member.Role == "voter").ToArray();
+        if (voters.Length == 0)
+        {
+            yield return ClusterFinding.Warning("Margin", cluster.Name, "no node has reported the cluster membership yet", null);
+            yield break;
+        }
+
+        if (HasLostMajority())
+        {
+            string[] lost = LostVoters();
+            string survivor = cluster.Responses.Where(node => !lost.Contains(node.Node)).MaxBy(node => node.LastLogIndex)!.Node;
+            yield return ClusterFinding.Error(
+                "Margin",
+                cluster.Name,
+                $"{string.Join(", ", lost)} lost their data, so the other voters cannot form a majority and readmit them",
+                $"Put their data directories back, or back up {survivor} offline and restore the cluster from that backup; "
+                    + "see docs/guides/operations.md#backup-and-restore.");
+            yield break;
+        }
+
+        int majority = (voters.Length / 2) + 1;
+        NodeStatus[] up = [.. cluster.Responses.Where(node => voters.Any(voter => voter.Id == node.Node))];
+        NodeStatus[] usable = [.. up.Where(node => node.Role != "waiting" && HealthFindings.CanWrite(node) && cluster.Links.IsInTouch(node))];
+        int copies = usable.Count(node => HealthFindings.IsHealthy(node) && node.Storage is not { IsComplete: false });
+        int spare = Math.Min(usable.Length - majority, Math.Max(0, ClusterLinks.CountTolerableFailures(usable, majority)));
+        string action = up.Length == voters.Length
+            ? "All voters are running; fix the problems reported for them."
+            : $"Start the nodes that are down: {advice.StartCluster}";
+        if (spare >= 0 && copies < usable.Length && copies <= majority)
+        {
+            yield return ClusterFinding.Warning(
+                "Margin", cluster.Name, $"only {copies} of {voters.Length} voters are up and have all messages", action);
+            yield break;
+        }
+
+        int withSpace = usable.Count(node => node.Disk is not { } disk || disk.FreeBytes >= disk.ReserveBytes);
+        if (spare > 0 && withSpace == majority)
+        {
+            yield return ClusterFinding.Warning(
+                "Margin", cluster.Name, $"only {withSpace} of {voters.Length} voters have disk space for new messages", action);
+            yield break;
+        }
+
+        spare = spare < 0 ? spare : Math.Min(spare, copies - majority);
+        yield return spare switch
+        {
+            < 0 => ClusterFinding.Error(
+                "Margin",
+                cluster.Name,
+                $"no quorum: {majority} of {voters.Length} voters must be up and connected to each other ({-spare} missing)",
+                action),
+            0 when voters.Length > 2 => ClusterFinding.Warning(
+                "Margin",
+                cluster.Name,
+                "one more node failure would stop the cluster",
+                action),
+            0 => ClusterFinding.Warning(
+                "Margin",
+                cluster.Name,
+                $"a cluster of {voters.Length} {(voters.Length == 1 ? "voter" : "voters")} cannot tolerate a node failure",
+                cluster.Joiners is [var joiner, ..]
+                    ? $"Wait until {joiner} has caught up."
+                    : $"Three nodes tolerate one failure: {advice.AddNode}"),
+            _ => ClusterFinding.Ok("Margin", cluster.Name,
+                $"the cluster can tolerate {spare} more node {(spare == 1 ? "failure" : "failures")}"),
+        };
+    }
+
+    /// <summary>The voters that run with an empty data directory.</summary>
+    private string[] LostVoters() =>
+    [
+        .. cluster.Responses
+            .Where(node => node is { Role: "waiting", LastLogIndex: 0 }
+                && cluster.Members.Any(member => member.Id == node.Node && member.Role == "voter"))
+            .Select(node => node.Node),
+    ];
+
+    private bool HasLostMajority()
+    {
+        int voters = cluster.Members.Count(member => member.Role == "voter");
+        return cluster.Status.Leader is null && LostVoters().Length is > 0 and var lost && lost < cluster.Responses.Count && voters - lost <= voters / 2;
+    }
+}

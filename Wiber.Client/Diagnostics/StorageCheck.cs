@@ -1,0 +1,53 @@
+using Wiber.Client.Api;
+
+namespace Wiber.Client.Diagnostics;
+
+/// <summary>Checks the nodes' disks and archives.</summary>
+internal sealed class StorageCheck(ClusterSurvey cluster, IClusterAdvice advice)
+{
+    public IEnumerable<ClusterFinding> CheckReserve()
+    {
+        const string Remedy = "Delete a topic, lower its retention or free disk space.";
+        string? full = cluster.Responses.FirstOrDefault(node => node.Node == cluster.Status.Leader)?.Disk?.FullNode;
+        if (full is not null)
+        {
+            yield return ClusterFinding.Error("Reserve", full, "the disk is full, so the cluster rejects producers", Remedy);
+        }
+
+        foreach (NodeStatus node in cluster.Responses.Where(node => node.Disk is { Low: true } && node.Node != full))
+        {
+            DiskStatus disk = node.Disk!;
+            yield return ClusterFinding.Warning(
+                "Reserve",
+                node.Node,
+                $"the disk is almost full: {disk.FreeBytes >> 20} MiB free, of which {disk.ReserveBytes >> 20} MiB are reserved",
+                Remedy);
+        }
+    }
+
+    public IEnumerable<ClusterFinding> CheckArchives()
+    {
+        bool hasSource = cluster.Responses.Any(node => node.Storage is { IsComplete: true } && node.Role is not ("waiting" or "joining"));
+        foreach (NodeStatus node in cluster.Responses.Where(node => node.Storage is { IsComplete: false }))
+        {
+            string message = cluster.Status.DescribeArchive(node.Node) ?? $"the archive of {node.Node} is incomplete";
+            yield return hasSource
+                ? ClusterFinding.Warning(
+                    "Archive",
+                    node.Node,
+                    message,
+                    $"Keep the other nodes running until it is done. If it makes no progress: {advice.ShowLog(node.Node)}")
+                : ClusterFinding.Error(
+                    "Archive",
+                    node.Node,
+                    $"{message}, but no running node has a complete archive",
+                    $"Start all nodes: {advice.StartCluster}. If no node has the messages, restore a backup or delete "
+                        + "the topics that cannot be read.");
+        }
+
+        if (cluster.Responses.Any(node => node.Storage is not null) && cluster.Responses.All(node => node.Storage is not { IsComplete: false }))
+        {
+            yield return ClusterFinding.Ok("Archive", cluster.Name, "no archive file is missing or known to be corrupt");
+        }
+    }
+}
