@@ -210,8 +210,8 @@ public sealed record NodeStatus
     public long? ReceivedBytesPerSecond { get; init; }
 
     /// <summary>
-    /// Gets <c>ok</c>, or why the node is not a usable copy: <c>disk_full</c>, <c>disk_stalled</c>, <c>rebuilding</c> or
-    /// <c>catching_up</c>. Later releases may add reasons. The value is null from an older node.
+    /// Gets <c>ok</c>, or why the node is not a usable copy: <c>disk_full</c>, <c>disk_stalled</c>, <c>rebuilding</c>,
+    /// <c>catching_up</c> or <c>joining</c>. Later releases may add reasons. The value is null from an older node.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Health { get; init; }

@@ -14,10 +14,12 @@ internal sealed class ClusterLinks
     private const int VotersMax = 16;
 
     private readonly ClusterStatus _status;
+    private readonly IReadOnlyList<ClusterMember> _members;
 
-    public ClusterLinks(ClusterStatus status, IReadOnlyList<NodeStatus> answers)
+    public ClusterLinks(ClusterStatus status, IReadOnlyList<NodeStatus> answers, IReadOnlyList<ClusterMember> members)
     {
         _status = status;
+        _members = members;
         Center = answers.Where(answer => answer.Role == "leader").MaxBy(answer => answer.Term)
             ?? answers.MaxBy(answer => answers.Count(other => AreInTouch(answer, other)));
     }
@@ -58,7 +60,7 @@ internal sealed class ClusterLinks
     }
 
     /// <summary>Warns of each broken link between two of these nodes. A cluster needs such a link only after its leader fails.</summary>
-    public static IEnumerable<ClusterFinding> FindBrokenLinks(IReadOnlyList<NodeStatus> nodes, IClusterAdvice advice) =>
+    public IEnumerable<ClusterFinding> FindBrokenLinks(IReadOnlyList<NodeStatus> nodes, IClusterAdvice advice) =>
         from index in Enumerable.Range(0, nodes.Count)
         let node = nodes[index]
         from other in nodes.Skip(index + 1)
@@ -74,7 +76,7 @@ internal sealed class ClusterLinks
     /// How many of these voters may fail, whichever they are, so that one of the others still has links to a majority and can lead.
     /// Negative if no voter has such links now.
     /// </summary>
-    public static int CountTolerableFailures(IEnumerable<NodeStatus> voters, int majority)
+    public int CountTolerableFailures(IEnumerable<NodeStatus> voters, int majority)
     {
         // Sets of voters are bit masks.
         NodeStatus[] nodes = [.. voters.Take(VotersMax)];
@@ -97,11 +99,18 @@ internal sealed class ClusterLinks
             linked.Where((peers, index) => (alive >> index & 1) == 1 && BitOperations.PopCount(peers & alive) >= majority).Any();
     }
 
-    private static bool AreInTouch(NodeStatus one, NodeStatus other) =>
+    private bool AreInTouch(NodeStatus one, NodeStatus other) =>
         ViewOf(one, other) is not { IsConnected: false } && ViewOf(other, one) is not { IsConnected: false };
 
-    /// <summary>What a node says of its connection to another one; null if it says nothing.</summary>
-    private static PeerView? ViewOf(NodeStatus node, NodeStatus peer) => ViewOf(node, peer.Node);
+    /// <summary>
+    /// A node's report of its link to a peer, or null. A node that replays an old membership may report on a disk that the peer has
+    /// replaced since, which shows nothing about the network.
+    /// </summary>
+    private PeerView? ViewOf(NodeStatus node, NodeStatus peer) =>
+        DiskOf(peer, node.Members) == DiskOf(peer, _members) ? ViewOf(node, peer.Node) : null;
+
+    private static string? DiskOf(NodeStatus node, IEnumerable<ClusterMember>? members) =>
+        members?.FirstOrDefault(member => member.Id == node.Node)?.Disk;
 
     private static PeerView? ViewOf(NodeStatus node, string peer)
     {

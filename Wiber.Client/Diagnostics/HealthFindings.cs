@@ -21,8 +21,9 @@ internal static class HealthFindings
                 : "Check or replace the disk; the node resumes when its writes complete.";
             yield return ClusterFinding.Error("Node", node.Node, message, remedy);
         }
-        else if (!IsHealthy(node))
+        else if (verdict is not ("ok" or "joining"))
         {
+            // The remedy for a joining node depends on the membership, so NodeCheck reports it.
             yield return ClusterFinding.Warning(
                 "Node", node.Node, message, $"The node recovers automatically; if it makes no progress: {advice.ShowLog(node.Node)}");
         }

@@ -8,13 +8,13 @@ internal sealed class NodeCheck(ClusterSurvey cluster, IClusterAdvice advice)
     public IEnumerable<ClusterFinding> CheckNodes()
     {
         bool isAllUp = true;
-        foreach (ClusterNodeStatus node in cluster.Status.Nodes.Where(node => node.Role is null))
+        foreach (ClusterNodeStatus node in cluster.Status.Nodes.Where(node => !Responds(node)))
         {
             isAllUp = false;
             string name = Name(node);
             yield return node.State switch
             {
-                _ when node.Problem is not null => ClusterFinding.Error("Node", name, node.Problem, null),
+                _ when node.Problem is not null => ClusterFinding.Error("Node", name, node.Problem, advice.ShowLog(name)),
                 "suspended" => ClusterFinding.Warning("Node", name, "the process is suspended", advice.Resume(name)),
                 "up" => ClusterFinding.Warning(
                     "Node", name,
@@ -40,13 +40,13 @@ internal sealed class NodeCheck(ClusterSurvey cluster, IClusterAdvice advice)
         }
 
         HashSet<string> members = [.. cluster.Members.Select(member => member.Id)];
-        foreach (NodeStatus node in cluster.Responses.Where(node => node.Role == "waiting" && members.Contains(node.Node)))
+        foreach (NodeStatus node in cluster.Responses.Where(node => IsJoining(node) && members.Contains(node.Node)))
         {
             isAllUp = false;
             yield return ClusterFinding.Warning(
                 "Node",
                 node.Node,
-                cluster.Joiners.Contains(node.Node)
+                node.Role != "waiting" || cluster.Joiners.Contains(node.Node)
                     ? "the node is joining, and cannot vote until it has caught up"
                     : "the node is a member but has lost its data, and cannot vote until the cluster readmits it",
                 $"Check again shortly; {advice.ShowLog(node.Node)}");
@@ -60,7 +60,7 @@ internal sealed class NodeCheck(ClusterSurvey cluster, IClusterAdvice advice)
         }
 
         NodeStatus[] reached = [.. cluster.Responses.Where(node => cluster.Links.IsInTouch(node) && !IsIsolated(node))];
-        foreach (ClusterFinding finding in ClusterLinks.FindBrokenLinks(reached, advice))
+        foreach (ClusterFinding finding in cluster.Links.FindBrokenLinks(reached, advice))
         {
             isAllUp = false;
             yield return finding;
@@ -107,6 +107,12 @@ internal sealed class NodeCheck(ClusterSurvey cluster, IClusterAdvice advice)
             yield return ClusterFinding.Ok("Member", cluster.Name, "the membership matches the configuration");
         }
     }
+
+    /// <summary>Each node is queried twice. The margin depends on the second response, so that one decides.</summary>
+    private bool Responds(ClusterNodeStatus node) => cluster.Responses.Any(response => response.Node == node.Id);
+
+    /// <summary>A demoted follower learns its role only when it has caught up, so the membership counts too.</summary>
+    private bool IsJoining(NodeStatus node) => node is { Role: "waiting" } or { Health: "joining" } || cluster.Joiners.Contains(node.Node);
 
     private bool IsIsolated(NodeStatus node) =>
         node.IsolatedFrom is { Count: > 0 } || cluster.Links.Center?.IsolatedFrom?.Contains(node.Node) == true;

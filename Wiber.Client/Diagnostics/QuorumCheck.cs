@@ -53,28 +53,29 @@ internal sealed class QuorumCheck(ClusterSurvey cluster, IClusterAdvice advice)
 
         int majority = (voters.Length / 2) + 1;
         NodeStatus[] up = [.. cluster.Responses.Where(node => voters.Any(voter => voter.Id == node.Node))];
-        NodeStatus[] usable = [.. up.Where(node => node.Role != "waiting" && HealthFindings.CanWrite(node) && cluster.Links.IsInTouch(node))];
-        int copies = usable.Count(node => HealthFindings.IsHealthy(node) && node.Storage is not { IsComplete: false });
-        int spare = Math.Min(usable.Length - majority, Math.Max(0, ClusterLinks.CountTolerableFailures(usable, majority)));
+        NodeStatus[] usable =
+            [.. up.Where(node => node.Role != "waiting" && HealthFindings.CanWrite(node) && cluster.Links.IsInTouch(node))];
+        NodeStatus[] copies = [.. usable.Where(node => HealthFindings.IsHealthy(node) && node.Storage is not { IsComplete: false })];
+        int spare = Math.Min(usable.Length - majority, Math.Max(0, cluster.Links.CountTolerableFailures(usable, majority)));
         string action = up.Length == voters.Length
             ? "All voters are running; fix the problems reported for them."
             : $"Start the nodes that are down: {advice.StartCluster}";
-        if (spare >= 0 && copies < usable.Length && copies <= majority)
+        if (spare >= 0 && copies.Length < usable.Length && copies.Length <= majority)
         {
             yield return ClusterFinding.Warning(
-                "Margin", cluster.Name, $"only {copies} of {voters.Length} voters are up and have all messages", action);
+                "Margin", cluster.Name, $"only {copies.Length} of {voters.Length} voters are up and have all messages", action);
             yield break;
         }
 
-        int withSpace = usable.Count(node => node.Disk is not { } disk || disk.FreeBytes >= disk.ReserveBytes);
-        if (spare > 0 && withSpace == majority)
+        int withSpace = copies.Count(node => node.Disk is not { } disk || disk.FreeBytes >= disk.ReserveBytes);
+        if (spare > 0 && withSpace <= majority)
         {
             yield return ClusterFinding.Warning(
                 "Margin", cluster.Name, $"only {withSpace} of {voters.Length} voters have disk space for new messages", action);
             yield break;
         }
 
-        spare = spare < 0 ? spare : Math.Min(spare, copies - majority);
+        spare = spare <= 0 ? spare : Math.Min(spare, withSpace - majority);
         yield return spare switch
         {
             < 0 => ClusterFinding.Error(
@@ -111,6 +112,7 @@ internal sealed class QuorumCheck(ClusterSurvey cluster, IClusterAdvice advice)
     private bool HasLostMajority()
     {
         int voters = cluster.Members.Count(member => member.Role == "voter");
-        return cluster.Status.Leader is null && LostVoters().Length is > 0 and var lost && lost < cluster.Responses.Count && voters - lost <= voters / 2;
+        return cluster.Status.Leader is null && LostVoters().Length is > 0 and var lost
+            && lost < cluster.Responses.Count && voters - lost <= voters / 2;
     }
 }

@@ -58,7 +58,7 @@ internal sealed record NodeContext(
     public required StallWatch Stall { get; init; }
 
     /// <summary>Whether this node is a usable copy.</summary>
-    public HealthVerdict Health => Loop.Status.JudgeHealth(Applier.AppliedIndex, Archiver.Status.LacksRange);
+    public HealthVerdict Health => Loop.Status.JudgeHealth(Self, Applier.AppliedIndex, Archiver.Status.LacksRange);
 
     /// <inheritdoc cref="Storage.DiskDelay"/>
     public required DiskDelay DiskDelay { get; init; }

@@ -19,6 +19,9 @@ internal enum HealthVerdict
 
     /// <summary>The node has not applied the <see cref="CatchUpTarget"/>.</summary>
     CatchingUp,
+
+    /// <summary>The node is new, has lost its disk or was reverted, and the leader has yet to admit or promote it.</summary>
+    Joining,
 }
 
 /// <summary>The name and the consequences of each verdict. Only <see cref="HealthVerdict.Ok"/> is ready and counts as margin.</summary>
@@ -44,6 +47,7 @@ internal static class HealthRules
         HealthVerdict.AwaitsSnapshot => ("rebuilding", "is installing a snapshot from the leader"),
         HealthVerdict.LacksArchive => ("rebuilding", "lacks archived messages and is fetching them from other nodes"),
         HealthVerdict.CatchingUp => ("catching_up", "is catching up"),
+        HealthVerdict.Joining => ("joining", "has not finished joining the cluster"),
         _ => throw new ArgumentOutOfRangeException(nameof(verdict)),
     };
 }

@@ -86,10 +86,15 @@ internal sealed record ReplicaStatus(
     public bool KnowsCommitIndex { get; init; }
 
     /// <summary>Returns the node's health verdict, given the state that other threads own.</summary>
-    public HealthVerdict JudgeHealth(LogIndex applied, bool lacksArchive) => ReplicaHealth != HealthVerdict.Ok ? ReplicaHealth
+    public HealthVerdict JudgeHealth(NodeId self, LogIndex applied, bool lacksArchive) => ReplicaHealth != HealthVerdict.Ok ? ReplicaHealth
         : lacksArchive ? HealthVerdict.LacksArchive
         : applied < CatchUpIndex ? HealthVerdict.CatchingUp
+        : IsJoining(self) ? HealthVerdict.Joining
         : HealthVerdict.Ok;
+
+    private bool IsJoining(NodeId self) => Membership.Find(self) is { } member
+        ? member.Role == MemberRole.Joiner
+        : Membership.IsUnknown || Membership.FindName(self.Value) is not null;
 }
 
 /// <summary>Limits of one replica. Times are in ticks.</summary>

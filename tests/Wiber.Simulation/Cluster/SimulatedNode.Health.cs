@@ -7,7 +7,7 @@ namespace Wiber.Simulation.Cluster;
 internal sealed partial class SimulatedNode
 {
     public bool IsHealthy => _replica!.Status is { KnowsCommitIndex: true } status
-        && status.JudgeHealth(AppliedIndex, lacksArchive: false) == HealthVerdict.Ok;
+        && status.JudgeHealth(Id, AppliedIndex, lacksArchive: false) == HealthVerdict.Ok;
 
     public int HandoverOffers { get; private set; }
 

@@ -43,6 +43,48 @@ public sealed class ClusterCheckTests
         Assert.Equal(("n3", $"the node is unhealthy: {reason}", severity), (bad[0].Target, bad[0].Message, bad[0].Severity));
     }
 
+    [Theory]
+    [InlineData("ok", "joining")]
+    [InlineData("joining", "joining")]
+    [InlineData("joining", "voter")]
+    public void A_demoted_follower_is_reported_once_whether_it_or_the_leader_knows(string health, string memberRole)
+    {
+        NodeAnswer[] nodes = Three();
+        nodes[2] = nodes[2] with { Health = health, MemberRole = memberRole };
+
+        Assert.Equal([("Node", "n3"), ("Margin", "test")], Bad(nodes).Select(finding => (finding.Check, finding.Target)));
+        Assert.StartsWith("the node is joining", Bad(nodes)[0].Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_link_to_a_replaced_disk_in_an_old_membership_is_not_reported()
+    {
+        NodeAnswer[] nodes = Three();
+        nodes[2] = nodes[2] with { Commit = 90, Applied = 90, Unreached = "n1 n2", MemberDisks = "old" };
+
+        Assert.Empty(Bad(nodes));
+    }
+
+    [Fact]
+    public void The_second_query_decides_whether_a_node_responds()
+    {
+        NodeAnswer[] up = Three(), down = [up[0] with { IsThere = false }, up[1], up[2]];
+
+        Assert.All(Check(up, earlier: down), finding => Assert.Equal(FindingSeverity.Ok, finding.Severity));
+        Assert.Equal("n1", Assert.Single(Check(down, earlier: up), finding => finding.Check == "Node").Target);
+    }
+
+    [Theory]
+    [InlineData(1, "the cluster can tolerate 1 more node failure")]
+    [InlineData(3, "only 2 of 5 voters have disk space for new messages")]
+    public void Each_voter_without_space_reduces_the_margin(int full, string margin)
+    {
+        NodeAnswer[] nodes = [.. Three(), new("n4", "follower"), new("n5", "follower")];
+        nodes = [.. nodes.Select((node, i) => node with { Disk = new DiskStatus { FreeBytes = i < full ? 9 : 99, ReserveBytes = 10 } })];
+
+        Assert.Equal(margin, Assert.Single(Check(nodes), finding => finding.Check == "Margin").Message);
+    }
+
     [Fact]
     public void A_failing_background_job_is_reported()
     {
@@ -330,8 +372,8 @@ public sealed class ClusterCheckTests
     private static WiberFinding[] Bad(NodeAnswer[] nodes) =>
         [.. Check(nodes).Where(finding => finding.Severity != FindingSeverity.Ok)];
 
-    private static IEnumerable<WiberFinding> Check(NodeAnswer[] nodes) => new ClusterCheck(
-        StatusOf(nodes), [.. nodes.Where(node => node.IsThere).Select(node => AnswerOf(node, nodes))], new ModuleAdvice())
+    private static IEnumerable<WiberFinding> Check(NodeAnswer[] nodes, NodeAnswer[]? earlier = null) => new ClusterCheck(
+        StatusOf(earlier ?? nodes), [.. nodes.Where(node => node.IsThere).Select(node => AnswerOf(node, nodes))], new ModuleAdvice())
         .Run()
         .Select(finding => WiberFinding.Of(finding, "cluster.toml"));
 
@@ -386,13 +428,20 @@ public sealed class ClusterCheckTests
         },
         Members =
         [
-            .. all.Select(
-                each => new ClusterMember { Id = each.Id, Role = "voter", Host = each.Id, Port = 9101, PeerPort = 10101 }),
+            .. all.Select(each => new ClusterMember
+            {
+                Id = each.Id, Disk = node.MemberDisks, Role = each.MemberRole, Host = each.Id, Port = 9101, PeerPort = 10101,
+            }),
         ],
     };
 
     private sealed record NodeAnswer(string Id, string Role)
     {
+        public string MemberRole { get; init; } = "voter";
+
+        /// <summary>The disk number of every member, as this node knows it.</summary>
+        public string MemberDisks { get; init; } = "current";
+
         public string? Health { get; init; }
 
         public IReadOnlyList<string>? FailingJobs { get; init; }

@@ -12,7 +12,21 @@ public sealed partial class ReplicaTests
     private bool _isDiskFull;
     private LogEntry? _lastReceived;
 
-    private HealthVerdict Verdict => _replica.Status.JudgeHealth(_output.AppliedIndex, lacksArchive: false);
+    private HealthVerdict Verdict => _replica.Status.JudgeHealth(Self, _output.AppliedIndex, lacksArchive: false);
+
+    [Theory]
+    [InlineData(MemberRole.Joiner, 0, "joining")]
+    [InlineData(MemberRole.Voter, 7, "joining")]
+    [InlineData(null, 0, "joining")]
+    [InlineData(MemberRole.Learner, 0, "ok")]
+    public void A_demoted_wiped_or_new_node_is_joining(MemberRole? role, ulong disk, string verdict)
+    {
+        Membership members = role is null
+            ? Membership.Unknown
+            : _replica.Status.Membership.Without(Self).With(new Member(Self with { Disk = disk }, role.Value, "host", 1, 2));
+
+        Assert.Equal(verdict, (_replica.Status with { Membership = members }).JudgeHealth(Self, LogIndex.Zero, lacksArchive: false).Code());
+    }
 
     [Fact]
     public void A_new_follower_is_catching_up_even_if_it_lacks_only_one_entry()
