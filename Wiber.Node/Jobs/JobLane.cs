@@ -17,7 +17,7 @@ internal sealed class JobLane(ILogger logger, params IReadOnlyList<IJob> jobs) :
     public bool HasFailed { get; private set; }
 
     /// <summary>The names of the jobs that keep failing. Any thread may read it.</summary>
-    public IEnumerable<string> FailingJobs => jobs.Where((_, i) => _retries[i].KeepsFailing).Select(job => job.Name);
+    public IEnumerable<string> FailingJobs => jobs.Where((job, i) => job.KeepsFailing || _retries[i].KeepsFailing).Select(job => job.Name);
 
     /// <inheritdoc cref="IJob.IntervalMs"/>
     public int IntervalMs => HasFailed ? FailurePolicy.RetryMs : jobs.Min(job => job.IntervalMs);
@@ -40,7 +40,10 @@ internal sealed class JobLane(ILogger logger, params IReadOnlyList<IJob> jobs) :
                 }
 
                 _retries[_position].Record(null, nowMs);
-                Succeeded?.Invoke(jobs[_position]);
+                if (!jobs[_position].KeepsFailing)
+                {
+                    Succeeded?.Invoke(jobs[_position]);
+                }
             }
             catch (Exception exception) when (FailurePolicy.IsTransient(exception))
             {

@@ -38,6 +38,8 @@ internal sealed class ArchiveJob : IJob
 
     public int IntervalMs { get; private set; }
 
+    public bool KeepsFailing => Archiver.KeepsFailing;
+
     /// <inheritdoc cref="Archiver.TryCover"/>
     public bool TryCover(LogIndex through)
     {

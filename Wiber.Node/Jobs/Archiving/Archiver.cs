@@ -36,6 +36,9 @@ internal sealed class Archiver
     /// <inheritdoc cref="LogRelease.Removable"/>
     public LogIndex Removable => _release.Removable;
 
+    /// <inheritdoc cref="IJob.KeepsFailing"/>
+    public bool KeepsFailing => _release.KeepsFailing || _deletions.KeepsFailing;
+
     /// <inheritdoc cref="LogArchiver.BacklogBytes"/>
     public long BacklogBytes => _log.BacklogBytes;
 

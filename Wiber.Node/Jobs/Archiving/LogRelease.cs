@@ -26,6 +26,9 @@ internal sealed class LogRelease(ArchiverParts parts)
     /// <summary>The log may delete the entries up to this one. For any thread.</summary>
     public LogIndex Removable => new(Volatile.Read(ref _removable));
 
+    /// <inheritdoc cref="RetryLog.KeepsFailing"/>
+    public bool KeepsFailing => _retries.KeepsFailing;
+
     /// <summary>Writes a checkpoint if one is due, and raises <see cref="Removable"/>. Call it only if the broker has an archive.</summary>
     /// <param name="nowMs">A monotonic clock.</param>
     /// <param name="isForced">Whether to free even a little space.</param>
@@ -44,7 +47,7 @@ internal sealed class LogRelease(ArchiverParts parts)
         }
 
         long gainMin = parts.Checkpoint.Bytes / (nowMs >= _earlyAtMs ? GainDivisor : 1);
-        bool isWorthCheckpoint = isForced || isCheckpointUseless || waiting.Sum(each => each.Bytes) >= gainMin;
+        bool isWorthCheckpoint = isForced || KeepsFailing || isCheckpointUseless || waiting.Sum(each => each.Bytes) >= gainMin;
         LogIndex needed = waiting.Length > 0 ? waiting[0].Last : parts.Log.PreviousIndex;
         if (parts.Checkpoint.Applied < needed && !isWorthCheckpoint)
         {

@@ -51,6 +51,18 @@ public sealed class JobRunnerTests
         Assert.Equal(["", "", "b", "", ""], reported);
     }
 
+    [Fact]
+    public void A_job_with_a_failing_part_is_reported_and_has_no_success()
+    {
+        using var log = new RecordedLog();
+        using var lane = new JobLane(log, new Job("a", () => [], KeepsFailing: true));
+        lane.Succeeded += _ => Assert.Fail("the alert relies on the time of the last success");
+
+        lane.Step(0);
+
+        Assert.Equal(["a"], lane.FailingJobs);
+    }
+
     [Theory]
     [InlineData(typeof(StorageException))]
     [InlineData(typeof(InvariantException))]
@@ -107,7 +119,7 @@ public sealed class JobRunnerTests
         (await second.WaitAsync(Deadline)).Dispose();
     }
 
-    private sealed record Job(string Name, Func<IEnumerable<ProposalBatch>> Round) : IJob
+    private sealed record Job(string Name, Func<IEnumerable<ProposalBatch>> Round, bool KeepsFailing = false) : IJob
     {
         public int IntervalMs => int.MaxValue;
 

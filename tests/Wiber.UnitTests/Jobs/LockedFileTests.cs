@@ -60,7 +60,7 @@ public sealed class LockedFileTests
     }
 
     [Fact]
-    public void A_locked_checkpoint_keeps_the_log_but_does_not_fail_the_archiver()
+    public void A_locked_checkpoint_keeps_the_log_and_is_reported_while_archiving_continues()
     {
         ArchivingNode node = new ArchiveScript("archiving").Start();
         node.Disk.IsLocked = path => path.StartsWith(StorageLayout.Checkpoint, StringComparison.Ordinal);
@@ -69,6 +69,12 @@ public sealed class LockedFileTests
 
         Assert.True(node.Archive.View.Through >= node.Log.Segments[0].Last);
         Assert.Equal(LogIndex.Zero, node.Log.PreviousIndex);
+        node.Archiver.Run(nowMs: 1L << 40);
+        Assert.True(node.Archiver.KeepsFailing);
+
+        node.Disk.IsLocked = _ => false;
+        node.Archiver.Run(nowMs: 1L << 41);
+        Assert.False(node.Archiver.KeepsFailing);
     }
 
     /// <summary>EIO, EROFS, and the I/O device error of Windows.</summary>
