@@ -216,6 +216,10 @@ public sealed record NodeStatus
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Health { get; init; }
 
+    /// <summary>Gets the approximate duration of the fastest recent write to the log, or null from an idle or older node.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public long? LogWriteMs { get; init; }
+
     /// <summary>Gets the names of the background jobs that keep failing, or null from an older node.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<string>? FailingJobs { get; init; }

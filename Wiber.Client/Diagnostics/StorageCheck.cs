@@ -5,6 +5,29 @@ namespace Wiber.Client.Diagnostics;
 /// <summary>Checks the nodes' disks and archives.</summary>
 internal sealed class StorageCheck(ClusterSurvey cluster, IClusterAdvice advice)
 {
+    // A leader hands over at the same limits.
+    private const long SlowWriteMsMin = 100;
+    private const int SlowFactor = 5;
+
+    /// <summary>Compares only healthy nodes, because a node that is catching up writes far larger batches.</summary>
+    public IEnumerable<ClusterFinding> CheckSpeed()
+    {
+        NodeStatus[] nodes =
+        [
+            .. cluster.Responses.Where(node => node.LogWriteMs is not null && HealthFindings.IsHealthy(node))
+                .OrderBy(node => node.LogWriteMs),
+        ];
+        return
+            from node in nodes
+            let median = nodes[(nodes.Length - 1) / 2]
+            where node.LogWriteMs >= SlowWriteMsMin && node.LogWriteMs >= SlowFactor * median.LogWriteMs
+            select ClusterFinding.Warning(
+                "Disk",
+                node.Node,
+                $"the disk is far slower than that of {median.Node}: each write to the log takes at least {node.LogWriteMs} ms",
+                "Check or replace the disk. If another node fails, producers may have to wait for this one.");
+    }
+
     public IEnumerable<ClusterFinding> CheckReserve()
     {
         const string Remedy = "Delete a topic, lower its retention or free disk space.";
@@ -41,11 +64,12 @@ internal sealed class StorageCheck(ClusterSurvey cluster, IClusterAdvice advice)
                     "Archive",
                     node.Node,
                     $"{message}, but no running node has a complete archive",
-                    $"Start all nodes: {advice.StartCluster}. If no node has the messages, restore a backup or delete "
-                        + "the topics that cannot be read.");
+                    $"Start all nodes: {advice.StartCluster}. If no node has the messages, restore a backup, delete "
+                        + "the topics that cannot be read, or save the rest with wiber backup FILE --salvage.");
         }
 
-        if (cluster.Responses.Any(node => node.Storage is not null) && cluster.Responses.All(node => node.Storage is not { IsComplete: false }))
+        if (cluster.Responses.Any(node => node.Storage is not null)
+            && cluster.Responses.All(node => node.Storage is not { IsComplete: false }))
         {
             yield return ClusterFinding.Ok("Archive", cluster.Name, "no archive file is missing or known to be corrupt");
         }

@@ -63,6 +63,9 @@ internal sealed record NodeContext(
     /// <inheritdoc cref="Storage.DiskDelay"/>
     public required DiskDelay DiskDelay { get; init; }
 
+    /// <inheritdoc cref="StorageThread.FastestWriteMs"/>
+    public required Func<long?> FastestWriteMs { get; init; }
+
     /// <summary>Runs the background jobs.</summary>
     public required JobRunner Jobs { get; init; }
 

@@ -186,6 +186,7 @@ internal sealed class NodeServices : IAsyncDisposable
             Stall = stall,
             Jobs = _jobs,
             DiskDelay = _storage.Delay,
+            FastestWriteMs = () => _storage.FastestWriteMs,
             Tokens = security.Tokens is { } tokenStore
                 ? new Authenticator(tokenStore, tokenLoader, stall, admission.Audit, cluster.Raft.ElectionTimeoutMsMax)
                 : null,

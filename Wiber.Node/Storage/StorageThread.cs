@@ -26,6 +26,7 @@ internal sealed class StorageThread : IDisposable
 
     private readonly object _gate = new();
     private readonly Queue<PersistBatch> _queue = new();
+    private readonly WriteLatency _latency = new();
     private long _queuedBytes;
     private ulong? _lastSequence;
     private LogIndex _removePrefix = LogIndex.Zero;
@@ -62,6 +63,18 @@ internal sealed class StorageThread : IDisposable
     }
 
     public DiskDelay Delay { get; } = new();
+
+    /// <inheritdoc cref="WriteLatency.FastestMs"/>
+    public long? FastestWriteMs
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _latency.FastestMs(Environment.TickCount64);
+            }
+        }
+    }
 
     /// <summary>Batches that wait, and their bytes, without those that are being written.</summary>
     public (int Batches, long Bytes) Queued
@@ -334,7 +347,7 @@ internal sealed class StorageThread : IDisposable
     private void Persist(List<PersistBatch> batches, DiskWait? wait)
     {
         wait?.Enter();
-        SetWaiting(wait);
+        BeginWrite(wait);
         try
         {
             Delay.Wait();
@@ -342,16 +355,25 @@ internal sealed class StorageThread : IDisposable
         }
         finally
         {
-            SetWaiting(null);
+            EndWrite();
             wait?.Leave();
         }
     }
 
-    private void SetWaiting(DiskWait? wait)
+    private void BeginWrite(DiskWait? wait)
     {
         lock (_gate)
         {
             (_waiting, _waitsSince) = (wait, Environment.TickCount64);
+        }
+    }
+
+    private void EndWrite()
+    {
+        lock (_gate)
+        {
+            _waiting = null;
+            _latency.Record(_waitsSince, Environment.TickCount64);
         }
     }
 

@@ -67,6 +67,15 @@ internal sealed class StatusEndpoint(NodeContext node)
     private void WriteHealth(Utf8JsonWriter json)
     {
         json.WriteString("health"u8, node.Health.Code());
+        if (node.FastestWriteMs() is { } writeMs)
+        {
+            json.WriteNumber("logWriteMs"u8, writeMs);
+        }
+        else
+        {
+            json.WriteNull("logWriteMs"u8);
+        }
+
         json.WriteStartArray("failingJobs"u8);
         foreach (string job in node.Jobs.FailingJobs)
         {

@@ -72,6 +72,7 @@ public sealed class ClusterCheckTests
 
         Assert.All(Check(up, earlier: down), finding => Assert.Equal(FindingSeverity.Ok, finding.Severity));
         Assert.Equal("n1", Assert.Single(Check(down, earlier: up), finding => finding.Check == "Node").Target);
+        Assert.Contains(Check(down, earlier: up), finding => finding is { Check: "Leader", Severity: FindingSeverity.Error });
     }
 
     [Theory]
@@ -83,6 +84,18 @@ public sealed class ClusterCheckTests
         nodes = [.. nodes.Select((node, i) => node with { Disk = new DiskStatus { FreeBytes = i < full ? 9 : 99, ReserveBytes = 10 } })];
 
         Assert.Equal(margin, Assert.Single(Check(nodes), finding => finding.Check == "Margin").Message);
+    }
+
+    [Theory]
+    [InlineData(0L, 100, true)]
+    [InlineData(0L, 99, false)]
+    [InlineData(200L, 999, false)]
+    [InlineData(null, 999, false)]
+    public void Only_a_disk_that_is_far_slower_than_the_others_is_reported(long? othersMs, long ownMs, bool isReported)
+    {
+        NodeAnswer[] nodes = [.. Three().Select(node => node with { LogWriteMs = node.Id == "n2" ? ownMs : othersMs })];
+
+        Assert.Equal(isReported ? ["Disk n2"] : [], Bad(nodes).Select(finding => $"{finding.Check} {finding.Target}"));
     }
 
     [Fact]
@@ -408,6 +421,7 @@ public sealed class ClusterCheckTests
         Version = node.Version,
         Disk = node.Disk,
         Health = node.Health,
+        LogWriteMs = node.LogWriteMs,
         FailingJobs = node.FailingJobs,
         CommitLatency = node.Latency,
         CertificateExpiresAt = node.CertificateExpiresAt,
@@ -441,6 +455,8 @@ public sealed class ClusterCheckTests
 
         /// <summary>The disk number of every member, as this node knows it.</summary>
         public string MemberDisks { get; init; } = "current";
+
+        public long? LogWriteMs { get; init; }
 
         public string? Health { get; init; }
 
