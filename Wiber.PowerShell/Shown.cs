@@ -30,6 +30,7 @@ public static class Shown
         ["Waiting"] = Yellow,
         ["NoLeader"] = Yellow,
         ["Suspended"] = Yellow,
+        ["Unhealthy"] = Yellow,
         ["Paused"] = Yellow,
         ["Rebalancing"] = Yellow,
         ["Holdover"] = Yellow,

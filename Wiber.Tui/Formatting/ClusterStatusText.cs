@@ -14,7 +14,7 @@ internal static class ClusterStatusText
         var table = new TextTable(["node", "state", "role", ">term", ">commit", ">applied", ">lag", "url", ">pid", .. sizes]);
         foreach (ClusterNodeStatus node in status.Nodes)
         {
-            long?[] bytes = [node.Storage?.LiveBytes, node.Storage?.DiskBytes, node.Storage?.ReclaimableBytes];
+            long?[] bytes = [node.Storage?.LiveBytes, node.Storage?.DiskBytes + node.Storage?.StateBytes, node.Storage?.ReclaimableBytes];
             table.Add(
             [
                 Name(node, status),

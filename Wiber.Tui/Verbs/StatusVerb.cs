@@ -24,8 +24,8 @@ internal static class StatusVerb
             lists the version of the nodes, unhealthy, isolated and slowed nodes, and members that are not in cluster.toml. If nodes have
             a kafka_port, it includes the Kafka bootstrap servers. The exit code is 0 regardless of the state of the cluster.
 
-            DISK is the size of the node's log and archive, LIVE the part that holds readable messages, and RECLAIMABLE the rest,
-            which wiber reclaim frees. A node that is catching up is listed below the table with its rate and the time left, as is one
+            DISK is the node's log, archive and state store, LIVE the part that holds readable messages, and RECLAIMABLE the part
+            that wiber reclaim frees. A node that is catching up is listed below the table with its rate and the time left, as is one
             that is repairing its archive.
 
             With --json: {"cluster", "leader", "term", "kafka", "nodes": [{"id", "url", "pid", "state": "up|down|suspended", "version",

@@ -50,8 +50,15 @@ tests:
     input_series:
       - *up
       - {series: 'wiber_health{job="wiber", instance="a", verdict="ok"}', values: 1x19 0x20}
+      - {series: 'wiber_health{job="wiber", instance="a", verdict="joining"}', values: 0x19 1x20}
       - {series: 'wiber_health{job="wiber", instance="b", verdict="disk_full"}', values: 0x40}
       - {series: 'wiber_background_job_last_success_timestamp_seconds{job="wiber", instance="b", name="archive"}', values: 0+60x19 1140x20}
+    alert_rule_test:
+      - alertname: WiberNodeUnhealthy
+        eval_time: 37m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: wiber, instance: a}
+            exp_annotations: {summary: "Node a is unhealthy: joining. Run `wiber doctor`."}
     promql_expr_test:
       - {expr: *firing, eval_time: 19m}
       - expr: *firing

@@ -34,10 +34,15 @@ groups:
         annotations: {summary: "One more node failure would stop {{ $labels.job }}."}
 
       - alert: WiberNodeUnhealthy
-        expr: wiber_health{verdict="ok"} == 0
+        expr: max without (verdict) (wiber_health{verdict="ok"}) == 0
         for: 2m
         labels: {severity: warning}
-        annotations: {summary: "Node {{ $labels.instance }} is not a usable copy. Run `wiber doctor`."}
+        annotations:
+          # The reason is not a label of the alert, because a new reason would restart its timer.
+          summary: >-
+            Node {{ $labels.instance }} is unhealthy:
+            {{ range printf "wiber_health{job=%q, instance=%q} == 1" $labels.job $labels.instance | query }}{{ .Labels.verdict }}{{ end }}.
+            Run `wiber doctor`.
 
       - alert: WiberBackgroundJobFailing
         expr: time() - wiber_background_job_last_success_timestamp_seconds > 300

@@ -100,7 +100,7 @@ function showCard(card, node, state) {
   setText(card.clock, status?.clock ? clockText(status.clock) : '–');
   setText(card.uptime, status ? duration(status.uptimeMs) : '–');
   setText(card.live, bytes(status?.storage?.liveBytes));
-  setText(card.disk, bytes(status?.storage?.diskBytes));
+  setText(card.disk, bytes(status?.storage && status.storage.diskBytes + (status.storage.stateBytes ?? 0)));
   setText(card.reclaimable, bytes(status?.storage?.reclaimableBytes));
   const available = actionsFor(node, role);
   actionNames.forEach((name, i) => setAvailable(card.buttons[i], available.includes(name)));
@@ -122,15 +122,16 @@ function slowdownNote({ linkDelayMs, linkBitsPerSecond, diskDelayMs }) {
 function noteOf(node, role, status) {
   const cut = status?.isolatedFrom ?? [];
   const missing = (status?.peers ?? []).filter(peer => !peer.connected).map(peer => peer.id);
+  const verdict = isUnhealthy(status) ? `Unhealthy: ${status.health.replaceAll('_', ' ')}. ` : '';
   return !node.configured ? 'This member is not listed in cluster.toml.'
     : role === 'down' ? node.occupant ? `Not running: ${node.occupant}.` : 'Not running.'
     : role === 'suspended' ? 'The process is suspended.'
     : role === 'silent' ? `No response for ${ms(node.silentMs)}.`
     : role === 'unknown' ? 'Running, but has not responded yet.'
     : cut.length > 0 ? `Isolated from ${cut.join(', ')}.`
-    : status?.storage?.missingEntries > 0 ? `Fetching the archive: ${bytes(status.storage.archiveBytes + status.storage.fetchedBytes)}.`
-    : status?.storage?.corruptFiles > 0 ? `Repairing ${plural(status.storage.corruptFiles, 'archive file')}.`
-    : isUnhealthy(status) ? `Unhealthy: ${status.health.replaceAll('_', ' ')}.`
+    : status?.storage?.missingEntries > 0 ? `${verdict}Fetching the archive: ${bytes(status.storage.archiveBytes + status.storage.fetchedBytes)}.`
+    : status?.storage?.corruptFiles > 0 ? `${verdict}Repairing ${plural(status.storage.corruptFiles, 'archive file')}.`
+    : verdict ? verdict.trim()
     : status?.slowdown ? slowdownNote(status.slowdown)
     : missing.length > 0 ? `Not connected to ${missing.join(', ')}.`
     : role === 'leader' ? 'Handles all writes.' : status?.leader ? `Follows ${status.leader}.` : 'No leader is known.';
