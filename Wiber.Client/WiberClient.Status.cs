@@ -17,6 +17,9 @@ public sealed partial class WiberClient
 
     private const int MisroutedAttemptsMax = 8;
 
+    /// <summary>The error code of a running node that cannot report its status, such as one with corrupt data.</summary>
+    private const string NotReady = "not_ready";
+
     private static readonly TimeSpan CommandTimeoutMin = TimeSpan.FromSeconds(4);
 
     /// <summary>A status table can omit a busy node, but a command for that node must wait for it.</summary>
@@ -177,7 +180,7 @@ public sealed partial class WiberClient
     private static void ThrowIfShutOut(NodeStatus?[] answers, ConcurrentDictionary<Uri, WiberApiException> refusals)
     {
         if (answers.All(answer => answer is null)
-            && refusals.Values.FirstOrDefault(refusal => refusal.Code != WiberErrorCodes.OtherCluster) is { } refusal)
+            && refusals.Values.FirstOrDefault(error => error.Code is not (WiberErrorCodes.OtherCluster or NotReady)) is { } refusal)
         {
             throw refusal;
         }
@@ -257,7 +260,7 @@ public sealed partial class WiberClient
         {
             // That it does not answer is its status.
             if (error.Code is WiberErrorCodes.Unauthorized or WiberErrorCodes.Forbidden or WiberErrorCodes.Untrusted
-                or WiberErrorCodes.OtherCluster)
+                or WiberErrorCodes.OtherCluster or NotReady)
             {
                 refusals[node] = error;
             }

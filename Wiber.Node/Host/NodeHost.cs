@@ -38,6 +38,7 @@ internal sealed class NodeHost : INodeLifetime
     private ILogger _logger = NullLogger.Instance;
     private volatile bool _isStopRequested;
     private volatile bool _isRestartRequested;
+    private IPAddress[] _listenAddresses = [];
     private bool _wasUp;
     private Exception? _corruption;
 
@@ -295,7 +296,7 @@ internal sealed class NodeHost : INodeLifetime
         using IDisposable? reloads = SignalWatch.StartReloads(_commandLine.IsDetached, () => { });
         try
         {
-            await new Rebuild(_cluster, _node, logger).RunAsync(_corruption, stop.Token);
+            await new Rebuild(_cluster, _node, _listenAddresses, logger).RunAsync(_corruption, stop.Token);
             _isRestartRequested = true;
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
@@ -333,6 +334,7 @@ internal sealed class NodeHost : INodeLifetime
         }
 
         PlaintextRule.Require(_configPath, _cluster, _node, addresses);
+        _listenAddresses = addresses;
         await using NodeSecurity security = NodeSecurity.Load(_cluster, _node, logger);
         await using NodeServices services = NodeServices.Open(
             _cluster,

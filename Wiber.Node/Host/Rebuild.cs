@@ -1,4 +1,6 @@
+using System.Net;
 using Wiber.Client.Configuration;
+using Wiber.Node.Api;
 using Wiber.Node.Jobs;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
@@ -7,7 +9,7 @@ using Wiber.Node.Storage;
 namespace Wiber.Node.Host;
 
 /// <summary>Sets the data of a corrupt node aside once <see cref="RebuildRule"/> allows it. The node's files must be closed.</summary>
-internal sealed class Rebuild(ClusterConfig cluster, NodeConfig node, ILogger logger)
+internal sealed class Rebuild(ClusterConfig cluster, NodeConfig node, IPAddress[] listenAddresses, ILogger logger)
 {
     /// <summary>Of fewer nodes, the others are not a majority.</summary>
     private const int NodesMin = 3;
@@ -51,6 +53,8 @@ internal sealed class Rebuild(ClusterConfig cluster, NodeConfig node, ILogger lo
     private async Task WaitForMajorityAsync(NodeId self, Exception corruption, CancellationToken stop)
     {
         await using NodeSecurity security = NodeSecurity.Load(cluster, node, logger);
+        const string Reason = "the node's data is corrupt; it will rebuild when a majority without it has a leader";
+        await using IAsyncDisposable server = await UnavailableServer.StartAsync(listenAddresses, node.Port, security.Tls, Reason, logger);
         NodeAddress address = new NodeAddresses(cluster).At(node.Host, node.Port, node.PeerPort);
         using var peers = new PeerClient(self, address, new PeerIsolation(), new PeerConnector(security.Tls), security.PeerSecret);
         for (bool isFirst = true; ; isFirst = false)

@@ -20,6 +20,10 @@ public sealed class RebuildTests
         await TestCluster.WaitUntilAsync(
             () => Task.FromResult(cluster.LogLines("n1", "will rebuild its data when").Any()), "n1 to wait for a majority");
         Assert.False(Directory.Exists(Path.Combine(folder, "corrupt")));
+        await TestCluster.WaitUntilAsync(
+            async () => (await cluster.Client.GetClusterStatusAsync()).Nodes[0].Problem
+                ?.Contains("is corrupt", StringComparison.Ordinal) == true,
+            "the status to show why n1 waits");
         await cluster.Node("n2").StartAsync();
         await starting;
         await cluster.WaitForEqualHashesAsync();
