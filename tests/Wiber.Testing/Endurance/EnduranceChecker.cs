@@ -10,6 +10,7 @@ public static class EnduranceChecker
     {
         var delivery = new DeliveryChecker(history);
         var growth = new GrowthChecker(history);
+        var doctor = new DoctorChecker(history);
         string flat = growth.JudgesGrowth ? "flat" : "bounded";
         IEnumerable<string> problems = history[Observed.Problem].Select(each => $"{history.At(each.Ms)}: {each.Text}");
         return
@@ -23,6 +24,9 @@ public static class EnduranceChecker
             new("no job skipped", [.. delivery.FindSkippedJobs()]),
             new("no aborted read or lost commit", [.. delivery.FindBrokenTransactions()]),
             new("no pause over 5 s", [.. new PauseChecker(history).FindLong()]),
+            new("doctor misses no fault for 10 s", [.. doctor.FindMissed()]),
+            new("doctor raises no false alarm", [.. doctor.FindFalseAlarms()]),
+            new("doctor claims the true margin", [.. doctor.FindWrongMargins()]),
             new($"memory {flat}", [.. growth.FindInMemory()]),
             new($"open files {flat}", [.. growth.FindInFiles()]),
             new($"disk use {flat}", [.. growth.FindOnDisk()]),

@@ -38,6 +38,18 @@ public enum Observed
     /// <summary>The event that the text names began.</summary>
     Event,
 
+    /// <summary>The node in the client field had the <see cref="Symptom"/> in the text, until the time in the number.</summary>
+    Fault,
+
+    /// <summary>
+    /// An event affected the node in the client field, until it had recovered at the time in the number. The text lists the checks of
+    /// doctor that may warn.
+    /// </summary>
+    Disturbed,
+
+    /// <summary>One run of doctor; see <see cref="Endurance.Diagnosis"/>.</summary>
+    Diagnosis,
+
     /// <summary>An event failed, or a process exited by itself.</summary>
     Problem,
 
@@ -78,14 +90,17 @@ public readonly record struct Observation(
     public const string Any = "*";
     public const string Extension = ".records";
 
+    /// <summary>The text of an <see cref="Observed.Outage"/> in which the whole machine stalled.</summary>
+    public const string Stall = "stall";
+
     /// <summary>The key in the text of a message.</summary>
     public string Key => Text[..Text.IndexOf('=', StringComparison.Ordinal)];
 
-    /// <summary>Reads all records files of a folder, each in the order of writing.</summary>
-    public static List<Observation> Load(string folder) =>
+    /// <summary>Reads the records files of one client or of all, each in the order of writing.</summary>
+    public static List<Observation> Load(string folder, string client = "") =>
     [
         // The part after the last line end is empty, or is still being written.
-        .. Directory.GetFiles(folder, $"*{Extension}")
+        .. Directory.GetFiles(folder, $"{client}*{Extension}")
             .SelectMany(file => File.ReadAllText(file).Split('\n').SkipLast(1)).Select(Parse),
     ];
 

@@ -85,8 +85,9 @@ internal sealed class ClientFleet(Hosts hosts, EnduranceCluster cluster, Recorde
         await hosts.DelayAsync(TimeSpan.FromMilliseconds(Math.Max(0, from + RestartMs + PauseChecker.LimitMs - Recorder.Now)));
     }
 
-    /// <summary>Waits until every one of Wiber's producers has a new acknowledgement.</summary>
-    public Task WaitForProducersAsync() => WaitForProgressAsync([.. Producers.Except([Load.Clicks.Producer])], ProgressOf);
+    /// <summary>Waits until Wiber's producers and readers have made progress, so that no pause spans two events.</summary>
+    public Task WaitUntilResumedAsync() => WaitForProgressAsync(
+        [.. Producers.Except([Load.Clicks.Producer]), .. DotnetClients.Read.Except([Load.Clicks]).Select(load => load.Reader)], ProgressOf);
 
     /// <summary>Stops the producers, and waits until all their messages are acknowledged.</summary>
     public async Task StopProducersAsync()

@@ -18,9 +18,11 @@ internal static class EnduranceReport
         int Count(Observed kind) => history[kind].Count();
         string Longest(bool ofKafka) =>
             pauses.Where(each => each.IsOfKafkaClient == ofKafka).DefaultIfEmpty().MaxBy(each => each.Ms) is { Ms: > 0 } longest
-                ? $"{longest.Ms:N0} ms, {longest.Client} until {(longest.EndMs - history.BeganMs) / 1000} s"
+                ? $"{longest.Ms:N0} ms, {longest.Client} until {(longest.EndMs - history.BeganMs) / 1000} s, after "
+                    + history[Observed.Event].LastOrDefault(each => each.Ms < longest.EndMs - (longest.Ms / 2)).Text
                 : "none";
         int transactions = history[Observed.Transaction].DistinctBy(each => each.Number).Count();
+        long doctorDelayMs = new DoctorChecker(history).LongestDelayMs;
         long[] outages =
             [.. history[Observed.Outage].Where(each => each.Client == Observation.Any).Select(each => each.Number - each.Ms)];
         Console.WriteLine($"""
@@ -28,6 +30,7 @@ internal static class EnduranceReport
             {Count(Observed.Done):N0} jobs run; {transactions:N0} transactions
             longest pause: {Longest(ofKafka: false)}; of Kafka clients: {Longest(ofKafka: true)}
             excused for all clients: {outages.Sum() / 1000:N0} s in {outages.Length} outages and stalls of the machine
+            doctor: {Count(Observed.Diagnosis)} runs, {Count(Observed.Fault)} faults, none unreported for over {doctorDelayMs:N0} ms
             plot: {plot}
             """);
         if (!new GrowthChecker(history).JudgesGrowth)

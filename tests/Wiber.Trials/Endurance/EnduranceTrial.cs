@@ -37,6 +37,7 @@ internal sealed class EnduranceTrial(EnduranceOptions options, Hosts hosts, Reco
                 using var hosts = new Hosts(folder, interrupted.Token);
                 hosts.Network.ShapeNodes(options.Link);
                 await new EnduranceTrial(options, hosts, recorder).RunAsync();
+                RecordDivergence(folder, recorder);
             }
             catch (Exception error)
             {
@@ -52,6 +53,16 @@ internal sealed class EnduranceTrial(EnduranceOptions options, Hosts hosts, Reco
         {
             signal.Cancel = true;
             interrupted.Cancel();
+        }
+    }
+
+    /// <summary>No event changes a node's state unnoticed, and a node would repair a false digest mismatch without any other trace.</summary>
+    private static void RecordDivergence(string folder, Recorder recorder)
+    {
+        foreach (string line in Directory.GetFiles(Path.Combine(folder, "logs"), "n*.log").SelectMany(File.ReadLines).Where(line =>
+            line.Contains("DIVERGED ->", StringComparison.Ordinal) || line.Contains("no majority agrees", StringComparison.Ordinal)))
+        {
+            recorder.WriteProblem(line);
         }
     }
 
@@ -87,7 +98,7 @@ internal sealed class EnduranceTrial(EnduranceOptions options, Hosts hosts, Reco
             Announce($"{planned.Kind}");
             await events.RunAsync(planned.Kind);
             await cluster.WaitUntilHealthyAsync();
-            await clients.WaitForProducersAsync();
+            await clients.WaitUntilResumedAsync();
         }
 
         await WaitUntilAsync(end);

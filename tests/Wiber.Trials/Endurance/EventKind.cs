@@ -17,6 +17,12 @@ internal enum EventKind
     NewAddress,
     LostDisk,
     CorruptBlock,
+    CorruptState,
+    CorruptLog,
+    OlderCopy,
+    LeaderDiskHangs,
+    FollowerDiskHangs,
+    FollowerDiskSlow,
 
     /// <summary>Another program fills one node's disk.</summary>
     FullDisk,
@@ -45,6 +51,17 @@ internal readonly record struct PlannedEvent(EventKind Kind, TimeSpan At)
             kinds.AddRange(shuffled);
         }
 
-        return [.. kinds.Select((kind, index) => new PlannedEvent(kind, duration * index / kinds.Count))];
+        TimeSpan unit = duration / kinds.Sum(UsualSeconds);
+        return [.. kinds.Select((kind, index) => new PlannedEvent(kind, unit * kinds.Take(index).Sum(UsualSeconds)))];
     }
+
+    /// <summary>With equal slots, a short run would idle after its short events, and end late after its long ones.</summary>
+    private static int UsualSeconds(EventKind kind) => kind switch
+    {
+        EventKind.KillClients => 16,
+        EventKind.Revocation or EventKind.RestoreElsewhere or EventKind.CorruptState or EventKind.FollowerDiskSlow => 3,
+        EventKind.KillAll or EventKind.NewAddress or EventKind.CorruptBlock or EventKind.CorruptLog or EventKind.OlderCopy
+            or EventKind.LostDisk or EventKind.ReplaceMember => 5,
+        _ => 9,
+    };
 }

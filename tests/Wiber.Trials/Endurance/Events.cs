@@ -9,9 +9,7 @@ namespace Wiber.Trials.Endurance;
 /// <summary>Applies one event to a healthy cluster, and ends it. Each throws if it cannot confirm its effect.</summary>
 internal sealed class Events(Hosts hosts, EnduranceCluster cluster, ClientFleet clients, Recorder recorder, Random random)
 {
-    /// <summary>Longer than a client may pause, so a client that only waits for the fault to end fails the check.</summary>
-    private static readonly TimeSpan Hold = TimeSpan.FromMilliseconds(PauseChecker.LimitMs + 1_500);
-
+    private readonly FaultLog _faults = new(hosts, cluster, recorder);
     private int _count;
 
     private NodeNetwork Network => hosts.Network;
@@ -19,13 +17,14 @@ internal sealed class Events(Hosts hosts, EnduranceCluster cluster, ClientFleet 
     /// <summary>Replaces the nodes' program with this build, one by one.</summary>
     public async Task UpgradeAsync()
     {
+        long from = Recorder.Now;
         foreach (Member member in cluster.Members)
         {
-            await member.Process.StopAsync();
-            await member.Process.StartAsync();
-            await cluster.WaitUntilHealthyAsync();
-            await clients.WaitForProducersAsync();
+            await _faults.DisturbAsync([member], () => member.Process.RestartAsync());
+            await clients.WaitUntilResumedAsync();
         }
+
+        recorder.WriteSince(from, Observed.Disturbed, Observation.Any, "Version");
     }
 
     public async Task RunAsync(EventKind kind)
@@ -40,31 +39,39 @@ internal sealed class Events(Hosts hosts, EnduranceCluster cluster, ClientFleet 
             leader = await MoveLeaderAsync(leader, victim);
         }
 
+        Member follower = cluster.Members.Last(member => member != leader);
         string[] followers = [.. cluster.Members.Except([leader]).Select(member => member.Host)];
+        var disks = new DiskEvents(hosts, cluster, clients, recorder, _faults);
         await (kind switch
         {
-            EventKind.KillLeader => KillAsync(victim, () => hosts.DelayAsync(Hold)),
-            EventKind.KillAll => KillAllAsync(),
-            EventKind.PauseLeader => PauseAsync(leader),
+            EventKind.KillLeader => _faults.DisturbAsync([victim], () => KillAsync(victim)),
+            EventKind.KillAll => _faults.DisturbAsync(cluster.Members, KillAllAsync),
+            EventKind.PauseLeader => _faults.DisturbAsync([leader], () => PauseAsync(leader)),
             EventKind.IsolateLeader => CutAsync(leader, from: followers, to: followers),
             EventKind.LeaderCannotSend => CutAsync(leader, from: [], to: [.. followers, NodeNetwork.ClientHost]),
             EventKind.LeaderCannotReceive => CutAsync(leader, from: followers, to: []),
-            EventKind.NewAddress => MoveAsync(victim),
-            EventKind.LostDisk => LoseDiskAsync(victim),
-            EventKind.CorruptBlock => CorruptAsync(victim),
-            EventKind.FullDisk => FillAsync([victim]),
-            EventKind.AllDisksFull => FillAsync(cluster.Members),
+            EventKind.NewAddress => _faults.DisturbAsync([victim], () => MoveAsync(victim)),
+            EventKind.LostDisk => DamageAsync(victim, disks.LoseAsync),
+            EventKind.CorruptBlock => DamageAsync(victim, disks.CorruptArchiveAsync),
+            EventKind.CorruptState => DamageAsync(victim, disks.CorruptStateAsync),
+            EventKind.CorruptLog => DamageAsync(victim, disks.CorruptLogAsync),
+            EventKind.OlderCopy => DamageAsync(follower, member => disks.RevertAsync(member, leader)),
+            EventKind.LeaderDiskHangs => _faults.DisturbAsync([leader], () => disks.HangAsync(leader)),
+            EventKind.FollowerDiskHangs => _faults.DisturbAsync([follower], () => disks.HangAsync(follower)),
+            EventKind.FollowerDiskSlow => _faults.DisturbAsync([follower], () => disks.SlowAsync(follower), "Disk"),
+            EventKind.FullDisk => _faults.DisturbAsync([victim], () => disks.FillAsync(victim), "Reserve"),
+            EventKind.AllDisksFull => _faults.DisturbAsync(cluster.Members, () => disks.FillAsync(cluster.Members), "Reserve"),
             EventKind.Revocation => RevokeAsync(),
-            EventKind.ReplaceMember => cluster.ReplaceAsync(victim),
+            EventKind.ReplaceMember => _faults.DisturbAsync([victim], () => cluster.ReplaceAsync(victim), "Member"),
             EventKind.RestoreElsewhere => RestoreAsync(),
             _ => KillClientsAsync(),
         });
     }
 
-    private static async Task KillAsync(Member member, Func<Task> whileDown)
+    private async Task KillAsync(Member member)
     {
         await member.Process.KillAsync();
-        await whileDown();
+        await _faults.HoldAsync(Symptom.Down, member);
         await member.Process.StartAsync();
     }
 
@@ -84,7 +91,7 @@ internal sealed class Events(Hosts hosts, EnduranceCluster cluster, ClientFleet 
     {
         long from = Recorder.Now;
         await Task.WhenAll(cluster.Members.Select(member => member.Process.KillAsync()));
-        await hosts.DelayAsync(TimeSpan.FromSeconds(2));
+        await _faults.HoldAsync(TimeSpan.FromSeconds(2), Symptom.Down, cluster.Members);
         await Task.WhenAll(cluster.Members.Select(member => member.Process.StartAsync()));
         recorder.WriteOutage(from);
     }
@@ -92,77 +99,33 @@ internal sealed class Events(Hosts hosts, EnduranceCluster cluster, ClientFleet 
     private async Task PauseAsync(Member member)
     {
         await member.Process.SuspendAsync();
-        await hosts.DelayAsync(Hold);
+        await _faults.HoldAsync(Symptom.Down, member);
         await member.Process.ResumeAsync();
     }
 
-    private async Task CutAsync(Member member, string[] from, string[] to)
+    private Task CutAsync(Member member, string[] from, string[] to) => _faults.DisturbAsync([member], async () =>
     {
         Array.ForEach(from, host => Network.CutOneWay(host, member.Host));
         Array.ForEach(to, host => Network.CutOneWay(member.Host, host));
-        await hosts.DelayAsync(Hold);
+        await _faults.HoldAsync(Symptom.Disconnected, member);
         Network.Heal();
-    }
+    });
 
     /// <summary>The address changes before the kill, so no peer or client learns that its connections are dead.</summary>
-    private Task MoveAsync(Member member)
+    private async Task MoveAsync(Member member)
     {
         Network.Move(member.Host);
-        return KillAsync(member, () => Task.CompletedTask);
+        await member.Process.KillAsync();
+        await _faults.RepairAsync(member, () => null);
     }
 
-    private async Task LoseDiskAsync(Member member)
+    /// <summary>Runs an event that destroys data of a node, and records what the node has after its repair.</summary>
+    private async Task DamageAsync(Member member, Func<Member, Task> damage)
     {
-        await KillAsync(member, member.WipeAsync);
-        await ScanAsync(member);
-    }
-
-    /// <summary>Flips a bit in the first block of the largest archive file, which the node must replace.</summary>
-    private async Task CorruptAsync(Member member)
-    {
-        await cluster.AdminAsync("reclaim");
-        string file = "";
-        await KillAsync(member, async () =>
-        {
-            file = new DirectoryInfo(Path.Combine(member.DataDirectory, "archive")).GetFiles("*.archive")
-                .MaxBy(each => each.Length)!.FullName;
-            byte[] content = await File.ReadAllBytesAsync(file);
-            content[10] ^= 1;
-            await File.WriteAllBytesAsync(file, content);
-        });
-        await hosts.WaitAsync(() => !File.Exists(file), $"{member.Id} has not replaced the corrupt file {file}");
-        await ScanAsync(member);
-    }
-
-    private async Task ScanAsync(Member member)
-    {
+        await _faults.DisturbAsync([member], () => damage(member));
         long now = Recorder.Now;
         await cluster.WaitUntilHealthyAsync();
         await cluster.ScanAsync($"{member.Id}-after-event-{_count}", member.Url, now);
-    }
-
-    private async Task FillAsync(IReadOnlyList<Member> members)
-    {
-        long from = Recorder.Now;
-        await FillAllAsync();
-
-        // One node keeps the space that it frees, so it has a part of its reserve. With all disks full, the program takes that too.
-        for (Task hold = hosts.DelayAsync(Hold); !hold.IsCompleted; await Task.Delay(50))
-        {
-            await (members.Count > 1 ? FillAllAsync() : Task.CompletedTask);
-        }
-
-        foreach (Member member in members)
-        {
-            member.FreeDisk();
-        }
-
-        if (members.Count > 1)
-        {
-            recorder.WriteOutage(from);
-        }
-
-        Task FillAllAsync() => Task.WhenAll(members.Select(member => Task.Run(member.FillDisk)));
     }
 
     private async Task RevokeAsync()

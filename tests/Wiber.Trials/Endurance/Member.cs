@@ -46,6 +46,8 @@ internal sealed class Member : IAsyncDisposable
         }
     }
 
+    public long FreeBytes => _disk!.FreeBytes;
+
     public NodeProcess Process => _hosts.ProcessOf(Host, ClusterConfig.Load(PathOf(ClusterConfig.DefaultFileName)), Id);
 
     public string PathOf(string name) => _hosts.PathOf($"{Home}/{name}");

@@ -32,7 +32,11 @@ internal sealed class Recorder(string folder, string client) : IDisposable
     }
 
     /// <summary>Records that no client could make progress from a time until now.</summary>
-    public void WriteOutage(long from) => Write(new Observation(from, Observed.Outage, Observation.Any, Number: Now));
+    public void WriteOutage(long from, string text = "") => WriteSince(from, Observed.Outage, Observation.Any, text);
+
+    /// <summary>Records a state that has lasted from a time until now.</summary>
+    public void WriteSince(long from, Observed kind, string subject, string text) =>
+        Write(new Observation(from, kind, subject, Number: Now, Text: text));
 
     public void WriteProblem(string text) => Write(Observed.Problem, Observation.Any, 0, text: text);
 

@@ -38,7 +38,7 @@ internal sealed class Sampler : IDisposable
         {
             if (Recorder.Now - asleep > TickMs + StallMs)
             {
-                _recorder.WriteOutage(asleep + TickMs);
+                _recorder.WriteOutage(asleep + TickMs, Observation.Stall);
             }
 
             if (tick % TicksPerSample != 0)

@@ -28,6 +28,10 @@ public sealed class EnduranceCheckerTests
         "1102 Read auditor ledger 2 0 2 2 0 0 -5",
         "1102 Read auditor ledger 2 0 3 2 0 0 5",
         "1200 Committed teller orders 1 -1 -1 ",
+        "0 Diagnosis doctor * 10 1 1 ",
+        "500 Disturbed n2 * 900 -1 -1 Node Margin",
+        "500 Fault n2 * 800 -1 -1 Down",
+        "600 Diagnosis doctor * 610 0 1 Node n2 does not respond\tMargin * none",
         $"0 Memory host1 * {100 * MiB} -1 -1 ",
         "0 Files host1 * 100 -1 -1 ",
         $"0 Disk host1 * {10 * MiB} -1 -1 ",
@@ -47,6 +51,10 @@ public sealed class EnduranceCheckerTests
     [InlineData("0 0 -5", "no aborted read or lost commit")]
     [InlineData("Committed teller", "no aborted read or lost commit")]
     [InlineData("Memory", "memory bounded")]
+    [InlineData("600 Diagnosis", "doctor misses no fault for 10 s")]
+    [InlineData("Fault", "doctor misses no fault for 10 s")]
+    [InlineData("Disturbed", "doctor raises no false alarm")]
+    [InlineData("doctor * 10 ", "doctor raises no false alarm")]
     public void Missing_records_fail(string part, string check)
     {
         _lines.RemoveAll(line => line.Contains(part, StringComparison.Ordinal));
@@ -55,6 +63,7 @@ public sealed class EnduranceCheckerTests
     }
 
     [Theory]
+    [InlineData("700 Diagnosis doctor * 710 1 1 ", "doctor claims the true margin")]
     [InlineData("1300 Read reader t 2 0 2 b=22", "no message duplicated")]
     [InlineData("1300 Read reader t 3 0 3 b=33", "no message changed")]
     [InlineData("1300 Done group t 2 0 2 b=99", "no message changed")]

@@ -27,7 +27,7 @@ internal sealed record ClientProgram(string Folder)
         var program = new ClientProgram(folder);
         List<Task> running = name switch
         {
-            "dotnet" => [.. new DotnetClients(program).StartProducersAndReaders()],
+            "dotnet" => [.. new DotnetClients(program).StartProducersAndReaders(), DoctorClient.RunAsync(folder)],
             "worker" => [.. new DotnetClients(program).StartWorkers(long.Parse(options[0], CultureInfo.InvariantCulture))],
             _ => [.. new KafkaClients(program).Start()],
         };

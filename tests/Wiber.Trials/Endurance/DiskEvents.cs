@@ -1,0 +1,141 @@
+using Wiber.Client.Processes;
+using Wiber.Testing;
+using Wiber.Testing.Endurance;
+using Wiber.Testing.Networks;
+
+namespace Wiber.Trials.Endurance;
+
+/// <summary>The events in which a node's disk is full, hangs, or returns wrong data.</summary>
+internal sealed class DiskEvents(Hosts hosts, EnduranceCluster cluster, ClientFleet clients, Recorder recorder, FaultLog faults)
+{
+    /// <summary>About a third of a node's reserve.</summary>
+    private const long PartOfReserveBytes = 4 << 20;
+
+    public async Task LoseAsync(Member member)
+    {
+        await member.WipeAsync();
+        await RejoinAsync(member);
+    }
+
+    /// <summary>Flips a bit in the first block of the largest archive file, which the node must replace.</summary>
+    public async Task CorruptArchiveAsync(Member member)
+    {
+        await cluster.AdminAsync("reclaim");
+        await member.Process.KillAsync();
+        string file = new DirectoryInfo(Path.Combine(member.DataDirectory, "archive")).GetFiles("*.archive")
+            .MaxBy(each => each.Length)!.FullName;
+        FlipBit(file, 10);
+        await faults.RepairAsync(member, () => File.Exists(file) ? $"{member.Id} has not replaced the corrupt file {file}" : null);
+    }
+
+    /// <summary>The node stops gracefully, so that its write-ahead log has no newer version of the corrupt page.</summary>
+    public async Task CorruptStateAsync(Member member)
+    {
+        string file = Path.Combine(member.DataDirectory, "broker.db"), aside = $"{file}.unusable";
+        await member.Process.StopAsync();
+        FlipBit(file, 2_000);
+        await faults.RepairAsync(member, () => File.Exists(aside) ? null : $"{member.Id} has not set {file} aside");
+        File.Delete(aside);
+    }
+
+    /// <summary>Flips a bit in a segment header. The node cannot reach its peers at first, so it must wait and report why.</summary>
+    public async Task CorruptLogAsync(Member member)
+    {
+        string aside = Path.Combine(member.DataDirectory, "corrupt");
+        await member.Process.KillAsync();
+        FlipBit(Directory.GetFiles(Path.Combine(member.DataDirectory, "log"), "*.log").Max(StringComparer.Ordinal)!, 24);
+        CutFromPeers(member);
+        Task repair = faults.RepairAsync(member, () => Directory.Exists(aside) ? null : $"{member.Id} has not set its log aside");
+        await faults.HoldAsync(TimeSpan.Zero, Symptom.Corrupt, member);
+        hosts.Network.Heal();
+        await repair;
+        Directory.Delete(aside, recursive: true);
+    }
+
+    /// <summary>Takes a snapshot of a running follower's folder, as of a VM, and reverts to it after more acknowledgements.</summary>
+    public async Task RevertAsync(Member member, Member leader)
+    {
+        string copy = member.PathOf("older-copy");
+        string? before = FindLastChange();
+        await member.Process.SuspendAsync();
+        SystemCommand.Run("cp", "-a", member.DataDirectory, copy);
+        await member.Process.ResumeAsync();
+        await hosts.DelayAsync(TimeSpan.FromSeconds(0.5));
+        await clients.WaitUntilResumedAsync();
+        await cluster.WaitUntilHealthyAsync();
+        await member.WipeAsync();
+        File.Delete(NodeFiles.ConsoleLog(copy));
+        SystemCommand.Run("mv", copy, member.DataDirectory);
+        await RejoinAsync(member);
+        await hosts.WaitAsync(() => FindLastChange() != before, $"{leader.Id} has not noticed the revert of {member.Id}");
+
+        // After an election, the node catches up like any lagging follower.
+        string? FindLastChange() => File.ReadLines(NodeFiles.ConsoleLog(leader.DataDirectory)).LastOrDefault(line =>
+            line.Contains("REVERTED", StringComparison.Ordinal) || line.Contains("FOLLOWER", StringComparison.Ordinal));
+    }
+
+    public Task HangAsync(Member member) => DelayWritesAsync(member, "1h", () => faults.HoldAsync(Symptom.DiskStalled, member));
+
+    public Task SlowAsync(Member member) => DelayWritesAsync(member, "150ms", () => faults.HoldAsync(TimeSpan.Zero, Symptom.DiskSlow, member));
+
+    /// <summary>A single node keeps a part of the space that it frees, and producers get no excuse for a pause.</summary>
+    public async Task FillAsync(params IReadOnlyList<Member> members)
+    {
+        long from = Recorder.Now;
+        await FillAllAsync(above: 0);
+        Task hold = faults.HoldAsync(Symptom.DiskFull, members);
+        for (; !hold.IsCompleted; await Task.Delay(50))
+        {
+            await FillAllAsync(above: members.Count > 1 ? 0 : PartOfReserveBytes);
+        }
+
+        await hold;
+        foreach (Member member in members)
+        {
+            member.FreeDisk();
+        }
+
+        if (members.Count > 1)
+        {
+            recorder.WriteOutage(from);
+        }
+
+        Task FillAllAsync(long above) =>
+            Task.WhenAll(members.Where(member => member.FreeBytes > above).Select(member => Task.Run(member.FillDisk)));
+    }
+
+    private static void FlipBit(string file, int position)
+    {
+        byte[] content = File.ReadAllBytes(file);
+        content[position] ^= 1;
+        File.WriteAllBytes(file, content);
+    }
+
+    /// <summary>Starts a node that has lost acknowledged entries. Its writes wait, or it would catch up before doctor runs.</summary>
+    private async Task RejoinAsync(Member member)
+    {
+        CutFromPeers(member);
+        await member.Process.StartAsync();
+        await DelayWritesAsync(member, "1h", () =>
+        {
+            hosts.Network.Heal();
+            return faults.HoldAsync(TimeSpan.Zero, Symptom.Rejoining, member);
+        });
+        await faults.RepairAsync(member, () => null);
+    }
+
+    private async Task DelayWritesAsync(Member member, string delay, Func<Task> meanwhile)
+    {
+        await hosts.RunCliAsync(member.Host, EnduranceCluster.Admin, null, ["slow", member.Id, "--disk-delay", delay]);
+        await meanwhile();
+        await hosts.RunCliAsync(member.Host, EnduranceCluster.Admin, null, ["heal", member.Id]);
+    }
+
+    private void CutFromPeers(Member member)
+    {
+        foreach (Member other in cluster.Members.Except([member]))
+        {
+            hosts.Network.CutOneWay(member.Host, other.Host);
+        }
+    }
+}
