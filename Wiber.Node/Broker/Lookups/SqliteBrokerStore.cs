@@ -155,7 +155,7 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
                 // The disk had less space than the measurement showed.
             }
 
-            return Use(session => session.Views.Create(ViewMemoryBytesMax));
+            return Use(session => session.Views.Create(ViewMemoryBytesMax, () => Guard(VerifyForView)));
         }
     }
 
@@ -203,6 +203,17 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
         lock (_writeGate)
         {
             return Guard(() => action(Session));
+        }
+    }
+
+    private void VerifyForView()
+    {
+        lock (_copyGate)
+        {
+            if (SqliteFileCheck.FindProblem(_files.Main, _identity.Cluster, applied: null) is { } problem)
+            {
+                throw new SqliteException(problem, raw.SQLITE_CORRUPT);
+            }
         }
     }
 

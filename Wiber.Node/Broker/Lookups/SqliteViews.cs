@@ -25,11 +25,12 @@ internal sealed class SqliteViews(SqliteConnection connection, string path) : ID
     private SafeFileHandle? _file;
 
     /// <param name="memoryBytesMax">The view ends when it needs more memory than this.</param>
+    /// <param name="verify">Throws if the file is corrupt. A view bypasses the checksums, so its first use calls this.</param>
     /// <exception cref="BrokerStoreFullException">The write-ahead log alone needs more.</exception>
-    public ISqliteSnapshot Create(long memoryBytesMax)
+    public ISqliteSnapshot Create(long memoryBytesMax, Action verify)
     {
         _file ??= Open(_path);
-        var view = new View(this, SqliteStateLoader.LoadApplied(connection), connection.ReadPragma("page_count"), memoryBytesMax);
+        var view = new View(this, SqliteStateLoader.LoadApplied(connection), connection.ReadPragma("page_count"), memoryBytesMax, verify);
         using SafeFileHandle wal = Open(_path + "-wal");
         if (!FindFrames(wal).All(frame => view.TryKeep(frame.Key, wal, frame.Value)))
         {
@@ -115,15 +116,20 @@ internal sealed class SqliteViews(SqliteConnection connection, string path) : ID
         return positions;
     }
 
-    private sealed class View(SqliteViews owner, LogHash applied, long pageCount, long memoryBytesMax) : ISqliteSnapshot
+    private sealed class View(SqliteViews owner, LogHash applied, long pageCount, long memoryBytesMax, Action verify) : ISqliteSnapshot
     {
         private readonly Dictionary<long, byte[]> _pages = [];
+        private bool _isVerified;
 
         public LogHash Applied => applied;
 
         public long Length => pageCount * owner._pageBytes;
 
-        public string? FindProblem(string cluster) => SqliteFileCheck.FindProblem(owner._path, cluster, applied: null);
+        public string? FindProblem(string cluster)
+        {
+            Verify();
+            return null;
+        }
 
         /// <summary>Keeps the first version of a page. Returns false if the view is over its memory limit.</summary>
         public bool TryKeep(long page, SafeFileHandle source, long position)
@@ -149,6 +155,7 @@ internal sealed class SqliteViews(SqliteConnection connection, string path) : ID
 
         public int Read(long offset, Span<byte> buffer)
         {
+            Verify();
             buffer = buffer[..(int)Math.Clamp(Length - offset, 0, buffer.Length)];
             lock (owner._gate)
             {
@@ -178,6 +185,16 @@ internal sealed class SqliteViews(SqliteConnection connection, string path) : ID
             {
                 owner._views.Remove(this);
                 _pages.Clear();
+            }
+        }
+
+        /// <summary>Not at creation: on a full disk, most views are discarded unread because no checkpoint fits.</summary>
+        private void Verify()
+        {
+            if (!_isVerified)
+            {
+                verify();
+                _isVerified = true;
             }
         }
     }

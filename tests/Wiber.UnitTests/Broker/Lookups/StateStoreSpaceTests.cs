@@ -42,6 +42,28 @@ public sealed class StateStoreSpaceTests : IDisposable
     }
 
     [Fact]
+    public void A_snapshot_of_a_full_disk_reports_a_corrupt_page_instead_of_serving_it()
+    {
+        using SqliteBrokerStore store = Open("n1");
+        MessageBroker broker = TestBroker.Open(store, _log);
+        broker.CreateTopics(_log, "t");
+        Publish(broker, store, "t", 5_000);
+        store.Flush();
+        using IBrokerSnapshot snapshot = store.CreateSnapshot();
+        using (FileStream file = File.Open(PathOf("n1"), FileMode.Open, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete))
+        {
+            file.Position = file.Length - 100;
+            file.Write("corrupt"u8);
+        }
+
+        Exception? reported = null;
+        store.OnCorruption = exception => reported = exception;
+
+        Assert.True(Assert.Throws<BrokerStoreException>(() => SnapshotHeader.Of(snapshot)).IsCorrupt);
+        Assert.NotNull(reported);
+    }
+
+    [Fact]
     public void A_transfer_starts_again_when_its_snapshot_needs_too_much_memory()
     {
         using SqliteBrokerStore store = Open("n1");
