@@ -107,7 +107,8 @@ internal sealed class NodeOutput(
 /// <summary>
 /// Puts a snapshot that was received whole into the broker. Called by the applying thread, between two entries.
 /// </summary>
-internal sealed class SnapshotInstaller(LogStore log, MessageBroker broker, ILogger logger, CancellationToken stopping)
+internal sealed class SnapshotInstaller(
+    LogStore log, MessageBroker broker, Action<bool> onDiskFull, ILogger logger, CancellationToken stopping)
 {
     private static readonly TimeSpan FullDiskPause = TimeSpan.FromSeconds(1);
 
@@ -117,12 +118,17 @@ internal sealed class SnapshotInstaller(LogStore log, MessageBroker broker, ILog
     /// another.</exception>
     public void Install(InstallJob job)
     {
-        while (true)
+        for (bool wasFull = false; ; wasFull = true)
         {
             try
             {
                 Read(job);
                 log.DropReceivedSnapshot(job.SnapshotId);
+                if (wasFull)
+                {
+                    onDiskFull(false);
+                }
+
                 return;
             }
             catch (InvalidSnapshotException)
@@ -132,7 +138,12 @@ internal sealed class SnapshotInstaller(LogStore log, MessageBroker broker, ILog
             }
             catch (BrokerStoreFullException exception)
             {
-                logger.LogError("not enough disk space to install the snapshot: {Reason}; retrying", exception.Message);
+                if (!wasFull)
+                {
+                    logger.LogError("not enough disk space to install the snapshot: {Reason}; retrying", exception.Message);
+                    onDiskFull(true);
+                }
+
                 stopping.WaitHandle.WaitOne(FullDiskPause);
                 stopping.ThrowIfCancellationRequested();
             }

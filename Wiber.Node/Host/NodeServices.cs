@@ -101,7 +101,7 @@ internal sealed class NodeServices : IAsyncDisposable
 
         _checkpointer = new BrokerCheckpointer(broker, _brokerStore, onDiskFull: room.Note);
         _snapshots = new SnapshotSource(reader, _brokerStore, () => unchecked((ulong)Random.Shared.NextInt64()));
-        var installer = new SnapshotInstaller(log, broker, _logger, stopping);
+        var installer = new SnapshotInstaller(log, broker, room.Note, _logger, stopping);
         Applier = new Applier(broker, log, installer.Install, onFatal);
         var isolation = new PeerIsolation();
         var messages = new PeerMessageLog(() => Clocks!.Clock.Read().TimeUs, () => Environment.TickCount64);

@@ -77,7 +77,7 @@ internal sealed record ReplicaStatus(
     public HealthVerdict ReplicaHealth { get; init; }
 
     /// <summary>Whether this follower's disk keeps it from applying entries that other nodes can serve.</summary>
-    public bool IsBlockedByDisk => Role != Role.Leader && ReplicaHealth == HealthVerdict.DiskStalled && DurableIndex < KnownCommitIndex;
+    public bool IsBlockedByDisk => Role != Role.Leader && !ReplicaHealth.AcceptsLeadership() && DurableIndex < KnownCommitIndex;
 
     /// <inheritdoc cref="CatchUpTarget"/>
     public LogIndex CatchUpIndex { get; init; }

@@ -425,7 +425,7 @@ internal sealed partial class Replica
             return;
         }
 
-        if (_hangingDisk.Hangs)
+        if (_hangingDisk.Hangs || Health == HealthVerdict.DiskFull)
         {
             // This node cannot apply them, so their clients should retry at the next leader now.
             _proposals.Abandon();

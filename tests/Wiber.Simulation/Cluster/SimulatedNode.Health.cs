@@ -14,7 +14,9 @@ internal sealed partial class SimulatedNode
     private ReplicaOptions WithHealth(ReplicaOptions options) => options with
     {
         HandoverTicks = _world.Mutant == Mutant.LeaderIgnoresItsDisk ? 1_000_000 : options.HandoverTicks,
-        IsDiskFull = () => _brokerStore.IsFull || (_world.Mutant == Mutant.LeaderIgnoresOtherDisks && _world.Events.NowUs < _hungUntilUs),
+        IsDiskFull = () => IsWaitingForSpace
+            || _brokerStore.IsFull
+            || (_world.Mutant == Mutant.LeaderIgnoresOtherDisks && _world.Events.NowUs < _hungUntilUs),
         OnHandover = (target, reason) =>
         {
             HandoverOffers++;

@@ -3,7 +3,6 @@ using Wiber.Node.Jobs;
 using Wiber.Node.Jobs.Archiving;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
-using Wiber.Node.Replica;
 using Wiber.Node.Storage.Archive;
 using Wiber.Node.Storage.Space;
 using Wiber.Simulation.Checks;
@@ -102,11 +101,6 @@ internal sealed partial class SimulatedNode
         {
             _world.Tally.Add("disks enlarged for unapplied entries");
             CapacityBytes += 10_000;
-        }
-
-        if (IsWaitingForSpace && Core is { Role: Role.Leader, IsTransferring: false })
-        {
-            Offer(new ReplicaEvent.TransferRequested());
         }
     }
 }

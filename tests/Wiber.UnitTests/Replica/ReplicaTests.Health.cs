@@ -98,6 +98,20 @@ public sealed partial class ReplicaTests
     }
 
     [Fact]
+    public void A_leader_with_a_full_disk_releases_its_producers_and_readers_at_the_handover()
+    {
+        BecomeLeader();
+        PendingProposal waiting = Propose();
+        _isDiskFull = true;
+        Lead(1);
+
+        Receive(Second, new RequestVote(new Term(2), _replica.Status.LastIndex, new Term(1), IsPreVote: false, IsLeaderTransfer: true));
+
+        Assert.Equal(ProposalStatus.OutcomeUnknown, Ended(waiting).Status);
+        Assert.True(_replica.Status.IsBlockedByDisk);
+    }
+
+    [Fact]
     public void A_leader_with_a_stalled_disk_serves_no_snapshot()
     {
         BecomeLeader();

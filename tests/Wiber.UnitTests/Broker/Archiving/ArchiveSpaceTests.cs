@@ -1,14 +1,19 @@
 using System.Text;
+using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Client.Api;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Retention.Legacy;
+using Wiber.Node.Broker.Snapshots;
 using Wiber.Node.Broker.Topics;
+using Wiber.Node.Host;
 using Wiber.Node.Jobs.Archiving;
 using Wiber.Node.Raft;
+using Wiber.Node.Replica;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
+using Wiber.UnitTests.Storage;
 
 namespace Wiber.UnitTests.Broker.Archiving;
 
@@ -198,6 +203,30 @@ public sealed class ArchiveSpaceTests
 
         Assert.Equal((!fits, !fits), (IsOnDisk(archived), IsOnDisk(inLog)));
         Assert.Equal(kept, Payloads("kept"));
+    }
+
+    [Fact]
+    public void A_node_reports_a_full_disk_until_it_can_install_a_snapshot()
+    {
+        Create("t");
+        _node.Broker.Checkpoint(_node.Store);
+        using var source = new SnapshotSource(_log, _node.Store, () => 1);
+        SnapshotPiece state = source.Read(0, 0, int.MaxValue);
+        var follower = new ArchivingNode();
+        follower.Log.Persist([StoreFixture.Receive(new SnapshotChunk(1, state.StateIndex, new Term(1), state.TotalBytes, 0, state.Data))]);
+        follower.Store.IsFull = true;
+        List<bool> reports = [];
+        void Report(bool isFull)
+        {
+            reports.Add(isFull);
+            follower.Store.IsFull = false;
+        }
+
+        using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+        new SnapshotInstaller(follower.Log, follower.Broker, Report, NullLogger.Instance, deadline.Token)
+            .Install(new InstallJob(1, state.StateIndex));
+
+        Assert.Equal([true, false], reports);
     }
 
     [Fact]
