@@ -220,6 +220,7 @@ internal sealed class NodeServices : IAsyncDisposable
             Archived = () => _archiving.Archiver.Removable,
             IsReclaiming = () => _archiving.Archiver.IsReclaiming,
             IsAtReserve = () => space.Level >= SpaceLevel.Reserve,
+            MayHoldLog = diskWatch.MayHoldLog,
             IsDiskFull = () => budget.FullDisk is not null,
             RequestRemovePrefix = _storage.RequestRemovePrefix,
         };

@@ -1,4 +1,5 @@
 using Wiber.Node.Peers;
+using Wiber.Node.Raft;
 
 namespace Wiber.Node.Jobs;
 
@@ -8,6 +9,9 @@ namespace Wiber.Node.Jobs;
 /// <param name="majority">The number of voters that must store an entry.</param>
 internal sealed class DiskQuorum(PeerDisk own, IReadOnlyList<VoterDisk> others, int majority)
 {
+    /// <summary>One part in this many of the default reserve fits into the ballast.</summary>
+    private const int BallastDivisor = 256;
+
     private readonly long _logBytes = others.Select(voter => voter.Disk?.LogBytes ?? 0).Append(own.LogBytes).Max();
 
     /// <summary>Whether producers must stop when this node has no headroom.</summary>
@@ -17,14 +21,24 @@ internal sealed class DiskQuorum(PeerDisk own, IReadOnlyList<VoterDisk> others, 
     /// <summary>The space that the readable messages take on the voter that has applied the most; null if it is unknown.</summary>
     public long? LiveBytes => others.Where(voter => voter.Disk?.LogBytes == _logBytes).Min(voter => voter.Disk!.LiveBytes);
 
+    /// <inheritdoc cref="Storage.Space.SpaceLedger.CompletesMajority"/>
+    public bool CompletesMajority => WritableCount < majority
+        && others.Count + 1 >= majority
+        && BacklogBytes <= Math.Max(own.HeadroomBytes + (own.ReserveBytesPerNode * 3 / 4), own.ReserveBytesPerNode / BallastDivisor);
+
+    private int WritableCount => others.Count(voter => HasSpace(voter, -voter.Disk?.ReserveBytesPerNode / 2));
+
+    private long BacklogBytes => _logBytes - own.LogBytes;
+
     /// <summary>
-    /// A node keeps the second half of its reserve, with which it can free space later. It gives that up only if no majority has
+    /// A node keeps a part of its reserve, with which it can free space later. It gives that up only if no majority has
     /// space, even with the unreachable voters, and if its backlog is known to be small.
     /// </summary>
     public bool MayFallBehind(bool isLeader, int unreachable) =>
-        others.Count(voter => HasSpace(voter, -voter.Disk?.ReserveBytesPerNode / 2)) + unreachable >= majority
-        || _logBytes - own.LogBytes > own.ReserveBytesPerNode / 4
-        || (!isLeader && others.Count == 0);
+        WritableCount + unreachable >= majority || BacklogBytes > own.ReserveBytesPerNode / 4 || (!isLeader && others.Count == 0);
+
+    /// <summary>A full follower still replies to heartbeats, but the segments that it holds must not fill this node's disk too.</summary>
+    public bool MayHoldLog(NodeId follower) => !own.IsLow || others.All(voter => voter.Id != follower || HasSpace(voter, 0));
 
     private static bool HasSpace(VoterDisk voter, long? headroomMin) =>
         !voter.HasLimit || (!voter.Disk!.IsExhausted && voter.Disk.HeadroomBytes > headroomMin);

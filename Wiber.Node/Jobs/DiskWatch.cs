@@ -23,6 +23,7 @@ internal sealed class DiskWatch(DiskWatchParts parts, DiskBudget budget, ILogger
     private const long WarningIntervalMs = 60 * 60 * 1000;
 
     private readonly DiskReports _reports = new(parts);
+    private volatile DiskQuorum? _quorum;
     private bool _wasRejecting;
     private long _nextWarningMs;
     private long _nextMaintenanceMs;
@@ -69,6 +70,9 @@ internal sealed class DiskWatch(DiskWatchParts parts, DiskBudget budget, ILogger
         };
     }
 
+    /// <inheritdoc cref="DiskQuorum.MayHoldLog"/>
+    public bool MayHoldLog(NodeId follower) => _quorum?.MayHoldLog(follower) != false;
+
     public IEnumerable<ProposalBatch> Run(long nowMs)
     {
         Update(nowMs);
@@ -90,8 +94,10 @@ internal sealed class DiskWatch(DiskWatchParts parts, DiskBudget budget, ILogger
         bool isBallastLow = self.Disk!.IsExhausted && parts.Space.IsBallastLow;
         budget.Update(voters, majority, parts.Broker.LogBytes + unapplied, isBallastLow, isLeader);
         var quorum = new DiskQuorum(self.Disk, [.. voters.Where(voter => voter.Id != parts.Self)], majority);
+        _quorum = quorum;
         budget.Local = quorum.LimitsProducers ? self : null;
         parts.Space.MayFallBehind = quorum.MayFallBehind(isLeader, unreachable: all.Count - voters.Length);
+        parts.Space.CompletesMajority = quorum.CompletesMajority;
         parts.Archiver.Shortage = FindShortage(quorum.LiveBytes);
         LogChanges(self.Disk, status.Role, nowMs);
 

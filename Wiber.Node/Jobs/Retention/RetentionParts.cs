@@ -28,6 +28,9 @@ internal sealed record RetentionParts(
     /// <inheritdoc cref="Storage.Space.SpaceLevel.Reserve"/>
     public required Func<bool> IsAtReserve { get; init; }
 
+    /// <inheritdoc cref="DiskQuorum.MayHoldLog"/>
+    public required Func<NodeId, bool> MayHoldLog { get; init; }
+
     /// <summary>Whether a voter's disk makes this node reject producers.</summary>
     public required Func<bool> IsDiskFull { get; init; }
 

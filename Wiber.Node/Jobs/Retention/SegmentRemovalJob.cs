@@ -44,7 +44,9 @@ internal sealed class SegmentRemovalJob(RetentionParts parts) : IJob
     private LogIndex HoldBack(LogIndex removable, IReadOnlyList<SegmentExtent> segments, long nowMs)
     {
         bool waitsForInactive = parts.Broker.HasArchive && !parts.IsReclaiming();
-        var needs = new LogNeeds(segments, parts.Status().Followers, parts.Backups.IsTaken, parts.Limits().BytesMax, waitsForInactive);
+        FollowerStatus[] followers =
+            [.. parts.Status().Followers.Select(each => each with { IsActive = each.IsActive && parts.MayHoldLog(each.Id) })];
+        var needs = new LogNeeds(segments, followers, parts.Backups.IsTaken, parts.Limits().BytesMax, waitsForInactive);
         return parts.IsAtReserve() ? removable : _hold.Limit(removable, needs, nowMs);
     }
 }

@@ -43,6 +43,9 @@ internal sealed class SpaceLedger(Func<Volume?> measure, Func<long?> reserveByte
     /// <summary>Whether the log should wait for space instead of using up the reserve. A node assumes so at startup.</summary>
     public bool MayFallBehind { private get; set; } = true;
 
+    /// <summary>Whether the cluster can commit again if this node stores a small backlog.</summary>
+    public bool CompletesMajority { private get; set; }
+
     public SpaceLevel Level => Measure()?.Level ?? SpaceLevel.Normal;
 
     /// <summary>Whether the last measurement found no headroom. The log measures before each segment.</summary>
@@ -135,11 +138,13 @@ internal sealed class SpaceLedger(Func<Volume?> measure, Func<long?> reserveByte
         ?? throw new DiskFullException($"not enough disk space to write {bytes} bytes: the rest is reserved") { IsDenied = true };
 
     /// <summary>
-    /// Reserves space for messages in the log, or for a received snapshot. If the cluster needs this node, they count as metadata,
-    /// because no delete can be committed before them.
+    /// Reserves space for messages in the log, or for a received snapshot. If the cluster needs this node, they get more, or count as
+    /// metadata, because no delete can be committed before them.
     /// </summary>
     /// <exception cref="DiskFullException">The node must fall behind.</exception>
-    public IDisposable? ReserveForLog(long bytes) => MayFallBehind ? Reserve(SpacePurpose.Replicate, bytes) : null;
+    public IDisposable? ReserveForLog(long bytes) => !MayFallBehind || (CompletesMajority && Level == SpaceLevel.Exhausted)
+        ? null
+        : Reserve(CompletesMajority ? SpacePurpose.CompleteMajority : SpacePurpose.Replicate, bytes);
 
     /// <summary>Runs a write without which the node could not free space. On a full disk, it releases ballast and retries.</summary>
     public TResult WriteMetadata<TState, TResult>(TState state, Func<TState, TResult> write)
@@ -232,6 +237,7 @@ internal sealed class SpaceLedger(Func<Volume?> measure, Func<long?> reserveByte
             long share = purpose switch
             {
                 SpacePurpose.Replicate => forMessages,
+                SpacePurpose.CompleteMajority => free - (reserve / 4),
                 SpacePurpose.Rewrite => free - granted - (reserve / 4),
                 _ => free - granted + releasedBallast - Math.Min(_lowestFreeBytes, reserve / 4),
             };

@@ -6,6 +6,9 @@ internal enum SpacePurpose
     /// <summary>Messages that other nodes already store: the headroom, and the first half of the reserve.</summary>
     Replicate,
 
+    /// <summary>The same while the cluster cannot commit without this node. They can also use the third quarter of the reserve.</summary>
+    CompleteMajority,
+
     /// <summary>A copy of local data: the headroom that is not granted to the log, and the third quarter of the reserve.</summary>
     Rewrite,
 

@@ -55,6 +55,7 @@ internal sealed partial class SimulatedNode
             Archived = FindArchived,
             IsReclaiming = () => _archiver!.IsReclaiming,
             IsAtReserve = () => !_profile.WaitsForFollowers || _brokerStore.IsFull || _space.Level >= SpaceLevel.Reserve,
+            MayHoldLog = follower => _diskWatch?.MayHoldLog(follower) != false,
             IsDiskFull = () => _brokerStore.IsFull || Budget.FullDisk is not null,
             RequestRemovePrefix = _storage!.RequestRemovePrefix,
             SnapshotIdleMs = 20 * _profile.CompactionUs / 1000,

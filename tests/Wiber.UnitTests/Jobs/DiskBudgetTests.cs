@@ -65,6 +65,29 @@ public sealed class DiskBudgetTests
         Assert.Equal((waits, limits), (quorum.MayFallBehind(isLeader: false, unreachable: 0), quorum.LimitsProducers));
     }
 
+    [Theory]
+    [InlineData(1, -500, 250, true)]
+    [InlineData(1, -500, 251, false)]
+    [InlineData(1, -1_000, 3, true)]
+    [InlineData(0, -500, 0, false)]
+    [InlineData(2, -500, 0, false)]
+    public void A_full_voter_replaces_a_lost_one_if_its_backlog_fits(int reachable, long headroom, long lag, bool replaces)
+    {
+        VoterDisk[] others = [Yielding("n2", 50_000), Yielding("n3", 50_000)];
+
+        Assert.Equal(replaces, new DiskQuorum(Yielding("n1", headroom, lag).Disk!, others[..reachable], majority: 2).CompletesMajority);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_full_follower_holds_the_log_only_until_the_disk_of_the_leader_is_low(bool isLow)
+    {
+        var quorum = new DiskQuorum(Yielding("n1", 900).Disk! with { IsLow = isLow }, [Yielding("n2", 900), Exhausted("n3")], majority: 2);
+
+        Assert.Equal((true, !isLow), (quorum.MayHoldLog(new NodeId("n2")), quorum.MayHoldLog(new NodeId("n3"))));
+    }
+
     [Fact]
     public void A_follower_that_cannot_fall_behind_limits_the_cluster_and_is_named()
     {

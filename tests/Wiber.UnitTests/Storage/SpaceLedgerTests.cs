@@ -59,6 +59,21 @@ public sealed class SpaceLedgerTests : IDisposable
         Assert.Equal(rewriteMiB * Mebibyte, space.Available(SpacePurpose.Rewrite));
     }
 
+    [Theory]
+    [InlineData(false, 50, false)]
+    [InlineData(false, 0, false)]
+    [InlineData(true, 50, true)]
+    [InlineData(true, 25, false)]
+    [InlineData(true, 0, true)]
+    public void The_log_gets_the_third_quarter_or_the_ballast_only_to_complete_a_majority(bool isNeeded, long freeMiB, bool isGranted)
+    {
+        SpaceLedger space = Create(totalMiB: 1_000, nodes: 1);
+        _volume = new Volume(freeMiB * Mebibyte, 1_000 * Mebibyte);
+        space.CompletesMajority = isNeeded;
+
+        Assert.Equal(isGranted, Record.Exception(() => space.ReserveForLog(Mebibyte)?.Dispose()) is null);
+    }
+
     [Fact]
     public void A_grant_to_the_log_counts_until_it_expires()
     {
