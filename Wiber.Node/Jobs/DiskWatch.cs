@@ -98,7 +98,10 @@ internal sealed class DiskWatch(DiskWatchParts parts, DiskBudget budget, ILogger
         budget.Local = quorum.LimitsProducers ? self : null;
         parts.Space.MayFallBehind = quorum.MayFallBehind(isLeader, unreachable: all.Count - voters.Length);
         parts.Space.CompletesMajority = quorum.CompletesMajority;
-        parts.Archiver.Shortage = FindShortage(quorum.LiveBytes);
+
+        // A new node knows only from its peers that the cluster has an archive.
+        LogIndex superseded = voters.Any(voter => voter.Disk is { CanFallBehind: true }) ? status.SupersededIndex : LogIndex.Zero;
+        parts.Archiver.Outlook = new SpaceOutlook(FindShortage(quorum.LiveBytes), quorum.LiveBytes, superseded);
         LogChanges(self.Disk, status.Role, nowMs);
 
         bool isUrgent = (isLeader || self.Disk.IsLow)

@@ -22,6 +22,12 @@ public sealed partial class RaftCore
     /// <summary>Which snapshot that is.</summary>
     public ulong AwaitedSnapshotId => IsReceivedDurable && _received is { IsWhole: true } whole ? whole.SnapshotId : 0;
 
+    /// <summary>
+    /// The entries up to here are committed and will not be applied, because a received snapshot includes their effects. They can be
+    /// removed once the archive has their messages.
+    /// </summary>
+    internal LogIndex SupersededIndex { get; private set; }
+
     private bool IsReceivedDurable => _unwrittenChunks.Count == 0 && _receivedSequence <= _persistedSequence;
 
     /// <summary>The snapshot on the disk is being taken over by the state machine: until that is done it must stay.</summary>
@@ -82,6 +88,9 @@ public sealed partial class RaftCore
         _log.RemovePrefix(last);
         _memberships.RemovePrefix(last.Index);
     }
+
+    /// <summary>The state machine waits for the log to reach the received snapshot.</summary>
+    internal void AwaitInstall() => SupersededIndex = LogIndex.Max(SupersededIndex, LogIndex.Min(ApplicableIndex, AwaitedStateIndex));
 
     private bool IsBehindLog(Progress follower) => follower.Next <= _log.PreviousIndex;
 
@@ -148,16 +157,24 @@ public sealed partial class RaftCore
             return;
         }
 
-        if (hasLog && chunk.StateIndex < PreviousIndex)
+        LogIndex stateIndexMin = LogIndex.Max(PreviousIndex, SupersededIndex);
+        if (hasLog && chunk.StateIndex < stateIndexMin)
         {
             // Between this state and the log there would be a gap. The leader has a newer one soon: it applied what this node did
             // before it removed these entries.
-            Send(from, new InstallSnapshotReply(CurrentTerm, chunk.SnapshotId, 0, PreviousIndex));
+            Send(from, new InstallSnapshotReply(CurrentTerm, chunk.SnapshotId, 0, stateIndexMin));
             return;
         }
 
         if (!hasLog && !_options.HasMessagesThrough(link.Index))
         {
+            if (_log.LastTerm == link.Term && _log.LastIndex < link.Index)
+            {
+                // One leader wrote both entries, so this log is a prefix of the committed one. A restarted node cannot learn that
+                // otherwise, and may have to free these entries before it can fetch.
+                CommitIndex = _log.LastIndex;
+            }
+
             // The leader probes again after a timeout, by which time the node may have fetched the messages.
             Send(from, new InstallSnapshotReply(CurrentTerm, chunk.SnapshotId, 0, LogIndex.Zero));
             return;

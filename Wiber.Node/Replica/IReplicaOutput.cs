@@ -64,6 +64,9 @@ internal sealed record ReplicaStatus(
     /// <summary>On a leader, the bytes of the entries that are appended and not applied yet.</summary>
     public long UnappliedBytes { get; init; }
 
+    /// <inheritdoc cref="RaftCore.SupersededIndex"/>
+    public LogIndex SupersededIndex { get; init; }
+
     /// <inheritdoc cref="RaftCore.ProgressCount"/>
     public ulong ProgressCount { get; init; }
 

@@ -79,6 +79,7 @@ internal sealed partial class Replica
         KnowsCommitIndex = _catchUp.IsKnown,
         VotedFor = _core.VotedFor,
         LeaderCommitIndex = _core.LeaderCommitIndex,
+        SupersededIndex = _core.SupersededIndex,
         ProgressCount = _core.ProgressCount,
         IsTransferring = _core.IsTransferring,
         UnappliedBytes = _core.UncommittedBytes + InflightBytes(),
@@ -358,6 +359,7 @@ internal sealed partial class Replica
 
         if (IsBehindSnapshot)
         {
+            _core.AwaitInstall();
             return;
         }
 

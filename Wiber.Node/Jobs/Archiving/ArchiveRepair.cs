@@ -8,12 +8,17 @@ namespace Wiber.Node.Jobs.Archiving;
 /// <summary>Finds corrupt blocks, and fetches from other nodes what this node's archive lacks.</summary>
 internal sealed class ArchiveRepair(ArchiverParts parts, RangeRewriter rewriter)
 {
+    /// <summary>Unless the cluster's messages have shrunk, files are fetched again at an average of at most 4 MB/s.</summary>
+    private const int RefetchBytesPerMs = 4_000;
+
     private readonly Backoff _catchUpBackoff = new(parts.Options.BackoffMs);
     private readonly Backoff _repairBackoff = new(parts.Options.BackoffMs);
     private readonly Backoff _staleBackoff = new(parts.Options.BackoffMs);
     private readonly Queue<ArchiveFile> _unverified = new();
     private LogIndex _refetchedThrough;
-    private SpaceShortage _shortage;
+    private SpaceOutlook _outlook = new(SpaceShortage.None);
+    private long _refetchAtMs = long.MinValue;
+    private long? _liveBytesAtRefetch;
     private int _nextSlot;
     private long _scrubAtMs = long.MinValue;
     private int _failures;
@@ -22,27 +27,27 @@ internal sealed class ArchiveRepair(ArchiverParts parts, RangeRewriter rewriter)
     /// A node whose log waits for space cannot reach the entry that deleted its messages, so it replaces its files with other nodes'
     /// copies. Returns whether it tried one.
     /// </summary>
-    public bool DropStale(SpaceShortage shortage, long nowMs)
+    public bool DropStale(SpaceOutlook outlook, long nowMs)
     {
-        if (_shortage == SpaceShortage.DiskTooSmall && shortage != _shortage)
+        if (_outlook.Shortage == SpaceShortage.DiskTooSmall && outlook.Shortage != SpaceShortage.DiskTooSmall)
         {
             _refetchedThrough = LogIndex.Zero;
             _catchUpBackoff.Note(isSuccess: true, nowMs);
         }
 
-        _shortage = shortage;
-        if (shortage != SpaceShortage.StaleMessages)
+        _outlook = outlook;
+        if (outlook.Shortage != SpaceShortage.StaleMessages)
         {
             _staleBackoff.Note(isSuccess: true, nowMs);
         }
         else if (_staleBackoff.IsDue(nowMs))
         {
-            if (RefetchNext() || TryRefetchSegment())
+            if (RefetchNext(nowMs) || TryRefetchSegment())
             {
                 return true;
             }
 
-            _refetchedThrough = LogIndex.Zero;
+            RewindRefetch(nowMs);
             _staleBackoff.Note(isSuccess: false, nowMs);
         }
 
@@ -58,22 +63,21 @@ internal sealed class ArchiveRepair(ArchiverParts parts, RangeRewriter rewriter)
             return false;
         }
 
-        if (parts.Space.Available(SpacePurpose.Replicate) < 2 * parts.Options.FileBytesMax && RefetchNext())
+        if (parts.Space.Available(SpacePurpose.Replicate) < 2 * parts.Options.FileBytesMax && RefetchNext(nowMs))
         {
             return true;
         }
 
         LogIndex through = parts.Broker.FindDead() >= wanted ? wanted : FindFileEnd(after, wanted);
-        if (!_catchUpBackoff.Note(rewriter.TryRewrite(after, through, SpacePurpose.Replicate, isMissing: true), nowMs))
+        if (!rewriter.TryRewrite(after, through, SpacePurpose.Replicate, isMissing: true) && !TryRefetchSegment())
         {
-            // The other nodes may have deleted more by the next attempt.
-            _refetchedThrough = _shortage == SpaceShortage.DiskTooSmall ? _refetchedThrough : LogIndex.Zero;
-            return false;
+            RewindRefetch(nowMs);
+            return _catchUpBackoff.Note(isSuccess: false, nowMs);
         }
 
-        _refetchedThrough = _refetchedThrough >= after ? through : _refetchedThrough;
-        parts.Logger.LogInformation("ARCHIVE -> caught up to entry {Through} of {Wanted}", through, wanted);
-        return true;
+        NoteFetched(after);
+        parts.Logger.LogInformation("ARCHIVE -> caught up to entry {Through} of {Wanted}", parts.Archive.View.Through, wanted);
+        return _catchUpBackoff.Note(isSuccess: true, nowMs);
     }
 
     /// <summary>Replaces one corrupt or lost file; returns whether it did.</summary>
@@ -142,8 +146,9 @@ internal sealed class ArchiveRepair(ArchiverParts parts, RangeRewriter rewriter)
     /// A node that was away does not know what retention has removed since, and may lack the space for both its old messages and the
     /// new ones. It frees the dead ones by replacing its files, oldest first. Returns whether there was a file left to try.
     /// </summary>
-    private bool RefetchNext()
+    private bool RefetchNext(long nowMs)
     {
+        _liveBytesAtRefetch = _refetchedThrough == LogIndex.Zero ? _outlook.LiveBytes : _liveBytesAtRefetch ?? _outlook.LiveBytes;
         ArchiveView view = parts.Archive.View;
         if (view.Files.ElementAtOrDefault(view.CountBefore(_refetchedThrough.Next)) is not { } file)
         {
@@ -151,18 +156,35 @@ internal sealed class ArchiveRepair(ArchiverParts parts, RangeRewriter rewriter)
             return false;
         }
 
+        long writtenBefore = parts.Archive.WrittenBytes;
         rewriter.TryRefetch(file.Listed.After, file.Listed.Through);
+        _refetchAtMs = Math.Max(_refetchAtMs, nowMs) + ((parts.Archive.WrittenBytes - writtenBefore) / RefetchBytesPerMs);
         _refetchedThrough = file.Listed.Through;
         return true;
     }
+
+    /// <summary>The other nodes may have deleted more by the next pass, but each pass makes them read the whole archive.</summary>
+    private void RewindRefetch(long nowMs)
+    {
+        if (_outlook.Shortage != SpaceShortage.DiskTooSmall && (nowMs >= _refetchAtMs || _outlook.LiveBytes < _liveBytesAtRefetch))
+        {
+            (_refetchedThrough, _refetchAtMs) = (LogIndex.Zero, nowMs);
+        }
+    }
+
+    /// <summary>The current pass need not replace a file that was just fetched.</summary>
+    private void NoteFetched(LogIndex after) =>
+        _refetchedThrough = _refetchedThrough >= after ? parts.Archive.View.Through : _refetchedThrough;
 
     /// <summary>Archives the next segment from another node, because a local copy would include the stale messages.</summary>
     private bool TryRefetchSegment()
     {
         LogIndex after = parts.Archive.View.Through;
         LogIndex through = parts.Log.Segments.SkipLast(1).Select(segment => segment.Last).FirstOrDefault(last => last > after);
-        _refetchedThrough = through;
-        return parts.Broker.HasArchive && through > after && through <= parts.Broker.AppliedIndex && rewriter.TryRefetch(after, through);
+        LogIndex last = LogIndex.Max(parts.Broker.HasArchive ? parts.Broker.AppliedIndex : LogIndex.Zero, _outlook.SupersededIndex);
+        bool isFetched = after >= parts.Log.PreviousIndex && through > after && through <= last && rewriter.TryRefetch(after, through);
+        NoteFetched(after);
+        return isFetched;
     }
 
     private static bool IsIntact(ArchiveFile file, int slot)
@@ -186,6 +208,12 @@ internal sealed class ArchiveRepair(ArchiverParts parts, RangeRewriter rewriter)
         return parts.Fetch(request)?.FileEnd is { } end && end > after && end < wanted ? end : wanted;
     }
 }
+
+/// <summary>What a node that is short of space needs to know in order to catch up.</summary>
+/// <param name="Shortage">Why it lacks the space.</param>
+/// <param name="LiveBytes">See <see cref="DiskQuorum.LiveBytes"/>.</param>
+/// <param name="SupersededIndex">See <see cref="RaftCore.SupersededIndex"/>.</param>
+internal sealed record SpaceOutlook(SpaceShortage Shortage, long? LiveBytes = null, LogIndex SupersededIndex = default);
 
 /// <summary>Why a node lacks the space to catch up.</summary>
 internal enum SpaceShortage

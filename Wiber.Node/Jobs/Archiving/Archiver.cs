@@ -34,7 +34,7 @@ internal sealed class Archiver
     }
 
     /// <inheritdoc cref="LogRelease.Removable"/>
-    public LogIndex Removable => _release.Removable;
+    public LogIndex Removable => LogIndex.Max(_release.Removable, LogIndex.Min(_parts.Archive.View.Through, Outlook.SupersededIndex));
 
     /// <inheritdoc cref="IJob.KeepsFailing"/>
     public bool KeepsFailing => _release.KeepsFailing || _deletions.KeepsFailing;
@@ -45,7 +45,7 @@ internal sealed class Archiver
     /// <summary>Whether a <see cref="Reclaim"/> is in progress.</summary>
     public bool IsReclaiming => _parts.Broker.ReclaimRequestedAt > _parts.Archive.View.Marks.ReclaimedAt;
 
-    public SpaceShortage Shortage { private get; set; }
+    public SpaceOutlook Outlook { private get; set; } = new(SpaceShortage.None);
 
     /// <summary>The size of the largest segment or archive file.</summary>
     public long LargestFileBytes =>
@@ -82,7 +82,7 @@ internal sealed class Archiver
     /// <param name="nowMs">A monotonic clock.</param>
     public bool Run(long nowMs)
     {
-        bool hasWorked = _repair.DropStale(Shortage, nowMs) | _repair.CatchUp(FindWanted(), nowMs) | _repair.Repair(nowMs);
+        bool hasWorked = _repair.DropStale(Outlook, nowMs) | _repair.CatchUp(FindWanted(), nowMs) | _repair.Repair(nowMs);
         bool ignoresPins = _parts.Archive.PinnedBytes > 0 && _parts.Space.Level >= SpaceLevel.Reserve;
         _deletions.Record(_parts.Archive.DeleteReplaced(ignoresPins), nowMs);
         if (!_parts.Broker.HasArchive)

@@ -95,11 +95,11 @@ internal sealed partial class SimulatedNode
             _space.MayFallBehind = false;
         }
 
-        // A node cannot free entries that it cannot apply, so an operator must add space if they fill its disk.
-        bool isBlocked = AppliedIndex < Core.PreviousIndex || (AppliedIndex < _store!.LastIndex && Core.LeaderCommitIndex > Core.LastIndex);
+        // After a restart and an election, a leader that has deleted these entries cannot confirm them, so the node cannot free them.
+        bool isBlocked = Core.CommitIndex < _store!.LastIndex && _archiver!.Status.Wanted > Core.LastIndex;
         if (_world.IsHealed && isBlocked && (IsWaitingForSpace || _space.Level >= SpaceLevel.Low))
         {
-            _world.Tally.Add("disks enlarged for unapplied entries");
+            _world.Tally.Add("disks enlarged for unconfirmed entries");
             CapacityBytes += 10_000;
         }
     }

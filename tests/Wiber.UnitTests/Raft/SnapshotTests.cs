@@ -356,6 +356,43 @@ public sealed class SnapshotTests
         Assert.Equal(group[1].Applied, group[3].Applied);
     }
 
+    [Theory]
+    [InlineData(0ul, true)]
+    [InlineData(1ul, false)]
+    public void A_follower_commits_a_log_that_ends_in_the_term_in_which_the_leaders_log_begins(ulong laterTerms, bool commits)
+    {
+        RaftGroup group = RaftGroup.Of(3, options => options with { HasMessagesThrough = _ => false }).Elect(1);
+        group[3].Crash();
+        group[3].Start();
+        var term = new Term(group[1].Term + laterTerms);
+        LogLink link = LogLink.Start with { Index = new LogIndex(9), Term = term };
+
+        group[3].Step(group[1].Id, Message(group, link) with { Term = term });
+
+        Assert.Equal(commits, group[3].Commit == group[3].Last);
+    }
+
+    [Fact]
+    public void A_follower_rejects_a_snapshot_from_before_the_entries_that_it_may_be_removing()
+    {
+        RaftGroup group = FallenBehind(out LogIndex compacted);
+        RaftCore core = group[3].Core;
+        Term term = core.CurrentTerm;
+        LogEntry[] entries = [.. group[2].Disk.Entries.Where(entry => entry.Index >= compacted)];
+        InstallSnapshot old = Message(group, LogLink.To(entries[0].Header));
+        InstallSnapshot whole =
+            old with { Chunk = old.Chunk with { SnapshotId = 1, StateIndex = entries[2].Index, TotalBytes = PieceBytes } };
+        core.Step(group[1].Id, whole);
+        core.Step(group[1].Id, new AppendEntries(term, compacted, term, [entries[1]], entries[2].Index, 0));
+        core.Persisted(core.TakeReady().PersistSequence);
+        core.AwaitInstall();
+        core.Step(group[1].Id, Message(group, LogLink.To(entries[3].Header)));
+
+        core.Step(group[1].Id, old with { Chunk = old.Chunk with { SnapshotId = 2 } });
+
+        Assert.Equal(entries[1].Index, Assert.IsType<InstallSnapshotReply>(core.TakeReady().Messages[^1].Message).StateIndexMin);
+    }
+
     /// <summary>Member 3 has lost its state, and its log begins later than the leader's, who was asked for a snapshot.</summary>
     private static RaftGroup StateLostBehindTheLeadersLog()
     {

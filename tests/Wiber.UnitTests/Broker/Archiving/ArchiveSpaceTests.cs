@@ -198,11 +198,48 @@ public sealed class ArchiveSpaceTests
         _node.Peers.Add(new ArchivingNode());
         _node.Peers[0].Follow(_log);
 
-        _node.Archiver.Shortage = fits ? SpaceShortage.StaleMessages : SpaceShortage.DiskTooSmall;
+        _node.Archiver.Outlook = new SpaceOutlook(fits ? SpaceShortage.StaleMessages : SpaceShortage.DiskTooSmall);
         _node.Work();
 
         Assert.Equal((!fits, !fits), (IsOnDisk(archived), IsOnDisk(inLog)));
         Assert.Equal(kept, Payloads("kept"));
+    }
+
+    [Fact]
+    public void A_node_that_awaits_a_snapshot_frees_only_the_entries_that_the_snapshot_supersedes()
+    {
+        Create("deleted");
+        Publish("deleted", 100);
+        var follower = new ArchivingNode { Peers = { _node } };
+        follower.Log.Persist([StoreFixture.InTerm(_log[0].Term.Value, StoreFixture.ReadAll(_node.Log))]);
+        Apply(new DeleteTopic("deleted"));
+        LogIndex superseded = follower.Log.Segments[2].Last;
+
+        follower.Archiver.Outlook = new SpaceOutlook(SpaceShortage.StaleMessages, SupersededIndex: superseded);
+        follower.Work();
+
+        Assert.Equal((superseded, 0), (follower.Log.PreviousIndex, follower.Archive.View.Bytes));
+    }
+
+    [Theory]
+    [InlineData(1_001, false)]
+    [InlineData(999, true)]
+    public void A_full_node_fetches_its_archive_again_at_once_only_if_the_messages_have_shrunk(long liveBytes, bool fetches)
+    {
+        Create("t");
+        Publish("t", 60);
+        var follower = new ArchivingNode(options: new ArchiveOptions { BackoffMs = 0 }) { Peers = { _node } };
+        follower.Follow(_log);
+        follower.Settle();
+        follower.Archiver.Outlook = new SpaceOutlook(SpaceShortage.StaleMessages, LiveBytes: 1_000);
+        follower.Work();
+        long fetched = follower.FetchedBytes;
+
+        follower.Archiver.Outlook = new SpaceOutlook(SpaceShortage.StaleMessages, liveBytes);
+        follower.Work();
+        follower.Work();
+
+        Assert.Equal(fetches ? 2 * fetched : fetched, follower.FetchedBytes);
     }
 
     [Fact]
