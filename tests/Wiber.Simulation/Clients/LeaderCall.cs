@@ -69,6 +69,11 @@ internal sealed class LeaderCall(World world, Random random, IReadOnlyList<Simul
         RetryUs = random.Next(10_000, 200_000);
     }
 
+    /// <summary>The next request mostly goes to the leader that the current node knows, as after a redirect.</summary>
+    public void FollowLeader() => Leader = Leader is { IsUp: true, Leader: { } known } && random.Next(4) > 0
+        ? nodes[NodeProfile.NumberOf(known.Value)]
+        : nodes[random.Next(nodes.Count)];
+
     public long Travel() => 50 + random.Next(TravelUsMax);
 
     private CallProgress Settle()

@@ -1,6 +1,8 @@
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.Queues;
+using Wiber.Node.Broker.Reading;
+using Wiber.Node.Jobs.Leases;
 using Wiber.Node.Raft;
 using Wiber.Simulation.Checks;
 using Wiber.Simulation.Checks.Models;
@@ -10,8 +12,8 @@ using Wiber.Simulation.Runs;
 namespace Wiber.Simulation.Clients;
 
 /// <summary>
-/// A worker of the queue, together with the leader's part in its requests. It leases jobs and acknowledges, fails or releases
-/// them, repeats requests whose outcome is unknown, falls silent, crashes, leaves, and pauses the queue.
+/// A worker of the queue. It leases jobs and acknowledges, fails or releases them, repeats requests whose outcome is unknown,
+/// falls silent, crashes, leaves, and pauses the queue.
 /// </summary>
 internal sealed class QueueWorker
 {
@@ -22,10 +24,12 @@ internal sealed class QueueWorker
     private readonly Random _random;
     private readonly LeaderCall _call;
     private readonly int _restUsMax;
+    private readonly int? _attemptsMax;
     private readonly List<JobId> _held = [];
     private LogIndex _joinedAt;
     private LogIndex _after;
     private GroupCommand? _unconfirmed;
+    private (SimulatedLease Request, long DeadlineUs, bool IsResponseLost)? _lease;
     private bool _isInFlight;
     private bool _isPaused;
     private long _nextUs;
@@ -37,6 +41,7 @@ internal sealed class QueueWorker
         _random = new Random(world.Random.Next());
         _call = new LeaderCall(world, _random, nodes, nodes[0]);
         _restUsMax = _random.Next(50_000, 500_000);
+        _attemptsMax = _random.Next(2) == 0 ? null : _random.Next(1, 4);
     }
 
     /// <summary>Falls silent when everything is healed, so that its session expires.</summary>
@@ -44,6 +49,12 @@ internal sealed class QueueWorker
     {
         if (_world.IsHealed || _world.Events.NowUs < _nextUs)
         {
+            return;
+        }
+
+        if (_lease is var (request, deadlineUs, isResponseLost))
+        {
+            PollLease(request, deadlineUs, isResponseLost);
             return;
         }
 
@@ -61,16 +72,28 @@ internal sealed class QueueWorker
             return;
         }
 
-        if (_joinedAt != LogIndex.Zero && leader.Core.Role == Role.Leader)
+        _unconfirmed = _unconfirmed is ExchangeJobs repeated ? Repeat(repeated, leader) : Choose();
+        if (_unconfirmed is ExchangeJobs exchange)
         {
-            leader.Heartbeat(Group, _member, _joinedAt);
+            Send(exchange, leader);
+        }
+        else
+        {
+            _isInFlight = true;
+            _call.Begin(Proposal.Of(EntryKind.Command, _unconfirmed.Encode()));
+        }
+    }
+
+    private void Send(ExchangeJobs exchange, SimulatedNode leader)
+    {
+        foreach (JobResult result in exchange.Results.Where(result => result.Kind == JobResultKind.Acknowledged))
+        {
+            _world.Oracle.Queue.NoteCompleted(result.First);
         }
 
-        _unconfirmed = _unconfirmed is ExchangeJobs repeated ? Repeat(repeated, leader) : Choose();
-        GroupCommand command = _unconfirmed is ExchangeJobs exchange
-            ? exchange with { Scan = Scan(exchange, leader) } : _unconfirmed;
-        _isInFlight = true;
-        _call.Begin(Proposal.Of(EntryKind.Command, command.Encode()));
+        var request = new SimulatedLease(_world, leader, exchange, _attemptsMax);
+        _lease = (request, _world.Events.NowUs + _random.Next(100_000, _call.AttemptUsMax), _world.Chance(30));
+        request.Send(_call.Travel(), waitMs: _random.Next(2) * _random.Next(500));
     }
 
     private ExchangeJobs Repeat(ExchangeJobs command, SimulatedNode leader) =>
@@ -101,7 +124,7 @@ internal sealed class QueueWorker
         return new ExchangeJobs(Group, _member, _joinedAt, _after)
         {
             Max = _random.Next(30),
-            IsolatesSuspects = _random.Next(4) == 0,
+            IsolatesSuspects = _attemptsMax is not null,
             Backoff = new RetryBackoff(_random.Next(300), 1_000),
             Results =
             [
@@ -109,27 +132,30 @@ internal sealed class QueueWorker
                 .. byFailure[false].Select(
                     id => new JobResult(id, 1, _random.Next(8) == 0 ? JobResultKind.Released : JobResultKind.Acknowledged)),
             ],
-            Failures = [.. byFailure[true].Select(id => new FailedAttempt(id, AttemptsMax: 0))],
+            Failures = [.. byFailure[true].Select(id => new FailedAttempt(id, _attemptsMax ?? 0))],
         };
     }
 
-    /// <summary>Scans on the node that is taken for the leader, whose state may be stale.</summary>
-    private JobScan? Scan(ExchangeJobs command, SimulatedNode leader)
+    private void PollLease(SimulatedLease request, long deadlineUs, bool isResponseLost)
     {
-        JobScan? scan = null;
-        if (leader.Broker.Groups.Foresee(command, nowUs: 0, out _) is { Backlogs: [_, ..] backlogs })
+        if (!request.HasEnded && _world.Events.NowUs < deadlineUs)
         {
-            TopicBacklog backlog = backlogs[_random.Next(backlogs.Count)];
-            int count = _random.Next(1, 40);
-            leader.TryServe(() => scan = backlog.ReadyCount < 50 ? leader.Broker.ScanJobs(Group, backlog, count) : null);
+            return;
         }
 
-        return scan is null ? null : _world.Mutant switch
+        _lease = null;
+        if (request.IsFenced)
         {
-            Mutant.ScanSkipsJob => scan with { Runs = [.. scan.Runs.Skip(1)] },
-            Mutant.ScanOmitsKeys => scan with { Runs = [.. scan.Runs.Select(run => run with { Key = 0 })] },
-            _ => scan,
-        };
+            (_joinedAt, _unconfirmed) = (LogIndex.Zero, null);
+        }
+        else if (request.Result is { } result && !isResponseLost)
+        {
+            Receive(result, request.LastEntry);
+        }
+        else
+        {
+            _call.FollowLeader();
+        }
     }
 
     private void Poll()
@@ -151,29 +177,31 @@ internal sealed class QueueWorker
         _world.Oracle.Told($"{_member} of {Group}", outcome);
         GroupOutcome response = outcome.Group!;
         _world.Tally.Add($"queue: {response.Status}");
-        _isPaused = response.Queue?.IsPaused ?? _unconfirmed is PauseGroup { IsPaused: true };
+        _isPaused = _unconfirmed is PauseGroup { IsPaused: true };
         _unconfirmed = null;
-        if (response.Queue is { } leased)
-        {
-            QueueModel model = _world.Oracle.Queue;
-            foreach ((JobId id, _) in leased.Jobs)
-            {
-                Check.That(!model.IsFinishedAt(id, outcome.Entry.Index), $"{_member} received {id} after its acknowledgement");
-                _held.Add(id);
-            }
-
-            _after = LogIndex.Max(_after, leased.Lease);
-            _world.Tally.Add("jobs leased", leased.Jobs.Count);
-            _world.Tally.Add("suspects leased alone", leased.IsAlone ? 1 : 0);
-            foreach (JobId id in model.FindHeld(outcome.Entry.Index, upTo: _after))
-            {
-                Check.That(_held.Contains(id), $"{_member} holds {id} after entry {outcome.Entry.Index}, but never received it");
-            }
-        }
-        else if (response.Status != GroupStatus.PauseSet)
+        if (response.Status != GroupStatus.PauseSet)
         {
             (_joinedAt, _after) = (response.JoinedAt, LogIndex.Zero);
             _held.Clear();
+        }
+    }
+
+    private void Receive(LeaseResult result, LogIndex entry)
+    {
+        QueueModel model = _world.Oracle.Queue;
+        (_isPaused, _after, _unconfirmed) = (result.IsPaused, new LogIndex((ulong)result.Lease), null);
+        foreach (StoredMessage message in result.Messages)
+        {
+            var id = new JobId(new TopicPartition(result.Topic!.Value.Number, message.Partition), message.Offset);
+            Check.That(!model.IsFinishedAt(id, _after), $"{_member} received {id} after its acknowledgement");
+            _held.Add(id);
+        }
+
+        _world.Tally.Add("jobs leased", result.Messages.Count);
+        _world.Tally.Add("suspects leased alone", result.IsAlone ? 1 : 0);
+        foreach (JobId id in entry == LogIndex.Zero ? [] : model.FindHeld(entry, upTo: _after))
+        {
+            Check.That(_held.Contains(id), $"{_member} holds {id} after entry {entry}, but never received it");
         }
     }
 }

@@ -1,5 +1,6 @@
 using Wiber.Client.Api;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Retention.Legacy;
 using Wiber.Node.Jobs;
@@ -20,6 +21,13 @@ internal static class JobMutants
             batch.Proposals[^1] = Proposal.Of(EntryKind.Command, Change(mutant, command, broker).Encode());
         }
     }
+
+    public static JobScan? Change(Mutant mutant, JobScan? scan) => scan is null ? null : mutant switch
+    {
+        Mutant.ScanSkipsJob => scan with { Runs = [.. scan.Runs.Skip(1)] },
+        Mutant.ScanOmitsKeys => scan with { Runs = [.. scan.Runs.Select(run => run with { Key = 0 })] },
+        _ => scan,
+    };
 
     private static BrokerCommand Change(Mutant mutant, BrokerCommand command, MessageBroker broker) => (mutant, command) switch
     {

@@ -19,12 +19,15 @@ internal sealed partial class SimulatedNode
 
     private SimulatedLane? _delivery;
 
+    public SimulatedDispatcher Dispatcher { get; private set; } = null!;
+
     private long NowMs => _world.Events.NowUs / 1000;
 
     public void WakeDelayedDelivery() => _delivery?.Wake();
 
     private void StartJobs(HybridClock times)
     {
+        Dispatcher = new SimulatedDispatcher(_world, Broker);
         StartDiskWatch();
         StartRetention(times);
         StartLane(new VersionRaiser(Broker, ReadStatus, () => _world.Load.VersionAt(_world.Events.NowUs), NullLogger.Instance));

@@ -185,6 +185,12 @@ public enum Mutant
     /// <summary>A repeated request claims to have received the lease of a lost response.</summary>
     LostLeaseNotRepeated,
 
+    /// <summary>The dispatcher keeps counting a command that was rejected, or whose outcome is unknown, as in flight.</summary>
+    FailedDispatchNotEnded,
+
+    /// <summary>The leader finishes a job whose dead letter was not stored.</summary>
+    FailedLetterIgnored,
+
     /// <summary>The state store keeps the rows of finished jobs.</summary>
     AcknowledgementsNotStored,
 

@@ -112,6 +112,8 @@ public sealed class SimulationTests
     [InlineData(Mutant.ScanSkipsJob, 3, "is lost")]
     [InlineData(Mutant.ScanOmitsKeys, 3, "of its key is unfinished")]
     [InlineData(Mutant.LostLeaseNotRepeated, 3, "never received it")]
+    [InlineData(Mutant.FailedDispatchNotEnded, 3, "withholds jobs")]
+    [InlineData(Mutant.FailedLetterIgnored, 3, "has no result")]
     [InlineData(Mutant.AcknowledgementsNotStored, 3, "the groups queue")]
     [InlineData(Mutant.DelayedDeliveredEarly, 2, "delivered early")]
     [InlineData(Mutant.DelayedRemovedUndelivered, 2, "removed undelivered")]

@@ -21,6 +21,7 @@ internal sealed class QueueModel(ModelTopics topics)
     /// <summary>Every stored message that is not finished, in log order.</summary>
     private readonly List<ModelJob> _jobs = [];
     private readonly HashSet<JobId> _stored = [];
+    private readonly HashSet<JobId> _withResult = [];
     private readonly Dictionary<JobId, LogIndex> _finishedAt = [];
     private readonly List<JobId> _justFinished = [];
     private readonly Dictionary<LogIndex, (JobId Id, LogIndex Lease)[]> _heldAfter = [];
@@ -34,6 +35,16 @@ internal sealed class QueueModel(ModelTopics topics)
     /// <summary>The jobs that the member of an exchange held after its entry, under leases up to a given one.</summary>
     public IEnumerable<JobId> FindHeld(LogIndex entry, LogIndex upTo) =>
         _heldAfter[entry].Where(job => job.Lease <= upTo).Select(job => job.Id);
+
+    /// <summary>A worker has completed a job, so the leader may finish it.</summary>
+    public void NoteCompleted(JobId id) => _withResult.Add(id);
+
+    public void NoteDeadLetter(JobId id, int attemptsMax)
+    {
+        int attempts = _jobs.Find(job => job.Id == id)?.Attempts ?? attemptsMax;
+        Check.That(attempts >= attemptsMax, $"{id} is dead-lettered after {attempts} of {attemptsMax} attempts");
+        _withResult.Add(id);
+    }
 
     public void NoteStored(LogEntry entry, Expectation expected)
     {
@@ -221,6 +232,7 @@ internal sealed class QueueModel(ModelTopics topics)
                     job.Release(isAttempt: false);
                     break;
                 default:
+                    Check.That(_withResult.Contains(job.Id) || IsRemoved(job.Id), $"{job.Id} is finished, but has no result");
                     _jobs.Remove(job);
                     _justFinished.Add(job.Id);
                     break;
@@ -229,7 +241,7 @@ internal sealed class QueueModel(ModelTopics topics)
 
         foreach (FailedAttempt failure in command.Failures)
         {
-            held.GetValueOrDefault(failure.Job)?.Release(isAttempt: true);
+            held.GetValueOrDefault(failure.Job)?.Fail(failure.AttemptsMax);
         }
 
         return GroupStatus.Exchanged;
@@ -237,6 +249,8 @@ internal sealed class QueueModel(ModelTopics topics)
 
     private sealed class ModelJob(JobId id, string? key)
     {
+        private bool _isExhausted;
+
         public JobId Id => id;
 
         public string? Key => key;
@@ -251,10 +265,26 @@ internal sealed class QueueModel(ModelTopics topics)
 
         public bool IsStarted { get; set; }
 
+        /// <summary>After its last attempt, a job stays with its holder until its dead letter is stored.</summary>
+        public void Fail(int attemptsMax)
+        {
+            if (_isExhausted)
+            {
+                return;
+            }
+
+            Attempts++;
+            (_isExhausted, IsAlone, IsStarted) = (attemptsMax > 0 && Attempts >= attemptsMax, false, false);
+            if (!_isExhausted)
+            {
+                Release(isAttempt: false);
+            }
+        }
+
         public void Release(bool isAttempt)
         {
             Attempts += isAttempt ? 1 : 0;
-            (Holder, Lease, IsAlone, IsStarted) = (null, LogIndex.Zero, false, false);
+            (Holder, Lease, IsAlone, IsStarted, _isExhausted) = (null, LogIndex.Zero, false, false, false);
         }
     }
 }

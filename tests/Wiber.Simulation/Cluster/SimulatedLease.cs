@@ -1,0 +1,151 @@
+using Wiber.Client.Api.Groups;
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.Groups.Queues;
+using Wiber.Node.Jobs;
+using Wiber.Node.Jobs.Leases;
+using Wiber.Node.Raft;
+using Wiber.Simulation.Runs;
+
+namespace Wiber.Simulation.Cluster;
+
+/// <summary>
+/// Replaces the API's runner for one request to the real <see cref="LeaseExchange"/>. Any other event can happen between two steps,
+/// and the request continues after its worker has timed out.
+/// </summary>
+internal sealed class SimulatedLease(World world, SimulatedNode node, ExchangeJobs request, int? attemptsMax) : ILeaseCaller
+{
+    private const string DeadTopic = "dead";
+
+    private readonly int _life = node.Life;
+    private LeaseExchange? _exchange;
+
+    public bool HasEnded { get; private set; }
+
+    /// <summary>The response; null if the request failed.</summary>
+    public LeaseResult? Result { get; private set; }
+
+    /// <summary>Whether the request failed because the member's session has ended.</summary>
+    public bool IsFenced { get; private set; }
+
+    /// <summary>The last entry that the request has proposed; 0 if there is none.</summary>
+    public LogIndex LastEntry { get; private set; }
+
+    public int? AttemptsMax => attemptsMax;
+
+    public string? FindDeadTopic(string topic) => attemptsMax is null ? null : DeadTopic;
+
+    public DeadLetterPlace? FindLetter(FailedMessage failed, string deadTopic) => null;
+
+    public void RequireReadable(string topic)
+    {
+    }
+
+    public void Send(long travelUs, int waitMs) => After(travelUs, () =>
+    {
+        HasEnded = node.Core.Role != Role.Leader || node.AppliedIndex < LogIndex.Max(request.After, request.JoinedAt);
+        if (!HasEnded && Foresee() is { } outlook)
+        {
+            node.Heartbeat(request.Group, request.Member, request.JoinedAt);
+            _exchange = new LeaseExchange(node.Broker, this, request, [.. request.Failures.Select(Describe)], outlook, waitMs);
+            Step();
+        }
+    });
+
+    private JobFailure Describe(FailedAttempt failure) => new()
+    {
+        Topic = node.Broker.FindTopicName(failure.Job.Partition.Topic) ?? "",
+        Partition = failure.Job.Partition.Partition,
+        Offset = failure.Job.Offset,
+        Reason = "",
+    };
+
+    private QueueOutlook? Foresee()
+    {
+        QueueOutlook? outlook = node.Broker.Groups.Foresee(request, node.Clock.NowUs, out _);
+        HasEnded = IsFenced = outlook is null;
+        return outlook;
+    }
+
+    private void Step()
+    {
+        switch (_exchange!.Next(world.Events.NowUs / 1000, node.Clock.NowUs))
+        {
+            case null:
+                (HasEnded, Result) = (true, _exchange.Result);
+                break;
+            case LeaseStep.Dispatch dispatch:
+                Dispatch(dispatch);
+                break;
+            case LeaseStep.Propose propose:
+                Propose(propose.Command, outcome => propose.Outcome = outcome);
+                break;
+            case LeaseStep.Wait wait:
+                // An early end stands for a change of the queue.
+                world.Tally.Add(wait.IsYielding ? "lease requests that yielded" : "lease requests that waited");
+                After(world.Random.Next(500, 1_001) * wait.TimeoutMs, () => StepIf(node.Core.Role == Role.Leader));
+                break;
+            case LeaseStep.StoreLetters store:
+                After(node.DiskDelayUs(), () => StoreLetters(store));
+                break;
+            default:
+                Step();
+                break;
+        }
+    }
+
+    private void StepIf(bool hasSucceeded)
+    {
+        HasEnded = !hasSucceeded;
+        if (hasSucceeded)
+        {
+            Step();
+        }
+    }
+
+    private void Dispatch(LeaseStep.Dispatch step)
+    {
+        step.Outlook = Foresee();
+        if (step.Outlook is not null && node.Dispatcher.TryBegin(step, step.Outlook) is { } command)
+        {
+            Propose(command, outcome => node.Dispatcher.End(command, step.Outcome = outcome));
+        }
+        else
+        {
+            StepIf(step.Outlook is not null);
+        }
+    }
+
+    private void Propose(ExchangeJobs command, Action<QueueOutcome?> onEnd)
+    {
+        var batch = ProposalBatch.Of(command with { Scan = JobMutants.Change(world.Mutant, command.Scan) });
+        batch.Submit(group => node.Offer(new Proposed(group)), () => After(world.Random.Next(world.Plan.ApplyDelayUsMax), () =>
+        {
+            ApplyOutcome? outcome = batch.Results[0].Outcome;
+            if (outcome is not null)
+            {
+                world.Oracle.Told($"{request.Member} of {request.Group}", outcome);
+                (LastEntry, IsFenced) = (outcome.Entry.Index, outcome.Group!.Queue is null);
+            }
+
+            onEnd(outcome?.Group!.Queue);
+            StepIf(outcome is not null && !IsFenced);
+        }));
+    }
+
+    /// <summary>The model records the letters. They are not published.</summary>
+    private void StoreLetters(LeaseStep.StoreLetters step)
+    {
+        bool isStored = !world.Chance(200);
+        foreach (FailedMessage failed in isStored ? step.Messages : [])
+        {
+            world.Tally.Add("dead letters");
+            world.Oracle.Queue.NoteDeadLetter(new JobId(failed.Partition, failed.Attempt.Offset), attemptsMax!.Value);
+        }
+
+        step.Positions = [.. step.Messages.Select(_ => new DeadLetterPlace { Topic = DeadTopic, Partition = 0, Offset = 0 })];
+        StepIf(isStored || world.Mutant == Mutant.FailedLetterIgnored);
+    }
+
+    private void After(long delayUs, Action action) =>
+        world.Events.After(delayUs, () => node.Do(_life, () => HasEnded = !node.TryServe(action) || HasEnded));
+}
