@@ -1,5 +1,6 @@
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
+using Wiber.Node.Storage.Space;
 
 namespace Wiber.Node.Jobs;
 
@@ -9,9 +10,6 @@ namespace Wiber.Node.Jobs;
 /// <param name="majority">The number of voters that must store an entry.</param>
 internal sealed class DiskQuorum(PeerDisk own, IReadOnlyList<VoterDisk> others, int majority)
 {
-    /// <summary>One part in this many of the default reserve fits into the ballast.</summary>
-    private const int BallastDivisor = 256;
-
     private readonly long _logBytes = others.Select(voter => voter.Disk?.LogBytes ?? 0).Append(own.LogBytes).Max();
 
     /// <summary>Whether producers must stop when this node has no headroom.</summary>
@@ -21,10 +19,11 @@ internal sealed class DiskQuorum(PeerDisk own, IReadOnlyList<VoterDisk> others, 
     /// <summary>The space that the readable messages take on the voter that has applied the most; null if it is unknown.</summary>
     public long? LiveBytes => others.Where(voter => voter.Disk?.LogBytes == _logBytes).Min(voter => voter.Disk!.LiveBytes);
 
-    /// <inheritdoc cref="Storage.Space.SpaceLedger.CompletesMajority"/>
+    /// <inheritdoc cref="SpaceLedger.CompletesMajority"/>
     public bool CompletesMajority => WritableCount < majority
         && others.Count + 1 >= majority
-        && BacklogBytes <= Math.Max(own.HeadroomBytes + (own.ReserveBytesPerNode * 3 / 4), own.ReserveBytesPerNode / BallastDivisor);
+        && BacklogBytes <= Math.Max(
+            own.HeadroomBytes + (own.ReserveBytesPerNode * 3 / 4), own.ReserveBytesPerNode / SpaceLedger.SmallWriteDivisor);
 
     private int WritableCount => others.Count(voter => HasSpace(voter, -voter.Disk?.ReserveBytesPerNode / 2));
 

@@ -97,7 +97,7 @@ internal sealed class DiskWatch(DiskWatchParts parts, DiskBudget budget, ILogger
         _quorum = quorum;
         budget.Local = quorum.LimitsProducers ? self : null;
         parts.Space.MayFallBehind = quorum.MayFallBehind(isLeader, unreachable: all.Count - voters.Length);
-        parts.Space.CompletesMajority = quorum.CompletesMajority;
+        parts.Space.CompletesMajority = quorum.CompletesMajority && status.Membership.IsVoter(parts.Self);
 
         // A new node knows only from its peers that the cluster has an archive.
         LogIndex superseded = voters.Any(voter => voter.Disk is { CanFallBehind: true }) ? status.SupersededIndex : LogIndex.Zero;

@@ -410,7 +410,7 @@ internal sealed class LogStore : IDisposable
         {
             // A new snapshot replaces the previous one.
             using IDisposable? reservation = plan.Chunks is [{ Offset: 0 } first, ..]
-                ? _options.Space.ReserveForLog(Math.Max(0, first.TotalBytes - (_files.Snapshot.State?.TotalBytes ?? 0)))
+                ? _options.Space.ReserveForLog(Math.Max(0, first.TotalBytes - (_files.Snapshot.State?.TotalBytes ?? 0)), first.TotalBytes)
                 : null;
             _files.Snapshot.Reserve(plan.Chunks);
             return change;

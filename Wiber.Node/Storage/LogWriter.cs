@@ -171,7 +171,7 @@ internal sealed class LogWriter(IDisk disk, LogStoreOptions options, LogRecovery
                     LogLink previous = first == 0 ? last : LogLink.To(entries[first - 1].Header);
                     bool beginsLog = kind == LogChangeKind.Reset && first == 0;
                     using IDisposable? reservation = startsSegment && entries.Exists(entry => entry.Kind == EntryKind.Messages)
-                        ? options.Space.ReserveForLog(capacity)
+                        ? options.Space.ReserveForLog(capacity, LogEntry.MeasureBytes(entries))
                         : null;
                     Segment? segment = startsSegment
                         ? Segment.Prepare(

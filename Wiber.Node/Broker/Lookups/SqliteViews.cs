@@ -119,6 +119,7 @@ internal sealed class SqliteViews(SqliteConnection connection, string path) : ID
     private sealed class View(SqliteViews owner, LogHash applied, long pageCount, long memoryBytesMax, Action verify) : ISqliteSnapshot
     {
         private readonly Dictionary<long, byte[]> _pages = [];
+        private bool _hasChecksums;
         private bool _isVerified;
 
         public LogHash Applied => applied;
@@ -131,7 +132,7 @@ internal sealed class SqliteViews(SqliteConnection connection, string path) : ID
             return null;
         }
 
-        /// <summary>Keeps the first version of a page. Returns false if the view is over its memory limit.</summary>
+        /// <summary>Keeps the first version of a page. Returns false if the view is over its memory limit, or corrupt.</summary>
         public bool TryKeep(long page, SafeFileHandle source, long position)
         {
             if (page < pageCount && !_pages.ContainsKey(page))
@@ -139,6 +140,12 @@ internal sealed class SqliteViews(SqliteConnection connection, string path) : ID
                 byte[] content = new byte[owner._pageBytes];
                 Fill(source, content, position);
                 _pages[page] = content;
+
+                // The checkpoint overwrites this page, so a later check of the file would miss it. An unwritten page has only zeros.
+                if (_hasChecksums && content.AsSpan().ContainsAnyExcept((byte)0) && !PageChecksum.Matches(content, position))
+                {
+                    return false;
+                }
             }
 
             return (long)_pages.Count * owner._pageBytes <= memoryBytesMax;
@@ -147,6 +154,7 @@ internal sealed class SqliteViews(SqliteConnection connection, string path) : ID
         /// <summary>The pages in the write-ahead log have none yet.</summary>
         public void WriteChecksums()
         {
+            _hasChecksums = true;
             foreach ((long page, byte[] content) in _pages)
             {
                 PageChecksum.Write(content, page * owner._pageBytes);

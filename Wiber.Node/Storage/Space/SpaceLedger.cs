@@ -11,6 +11,9 @@ namespace Wiber.Node.Storage.Space;
 /// <param name="disk">The folder for the ballast files; null to keep none.</param>
 internal sealed class SpaceLedger(Func<Volume?> measure, Func<long?> reserveBytes, IDisk? disk = null)
 {
+    /// <summary>One part in this many of the default reserve fits into the ballast.</summary>
+    public const int SmallWriteDivisor = 256;
+
     private const long Mebibyte = 1024 * 1024;
     private const long DefaultReserveBytesMin = 4 * Mebibyte;
     private const long DefaultReserveBytesMax = 256 * Mebibyte;
@@ -141,10 +144,13 @@ internal sealed class SpaceLedger(Func<Volume?> measure, Func<long?> reserveByte
     /// Reserves space for messages in the log, or for a received snapshot. If the cluster needs this node, they get more, or count as
     /// metadata, because no delete can be committed before them.
     /// </summary>
+    /// <param name="bytes">The space to allocate.</param>
+    /// <param name="pendingBytes">The size of the whole write that needs it.</param>
     /// <exception cref="DiskFullException">The node must fall behind.</exception>
-    public IDisposable? ReserveForLog(long bytes) => !MayFallBehind || (CompletesMajority && Level == SpaceLevel.Exhausted)
-        ? null
-        : Reserve(CompletesMajority ? SpacePurpose.CompleteMajority : SpacePurpose.Replicate, bytes);
+    public IDisposable? ReserveForLog(long bytes, long pendingBytes) =>
+        !MayFallBehind || (CompletesMajority && pendingBytes <= Measure()?.ReserveBytesPerNode / SmallWriteDivisor)
+            ? null
+            : Reserve(CompletesMajority ? SpacePurpose.CompleteMajority : SpacePurpose.Replicate, bytes);
 
     /// <summary>Runs a write without which the node could not free space. On a full disk, it releases ballast and retries.</summary>
     public TResult WriteMetadata<TState, TResult>(TState state, Func<TState, TResult> write)

@@ -60,18 +60,19 @@ public sealed class SpaceLedgerTests : IDisposable
     }
 
     [Theory]
-    [InlineData(false, 50, false)]
-    [InlineData(false, 0, false)]
-    [InlineData(true, 50, true)]
-    [InlineData(true, 25, false)]
-    [InlineData(true, 0, true)]
-    public void The_log_gets_the_third_quarter_or_the_ballast_only_to_complete_a_majority(bool isNeeded, long freeMiB, bool isGranted)
+    [InlineData(false, 50, 1, false)]
+    [InlineData(true, 50, 20_000, true)]
+    [InlineData(true, 25, 1_000, false)]
+    [InlineData(true, 0, 1_000, false)]
+    [InlineData(true, 25, 1, true)]
+    [InlineData(true, 0, 1, true)]
+    public void The_log_gets_more_of_the_reserve_only_to_complete_a_majority(bool isNeeded, long freeMiB, long writeKiB, bool isGranted)
     {
         SpaceLedger space = Create(totalMiB: 1_000, nodes: 1);
         _volume = new Volume(freeMiB * Mebibyte, 1_000 * Mebibyte);
         space.CompletesMajority = isNeeded;
 
-        Assert.Equal(isGranted, Record.Exception(() => space.ReserveForLog(Mebibyte)?.Dispose()) is null);
+        Assert.Equal(isGranted, Record.Exception(() => space.ReserveForLog(writeKiB * 1024, writeKiB * 1024)?.Dispose()) is null);
     }
 
     [Fact]
