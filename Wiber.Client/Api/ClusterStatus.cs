@@ -210,7 +210,7 @@ public sealed record NodeStatus
     public long? ReceivedBytesPerSecond { get; init; }
 
     /// <summary>
-    /// Gets <c>ok</c>, or why the node is not a usable copy: <c>disk_full</c>, <c>disk_stalled</c>, <c>rebuilding</c>,
+    /// Gets <c>ok</c>, or why the node is not a usable copy: <c>diverged</c>, <c>disk_full</c>, <c>disk_stalled</c>, <c>rebuilding</c>,
     /// <c>catching_up</c> or <c>joining</c>. Later releases may add reasons. The value is null from an older node.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]

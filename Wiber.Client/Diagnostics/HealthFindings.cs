@@ -21,6 +21,11 @@ internal static class HealthFindings
                 : "Check or replace the disk; the node resumes when its writes complete.";
             yield return ClusterFinding.Error("Node", node.Node, message, remedy);
         }
+        else if (verdict == "diverged")
+        {
+            string remedy = $"Its state differs from the majority's. If it does not rebuild by itself: {advice.ShowLog(node.Node)}";
+            yield return ClusterFinding.Error("Node", node.Node, message, remedy);
+        }
         else if (verdict is not ("ok" or "joining"))
         {
             // The remedy for a joining node depends on the membership, so NodeCheck reports it.
@@ -30,10 +35,16 @@ internal static class HealthFindings
 
         foreach (string job in node.FailingJobs ?? [])
         {
-            yield return ClusterFinding.Warning(
+            yield return job == "state_digest" ? Dispute(node, advice) : ClusterFinding.Warning(
                 "Node", node.Node, $"the background job {job} keeps failing", $"Look for JOB in the log: {advice.ShowLog(node.Node)}");
         }
     }
+
+    private static ClusterFinding Dispute(NodeStatus node, IClusterAdvice advice) => ClusterFinding.Error(
+        "Agreement",
+        node.Node,
+        "no majority agrees with the node's state; retention is paused",
+        $"Start all nodes, so that a majority can decide. {advice.KeepEvidence}");
 
     /// <summary>An older node reports only a full disk.</summary>
     private static string VerdictOf(NodeStatus node) => node.Health ?? (node.DiskFull is true ? "disk_full" : "ok");

@@ -10,6 +10,7 @@ using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Jobs;
 using Wiber.Node.Jobs.Archiving;
 using Wiber.Node.Jobs.Delays;
+using Wiber.Node.Jobs.Digests;
 using Wiber.Node.Metrics;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
@@ -65,6 +66,9 @@ internal sealed record NodeContext(
 
     /// <inheritdoc cref="StorageThread.FastestWriteMs"/>
     public required Func<long?> FastestWriteMs { get; init; }
+
+    /// <summary>Compares the state with that of the other nodes.</summary>
+    public required DigestJob Digests { get; init; }
 
     /// <summary>Runs the background jobs.</summary>
     public required JobRunner Jobs { get; init; }

@@ -27,6 +27,7 @@ internal static class PeerRoutes
         var time = new PeerTimeEndpoint(node.Self, node.Clocks);
         var producerIds = new ProducerIdsEndpoint(node.ProducerIds);
         var archive = new PeerArchiveEndpoint(node);
+        var digests = new PeerDigestsEndpoint(node.Digests);
         var tokens = new PeerTokensEndpoint(node);
         branch.UseMiddleware<ProblemMiddleware>(node);
         branch.Use(RejectWebPages);
@@ -57,12 +58,13 @@ internal static class PeerRoutes
             ("POST", PeerProtocol.TimePath) => time.HandleAsync(context),
             ("GET", PeerProtocol.IdentityPath) => identity.HandleAsync(context),
             ("GET", PeerProtocol.DiskPath) => context.Response.WriteAsJsonAsync(
-                node.Disk.Report() with { IsArchiveIncomplete = !node.Archiver.Status.IsComplete },
+                node.Disk.Report() with { IsArchiveIncomplete = !node.Archiver.Status.IsComplete || node.Digests.IsInDoubt },
                 PeerJsonContext.Default.PeerDisk,
                 cancellationToken: context.RequestAborted),
             ("POST", PeerProtocol.JoinPath) => join.HandleAsync(context),
             ("POST", PeerProtocol.ProducerIdsPath) => producerIds.HandleAsync(context),
             ("POST", PeerProtocol.ArchivePath) => archive.HandleAsync(context),
+            ("POST", PeerProtocol.DigestsPath) => digests.HandleAsync(context),
             ("POST", PeerProtocol.KafkaPath) when kafka is not null => kafka.Forwarded.HandleAsync(context),
             ("POST", PeerClient.TokensPath) => tokens.HandleReportAsync(context),
             ("POST", PeerClient.TokenChangePath) => tokens.HandleChangeAsync(context),

@@ -103,7 +103,10 @@ internal sealed partial class MessageBroker
         {
             WaitForRoom(cancellationToken);
             Invariant.Require(entry.Index == AppliedIndex.Next);
+            _isChanging = true;
             outcome = _applier.Apply(entry);
+            _isChanging = false;
+            DigestIfDue(entry);
             if (Transactions.Decided.Count > 0)
             {
                 decided = [.. Transactions.Decided];
@@ -226,7 +229,9 @@ internal sealed partial class MessageBroker
 
             before = [.. _state.Topics.ToArray()];
             _store.Install(header, snapshot);
+            _isChanging = true;
             Restore(_store.Load());
+            _isChanging = false;
             Invariant.Require(Applied == header.Applied);
         }
 

@@ -11,6 +11,7 @@ using Wiber.Node.Api.Cluster;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Clock;
 using Wiber.Node.Jobs;
+using Wiber.Node.Jobs.Digests;
 using Wiber.Node.Metrics;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
@@ -57,6 +58,9 @@ internal sealed class NodeHost : INodeLifetime
 
     /// <summary>Whether an earlier instance in this process has already detached and reported that it is up.</summary>
     private bool IsRestarted { get; init; }
+
+    /// <inheritdoc cref="DigestParts.RebuildAllowedAtMs"/>
+    private long RebuildAllowedAtMs { get; set; }
 
     /// <summary>A stop overrides a restart, whichever was requested first.</summary>
     private bool Restarts => _isRestartRequested && !_isStopRequested;
@@ -132,9 +136,10 @@ internal sealed class NodeHost : INodeLifetime
     {
         bool isTold = false;
         bool isRestarted = false;
+        long rebuildAllowedAtMs = 0;
         while (true)
         {
-            var host = new NodeHost(commandLine, onUp, stop) { IsRestarted = isRestarted };
+            var host = new NodeHost(commandLine, onUp, stop) { IsRestarted = isRestarted, RebuildAllowedAtMs = rebuildAllowedAtMs };
             try
             {
                 int exitCode = await host.RunAsync();
@@ -144,6 +149,7 @@ internal sealed class NodeHost : INodeLifetime
                 }
 
                 isRestarted |= host._wasUp;
+                rebuildAllowedAtMs = host.RebuildAllowedAtMs;
                 continue;
             }
             catch (Exception exception) when (!commandLine.IsOffline && IsDiskFull(exception))
@@ -342,6 +348,7 @@ internal sealed class NodeHost : INodeLifetime
             settings,
             security,
             CreateClockSource(),
+            _cluster.Nodes.Count > 1 ? RebuildAllowedAtMs : long.MaxValue,
             loggers,
             exception => _end.TrySetResult(exception),
             _stopping.Token);
@@ -367,6 +374,12 @@ internal sealed class NodeHost : INodeLifetime
 
         _wasUp = true;
         Exception? failure = await _end.Task;
+        if (services.Context.Digests.IsDiverged)
+        {
+            // An operator's restart allows another attempt.
+            RebuildAllowedAtMs = failure is null ? 0 : Environment.TickCount64 + DigestJob.RebuildIntervalMs;
+        }
+
         if (failure is BrokerStoreException { IsCorrupt: true })
         {
             logger.LogError("[{Node}] restarting to rebuild its state: {Reason}", _node.Id, failure.Message);

@@ -16,6 +16,7 @@ using Wiber.Node.Host.Figures;
 using Wiber.Node.Jobs;
 using Wiber.Node.Jobs.Archiving;
 using Wiber.Node.Jobs.Delays;
+using Wiber.Node.Jobs.Digests;
 using Wiber.Node.Jobs.Retention;
 using Wiber.Node.Metrics;
 using Wiber.Node.Peers;
@@ -47,7 +48,8 @@ internal sealed class NodeServices : IAsyncDisposable
     private readonly LogStore _log;
     private readonly ArchiveStore _archive;
     private readonly ArchiveJob _archiving;
-    private readonly DiskPoller _diskPoller;
+    private readonly PeerPoller _diskPoller;
+    private readonly PeerPoller _digestPoller;
     private readonly SqliteBrokerStore _brokerStore;
     private readonly BrokerCheckpointer _checkpointer;
     private readonly StorageThread _storage;
@@ -68,6 +70,7 @@ internal sealed class NodeServices : IAsyncDisposable
         ArchiveStore archive,
         NodeSecurity security,
         IClockSource clockSource,
+        long rebuildAllowedAtMs,
         ILoggerFactory loggers,
         Action<Exception> onFatal,
         CancellationToken stopping)
@@ -116,11 +119,26 @@ internal sealed class NodeServices : IAsyncDisposable
         PersistentState state = Recovery.TakeState(log, broker, restoredTo);
         var delaySignal = new JobSignal();
         var delays = new DelayedDelivery(synchronized.Read, delaySignal.Set);
+        var digestParts = new DigestParts(self, broker)
+        {
+            Status = () => Loop!.Status,
+            IsComplete = () => Context!.Health == HealthVerdict.Ok && Context.Archiver.Status.IsComplete,
+            IsConnected = Peers.IsConnected,
+            Poll = (voter, request, onEnd) => _digestPoller!.Poll(voter, request, onEnd),
+            RebuildAllowedAtMs = rebuildAllowedAtMs,
+        };
+        var digests = new DigestJob(digestParts, _logger);
         var replica = new Node.Replica.Replica(
             CreateCore(cluster, self, state, clock, through => _archiving!.TryCover(through)),
             output,
             clock,
-            CreateReplicaOptions(cluster.Raft) with { IsDiskFull = () => room.IsFull, OnHandover = _roles.WriteHandover },
+            CreateReplicaOptions(cluster.Raft) with
+            {
+                IsDiskFull = () => room.IsFull,
+                IsDiverged = () => digests.IsDiverged,
+                IsDisputed = () => digests.IsDisputed,
+                OnHandover = _roles.WriteHandover,
+            },
             change =>
             {
                 _roles.Write(change);
@@ -140,7 +158,8 @@ internal sealed class NodeServices : IAsyncDisposable
         var groupSessions = new GroupSessions(
             broker.Groups, () => Environment.TickCount64, (long)GroupSessionWatch.PauseMax.TotalMilliseconds);
         var budget = new DiskBudget(space);
-        _diskPoller = new DiskPoller(PeerClient, addresses, _jobs.Stopping);
+        _diskPoller = new PeerPoller(PeerClient, addresses, _jobs.Stopping);
+        _digestPoller = new PeerPoller(PeerClient, addresses, _jobs.Stopping);
         var usage = new UsageMeter(broker, log, _archiving.Archiver, () => _brokerStore.DiskBytes);
         var diskParts = new DiskWatchParts(self, space, broker, _archiving.Archiver, usage)
         {
@@ -184,6 +203,7 @@ internal sealed class NodeServices : IAsyncDisposable
             Archiver = _archiving.Archiver,
             Usage = usage,
             Stall = stall,
+            Digests = digests,
             Jobs = _jobs,
             DiskDelay = _storage.Delay,
             FastestWriteMs = () => _storage.FastestWriteMs,
@@ -200,7 +220,7 @@ internal sealed class NodeServices : IAsyncDisposable
         Context.Metrics.Add(
         [
             .. ProcessMetrics.Of(node.Id, cluster.Name),
-            .. RaftMetrics.Of(Loop, Applier, Peers),
+            .. RaftMetrics.Of(Loop, Applier, Peers, digests.IsPeerDiverged),
             .. StorageMetrics.Of(log, _storage, Context.IsDiskFull),
             .. DiskMetrics.Of(space, budget, node.DataDirectory),
             .. UsageMetrics.Of(Context.Usage, Context.Archiver, broker),
@@ -222,6 +242,8 @@ internal sealed class NodeServices : IAsyncDisposable
             IsAtReserve = () => space.Level >= SpaceLevel.Reserve,
             MayHoldLog = diskWatch.MayHoldLog,
             IsDiskFull = () => budget.FullDisk is not null,
+            IsStateConfirmed = () => digests.IsConfirmed,
+            IsTopicConfirmed = digests.IsTopicConfirmed,
             RequestRemovePrefix = _storage.RequestRemovePrefix,
         };
         _jobs.Add([diskWatch], _diskPoller.Responded);
@@ -231,6 +253,7 @@ internal sealed class NodeServices : IAsyncDisposable
         _jobs.Add([Context.Usage]);
         _jobs.Add([new GroupSessionWatch(groupSessions, () => Loop.Status, _logger)]);
         _jobs.Add([transactions]);
+        _jobs.Add([digests], _digestPoller.Responded);
         _jobs.Add([new VersionRaiser(broker, () => Loop.Status, () => VersionRaiser.AllowedBy(Peers.CommonVersion), _logger)]);
         _jobs.Add([new DelayedDeliveryJob(broker, () => Loop.Status, delays, budget, _logger)], delaySignal);
         _founder = new Founder(cluster, self, state.RestoredTo, Loop, Peers, PeerClient, _logger);
@@ -258,6 +281,7 @@ internal sealed class NodeServices : IAsyncDisposable
         LiveSettings settings,
         NodeSecurity security,
         IClockSource clockSource,
+        long rebuildAllowedAtMs,
         ILoggerFactory loggers,
         Action<Exception> onFatal,
         CancellationToken stopping)
@@ -273,7 +297,7 @@ internal sealed class NodeServices : IAsyncDisposable
         {
             archive = ArchiveStore.Open(disk, space);
             return new NodeServices(
-                cluster, node, settings, disk, space, log, archive, security, clockSource, loggers, onFatal, stopping);
+                cluster, node, settings, disk, space, log, archive, security, clockSource, rebuildAllowedAtMs, loggers, onFatal, stopping);
         }
         catch
         {
@@ -308,6 +332,7 @@ internal sealed class NodeServices : IAsyncDisposable
         _ages.Save();
         await _founder.DisposeAsync();
         await _diskPoller.Completion;
+        await _digestPoller.Completion;
         await Loop.DisposeAsync();
         await Clocks.DisposeAsync();
         PeerClient.Dispose();

@@ -1,5 +1,6 @@
 using Wiber.Client.Files;
 using Wiber.Node.Broker.Lookups;
+using Wiber.Node.Jobs.Digests;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
 
@@ -15,7 +16,7 @@ internal static class FailurePolicy
     /// a plain <see cref="StorageException"/>.
     /// </summary>
     public static bool IsTransient(Exception exception) =>
-        exception is FileAccessException or DiskFullException or BrokerStoreFullException or ArchiveCorruptException
+        exception is FileAccessException or DiskFullException or BrokerStoreFullException or ArchiveCorruptException or UnconfirmedStateException
         || PhysicalErrors.IsAccessError(exception)
         || (exception is IOException && DiskErrors.IsFull(exception.HResult));
 }

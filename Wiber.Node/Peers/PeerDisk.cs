@@ -39,6 +39,6 @@ internal sealed record PeerDisk
     /// <summary>Set only by older releases: the node is exhausted, but about to delete its archiver's temporary copies.</summary>
     public bool IsRecovering { get; init; }
 
-    /// <summary>Whether a part of the node's archive is missing or known to be corrupt.</summary>
+    /// <summary>Whether a part of the node's archive is missing or known to be corrupt, or its state is in doubt.</summary>
     public bool IsArchiveIncomplete { get; init; }
 }

@@ -36,6 +36,9 @@ internal static class PeerProtocol
     /// <summary>GET: the node's free space, see <see cref="PeerDisk"/>. Releases without a reserve return 404.</summary>
     public const string DiskPath = "/raft/v1/disk";
 
+    /// <summary>POST: the node's state digests, see <see cref="PeerDigests"/>. Releases up to 0.3.0 return 404.</summary>
+    public const string DigestsPath = "/raft/v1/digests";
+
     /// <summary>POST: archived messages for a node that lacks them. Releases without an archive return 404.</summary>
     public const string ArchivePath = "/raft/v1/archive";
 
@@ -135,6 +138,8 @@ internal sealed record PeerTime
 [JsonSerializable(typeof(JoinRequest))]
 [JsonSerializable(typeof(PeerTime))]
 [JsonSerializable(typeof(PeerDisk))]
+[JsonSerializable(typeof(PeerDigests))]
+[JsonSerializable(typeof(PeerDigestsRequest))]
 [JsonSerializable(typeof(ProducerIdBlock))]
 internal sealed partial class PeerJsonContext : JsonSerializerContext;
 

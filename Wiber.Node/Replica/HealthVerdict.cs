@@ -5,6 +5,9 @@ internal enum HealthVerdict
 {
     Ok,
 
+    /// <summary>A majority agrees on another state digest.</summary>
+    Diverged,
+
     /// <summary>The log or the state store waits for free space.</summary>
     DiskFull,
 
@@ -34,14 +37,17 @@ internal static class HealthRules
     public static string Describe(this HealthVerdict verdict) => $"this node {Find(verdict).Text}";
 
     /// <summary>A node that cannot write would depose the leader without replacing it.</summary>
-    public static bool AcceptsLeadership(this HealthVerdict verdict) => verdict is not (HealthVerdict.DiskFull or HealthVerdict.DiskStalled);
+    public static bool AcceptsLeadership(this HealthVerdict verdict) =>
+        verdict is not (HealthVerdict.Diverged or HealthVerdict.DiskFull or HealthVerdict.DiskStalled);
 
     /// <summary>Whether the node serves snapshots and backups. On a full disk it does, so that the data can move to a larger one.</summary>
-    public static bool ServesCopies(this HealthVerdict verdict) => verdict is not (HealthVerdict.DiskStalled or HealthVerdict.AwaitsSnapshot);
+    public static bool ServesCopies(this HealthVerdict verdict) =>
+        verdict is not (HealthVerdict.Diverged or HealthVerdict.DiskStalled or HealthVerdict.AwaitsSnapshot);
 
     private static (string Code, string Text) Find(HealthVerdict verdict) => verdict switch
     {
         HealthVerdict.Ok => ("ok", "is healthy"),
+        HealthVerdict.Diverged => ("diverged", "has a state that differs from that of the majority"),
         HealthVerdict.DiskFull => ("disk_full", "cannot write because its disk is full"),
         HealthVerdict.DiskStalled => ("disk_stalled", "cannot write because its disk makes no progress"),
         HealthVerdict.AwaitsSnapshot => ("rebuilding", "is installing a snapshot from the leader"),

@@ -148,6 +148,12 @@ internal sealed record ReplicaOptions
     /// <summary>Whether the node waits for free disk space. It must not block.</summary>
     public Func<bool> IsDiskFull { get; init; } = () => false;
 
+    /// <summary>Whether a majority has outvoted the node's state digest. It must not block.</summary>
+    public Func<bool> IsDiverged { get; init; } = () => false;
+
+    /// <summary>Whether a voter has another state digest, and no majority agrees. It must not block.</summary>
+    public Func<bool> IsDisputed { get; init; } = () => false;
+
     /// <summary>Called with the follower and the reason when an unhealthy leader offers its leadership.</summary>
     public Action<NodeId, string> OnHandover { get; init; } = (_, _) => { };
 }

@@ -27,13 +27,15 @@ internal sealed partial class Replica
     /// <summary>If the cause of the leader's stall is shared, this node has also been stalled for a while.</summary>
     private bool AcceptsLeadership => Health.AcceptsLeadership() && _unappliedTicks < _options.UnhealthyTicks;
 
-    private HealthVerdict Health => _options.IsDiskFull() ? HealthVerdict.DiskFull
+    private HealthVerdict Health => _options.IsDiverged() ? HealthVerdict.Diverged
+        : _options.IsDiskFull() ? HealthVerdict.DiskFull
         : _hangingDisk.Hangs || StateStoreHangs || _stalledTicks >= _options.UnhealthyTicks ? HealthVerdict.DiskStalled
         : IsBehindSnapshot ? HealthVerdict.AwaitsSnapshot
         : HealthVerdict.Ok;
 
     /// <summary>A stalled disk alone is not a reason: if the other disks stall too, an election only adds to the pause.</summary>
-    private string? HandoverReason => Health == HealthVerdict.DiskFull || _hangingDisk.Hangs || StateStoreHangs ? Health.Describe()
+    private string? HandoverReason =>
+        Health is HealthVerdict.Diverged or HealthVerdict.DiskFull || _hangingDisk.Hangs || StateStoreHangs ? Health.Describe()
         : _slowDisk.IsSlow ? "this node's disk is far slower than those of its followers"
         : null;
 
@@ -63,7 +65,8 @@ internal sealed partial class Replica
 
     private void LoadSnapshot(SnapshotLoad load)
     {
-        if (Health.ServesCopies())
+        // The receiver of a disputed state would decide the dispute for it.
+        if (Health.ServesCopies() && !_options.IsDisputed())
         {
             _output.LoadSnapshot(load);
         }

@@ -64,7 +64,9 @@ public sealed class WiberNode
     /// <summary>The delay and rate that Limit-WiberNode set; null if there are none.</summary>
     public NodeSlowdown? Slowdown { get; init; }
 
-    /// <summary>The health verdict: ok, disk_full, disk_stalled, rebuilding, catching_up or joining; null if the node reported none.</summary>
+    /// <summary>
+    /// The health verdict: ok, diverged, disk_full, disk_stalled, rebuilding, catching_up or joining; null if the node reported none.
+    /// </summary>
     public string? Health { get; init; }
 
     /// <summary>The remaining bytes, the rate and the time left while the node is catching up; otherwise, null.</summary>

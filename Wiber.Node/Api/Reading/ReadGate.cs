@@ -34,9 +34,14 @@ internal sealed class ReadGate(ReplicaLoop loop, Leadership leadership, Applier 
     }
 
     /// <summary>A node that waits for a snapshot knows of no topic, and must not say that there is none.</summary>
-    /// <exception cref="ProblemException">It waits for one.</exception>
+    /// <exception cref="ProblemException">It waits for one, or its state has diverged.</exception>
     public void RequireState()
     {
+        if (loop.Status.ReplicaHealth == HealthVerdict.Diverged)
+        {
+            throw new ProblemException(Problem.NotReady($"{HealthVerdict.Diverged.Describe()}; read from another node"));
+        }
+
         if (loop.Status.AwaitsSnapshot)
         {
             throw new ProblemException(Problem.NotReady(

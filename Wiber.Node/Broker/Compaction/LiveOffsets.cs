@@ -10,11 +10,15 @@ internal sealed class LiveOffsets
 {
     private readonly LiveBlockList _blocks = new();
 
+    public int BlockCount => _blocks.Count;
+
     public long Count { get; private set; }
 
     public long Bytes { get; private set; }
 
     public long SupersededBytes { get; private set; }
+
+    public LiveBlock this[int position] => _blocks[position];
 
     /// <summary>Appends a stored block.</summary>
     public void Restore(LiveBlock block)

@@ -12,6 +12,8 @@ internal sealed class ProducerTable
     private readonly Dictionary<ulong, LinkedListNode<ProducerState>> _producers = [];
     private readonly LinkedList<ProducerState> _byUse = [];
 
+    public IReadOnlyCollection<ProducerState> All => _byUse;
+
     /// <summary>A producer that is known, which does not count as its use.</summary>
     public ProducerState? Find(ulong producerId) =>
         _producers.TryGetValue(producerId, out LinkedListNode<ProducerState>? node) ? node.Value : null;
@@ -86,6 +88,9 @@ internal sealed class ProducerWindow
 
     /// <summary>Sequences below this one are not remembered any more.</summary>
     public ulong Floor => IsFull ? At(0).Sequence : 0;
+
+    /// <summary>The batch with the highest sequence; the default if there is none.</summary>
+    public ProducedBatch Newest => _count == 0 ? default : At(_count - 1);
 
     public SequenceMatch Find(ulong sequence, out ProducedBatch batch)
     {

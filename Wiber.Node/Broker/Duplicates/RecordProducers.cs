@@ -14,7 +14,7 @@ internal sealed class RecordProducerTable
     private readonly Dictionary<ulong, LinkedListNode<RecordProducer>> _producers = [];
     private readonly LinkedList<RecordProducer> _byUse = [];
 
-    public IEnumerable<RecordProducer> All => _byUse;
+    public IReadOnlyCollection<RecordProducer> All => _byUse;
 
     public RecordProducer? Find(ulong producerId) =>
         _producers.TryGetValue(producerId, out LinkedListNode<RecordProducer>? node) ? node.Value : null;

@@ -27,6 +27,9 @@ internal sealed class ConsumerGroups
     /// <summary>Members in <see cref="WaitForAssignmentAsync"/>.</summary>
     public int WaiterCount => _waiters.Count;
 
+    /// <summary>In no particular order. For the applying thread, or while it waits.</summary>
+    public IReadOnlyCollection<ConsumerGroup> All => _table.Groups;
+
     /// <summary>How many groups there are.</summary>
     public int Count
     {

@@ -1,3 +1,4 @@
+using Wiber.Node.Broker.Digests;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Partitions;
@@ -15,10 +16,18 @@ internal sealed class OffsetIndex
 
     public OffsetIndexItem Last => _items[^1];
 
+    public int Count => _items.Count;
+
+    /// <summary>The sum of the items' hashes. Retention relies on the index, so every digest covers all items as they were loaded.</summary>
+    public long Checksum { get; private set; }
+
+    public OffsetIndexItem this[int position] => _items[position];
+
     public void Add(OffsetIndexItem item)
     {
         Invariant.Require(IsEmpty || (_items[^1].Index < item.Index && _items[^1].BaseOffset <= item.BaseOffset));
         _items.Add(item);
+        Checksum += item.Hash().Value;
     }
 
     /// <summary>Removes the items up to an entry; gives the last one of them.</summary>
@@ -31,6 +40,7 @@ internal sealed class OffsetIndex
         }
 
         OffsetIndexItem removed = _items[count - 1];
+        RemoveFromChecksum(0, count);
         _items.RemoveRange(0, count);
         return removed;
     }
@@ -52,6 +62,7 @@ internal sealed class OffsetIndex
             if (end > first)
             {
                 spans.Add((_items[first].Index, _items[end].Index, end > first + 1));
+                RemoveFromChecksum(first + 1, end);
             }
 
             _items[kept++] = _items[first];
@@ -67,6 +78,7 @@ internal sealed class OffsetIndex
     {
         Invariant.Require(IsEmpty || (item.Index < _items[0].Index && item.BaseOffset <= _items[0].BaseOffset));
         _items.Insert(0, item);
+        Checksum += item.Hash().Value;
     }
 
     /// <summary>The first item behind an entry.</summary>
@@ -109,6 +121,14 @@ internal sealed class OffsetIndex
     public OffsetIndexItem FindRecordBytes(long bytes) =>
         FindLast(bytes, static (item, wanted) => item.RecordBytesBefore <= wanted);
 
+    private void RemoveFromChecksum(int from, int to)
+    {
+        for (int position = from; position < to; position++)
+        {
+            Checksum -= _items[position].Hash().Value;
+        }
+    }
+
     private int CountThrough(LogIndex last) => CountLeading(last, static (item, through) => item.Index <= through);
 
     /// <summary>The last item of the leading run that fits; the first if none does.</summary>
@@ -146,7 +166,10 @@ internal sealed class OffsetIndex
 /// </param>
 /// <param name="RecordBytesBefore">Bytes of the records of all the partition's entries before this item.</param>
 internal readonly record struct OffsetIndexItem(
-    long BaseOffset, LogIndex Index, long TimestampUsBefore, long RecordBytesBefore);
+    long BaseOffset, LogIndex Index, long TimestampUsBefore, long RecordBytesBefore)
+{
+    public DigestHash Hash() => DigestHash.Of(BaseOffset, (long)Index.Value, TimestampUsBefore, RecordBytesBefore);
+}
 
 /// <summary>A point of the offset index in front of a message.</summary>
 /// <param name="Item">The point.</param>

@@ -92,6 +92,10 @@ internal sealed class SkippedTable
     private readonly List<LogIndex> _entries = [];
     private readonly List<SkippedPositions> _positions = [];
 
+    public int Count => _entries.Count;
+
+    public (LogIndex Entry, SkippedPositions Positions) this[int position] => (_entries[position], _positions[position]);
+
     public void Add(LogIndex entry, SkippedPositions positions)
     {
         Invariant.Require(_entries.Count == 0 || _entries[^1] < entry);
@@ -152,6 +156,8 @@ internal sealed class HoleSet
     private readonly List<long> _offsets = [];
 
     public int Count => _offsets.Count;
+
+    public long this[int position] => _offsets[position];
 
     public bool Contains(long offset) => _offsets.BinarySearch(offset) >= 0;
 

@@ -43,7 +43,7 @@ internal sealed class TransactionChanges
     public TransactionRow[] Freeze() =>
         [.. _changed.Select(each => new TransactionRow(each.Key, each.Value is { } state ? Encode(state) : null))];
 
-    private static byte[] Encode(ITransactionState state)
+    public static byte[] Encode(ITransactionState state)
     {
         FieldWriter counter = FieldWriter.Counting();
         state.Write(ref counter);

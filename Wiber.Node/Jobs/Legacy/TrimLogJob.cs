@@ -15,7 +15,7 @@ internal sealed class TrimLogJob(RetentionParts parts) : IJob
 
     public IEnumerable<ProposalBatch> Run(long nowMs)
     {
-        if (!parts.IsLeader || parts.Broker.HasArchive)
+        if (!parts.IsLeader || parts.Broker.HasArchive || !parts.IsStateConfirmed())
         {
             yield break;
         }

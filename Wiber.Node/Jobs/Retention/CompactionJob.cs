@@ -16,7 +16,10 @@ internal sealed class CompactionJob(RetentionParts parts) : IJob
 
         foreach (CompactPartitions compaction in parts.Broker.PlanCompaction(parts.Ages.FindExpired, parts.SealedThrough))
         {
-            yield return ProposalBatch.Of(compaction);
+            if (compaction.Steps.Where(step => parts.IsTopicConfirmed(step.Topic)).ToArray() is [_, ..] confirmed)
+            {
+                yield return ProposalBatch.Of(new CompactPartitions(confirmed));
+            }
         }
     }
 }

@@ -19,7 +19,7 @@ internal sealed class LogRetentionJob(RetentionParts parts) : IJob
         RetentionLimits limits = parts.Limits();
         LogIndex sealedThrough = parts.SealedThrough;
         for (int left = BrokerLimits.PartitionsMax;
-            left > 0 && parts.Broker.PlanLogRetention(limits, parts.Ages.FindExpired, sealedThrough) is { } trim;
+            left > 0 && parts.KeepConfirmed(parts.Broker.PlanLogRetention(limits, parts.Ages.FindExpired, sealedThrough)) is { } trim;
             left -= BrokerLimits.PartitionsPerTrim)
         {
             var batch = ProposalBatch.Of(trim);

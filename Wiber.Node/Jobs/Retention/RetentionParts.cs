@@ -37,12 +37,22 @@ internal sealed record RetentionParts(
     /// <inheritdoc cref="StorageThread.RequestRemovePrefix"/>
     public required Action<LogIndex> RequestRemovePrefix { get; init; }
 
+    /// <inheritdoc cref="Digests.DigestJob.IsConfirmed"/>
+    public required Func<bool> IsStateConfirmed { get; init; }
+
+    /// <inheritdoc cref="Digests.DigestJob.IsTopicConfirmed"/>
+    public required Func<int, bool> IsTopicConfirmed { get; init; }
+
     public long SnapshotIdleMs { get; init; } = 5 * 60 * 1000;
 
     public bool IsLeader => Status().Role == Role.Leader;
 
     /// <summary>The last entry before the active segment.</summary>
     public LogIndex SealedThrough => Log.Segments[^1].First.Previous;
+
+    /// <summary>A trim deletes messages on every node, so it must not rest on this node's state alone.</summary>
+    public TrimPartitions? KeepConfirmed(TrimPartitions? trim) =>
+        trim?.Beginnings.Where(each => IsTopicConfirmed(each.Topic)).ToArray() is [_, ..] confirmed ? new TrimPartitions(confirmed) : null;
 
     /// <summary>The jobs must run in one <see cref="JobLane"/>, because <see cref="Ages"/> is not thread-safe.</summary>
     public IJob[] CreateJobs() =>

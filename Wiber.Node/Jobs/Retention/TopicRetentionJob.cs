@@ -7,7 +7,7 @@ internal sealed class TopicRetentionJob(RetentionParts parts) : IJob
 
     public IEnumerable<ProposalBatch> Run(long nowMs)
     {
-        if (parts.IsLeader && parts.Broker.PlanRetention(parts.Ages.FindExpired) is { } trim)
+        if (parts.IsLeader && parts.KeepConfirmed(parts.Broker.PlanRetention(parts.Ages.FindExpired)) is { } trim)
         {
             yield return ProposalBatch.Of(trim);
         }

@@ -42,6 +42,7 @@ internal sealed class SimulatedLane(World world, SimulatedNode node, JobLane lan
         if (lane.Step(world.Events.NowUs / 1000) is { } batch)
         {
             JobMutants.Change(world.Mutant, batch, node.Broker);
+            node.CheckProposals(batch);
             batch.Submit(Propose, () => After(0, Step));
             return;
         }

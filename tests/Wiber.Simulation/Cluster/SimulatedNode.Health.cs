@@ -17,6 +17,8 @@ internal sealed partial class SimulatedNode
         IsDiskFull = () => IsWaitingForSpace
             || _brokerStore.IsFull
             || (_world.Mutant == Mutant.LeaderIgnoresOtherDisks && _world.Events.NowUs < _hungUntilUs),
+        IsDiverged = () => _world.Mutant != Mutant.DivergedLeaderStays && Digests.IsDiverged,
+        IsDisputed = () => Digests.IsDisputed,
         OnHandover = (target, reason) =>
         {
             HandoverOffers++;

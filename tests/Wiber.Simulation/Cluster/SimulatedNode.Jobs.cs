@@ -29,6 +29,7 @@ internal sealed partial class SimulatedNode
     {
         Dispatcher = new SimulatedDispatcher(_world, Broker);
         StartDiskWatch();
+        _digestTimer!.Wake();
         StartRetention(times);
         StartLane(new VersionRaiser(Broker, ReadStatus, () => _world.Load.VersionAt(_world.Events.NowUs), NullLogger.Instance));
         _sessions = new GroupSessions(Broker.Groups, () => NowMs, (long)GroupSessionWatch.PauseMax.TotalMilliseconds);
@@ -60,6 +61,8 @@ internal sealed partial class SimulatedNode
             IsAtReserve = () => !_profile.WaitsForFollowers || _brokerStore.IsFull || _space.Level >= SpaceLevel.Reserve,
             MayHoldLog = follower => _diskWatch?.MayHoldLog(follower) != false,
             IsDiskFull = () => _brokerStore.IsFull || Budget.FullDisk is not null,
+            IsStateConfirmed = () => Digests.IsConfirmed,
+            IsTopicConfirmed = topic => _world.Mutant == Mutant.RetentionNotConfirmed || Digests.IsTopicConfirmed(topic),
             RequestRemovePrefix = _storage!.RequestRemovePrefix,
             SnapshotIdleMs = 20 * _profile.CompactionUs / 1000,
         };

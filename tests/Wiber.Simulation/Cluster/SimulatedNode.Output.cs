@@ -124,6 +124,7 @@ internal sealed partial class SimulatedNode : IReplicaOutput
 
         _applier!.Run(job);
         _checker.Restored(Id, _broker!);
+        CheckDigest();
         ReadEverything();
     }
 
@@ -137,9 +138,10 @@ internal sealed partial class SimulatedNode : IReplicaOutput
             LogEntry? entry = job.Entries?[position] ?? _store!.Read(index, index, ReadBytesMax).FirstOrDefault();
             PendingProposal[] waiting = [.. job.Waiting.Where(pending => pending.Index == index)];
             _applier!.Run(new ApplyJob(index, index, entry is null ? null : [entry], waiting));
-            if (_broker!.AppliedIndex == index && entry is not null)
+            if (_broker!.AppliedIndex == index && entry is not null && _altered is null)
             {
                 _checker.Applied(Id, entry, _broker);
+                CheckDigest();
                 if (_world.Mutant == Mutant.AppliedTwice)
                 {
                     _broker.Apply(entry);

@@ -196,6 +196,10 @@ internal sealed partial class SimulatedNode
             _world.Tally.Add("power losses while writing");
             LosePower();
         }
+        catch (StorageException exception) when (exception.IsCorruption && _altered is not null)
+        {
+            SetFilesAside();
+        }
         catch (StorageException exception) when (_isFailureExpected)
         {
             _world.Tally.Add("stops after a failed disk");
@@ -249,9 +253,11 @@ internal sealed partial class SimulatedNode
         var archiveDisk = new ArchiveDisk(_disk, _world.Mutant, () => life != Life);
         _archive = ArchiveStore.Open(archiveDisk, _space);
         var reader = new StoreLogReader(_store, _archive);
-        _broker = new MessageBroker(_brokerStore, reader);
+        _broker = new MessageBroker(_brokerStore, reader) { DigestRowsPerSlice = DigestRowsPerSlice };
         OpenArchiver(archiveDisk);
         _checker.Restored(Id, _broker);
+        CheckDigest();
+        OpenDigests();
         Check.That(
             _broker.AppliedIndex >= _store.PreviousIndex || Record.AwaitsState,
             $"{Name}: its log begins behind {_store.PreviousIndex}, but its broker's state is that of {_broker.AppliedIndex}");

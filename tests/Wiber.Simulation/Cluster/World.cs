@@ -1,3 +1,4 @@
+using Wiber.Node.Raft;
 using Wiber.Simulation.Checks;
 using Wiber.Simulation.Clients;
 using Wiber.Simulation.Events;
@@ -21,6 +22,12 @@ internal sealed record World(
 
     /// <summary>Nothing bad happens any more: the cluster has to show that it recovers.</summary>
     public bool IsHealed { get; set; }
+
+    /// <summary>Whether the nodes may have different state digests.</summary>
+    public bool WasStateAltered { get; set; }
+
+    /// <summary>The digest of the whole state after each entry.</summary>
+    public Dictionary<LogIndex, long> Digests { get; } = [];
 
     /// <summary>Runs the next tick. An event that stands for a slow thread calls it to let time pass.</summary>
     public required Action RunTick { get; init; }

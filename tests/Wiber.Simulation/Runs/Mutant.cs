@@ -221,6 +221,15 @@ public enum Mutant
     /// <summary>After a delivery, the leader also removes the next delayed message.</summary>
     DelayedRemovedUndelivered,
 
+    /// <summary>Nodes treat all digests as those of another version.</summary>
+    DigestsIgnored,
+
+    /// <summary>The leader enforces retention settings that no majority has confirmed.</summary>
+    RetentionNotConfirmed,
+
+    /// <summary>A leader that was outvoted keeps leading.</summary>
+    DivergedLeaderStays,
+
     /// <summary>A leader whose disk hangs or is slow keeps leading.</summary>
     LeaderIgnoresItsDisk,
 

@@ -205,6 +205,12 @@ public sealed class SimulationRun
             WaitFor(() => (members = FindMembersAtRest()) is not null, "all members at rest after the disk drill");
         }
 
+        if (_options.Seed % 4 == 2)
+        {
+            new DigestDrill(_world, members!, WaitFor).Run();
+            WaitFor(() => (members = FindMembersAtRest()) is not null, "all members at rest after the digest drill");
+        }
+
         CheckEqual(members!);
         _world.Tally.Add("terms with a leader", _checker.Leaders);
         _world.Tally.Add("entries committed", (long)_checker.Committed.Value);
@@ -300,6 +306,7 @@ public sealed class SimulationRun
                 && node.Core.CommitIndex == node.Core.LastIndex
                 && node.AppliedIndex == node.Core.LastIndex
                 && node.IsHealthy
+                && node.Digests.IsConfirmed
                 && node.IsArchiveAtRest
                 && node.Broker.Transactions.Open.Count == 0
                 && node.Broker.Groups.ListSessions().Count + node.Broker.Groups.ListClassic().Count == 0;

@@ -84,7 +84,7 @@ internal static class BrokerProbe
     public static string Describe(this MessageBroker broker)
     {
         var text = new StringBuilder();
-        text.AppendLine($"{broker.Applied}");
+        text.AppendLine($"{broker.Applied} digest {broker.TryDigest(broker.AppliedIndex, 0)?.Hash}");
         foreach (TopicDescription topic in broker.ListTopics())
         {
             text.AppendLine($"{topic.Number} {topic.Name} {topic.Config} {string.Join(' ', topic.Partitions)}");

@@ -29,6 +29,7 @@ public sealed class ClusterCheckTests
 
     [Theory]
     [InlineData("disk_stalled", "disk stalled", FindingSeverity.Error)]
+    [InlineData("diverged", "diverged", FindingSeverity.Error)]
     [InlineData("disk_full", "disk full", FindingSeverity.Error)]
     [InlineData("catching_up", "catching up", FindingSeverity.Warning)]
     [InlineData("later_reason", "later reason", FindingSeverity.Warning)]
@@ -98,13 +99,15 @@ public sealed class ClusterCheckTests
         Assert.Equal(isReported ? ["Disk n2"] : [], Bad(nodes).Select(finding => $"{finding.Check} {finding.Target}"));
     }
 
-    [Fact]
-    public void A_failing_background_job_is_reported()
+    [Theory]
+    [InlineData("archive", "the background job archive keeps failing")]
+    [InlineData("state_digest", "no majority agrees with the node's state; retention is paused")]
+    public void A_failing_background_job_is_reported(string job, string message)
     {
         NodeAnswer[] nodes = Three();
-        nodes[2] = nodes[2] with { Health = "ok", FailingJobs = ["archive"] };
+        nodes[2] = nodes[2] with { Health = "ok", FailingJobs = [job] };
 
-        Assert.Equal("the background job archive keeps failing", Assert.Single(Bad(nodes)).Message);
+        Assert.Equal(message, Assert.Single(Bad(nodes)).Message);
     }
 
     [Fact]

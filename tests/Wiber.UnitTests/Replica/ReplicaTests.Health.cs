@@ -10,6 +10,8 @@ public sealed partial class ReplicaTests
 
     private readonly List<NodeId> _offers = [];
     private bool _isDiskFull;
+    private bool _isDiverged;
+    private bool _isDisputed;
     private LogEntry? _lastReceived;
 
     private HealthVerdict Verdict => _replica.Status.JudgeHealth(Self, _output.AppliedIndex, lacksArchive: false);
@@ -95,6 +97,23 @@ public sealed partial class ReplicaTests
 
         Lead(400, _replica.Status.LastIndex);
         Assert.Equal([Second, Third, Second, Third], _offers);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_leader_in_doubt_serves_no_snapshot_and_hands_over_if_it_has_diverged(bool isDiverged)
+    {
+        BecomeLeader();
+        LogIndex match = _replica.Status.LastIndex;
+        (_isDiverged, _isDisputed) = (isDiverged, !isDiverged);
+
+        Lead(200, match);
+        Receive(Third, new AppendEntriesReply(new Term(1), true, match, LogIndex.Zero, Term.Zero, 0, NeedsState: true));
+
+        Assert.Equal(isDiverged, _offers.Count > 0);
+        Assert.Empty(_output.SnapshotLoads);
+        Assert.Equal(!isDiverged, Verdict.AcceptsLeadership());
     }
 
     [Fact]

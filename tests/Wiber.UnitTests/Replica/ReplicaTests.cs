@@ -51,6 +51,8 @@ public sealed partial class ReplicaTests
             FirstReadId = 1,
             UnhealthyTicks = UnhealthyTicks,
             IsDiskFull = () => _isDiskFull,
+            IsDiverged = () => _isDiverged,
+            IsDisputed = () => _isDisputed,
             OnHandover = (target, _) => _offers.Add(target),
         };
         _replica = new Node.Replica.Replica(

@@ -93,6 +93,15 @@ public sealed class StallWatchTests : IAsyncLifetime
         Assert.True(_watch.IsStalled);
     }
 
+    [Fact]
+    public void A_diverged_follower_sends_its_readers_away()
+    {
+        _health = HealthVerdict.Diverged;
+        Check(1);
+
+        Assert.True(_watch.IsStalled);
+    }
+
     private void Check(int count)
     {
         for (int i = 0; i < count; i++)

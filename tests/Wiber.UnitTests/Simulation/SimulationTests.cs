@@ -96,6 +96,16 @@ public sealed class SimulationTests
         i => SimulationRun.Run(new SimulationOptions(1 + (4 * i), Ticks: 100, Nodes: 3, mutant)).Failure?
             .Contains(failure, StringComparison.Ordinal) == true);
 
+    /// <summary>Every fourth seed ends with a digest drill, which needs only a few messages.</summary>
+    [Theory]
+    [InlineData(Mutant.DigestsIgnored, "runs retention on its altered state")]
+    [InlineData(Mutant.RetentionNotConfirmed, "runs retention on its altered state")]
+    [InlineData(Mutant.DivergedLeaderStays, "the altered nodes rebuild")]
+    public void A_bug_in_the_comparison_of_digests_is_found(Mutant mutant, string failure) => Assert.Contains(
+        Enumerable.Range(0, 100),
+        i => SimulationRun.Run(new SimulationOptions(2 + (4 * i), Ticks: 300, Nodes: 3, mutant)).Failure?
+            .Contains(failure, StringComparison.Ordinal) == true);
+
     /// <summary>Every third seed has transactions.</summary>
     [Theory]
     [InlineData(Mutant.AbortsNotStored, 1)]

@@ -16,6 +16,9 @@ internal sealed class JobQueue
 
     public int Count => _jobs.Count;
 
+    /// <summary>In no particular order.</summary>
+    public IEnumerable<Job> All => _jobs.Values;
+
     public int RunningCount => _byHolder.Values.Sum(held => held.Count);
 
     /// <summary>When the job that has been held longest was leased, or null if no job is held.</summary>

@@ -133,6 +133,7 @@ public class SingleNode : IAsyncLifetime
             }),
             _security,
             new ShiftedClockSource(new SystemClockSource(), new ClockShift(ClockOffsetMs, DriftPpm: 0)),
+            rebuildAllowedAtMs: 0,
             Log,
             exception => _failure = exception,
             _stopping.Token);

@@ -1,0 +1,40 @@
+using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.Groups.Classic;
+using Wiber.Node.Broker.Groups.Queues;
+
+namespace Wiber.Node.Broker.Digests;
+
+/// <summary>A consumer group's part of the <see cref="StateDigest"/>. Its collections have no order, so they share one slice.</summary>
+internal static class GroupHash
+{
+    public static long CountRows(ConsumerGroup group) =>
+        group.SubscriptionCount + group.Ownerships.Count + group.Offsets.Count + (group.Queue?.Count ?? 0)
+        + ((group.MetadataBytes + (group.Classic?.DataBytes ?? 0)) / StateDigest.BytesPerRow);
+
+    public static DigestHash Of(ConsumerGroup group, DigestSlice slice)
+    {
+        DigestHash name = DigestHash.Of().Add(group.Name);
+        return !slice.Contains(name.Value) ? name : name
+            .Add(group.Generation, group.IsPaused ? 1 : 0, group.Queue?.DeadCount ?? -1)
+            .AddBytes(group.Classic is { } classic ? ClassicGroupCodec.Encode(classic) : [])
+            .Add(DigestHash.Sum(group.Members.Values, Of))
+            .Add(DigestHash.Sum(
+                group.Ownerships, each => Of(each.Key).Add(each.Value.RevokedGeneration).Add(each.Value.Owner).Add(each.Value.Target)))
+            .Add(DigestHash.Sum(group.Offsets, each => Of(each.Key).Add(each.Value.Offset, each.Value.ScanOffset).Add(each.Value.Metadata)))
+            .Add(DigestHash.Sum(group.Queue?.All ?? [], Of));
+    }
+
+    private static DigestHash Of(TopicPartition partition) => DigestHash.Of(partition.Topic, partition.Partition);
+
+    private static DigestHash Of(GroupMember member) =>
+        DigestHash.Of(member.SessionTimeoutMs, (long)member.JoinedAt.Value, member.AssignedGeneration)
+            .Add(member.Name).Add(member.Client).Add(string.Join(' ', member.Topics));
+
+    private static DigestHash Of(Job job)
+    {
+        JobState state = job.State;
+        return Of(job.Id.Partition)
+            .Add(job.Id.Offset, state.Sequence, state.Key, state.Kibibytes, (long)state.Phase, state.Attempts, state.IsSuspect ? 1 : 0)
+            .Add((long)state.Lease.Value, state.TimeUs).Add(state.Holder);
+    }
+}

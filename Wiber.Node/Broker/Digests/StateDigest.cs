@@ -1,0 +1,89 @@
+using System.Numerics;
+using Wiber.Node.Broker.Duplicates;
+using Wiber.Node.Broker.Partitions;
+using Wiber.Node.Broker.Tokens;
+using Wiber.Node.Broker.Topics;
+using Wiber.Node.Broker.Transactions;
+using Wiber.Node.Raft;
+
+namespace Wiber.Node.Broker.Digests;
+
+/// <summary>
+/// A hash of the replicated state in memory. It must depend only on the applied entries, never on restarts, snapshots or the order
+/// of a dictionary. The design is in docs/internals/digests.md.
+/// </summary>
+/// <param name="Index">The last applied entry.</param>
+/// <param name="Turn">Selects the slice. Digests with the same index and turn are comparable.</param>
+/// <param name="Slice">What it covers beside all topics and partition bounds.</param>
+/// <param name="Hash">The hash.</param>
+/// <param name="Topics">The <see cref="HashRetention"/> of each topic.</param>
+internal sealed record StateDigest(LogIndex Index, uint Turn, DigestSlice Slice, long Hash, IReadOnlyList<long> Topics)
+{
+    /// <summary>Raise it whenever the same entries get another digest. Nodes compare only digests of one version.</summary>
+    public const int Version = 1;
+
+    /// <summary>Applying waits for a digest, so a larger state is hashed in slices.</summary>
+    public const int RowsPerSlice = 8_192;
+
+    /// <summary>Encoded data counts as one row for this many bytes.</summary>
+    public const int BytesPerRow = 64;
+
+    /// <summary>No entry may be applied during the call.</summary>
+    public static StateDigest Of(AppliedState state, uint turn, int rowsPerSlice)
+    {
+        TopicState[] topics = state.Topics.ToArray();
+
+        // A power of two rarely changes, so successive turns reach every slice.
+        uint slices = BitOperations.RoundUpToPowerOf2((uint)(CountRows(state, topics) / rowsPerSlice) + 1);
+        var slice = new DigestSlice((int)(turn % slices), (int)slices);
+        DigestHash hash = HashCluster(state)
+            .Add(DigestHash.Sum(topics, topic => HashTopic(topic, slice)))
+            .Add(DigestHash.Sum(state.Groups.All, group => GroupHash.Of(group, slice)))
+            .Add(DigestHash.Sum(
+                state.Transactions.Producers.Where(producer => slice.Contains(DigestHash.Of(producer.Current.ProducerId).Value)),
+                producer => DigestHash.Of().AddBytes(TransactionChanges.Encode(producer))))
+            .AddBytes(slice.Number == 0 ? TokenCodec.Encode(state.Tokens) : []);
+        return new StateDigest(state.Applied.Index, turn, slice, hash.Value, Array.ConvertAll(topics, HashRetention));
+    }
+
+    /// <summary>Hashes a topic's identity and the settings that decide which of its messages are removed. Thread-safe.</summary>
+    public static long HashRetention(TopicState topic)
+    {
+        TopicConfig config = topic.Config;
+        DigestHash hash = DigestHash.Of(topic.Number, config.RetentionMs, config.RetentionBytes, config.RetentionMessages).Add(topic.Name);
+        return config.Compaction is { } compaction
+            ? hash.Add(compaction.HasRetention ? 1 : 0, compaction.TombstoneRetentionMs, compaction.LagMs).Value
+            : hash.Value;
+    }
+
+    private static long CountRows(AppliedState state, TopicState[] topics) =>
+        topics.Sum(topic => topic.Partitions.Sum(partition => partition.DigestRows))
+        + state.Groups.All.Sum(GroupHash.CountRows)
+        + state.Transactions.Producers.Count
+        + state.Transactions.Open.Sum(open => (long)open.RangeCount + open.Partitions.Count + (open.StagedBytes / BytesPerRow))
+        + state.Tokens.Revoked.Count
+        + (state.Tokens.Tokens.Sum(token => token.Bytes) / BytesPerRow);
+
+    private static DigestHash HashCluster(AppliedState state)
+    {
+        ProducerHorizon horizon = state.Horizon;
+        ClusterHistory history = horizon.History;
+        return DigestHash.Of((long)state.Applied.Hash, state.ClusterVersion, state.LogBytes, state.Topics.NextNumber)
+            .Add((long)state.Trim.LastRemoved.Value, (long)horizon.RaisedAt.Value, (long)horizon.RaisedId, (long)horizon.DeletionId)
+            .Add(history.FirstEpoch, history.EpochShift, (long)history.RestoredTo.Value, (long)history.ParentId, history.ParentFirstEpoch);
+    }
+
+    private static DigestHash HashTopic(TopicState topic, DigestSlice slice)
+    {
+        TopicConfig config = topic.Config;
+        DigestHash hash = DigestHash.Of(HashRetention(topic), (long)topic.PartitionsAddedAt.Value)
+            .Add(config.Partitions, config.MessageBytesMax, (long)config.Acks, (long)config.KeyHash)
+            .Add(config.Kafka.Text);
+        foreach (PartitionState partition in topic.Partitions)
+        {
+            hash = hash.Add(partition.Hash(slice));
+        }
+
+        return hash;
+    }
+}
