@@ -14,13 +14,13 @@ public sealed partial class RaftCore
     /// Hands leadership to a follower: brings its log up to date, then asks it to campaign at once. Given up after an election
     /// timeout in which replication has not advanced.
     /// </summary>
-    /// <param name="target">The follower, or null for the most current one among those with the fewest failed transfers.</param>
+    /// <param name="target">The follower, or null for a current one with the fewest failed transfers.</param>
     /// <returns>Whether a transfer began.</returns>
     public bool TransferLeadership(NodeId? target)
     {
         Progress? follower = _followers
             .Where(each => each.IsVoter && !each.AwaitsDemotion && (target is null ? each.IsReplicating : each.Id == target))
-            .MaxBy(each => (each.IsActive, !each.NeedsState, -each.FailedTransfers, each.Match));
+            .MaxBy(each => (each.IsActive, !each.NeedsState, each.Match >= CommitIndex, -each.FailedTransfers, each.Match));
         if (Role != Role.Leader || follower is null)
         {
             return false;

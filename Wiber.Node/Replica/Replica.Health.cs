@@ -63,6 +63,21 @@ internal sealed partial class Replica
         _handover.Tick(_nowTick, HandoverReason);
     }
 
+    /// <summary>A former leader ends the proposals that it cannot apply, so that their clients retry at the next leader.</summary>
+    private void ReleaseBlockedClients()
+    {
+        if (!_hangingDisk.Hangs && !StateStoreHangs && Health != HealthVerdict.DiskFull)
+        {
+            return;
+        }
+
+        _proposals.Abandon();
+        foreach (PendingProposal pending in _applyInflight.SelectMany(job => job.Waiting))
+        {
+            pending.End(new ProposalResult(ProposalStatus.OutcomeUnknown));
+        }
+    }
+
     private void LoadSnapshot(SnapshotLoad load)
     {
         // The receiver of a disputed state would decide the dispute for it.

@@ -24,7 +24,7 @@ internal sealed partial class Replica
     private readonly ProposalTable _proposals;
     private readonly Dictionary<ulong, PendingRead> _reads = [];
     private readonly MembershipChangeTable _membershipChanges;
-    private readonly Queue<(LogIndex To, long Bytes)> _applyInflight = new();
+    private readonly Queue<(LogIndex To, long Bytes, IReadOnlyList<PendingProposal> Waiting)> _applyInflight = new();
 
     private long _applyInflightBytes;
     private ulong _persistedSequence;
@@ -375,11 +375,8 @@ internal sealed partial class Replica
             var job = new ApplyJob(from, to, entries, _proposals.Take(from, to));
             _output.Apply(job);
             _handedOver = to;
-            if (job.Bytes is { } bytes)
-            {
-                _applyInflightBytes += bytes;
-                _applyInflight.Enqueue((to, bytes));
-            }
+            _applyInflightBytes += job.Bytes ?? 0;
+            _applyInflight.Enqueue((to, job.Bytes ?? 0, job.Waiting));
         }
     }
 
@@ -409,7 +406,8 @@ internal sealed partial class Replica
     /// <summary>Record bytes that jobs not applied yet keep in memory.</summary>
     private long InflightBytes()
     {
-        while (_applyInflight.TryPeek(out (LogIndex To, long Bytes) oldest) && oldest.To <= _output.AppliedIndex)
+        while (_applyInflight.TryPeek(out (LogIndex To, long Bytes, IReadOnlyList<PendingProposal>) oldest)
+            && oldest.To <= _output.AppliedIndex)
         {
             _applyInflightBytes -= oldest.Bytes;
             _applyInflight.Dequeue();
@@ -427,12 +425,7 @@ internal sealed partial class Replica
             return;
         }
 
-        if (_hangingDisk.Hangs || Health == HealthVerdict.DiskFull)
-        {
-            // This node cannot apply them, so their clients should retry at the next leader now.
-            _proposals.Abandon();
-        }
-
+        ReleaseBlockedClients();
         CommitLatency.Forget();
         _proposals.ShortenDeadlines(_nowTick);
         _membershipChanges.ShortenDeadlines(_nowTick);

@@ -81,7 +81,7 @@ public sealed partial class ReplicaTests
     {
         BecomeLeader();
         _output.HangsAt = _output.AppliedIndex;
-        Propose();
+        PendingProposal waiting = Propose();
         PersistAll();
         Lead(990);
         Assert.Empty(_offers);
@@ -90,8 +90,11 @@ public sealed partial class ReplicaTests
         Assert.NotEmpty(_offers);
         Assert.Equal(HealthVerdict.DiskStalled, Verdict);
 
+        Receive(Second, new RequestVote(new Term(2), _replica.Status.LastIndex, new Term(1), IsPreVote: false, IsLeaderTransfer: true));
+        Assert.Equal(ProposalStatus.OutcomeUnknown, Ended(waiting).Status);
+
         _output.HangsAt = null;
-        Lead(1);
+        Tick();
         Assert.Equal(HealthVerdict.Ok, Verdict);
     }
 

@@ -73,6 +73,7 @@ public sealed class RemoteControlTests(GuardedNode guarded, SingleNode open)
             await Task.Delay(100);
             await FakeApiNode.JsonAsync(context, """{"node":"n1","role":"leader","term":1}""");
         });
+        using HttpResponseMessage warmUp = await open.Http.GetAsync(new Uri(busy.Uri, "/v1/status"));
         using var client = new WiberClient([busy.Uri], new WiberClientOptions { StatusTimeout = TimeSpan.FromMilliseconds(10) });
         string folder = Path.Combine(open.Context.Node.DataDirectory, "copy");
         NodeConfig node = open.Context.Node with { Port = busy.Uri.Port, DataDirectory = folder };
