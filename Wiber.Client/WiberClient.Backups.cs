@@ -18,8 +18,8 @@ public sealed partial class WiberClient
 
     /// <summary>
     /// Backs up the cluster as of one log entry: topics, messages, consumer groups and deduplication state. The nodes keep
-    /// running. The backup is taken from a follower if possible. If there is no leader, the call waits for one until
-    /// <see cref="WiberClientOptions.CallTimeout"/>.
+    /// running. The backup is taken from a follower if possible, and from another node if that one fails. If there is no leader,
+    /// the call waits for one until <see cref="WiberClientOptions.CallTimeout"/>.
     /// </summary>
     /// <param name="target">The file to create.</param>
     /// <param name="node">The ID of the node to back up from, or null to let the client choose.</param>
@@ -32,21 +32,68 @@ public sealed partial class WiberClient
     /// <exception cref="WiberApiException">No node provided a backup.</exception>
     /// <exception cref="BackupException">The transfer was interrupted, or the backup is corrupt.</exception>
     /// <exception cref="IOException">The file cannot be written.</exception>
-    public async Task<BackupSummary> BackupAsync(
+    public Task<BackupSummary> BackupAsync(
         BackupFile target,
         string? node = null,
         ReadConsistency consistency = ReadConsistency.Linearizable,
-        CancellationToken cancellationToken = default)
+        CancellationToken cancellationToken = default) =>
+        BackUpAnyAsync(target, node, consistency, allowsLoss: false, cancellationToken);
+
+    /// <summary>
+    /// Backs up the cluster like <see cref="BackupAsync"/>. If no node provides a complete backup, saves everything that one node can
+    /// read, and lists the rest in <see cref="BackupManifest.Lost"/>.
+    /// </summary>
+    /// <inheritdoc cref="BackupAsync"/>
+    public Task<BackupSummary> SalvageAsync(
+        BackupFile target,
+        string? node = null,
+        ReadConsistency consistency = ReadConsistency.Linearizable,
+        CancellationToken cancellationToken = default) =>
+        BackUpAnyAsync(target, node, consistency, allowsLoss: true, cancellationToken);
+
+    private async Task<BackupSummary> BackUpAnyAsync(
+        BackupFile target, string? node, ReadConsistency consistency, bool allowsLoss, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(target);
         long start = Stopwatch.GetTimestamp();
+        string path = $"/v1/backup?consistency={consistency.ToString().ToLowerInvariant()}";
         List<string?> rejected = [];
+        List<string?> failed = [];
+        string? unavailable = null;
         while (true)
         {
-            ClusterNodeStatus chosen = await ChooseBackupSourceAsync(node, rejected, cancellationToken).ConfigureAwait(false);
+            ClusterStatus status = await GetClusterStatusAsync(cancellationToken).ConfigureAwait(false);
+            ClusterNodeStatus[] sources = await ListBackupSourcesAsync(status, node, rejected, cancellationToken).ConfigureAwait(false);
+            ClusterNodeStatus chosen = sources.FirstOrDefault(IsUntried) ?? sources[0];
             try
             {
-                return await BackUpFromAsync(chosen, target, consistency, cancellationToken).ConfigureAwait(false);
+                return await BackUpFromAsync(chosen, target, path, cancellationToken).ConfigureAwait(false);
+            }
+            catch (Exception error) when (error is BackupException
+                or WiberApiException { Code: "not_ready" or WiberErrorCodes.Overloaded or WiberErrorCodes.Unreachable })
+            {
+                // Corruption can be found in the middle of the transfer, which the node then aborts.
+                failed.Add(chosen.Id);
+                unavailable ??= error is WiberApiException { Code: not "not_ready" } ? chosen.Url : null;
+                if (sources.Any(IsUntried))
+                {
+                    continue;
+                }
+
+                if (!allowsLoss)
+                {
+                    throw;
+                }
+
+                unavailable ??= status.Nodes.FirstOrDefault(
+                    each => each.Role is null || each.Health is "catching_up" or "disk_stalled")?.Url;
+                if (node is null && unavailable is not null)
+                {
+                    throw new BackupException(
+                        $"{unavailable} is unavailable, and may have an intact copy; retry later, or specify the node to salvage", error);
+                }
+
+                (path, allowsLoss, failed) = ($"{path}&salvage=true", false, []);
             }
             catch (WiberApiException error)
                 when (error.Code == WiberErrorCodes.NoLeader && Stopwatch.GetElapsedTime(start) < _options.CallTimeout)
@@ -56,10 +103,12 @@ public sealed partial class WiberClient
                 await Task.Delay(BackupRetryDelay, cancellationToken).ConfigureAwait(false);
             }
         }
+
+        bool IsUntried(ClusterNodeStatus each) => !failed.Contains(each.Id);
     }
 
     private async Task<BackupSummary> BackUpFromAsync(
-        ClusterNodeStatus chosen, BackupFile target, ReadConsistency consistency, CancellationToken cancellationToken)
+        ClusterNodeStatus chosen, BackupFile target, string path, CancellationToken cancellationToken)
     {
         var source = new Uri(chosen.Url);
         void Report(long bytes) =>
@@ -67,43 +116,39 @@ public sealed partial class WiberClient
         return await target.WriteAsync(
             async (file, token) =>
             {
-                using HttpResponseMessage response = await OpenBackupAsync(source, consistency, token).ConfigureAwait(false);
+                using HttpResponseMessage response = await OpenBackupAsync(source, path, token).ConfigureAwait(false);
                 await CopyAsync(response, file, source, Report, token).ConfigureAwait(false);
             },
             cancellationToken).ConfigureAwait(false);
     }
 
-    private async Task<ClusterNodeStatus> ChooseBackupSourceAsync(
-        string? node, List<string?> rejected, CancellationToken cancellationToken)
+    private async Task<ClusterNodeStatus[]> ListBackupSourcesAsync(
+        ClusterStatus status, string? node, List<string?> rejected, CancellationToken cancellationToken)
     {
-        ClusterStatus status = await GetClusterStatusAsync(cancellationToken).ConfigureAwait(false);
-        ClusterNodeStatus? chosen = node is not null
-            ? status.Nodes.FirstOrDefault(each => each.Id == node)
+        ClusterNodeStatus[] sources = node is not null
+            ? [status.Nodes.FirstOrDefault(each => each.Id == node)
                 ?? throw new WiberApiException(WiberErrorCodes.UnknownNode, null, $"the cluster has no node {node}; "
-                    + "run `wiber node list` to see the members")
-            : status.Nodes
+                    + "run `wiber node list` to see the members")]
+            : [.. status.Nodes
                 .Where(each => each.Role is "follower" or "learner" or "leader" or "candidate")
                 .OrderBy(each => each.Storage is { IsComplete: false })
                 .ThenBy(each => rejected.LastIndexOf(each.Id))
                 .ThenBy(each => each.Health is not (null or "ok"))
                 .ThenByDescending(each => each.AppliedIndex / 1_000)
-                .ThenBy(each => each.Role == "leader")
-                .FirstOrDefault();
-        if (chosen is not { Role: not null })
+                .ThenBy(each => each.Role == "leader")];
+        if (sources is not [{ Role: not null }, ..])
         {
             // Asked alone it answers by now, or the reason why it does not is thrown.
-            chosen ??= status.Nodes[0];
-            await GetStatusAsync(new Uri(chosen.Url), cancellationToken).ConfigureAwait(false);
+            sources = [sources.FirstOrDefault() ?? status.Nodes[0]];
+            await GetStatusAsync(new Uri(sources[0].Url), cancellationToken).ConfigureAwait(false);
         }
 
-        return chosen;
+        return sources;
     }
 
-    private async Task<HttpResponseMessage> OpenBackupAsync(
-        Uri source, ReadConsistency consistency, CancellationToken cancellationToken)
+    private async Task<HttpResponseMessage> OpenBackupAsync(Uri source, string path, CancellationToken cancellationToken)
     {
-        string name = consistency.ToString().ToLowerInvariant();
-        ApiRequest request = Get($"/v1/backup?consistency={name}", TimeSpan.Zero) with
+        ApiRequest request = Get(path, TimeSpan.Zero) with
         {
             LeavesBody = true,
             Timeout = BackupStartPatience,
@@ -154,7 +199,9 @@ public sealed partial class WiberClient
         catch (Exception error) when (TransportError.IsFailedTry(error, cancellationToken))
         {
             throw new BackupException(
-                $"the backup from {source.Authority} was interrupted (see that node's log): {error.Message}", error);
+                $"the backup from {source.Authority} was interrupted ({error.Message}); see that node's log, and if it reports corruption, "
+                    + "add --salvage (PowerShell: -Salvage) to save everything that is readable, and --offline if the node has stopped",
+                error);
         }
     }
 }

@@ -47,6 +47,10 @@ public sealed record BackupManifest
     /// <summary>Gets the number of archive files.</summary>
     public int ArchiveFileCount { get; init; }
 
+    /// <summary>Gets the offsets that a salvage could not recover, or null if the backup was not salvaged.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<LostOffsets>? Lost { get; init; }
+
     /// <summary>Whether its numbers can belong to one log.</summary>
     internal bool IsPlausible =>
         Cluster.Length > 0

@@ -180,5 +180,6 @@ public sealed class BackupReader(Stream source, string name)
     }
 
     private BackupException Damage(long position, string what) => new(
-        $"{name}: the backup is corrupt at byte {position}: {what}");
+        $"{name}: the backup is corrupt at byte {position}: {what}"
+        + (_manifest is null ? "" : "; use another backup, or recover the rest with `wiber backup NEW --salvage --from FILE`"));
 }

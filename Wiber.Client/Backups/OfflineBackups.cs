@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using System.Diagnostics;
 using Wiber.Client.Configuration;
+using Wiber.Client.Files;
 using Wiber.Client.Processes;
 using Wiber.Client.Text;
 
@@ -36,6 +37,34 @@ public sealed class OfflineBackups(ClusterConfig config, string? executablePath 
         }
 
         return summary;
+    }
+
+    /// <summary>Creates a backup of everything that is readable in corrupt data. The source is not changed.</summary>
+    /// <param name="source">The data directory of a stopped node, or a backup file.</param>
+    /// <param name="target">The file to create.</param>
+    /// <param name="cancellationToken">The token to cancel the operation. No partial file is left.</param>
+    /// <returns>A summary of the backup. <see cref="BackupManifest.Lost"/> lists the missing messages.</returns>
+    /// <exception cref="BackupException">The node is running, or nothing can be salvaged.</exception>
+    /// <exception cref="FileNotFoundException">The node executable was not found.</exception>
+    public static async Task<BackupSummary> SalvageAsync(string source, BackupFile target, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(target);
+        ProcessStartInfo start = NodeExecutable.StartOf(NodeExecutable.Locate());
+        try
+        {
+            await RunAsync(start, ["--salvage", source], target, () => DescribeBackup(target), cancellationToken).ConfigureAwait(false);
+        }
+        finally
+        {
+            string work = $"{target.Path}.salvage{BackupFile.TemporarySuffix}";
+            if (Directory.Exists(work))
+            {
+                SharedFile.DeleteFolder(work);
+                File.Delete(target.Path + BackupFile.TemporarySuffix);
+            }
+        }
+
+        return await target.VerifyAsync(cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Backs up a stopped node and verifies the result.</summary>
@@ -116,21 +145,22 @@ public sealed class OfflineBackups(ClusterConfig config, string? executablePath 
         file.Progress?.Invoke(report);
     }
 
-    private async Task RunAsync(
+    private Task RunAsync(
         NodeConfig node, string work, BackupFile file, Func<ProgressReport> describe, CancellationToken cancellationToken)
     {
-        string executable = executablePath ?? NodeExecutable.Locate();
-        ProcessStartInfo start = NodeExecutable.StartOf(executable);
-        start.RedirectStandardError = true;
-        start.RedirectStandardOutput = true;
+        ProcessStartInfo start = NodeExecutable.StartOf(executablePath ?? NodeExecutable.Locate());
         config.PassVariablesTo(start);
         start.WorkingDirectory = Path.GetDirectoryName(config.FilePath) ?? "";
-        string[] arguments =
-        [
-            "--id", node.Id, "--config", config.FilePath, "--data-root", config.DataDirectory,
-            work, Path.GetFullPath(file.Path),
-        ];
-        foreach (string argument in arguments)
+        string[] arguments = ["--id", node.Id, "--config", config.FilePath, "--data-root", config.DataDirectory, work];
+        return RunAsync(start, arguments, file, describe, cancellationToken);
+    }
+
+    private static async Task RunAsync(
+        ProcessStartInfo start, string[] arguments, BackupFile file, Func<ProgressReport> describe, CancellationToken cancellationToken)
+    {
+        start.RedirectStandardError = true;
+        start.RedirectStandardOutput = true;
+        foreach (string argument in arguments.Append(Path.GetFullPath(file.Path)))
         {
             start.ArgumentList.Add(argument);
         }
@@ -159,7 +189,7 @@ public sealed class OfflineBackups(ClusterConfig config, string? executablePath 
         string said = (await error.ConfigureAwait(false)).Trim();
         if (process.ExitCode != 0)
         {
-            throw new BackupException(said.Length > 0 ? said : $"{executable} failed with exit code {process.ExitCode}");
+            throw new BackupException(said.Length > 0 ? said : $"{start.FileName} failed with exit code {process.ExitCode}");
         }
     }
 

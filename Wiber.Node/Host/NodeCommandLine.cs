@@ -21,6 +21,7 @@ internal sealed record NodeCommandLine(string Id, string? ConfigPath, string? Da
         wiber-node: one node of a Wiber cluster.
 
           wiber-node --id ID [--config FILE] [--data-root DIR] [--log-format NAME] [--detached]
+          wiber-node --salvage SOURCE FILE
 
           --id ID            the id of the node in cluster.toml
           --config FILE      the cluster configuration file; default: $WIBER_CONFIG, then ./cluster.toml
@@ -30,6 +31,7 @@ internal sealed record NodeCommandLine(string Id, string? ConfigPath, string? Da
           --service          run as a Windows service (used by `wiber service install`)
           --backup FILE      back up a stopped node to FILE and exit (used by `wiber backup --offline`)
           --restore FILE     create the node's data folder from a backup and exit (used by `wiber restore`)
+          --salvage          back up the readable part of a data folder or backup (used by `wiber backup --salvage`)
           --version          print the version
           --help             print this help
 

@@ -18,6 +18,7 @@ using Wiber.Node.Jobs.Archiving;
 using Wiber.Node.Jobs.Delays;
 using Wiber.Node.Jobs.Digests;
 using Wiber.Node.Jobs.Retention;
+using Wiber.Node.Jobs.Salvaging;
 using Wiber.Node.Metrics;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
@@ -169,6 +170,7 @@ internal sealed class NodeServices : IAsyncDisposable
             Poll = _diskPoller.Poll,
         };
         var diskWatch = new DiskWatch(diskParts, budget, _logger);
+        Salvage.CleanUp(Salvage.WorkFolderIn(node.DataDirectory));
         var backups = new BackupSource(log, archive, _archiving.Archiver, _storage, _brokerStore, broker, identity);
         var leadership = new Leadership(Loop, addresses, cluster.Raft.ElectionTimeoutMsMax);
         var admission = new AdmissionControl(

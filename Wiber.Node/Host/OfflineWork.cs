@@ -30,7 +30,19 @@ internal sealed class OfflineWork(ClusterConfig cluster, NodeConfig node, ILogge
             throw new BackupException($"{node.DataDirectory} contains no node data to back up; check the node id and the data folder");
         }
 
-        BackupFile target = BackupFile.ForNew(path, cluster.Name, DateTimeOffset.UtcNow);
+        try
+        {
+            return await BackupAsync(BackupFile.ForNew(path, cluster.Name, DateTimeOffset.UtcNow), cancellationToken);
+        }
+        catch (Exception exception)
+            when (exception is (StorageException or BrokerStoreException) and not (IDiskFullError or FileAccessException))
+        {
+            throw new BackupException($"{exception.Message}{Environment.NewLine}{BackupContent.CorruptionRemedy}", exception);
+        }
+    }
+
+    private async Task<BackupSummary> BackupAsync(BackupFile target, CancellationToken cancellationToken)
+    {
         var disk = new PhysicalDisk(node.DataDirectory);
         using LogStore log = LogStore.Open(disk, Recovery.LogOptionsOf(cluster, node, 0));
         using ArchiveStore archive = ArchiveStore.Open(disk);
@@ -40,9 +52,7 @@ internal sealed class OfflineWork(ClusterConfig cluster, NodeConfig node, ILogge
         BrokerState state = store.Load();
         using BackupContent content = BackupContent.Take(
             log, archive, store, identity, null, ClusterFeature.Archive.IsIn(state.ClusterVersion) ? state.Trim : null);
-        BackupSummary summary = await target.WriteAsync(
-            (file, token) => new BackupWriter((bytes, each) => file.WriteAsync(bytes, each).AsTask()).WriteAsync(content, token),
-            cancellationToken);
+        BackupSummary summary = await BackupWriter.WriteFileAsync(content, target, cancellationToken);
         LastBackup.Record(node.DataDirectory, loggers.CreateLogger(node.Id));
         return summary;
     }

@@ -22,6 +22,11 @@ if (args is [EphemeralCluster.EndWithOption, var processId, var configPath])
     return await EphemeralEnd.RunAsync(processId, configPath);
 }
 
+if (args is ["--salvage", var source, var target])
+{
+    return await OfflineSalvage.RunAsync(source, target);
+}
+
 if (!NodeCommandLine.TryParse(args, out NodeCommandLine? commandLine, out string? problem))
 {
     Console.Error.WriteLine(problem);

@@ -5,6 +5,7 @@ using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Snapshots;
 using Wiber.Node.Jobs.Archiving;
+using Wiber.Node.Jobs.Salvaging;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
@@ -29,9 +30,10 @@ internal sealed class BackupSource(
     /// Whether a majority has confirmed that the node is up to date. If not, the backup includes the whole log: any entry may be
     /// acknowledged, although the node does not know that it is committed.
     /// </param>
+    /// <param name="allowsCorruption">Whether the archive may be corrupt or incomplete, because the content is salvaged next.</param>
     /// <exception cref="BackupException">The lookups do not reach up to the log's beginning.</exception>
     /// <exception cref="BrokerStoreException">The lookups cannot be copied.</exception>
-    public BackupContent Take(bool isConfirmed)
+    public BackupContent Take(bool isConfirmed, bool allowsCorruption)
     {
         if (archiver.Status.Wanted > broker.AppliedIndex)
         {
@@ -43,8 +45,13 @@ internal sealed class BackupSource(
         // What retention removes at this moment was asked for before the hold.
         storage.WaitForRemovals();
         LogTrim? trim = broker.HasArchive ? broker.Trim : null;
-        return BackupContent.Take(log, archive, store, identity, () => broker.AppliedIndex, trim, includesUnapplied: !isConfirmed);
+        return BackupContent.Take(
+            log, archive, store, identity, () => broker.AppliedIndex, trim, includesUnapplied: !isConfirmed, allowsCorruption);
     }
+
+    /// <summary>The caller must have the hold, because all salvages use the same work folder.</summary>
+    public Salvage StartSalvage(string dataFolder, CancellationToken cancellationToken) =>
+        new(Salvage.WorkFolderIn(dataFolder), archive.Space, cancellationToken);
 }
 
 /// <summary>
@@ -53,9 +60,12 @@ internal sealed class BackupSource(
 /// </summary>
 internal sealed class BackupContent : IDisposable
 {
-    private readonly ArchivePin _pin;
+    public const string CorruptionRemedy =
+        "back up another node; if no node has an intact copy, add --salvage (PowerShell: -Salvage) to save everything that is readable";
 
-    private BackupContent(BackupManifest manifest, LogStore log, ArchivePin pin, ArchiveView archive, IBrokerSnapshot state)
+    private readonly ArchivePin? _pin;
+
+    private BackupContent(BackupManifest manifest, LogStore log, ArchivePin? pin, ArchiveView archive, IBrokerSnapshot state)
     {
         _pin = pin;
         Archive = archive;
@@ -86,6 +96,7 @@ internal sealed class BackupContent : IDisposable
     /// <param name="findApplied">Returns the last applied entry; null for an offline backup, which has the whole log.</param>
     /// <param name="trim">In a cluster with an archive, the last trim, after which the archive must cover the log; else null.</param>
     /// <param name="includesUnapplied">Whether the backup of a running node has the whole log too.</param>
+    /// <param name="allowsCorruption">Whether the archive may be corrupt or incomplete.</param>
     /// <exception cref="BackupException">The lookups do not reach up to the log's beginning.</exception>
     /// <exception cref="BrokerStoreFullException">There is no room for a copy now.</exception>
     /// <exception cref="BrokerStoreException">The lookups cannot be copied.</exception>
@@ -96,7 +107,8 @@ internal sealed class BackupContent : IDisposable
         BrokerStoreIdentity identity,
         Func<LogIndex>? findApplied,
         LogTrim? trim,
-        bool includesUnapplied = false)
+        bool includesUnapplied = false,
+        bool allowsCorruption = false)
     {
         // In this order, the archive reaches the log, and omits only messages that are dead at the last entry.
         LogLink previous = log.Previous;
@@ -135,11 +147,10 @@ internal sealed class BackupContent : IDisposable
             ArchiveView view = pin.View.Within(previous.Index, last);
             VerifyIndexes(view);
             bool lacksRange = trim?.LastRemoved < previous.Index && view.Through < previous.Index;
-            if (lacksRange || view.Files.Any(file => file.Corruption is not null))
+            if (!allowsCorruption && (lacksRange || view.Files.Any(file => file.Corruption is not null)))
             {
                 throw new BackupException(
-                    $"node {identity.Node} cannot create a backup now: its archive is incomplete or corrupt; "
-                    + "back up another node, or retry when this one has fetched the missing messages");
+                    $"node {identity.Node} cannot create a backup now: its archive is incomplete or corrupt; {CorruptionRemedy}");
             }
 
             return new BackupContent(WithArchive(Describe(log, previous, last, state, identity), view), log, pin, view, state);
@@ -152,6 +163,20 @@ internal sealed class BackupContent : IDisposable
         }
     }
 
+    /// <summary>The result of a salvage. It keeps the time of the <paramref name="original"/>, because its data is no newer.</summary>
+    public static BackupContent OfSalvage(
+        LogStore log,
+        ArchiveView archive,
+        IBrokerSnapshot state,
+        BrokerStoreIdentity identity,
+        LostOffsets[] lost,
+        BackupManifest? original)
+    {
+        BackupManifest manifest = WithArchive(Describe(log, log.Previous, log.LastIndex, state, identity), archive);
+        return new BackupContent(
+            manifest with { Lost = lost, CreatedAt = (original ?? manifest).CreatedAt }, log, null, archive, state);
+    }
+
     public static BackupException FileDeleted(ObjectDisposedException cause) => new(
         "the node's disk is full, so it deleted a file of older messages that the backup still needed; start the backup again", cause);
 
@@ -161,7 +186,7 @@ internal sealed class BackupContent : IDisposable
     public void Dispose()
     {
         State.Dispose();
-        _pin.Dispose();
+        _pin?.Dispose();
     }
 
     /// <summary>The archive travels in the state frames, so that released clients can still take and verify a backup.</summary>

@@ -12,13 +12,19 @@ namespace Wiber.Node.Jobs;
 /// <param name="write">Writes bytes behind those before.</param>
 internal sealed class BackupWriter(Func<ReadOnlyMemory<byte>, CancellationToken, Task> write)
 {
-    private const int PieceBytes = 1024 * 1024;
+    /// <summary>The size of a full state frame. A salvage relies on it where a frame header is corrupt.</summary>
+    public const int PieceBytes = 1024 * 1024;
 
     private readonly byte[] _header = new byte[BackupFrameHeader.Bytes];
     private byte[] _buffer = [];
     private uint _chain;
     private ulong _frameCount;
     private ulong _stateBytes;
+
+    public static Task<BackupSummary> WriteFileAsync(BackupContent content, BackupFile target, CancellationToken cancellationToken) =>
+        target.WriteAsync(
+            (file, token) => new BackupWriter((bytes, each) => file.WriteAsync(bytes, each).AsTask()).WriteAsync(content, token),
+            cancellationToken);
 
     /// <exception cref="BackupException">Entries were removed or replaced meanwhile.</exception>
     /// <exception cref="Node.Storage.StorageException">The log is damaged.</exception>
@@ -62,9 +68,7 @@ internal sealed class BackupWriter(Func<ReadOnlyMemory<byte>, CancellationToken,
         }
         catch (ArchiveCorruptException exception)
         {
-            throw new BackupException(
-                $"{exception.Message}; back up another node, or retry after this node has fetched an intact copy from its peers",
-                exception);
+            throw new BackupException($"{exception.Message}; {BackupContent.CorruptionRemedy}", exception);
         }
         catch (ObjectDisposedException exception)
         {

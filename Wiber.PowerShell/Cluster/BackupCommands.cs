@@ -52,33 +52,64 @@ public sealed class BackupWiberClusterCommand : ClusterCommand
     [Parameter]
     public ReadConsistency Consistency { get; set; } = ReadConsistency.Linearizable;
 
+    /// <summary>
+    /// If the data is corrupt, saves everything that is readable, and lists the lost offsets in the Lost property. The
+    /// source is not changed.
+    /// </summary>
+    [Parameter]
+    public SwitchParameter Salvage { get; set; }
+
+    /// <summary>Specifies the backup file or data directory to salvage, instead of the cluster. Requires -Salvage.</summary>
+    [Parameter]
+    [ValidateNotNullOrEmpty]
+    [NoScriptBlock]
+    public string? From { get; set; }
+
     internal override void ProcessInput()
     {
-        ClusterConnection connection = Connect();
-        string name = connection.Config?.Name ?? "wiber";
+        if (From is not null && (!Salvage || Offline || Node is not null))
+        {
+            throw CommandException.InvalidArgument("-From requires -Salvage", "Specify -Salvage, without -Node and -Offline.");
+        }
+
+        ClusterConnection? connection = From is null ? Connect() : null;
+        string name = connection is null ? "salvaged" : connection.Config?.Name ?? "wiber";
         BackupFile file = BackupFile.ForNew(ResolvePath(Path), name, DateTimeOffset.UtcNow)
             .WithProgress(ProgressOf("Backing up"));
-        if (ShouldProcess(file.Path, $"Back up the cluster of {connection.ConfigOrAddresses}"))
+        if (ShouldProcess(file.Path, $"Back up the cluster of {connection?.ConfigOrAddresses ?? From}"))
         {
-            WriteObject(new WiberBackup(Offline
-                ? BackUpOffline(connection.RequireConfig(), file)
-                : Await(token => connection.Client.BackupAsync(file, Node, Consistency, token))));
+            var backup = new WiberBackup(
+                connection is null ? SalvageOffline(ResolvePath(From!), file)
+                : Offline ? BackUpOffline(connection.RequireConfig(), file)
+                : Await(token => Salvage
+                    ? connection.Client.SalvageAsync(file, Node, Consistency, token)
+                    : connection.Client.BackupAsync(file, Node, Consistency, token)));
+            WriteObject(backup);
+            if (backup.Lost.Count > 0)
+            {
+                WriteWarning("The backup is incomplete. Its Lost property lists the lost offsets.");
+            }
         }
     }
+
+    private BackupSummary SalvageOffline(string source, BackupFile file) =>
+        Await(token => OfflineBackups.SalvageAsync(source, file, token));
 
     private BackupSummary BackUpOffline(ClusterConfig config, BackupFile file)
     {
         string id = Node ?? throw CommandException.InvalidArgument(
             "-Offline requires -Node", "Specify the node whose data directory is backed up.");
         NodeConfig node = config.FindNode(id) ?? throw CommandException.UnknownNode(id, config.Nodes.Select(each => each.Id));
-        return Await(token => new OfflineBackups(config).BackupAsync(node, file, token));
+        return Salvage
+            ? SalvageOffline(node.DataDirectory, file)
+            : Await(token => new OfflineBackups(config).BackupAsync(node, file, token));
     }
 }
 
 /// <summary>Verifies that a backup can be restored.</summary>
 /// <remarks>
 /// Verifies every checksum, and then restores the backup into a temporary directory. If wiber-node or the disk space
-/// for that is missing, only the checksums are verified, with a warning.
+/// for that is missing, only the checksums are verified: RestoreTested is then false, and -Verbose shows the reason.
 /// Returns the backup if it is intact. Otherwise, the cmdlet reports an error with the position of the corruption.
 /// </remarks>
 /// <example>
@@ -102,11 +133,11 @@ public sealed class TestWiberBackupCommand : WiberCommand
     {
         BackupFile file = new BackupFile(ResolvePath(Path)).WithProgress(ProgressOf("Verifying"));
 
-        // Only the pipeline thread may write warnings.
-        var warnings = new List<string>();
-        BackupSummary backup = Await(token => OfflineBackups.VerifyAsync(file, warnings.Add, token));
-        warnings.ForEach(WriteWarning);
-        WriteObject(new WiberBackup(backup));
+        // A warning would stop scripts with -WarningAction Stop, which release 0.3.0 did not. Only the pipeline thread may write.
+        var notes = new List<string>();
+        BackupSummary backup = Await(token => OfflineBackups.VerifyAsync(file, notes.Add, token));
+        notes.ForEach(WriteVerbose);
+        WriteObject(new WiberBackup(backup) { RestoreTested = notes.Count == 0 });
     }
 }
 
@@ -142,7 +173,7 @@ public sealed class RestoreWiberClusterCommand : ClusterCommand
         if (ShouldProcess($"cluster of {config.FilePath}", $"Restore from {file.Path}"))
         {
             Await(token => new OfflineBackups(config).RestoreAsync(file, token));
-            WriteObject(new WiberBackup(Await(file.VerifyAsync)));
+            WriteObject(new WiberBackup(Await(file.VerifyAsync)) { RestoreTested = true });
         }
     }
 }

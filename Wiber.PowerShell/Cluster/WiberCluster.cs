@@ -104,6 +104,7 @@ public sealed class WiberBackup
         CreatedAt = backup.Manifest.CreatedAt;
         LastIndex = backup.Manifest.LastIndex;
         LastTerm = backup.Manifest.LastTerm;
+        Lost = backup.Manifest.Lost ?? [];
     }
 
     /// <summary>The file.</summary>
@@ -126,4 +127,10 @@ public sealed class WiberBackup
 
     /// <summary>The term of that entry.</summary>
     public ulong LastTerm { get; }
+
+    /// <summary>The offsets that a salvage could not recover.</summary>
+    public IReadOnlyList<LostOffsets> Lost { get; }
+
+    /// <summary>Whether the cmdlet has restored the backup, and not only verified its checksums.</summary>
+    public bool RestoreTested { get; internal init; }
 }

@@ -16,6 +16,7 @@ internal static class BackupVerbs
 {
     private const string JsonNote = """
         With --json: {"path", "bytes", "manifest": {"cluster", "node", "createdAt", "lastIndex", "lastTerm", ...}}.
+        A salvaged backup's manifest also has "lost": [{"topic", "partition", "firstOffset", "lastOffset", "messages"}].
         """;
 
     public static Verb CreateBackup(CommandRunner runner)
@@ -31,6 +32,8 @@ internal static class BackupVerbs
               wiber backup /backups/
               wiber backup before-upgrade.wiberbackup --node n2
               wiber backup rescue.wiberbackup --node n2 --offline      n2 is stopped
+              wiber backup rescue.wiberbackup --salvage
+              wiber backup rescue.wiberbackup --salvage --from corrupt.wiberbackup
               wiber backup verify before-upgrade.wiberbackup
             """);
         var target = new Argument<string>("FILE") { Description = "The backup file to create, or a directory for it." };
@@ -39,11 +42,21 @@ internal static class BackupVerbs
         {
             Description = "Read the data directory of a stopped node on this machine. Requires --node.",
         };
+        var salvage = new Option<bool>("--salvage")
+        {
+            Description =
+                "If the data is corrupt, save everything that is readable, and list the lost offsets. The source is not changed.",
+        };
+        var from = new Option<string?>("--from")
+        {
+            Description = "The backup file or data directory to salvage, instead of the cluster. Requires --salvage.",
+            HelpName = "PATH",
+        };
         Option<string?> consistency = ConsistencyOption.Create();
         consistency.Description = "linearizable includes everything acknowledged so far. local saves the node's whole log, and "
             + "works without a quorum. Default: linearizable.";
         verb.Arguments.Add(target);
-        foreach (Option option in (Option[])[node, offline, consistency])
+        foreach (Option option in (Option[])[node, offline, consistency, salvage, from])
         {
             verb.Options.Add(option);
         }
@@ -51,23 +64,37 @@ internal static class BackupVerbs
         verb.Subcommands.Add(CreateVerify(runner));
         runner.Bind(verb, async context =>
         {
-            ClusterConfig config = context.Arguments.GetValue(offline) ? context.LoadConfig() : await context.LoadClusterAsync();
-            BackupFile file = BackupFile.ForNew(context.Arguments.GetRequiredValue(target), config.Name, DateTimeOffset.UtcNow);
+            string path = context.Arguments.GetRequiredValue(target);
             string? id = context.Arguments.GetValue(node);
-            if (context.Arguments.GetValue(offline))
+            bool isOffline = context.Arguments.GetValue(offline);
+            bool isSalvage = context.Arguments.GetValue(salvage);
+            if (context.Arguments.GetValue(from) is { } source)
+            {
+                return isSalvage && !isOffline && id is null && source.Length > 0
+                    ? await SalvageAsync(context, source, BackupFile.ForNew(path, "salvaged", DateTimeOffset.UtcNow))
+                    : throw new CommandException(
+                        ExitCode.Usage, "--from requires a path and --salvage, and excludes --node and --offline");
+            }
+
+            ClusterConfig config = isOffline ? context.LoadConfig() : await context.LoadClusterAsync();
+            BackupFile file = BackupFile.ForNew(path, config.Name, DateTimeOffset.UtcNow);
+            if (isOffline)
             {
                 NodeConfig found = CommandContext.FindNode(config, id ?? throw new CommandException(
                     ExitCode.Usage, "--offline requires --node, to select the node whose data directory is backed up"));
-                return Print(context, await WithProgressAsync(
-                    context, file, shown => new OfflineBackups(config).BackupAsync(found, shown, context.CancellationToken)));
+                return isSalvage
+                    ? await SalvageAsync(context, found.DataDirectory, file)
+                    : Print(context, await WithProgressAsync(
+                        context, file, shown => new OfflineBackups(config).BackupAsync(found, shown, context.CancellationToken)));
             }
 
             using WiberClient client = context.Connect(config);
             ReadConsistency wanted = context.Arguments.GetValue(consistency) is null
                 ? ReadConsistency.Linearizable
                 : ConsistencyOption.Read(context.Arguments, consistency);
-            return Print(context, await WithProgressAsync(
-                context, file, shown => client.BackupAsync(shown, id, wanted, context.CancellationToken)));
+            return Print(context, await WithProgressAsync(context, file, shown => isSalvage
+                ? client.SalvageAsync(shown, id, wanted, context.CancellationToken)
+                : client.BackupAsync(shown, id, wanted, context.CancellationToken)));
         });
         return verb;
     }
@@ -128,6 +155,9 @@ internal static class BackupVerbs
         return verb;
     }
 
+    private static async Task<int> SalvageAsync(CommandContext context, string source, BackupFile file) => Print(
+        context, await WithProgressAsync(context, file, shown => OfflineBackups.SalvageAsync(source, shown, context.CancellationToken)));
+
     private static Task<T> WithProgressAsync<T>(CommandContext context, BackupFile file, Func<BackupFile, Task<T>> run) =>
         ProgressLine.RunAsync(context.Streams, report => run(file.WithProgress(report)));
 
@@ -146,5 +176,13 @@ internal static class BackupVerbs
     private static string Describe(BackupManifest manifest) =>
         $"cluster {manifest.Cluster} up to entry {manifest.LastIndex} of term {manifest.LastTerm}, "
         + $"taken from {manifest.Node} at {manifest.CreatedAt.UtcDateTime:yyyy-MM-dd HH:mm:ss}Z"
-        + (manifest.ArchiveFileCount > 0 ? $", with {Quantity.RoughBytes(manifest.ArchiveBytes)} of archive files" : "");
+        + (manifest.ArchiveFileCount > 0 ? $", with {Quantity.RoughBytes(manifest.ArchiveBytes)} of archive files" : "")
+        + manifest.Lost switch
+        {
+            null => "",
+            [] => "\nsalvaged; no lost messages were found",
+            var lost => $"\nsalvaged, with losses:\n  {string.Join("\n  ", lost)}" + (lost.Any(range => range.LastOffset is null)
+                ? "\nthe end of the log is lost, including any topics, commits and deletes in it; new messages reuse its offsets"
+                : ""),
+        };
 }

@@ -99,6 +99,35 @@ public sealed class ArchiveTests : IDisposable
         }
     }
 
+    [Fact]
+    public async Task A_running_single_node_without_its_archive_files_is_salvaged_into_a_cluster()
+    {
+        await using TestCluster saved = await TestCluster.StartAsync(nodes: 1, log: Small);
+        await ArchiveAsync(saved, saved.NodeIds);
+        await saved.Node("n1").StopAsync();
+        string folder = saved.Address("n1").DataDirectory;
+        Array.ForEach(Directory.GetFiles(Path.Combine(folder, "archive"), "*.archive"), File.Delete);
+        await saved.Node("n1").StartAsync();
+        await saved.Client.PublishAsync(Kept, OutgoingMessage.Text("survivor"));
+        var backup = new BackupFile(Path.Combine(_folder, "backup"));
+
+        WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(() => saved.Client.BackupAsync(backup));
+        await Assert.ThrowsAsync<BackupException>(() => OfflineBackups.SalvageAsync(folder, backup));
+        BackupSummary salvaged = await saved.Client.SalvageAsync(backup);
+
+        Assert.Contains("--salvage", error.Message, StringComparison.Ordinal);
+        LostOffsets lost = Assert.Single(salvaged.Manifest.Lost!, range => range.Topic == Kept);
+        Assert.Equal((0, 4, 5), (lost.FirstOffset, lost.LastOffset, lost.Messages));
+        await using TestCluster restored = await TestCluster.StartAsync(
+            log: Small, prepare: config => new OfflineBackups(config).RestoreAsync(backup));
+        await restored.Client.PublishAsync(Kept, OutgoingMessage.Text("next"));
+        await restored.WaitForEqualHashesAsync();
+        foreach (string node in restored.NodeIds)
+        {
+            Assert.Equal([5, 6], (await restored.ReadAllAsync(node, Kept)).Select(message => message.Offset));
+        }
+    }
+
     /// <summary>Publishes a few kept messages, and then others until the given nodes have removed the kept ones from their logs.</summary>
     private static async Task ArchiveAsync(TestCluster cluster, IEnumerable<string> nodes)
     {

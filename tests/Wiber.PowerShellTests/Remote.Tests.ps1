@@ -70,4 +70,22 @@ Describe 'By address' {
         { Backup-WiberCluster $backup -Node only -Offline -ErrorAction Stop } | Should -Throw -ErrorId 'NoConfig,*'
         Backup-WiberCluster $backup -Node only -Offline -Config $file | Test-WiberBackup | ForEach-Object Path | Should -Be $backup
     }
+
+    It 'a truncated backup is salvaged, and verified without a warning where no node program is installed' {
+        [string] $backup = Join-Path $TestDrive 'offline.wiberbackup'
+        [byte[]] $bytes = [IO.File]::ReadAllBytes($backup)
+        [IO.File]::WriteAllBytes($backup, [ArraySegment[byte]]::new($bytes, 0, $bytes.Length - 1).ToArray())
+        { Test-WiberBackup $backup -ErrorAction Stop } | Should -Throw '*--salvage*'
+        $salvaged = Backup-WiberCluster (Join-Path $TestDrive 'salvaged.wiberbackup') -Salvage -From $backup
+        $salvaged.Lost.Count | Should -Be 0
+
+        $program = $env:WIBER_NODE
+        try {
+            $env:WIBER_NODE = Join-Path $TestDrive 'missing'
+            ($salvaged | Test-WiberBackup -WarningAction Stop).RestoreTested | Should -BeExactly $false
+        }
+        finally {
+            $env:WIBER_NODE = $program
+        }
+    }
 }

@@ -5,8 +5,11 @@ using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Jobs;
+using Wiber.Node.Jobs.Salvaging;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
+using Wiber.Node.Storage;
+using Wiber.Node.Storage.Archive;
 using Problem = Wiber.Node.Api.Problems.Problem;
 
 namespace Wiber.Node.Api.Cluster;
@@ -50,12 +53,14 @@ internal sealed class BackupEndpoint(NodeContext node, ReadGate gate, ILogger lo
 {
     public async Task HandleAsync(HttpContext context)
     {
-        Query.AllowOnly(context.Request, "consistency");
+        Query.AllowOnly(context.Request, "consistency", "salvage");
+        bool isSalvage = Query.Choice(context.Request, "salvage", "false", "true") == "true";
         string consistency = Query.Choice(context.Request, "consistency", ReadGate.Linearizable, ReadGate.Leader, ReadGate.Local);
         await gate.PassAsync(context, consistency);
         if (node.Health is var health && !health.ServesCopies())
         {
-            throw new ProblemException(Problem.NotReady($"{health.Describe()}; back up another node"));
+            throw new ProblemException(Problem.NotReady(
+                $"{health.Describe()}; back up another node; if no node has an intact copy, stop this one and add --offline --salvage"));
         }
 
         HttpResponse response = context.Response;
@@ -65,33 +70,60 @@ internal sealed class BackupEndpoint(NodeContext node, ReadGate gate, ILogger lo
             return;
         }
 
-        using IDisposable held = node.Backups.Hold.TryTake() ?? throw new ProblemException(
-            Problem.Overloaded() with { Detail = "a backup of this node is already in progress; retry later, or back up another node" });
-        using CancellationTokenSource ended =
-            CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, node.Stopping);
-        using BackupContent content = await TakeAsync(isConfirmed: consistency == ReadGate.Linearizable, ended.Token);
-        logger.LogInformation(
-            "[{Node}] BACKUP -> entries {First} to {Last} to {Client}",
-            node.Self, content.First, content.Last, context.Connection.RemoteIpAddress);
         try
         {
-            var writer = new BackupWriter((bytes, token) => PacedBody.WriteAsync(response, bytes, token));
-            await writer.WriteAsync(content, ended.Token);
-            LastBackup.Record(node.Node.DataDirectory, logger);
+            await SendAsync(context, isConfirmed: consistency == ReadGate.Linearizable, isSalvage);
         }
         catch (BackupException exception)
         {
-            // Too late for a status; without its end it is no backup.
+            // It is too late for a status. The hold is already released, so the client can retry immediately.
             logger.LogWarning("[{Node}] BACKUP -> aborted: {Reason}", node.Self, exception.Message);
             context.Abort();
         }
     }
 
-    private async Task<BackupContent> TakeAsync(bool isConfirmed, CancellationToken cancellationToken)
+    private async Task SendAsync(HttpContext context, bool isConfirmed, bool isSalvage)
+    {
+        using IDisposable held = node.Backups.Hold.TryTake() ?? throw new ProblemException(
+            Problem.Overloaded() with { Detail = "a backup of this node is already in progress; retry later, or back up another node" });
+        using CancellationTokenSource ended =
+            CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, node.Stopping);
+        string folder = node.Node.DataDirectory;
+        using BackupContent taken = await PrepareAsync(() => node.Backups.Take(isConfirmed, allowsCorruption: isSalvage), ended.Token);
+        using Salvage? salvage =
+            isSalvage ? await SalvageAsync(() => node.Backups.StartSalvage(folder, ended.Token), ended.Token) : null;
+        BackupContent content = salvage is null ? taken : await SalvageAsync(() => salvage.OfNode(folder, taken), ended.Token);
+        logger.LogInformation(
+            "[{Node}] BACKUP -> entries {First} to {Last} to {Client}",
+            node.Self, taken.First, taken.Last, context.Connection.RemoteIpAddress);
+        var writer = new BackupWriter((bytes, token) => PacedBody.WriteAsync(context.Response, bytes, token));
+        await writer.WriteAsync(content, ended.Token);
+        if (content.Manifest.Lost is null or [])
+        {
+            LastBackup.Record(folder, logger);
+        }
+    }
+
+    /// <summary>A salvage writes only temporary files, so its storage errors must not stop the node.</summary>
+    private static async Task<T> SalvageAsync<T>(Func<T> step, CancellationToken cancellationToken)
     {
         try
         {
-            return await Task.Run(() => node.Backups.Take(isConfirmed), cancellationToken);
+            return await PrepareAsync(step, cancellationToken);
+        }
+        catch (Exception exception) when (exception is StorageException or BrokerStoreException or ArchiveCorruptException
+            or IOException or UnauthorizedAccessException or ObjectDisposedException)
+        {
+            throw new ProblemException(
+                Problem.NotReady($"the salvage failed: {exception.Message}; retry, or stop the node and add --offline"));
+        }
+    }
+
+    private static async Task<T> PrepareAsync<T>(Func<T> step, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await Task.Run(step, cancellationToken);
         }
         catch (BackupException exception)
         {

@@ -1,3 +1,4 @@
+using Wiber.Client.Messages;
 using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.Topics;
@@ -40,13 +41,15 @@ internal sealed class MessageCopier(ILogReader log, Func<LogIndex> findUnavailab
         return result;
     }
 
+    public static int BlockBytesOf(TopicState topic) =>
+        Math.Clamp(BlockBytesPerTopic / topic.Partitions.Count, BlockBytesMin, BlockBytesMax);
+
     /// <summary>Erases the messages that cannot be read. A duplicate that was not stored may repeat a deleted payload.</summary>
-    private static ArchivedEntry ToArchived(LogScanner scanner)
+    public static ArchivedEntry ToArchived(LogEntry entry, in MessageBatchReader batch, PartitionEntry messages)
     {
-        (LogEntry entry, PartitionEntry messages) = (scanner.Entry, scanner.Messages);
         if (messages.Skipped is not null || !messages.IsWhole)
         {
-            Proposal erased = Proposal.Of(entry.Kind, StoredBatch.Of(entry, scanner.OpenBatch(), messages).Body.Span);
+            Proposal erased = Proposal.Of(entry.Kind, StoredBatch.Of(entry, batch, messages).Body.Span);
             erased.Time = entry.Header.Time;
             entry = LogEntry.Seal(erased, entry.Index, entry.Term, entry.Header.Group, entry.Header.Chain);
         }
@@ -61,7 +64,7 @@ internal sealed class MessageCopier(ILogReader log, Func<LogIndex> findUnavailab
     {
         foreach (TopicState topic in topics.ToArray())
         {
-            int blockBytes = Math.Clamp(BlockBytesPerTopic / topic.Partitions.Count, BlockBytesMin, BlockBytesMax);
+            int blockBytes = BlockBytesOf(topic);
             foreach (PartitionState partition in topic.Partitions.Where(each => request.Includes(each.ArchiveKey)))
             {
                 LogIndex done = partition.ArchiveKey == request.From.Partition ? request.From.After : LogIndex.Zero;
@@ -114,7 +117,7 @@ internal sealed class MessageCopier(ILogReader log, Func<LogIndex> findUnavailab
         var scanner = new LogScanner(log, [cursor], LogIndex.Min(through, cursor.Bounds.LastIndex), ReadBytes, _memory.Take);
         while (!IsFull && scanner.MoveNext())
         {
-            _blocks.Add(partition.ArchiveKey, ToArchived(scanner), blockBytes);
+            _blocks.Add(partition.ArchiveKey, ToArchived(scanner.Entry, scanner.OpenBatch(), scanner.Messages), blockBytes);
             _position = _position with { After = scanner.Entry.Index };
             cursor.Want(cursor.ScanOffset);
         }

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Backups;
@@ -21,6 +22,33 @@ public sealed class BackupSourceTests
 
         Assert.Equal("invalid_argument", error.Code);
         Assert.All([first, second, third], node => Assert.Single(node.Requests, request => IsBackup(request.Target)));
+    }
+
+    [Theory]
+    [InlineData(false, 0)]
+    [InlineData(true, 3)]
+    public async Task Every_node_is_asked_for_a_complete_backup_before_any_salvage(bool isSalvage, int salvages)
+    {
+        var isLossy = new ConcurrentQueue<bool>();
+        Task<FakeApiNode> StartCorruptAsync(string id) => FakeApiNode.StartAsync((context, _) =>
+        {
+            if (!IsBackup(context.Request.Path))
+            {
+                return FakeApiNode.JsonAsync(context, $$"""{"node":"{{id}}","role":"follower","term":1}""");
+            }
+
+            isLossy.Enqueue(context.Request.Query.ContainsKey("salvage"));
+            return id == "n2" ? FakeApiNode.JsonAsync(context, "truncated") : FakeApiNode.ProblemAsync(context, 503, "not_ready");
+        });
+        await using FakeApiNode first = await StartCorruptAsync("n1");
+        await using FakeApiNode second = await StartCorruptAsync("n2");
+        await using FakeApiNode third = await StartCorruptAsync("n3");
+        using var client = new WiberClient([first.Uri, second.Uri, third.Uri]);
+        var file = new BackupFile(Path.Combine(Path.GetTempPath(), Path.GetRandomFileName()));
+
+        await Assert.ThrowsAnyAsync<Exception>(() => isSalvage ? client.SalvageAsync(file) : client.BackupAsync(file));
+
+        Assert.Equal([false, false, false, .. Enumerable.Repeat(true, salvages)], isLossy);
     }
 
     private static bool IsBackup(string target) => target.StartsWith("/v1/backup", StringComparison.Ordinal);

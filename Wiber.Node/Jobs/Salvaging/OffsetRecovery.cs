@@ -1,0 +1,100 @@
+using Wiber.Client.Messages;
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.Partitions;
+using Wiber.Node.Raft;
+using Wiber.Node.Storage.Archive;
+
+namespace Wiber.Node.Jobs.Salvaging;
+
+/// <summary>
+/// Determines the offsets of applied log entries, which do not contain them. Between two known offsets, it counts forward up to the
+/// first unreadable entry, and backward down to the last one. It omits entries whose offsets would be a guess.
+/// </summary>
+internal sealed class OffsetRecovery(AppliedState state, SalvagedLog log, ArchiveView archive)
+{
+    /// <summary>Returns the entries in log order.</summary>
+    public IEnumerable<LocatedEntry> Run(CancellationToken cancellationToken) =>
+        from entry in ReadEntries(cancellationToken)
+        group entry by entry.Partition into partition
+        let archiveEnd = FindArchiveEnd(partition.Key)
+        from span in partition.GroupBy(entry => FindSpan(partition.Key, entry.Record.Index, archiveEnd))
+        from located in Locate([.. span], span.Key.Start, span.Key.End)
+        orderby located.Record.Index
+        select located;
+
+    private static (Anchor Start, Anchor End) FindSpan(PartitionState partition, LogIndex index, Anchor? archiveEnd)
+    {
+        OffsetIndexItem item = partition.FindAtOrBefore(index).GetValueOrDefault();
+        var start = new Anchor(item.Index, item.BaseOffset);
+        Anchor end = partition.FindBehind(index) is { } next
+            ? new Anchor(next.Index, next.BaseOffset)
+            : new Anchor(partition.Bounds.LastIndex.Next, partition.EndOffset);
+        return archiveEnd is not { } split || split.Index <= start.Index || split.Index >= end.Index ? (start, end)
+            : index < split.Index ? (start, split)
+            : (split, end);
+    }
+
+    private List<LocatedEntry> ReadEntries(CancellationToken cancellationToken)
+    {
+        var entries = new List<LocatedEntry>();
+        foreach (SalvagedRecord record in log.Records.TakeWhile(record => record.Index <= state.Applied.Index))
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            if (record.Read() is { Kind: EntryKind.Messages } entry
+                && MessageBatchReader.TryOpen(entry.Body.Span, out MessageBatchReader batch, out _)
+                && state.Topics.Find(batch.Topic)?.FindPartition(batch.Partition) is { } partition
+                && partition.TryFindEntry(entry.Index, batch.Count, 0, out PartitionEntry found)
+                && found.StoredCount > 0)
+            {
+                entries.Add(new LocatedEntry(record, partition, found.StoredCount, 0));
+            }
+        }
+
+        return entries;
+    }
+
+    /// <summary>If the message after a partition's last block is live, an intact archive lacks it only because it is newer.</summary>
+    private Anchor? FindArchiveEnd(PartitionState partition)
+    {
+        foreach (ArchiveFile file in archive.Files.Reverse().TakeWhile(file => !file.IsLost))
+        {
+            int slot = file.Seek(partition.ArchiveKey.Next, LogIndex.Zero, 0) - 1;
+            if (slot >= 0 && file.Blocks[slot].Partition == partition.ArchiveKey)
+            {
+                long end = file.Blocks[slot].EndOffset;
+                return archive.Marks.OmittedAt <= state.Applied.Index && partition.CountRetained(end, end + 1) > 0
+                    ? new Anchor(archive.Through.Next, end)
+                    : null;
+            }
+        }
+
+        return null;
+    }
+
+    private IEnumerable<LocatedEntry> Locate(LocatedEntry[] entries, Anchor start, Anchor end)
+    {
+        long missing = end.Offset - start.Offset - entries.Sum(entry => (long)entry.StoredCount);
+        long offset = start.Offset;
+
+        // A surplus means that the entries are not the ones that the state has applied.
+        foreach (LocatedEntry entry in missing < 0 ? [] : entries)
+        {
+            if (missing == 0 || log.IsIntact(start.Index, entry.Record.Index))
+            {
+                yield return entry with { BaseOffset = offset };
+            }
+            else if (log.IsIntact(entry.Record.Index, end.Index))
+            {
+                yield return entry with { BaseOffset = offset + missing };
+            }
+
+            offset += entry.StoredCount;
+        }
+    }
+
+    /// <summary>The offset of the first message that is stored at or after an entry.</summary>
+    private readonly record struct Anchor(LogIndex Index, long Offset);
+}
+
+/// <summary>A log entry with its offsets.</summary>
+internal sealed record LocatedEntry(SalvagedRecord Record, PartitionState Partition, int StoredCount, long BaseOffset);
