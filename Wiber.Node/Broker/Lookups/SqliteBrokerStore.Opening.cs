@@ -29,7 +29,11 @@ internal sealed partial class SqliteBrokerStore
                     return existing;
                 }
 
-                files.SetAside();
+                // Closing a corrupt store has already moved it.
+                if (File.Exists(path))
+                {
+                    files.SetAside();
+                }
             }
 
             return new SqliteBrokerStore(files, identity);
@@ -47,12 +51,13 @@ internal sealed partial class SqliteBrokerStore
         SqliteBrokerStore? store = null;
         try
         {
-            if (!ChecksumMigration.TryRun(files))
+            string? mismatch = WalBase.FindProblem(files.Main);
+            if (mismatch is null && !ChecksumMigration.TryRun(files))
             {
                 LogNoChecksums(logger, files.Main);
             }
 
-            if (SqliteFileCheck.FindProblem(files.Main, identity, lastLogIndex) is { } problem)
+            if ((mismatch ?? SqliteFileCheck.FindProblem(files.Main, identity, lastLogIndex)) is { } problem)
             {
                 LogRebuild(logger, files.Main, problem, files.Unusable);
                 return null;

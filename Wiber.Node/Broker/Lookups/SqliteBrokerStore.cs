@@ -137,11 +137,23 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
         }
     }
 
+    /// <summary>Verifies the next part of the files.</summary>
+    /// <exception cref="BrokerStoreException">The store is corrupt.</exception>
+    public void Scrub(int bytes)
+    {
+        lock (_writeGate)
+        {
+            Guard(() => Session.Verifier.Scrub(bytes));
+        }
+    }
+
     /// <summary>Prefers a copy on disk, which is compact and stays valid under any load.</summary>
     public IBrokerSnapshot CreateSnapshot()
     {
         lock (_copyGate)
         {
+            // A copy opens the files by name.
+            Scrub(bytes: 0);
             try
             {
                 using IDisposable? reservation = Space.TryReserve(SpacePurpose.Rewrite, Use(session => session.UsedBytes));
@@ -181,7 +193,7 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
                 SqliteSession? session = _session;
                 _session = null;
                 Guard(() => session?.Dispose());
-                if (_isCorrupt && session is not null)
+                if (session is not null && (_isCorrupt || session.Verifier.IsCorrupt))
                 {
                     Guard(_files.SetAside);
                 }
@@ -240,7 +252,7 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
         }
 
         using SqliteConnection made = SqliteSession.Connect(copy, SqliteOpenMode.ReadOnly);
-        return new SqliteBrokerSnapshot(_files, copy, SqliteStateLoader.LoadApplied(made));
+        return new SqliteBrokerSnapshot(_files, copy, SqliteStateLoader.LoadApplied(made), made.ReadPragma("freelist_count") > 0);
     }
 
     /// <summary>Puts what came beside the file, makes it this node's, and makes sure that it is on the disk.</summary>

@@ -1,3 +1,4 @@
+using System.Buffers;
 using Microsoft.Data.Sqlite;
 using Microsoft.Win32.SafeHandles;
 using SQLitePCL;
@@ -273,9 +274,11 @@ internal sealed class SqliteBrokerSnapshot : ISqliteSnapshot
     private readonly SqliteFiles _files;
     private readonly string _path;
     private readonly SafeFileHandle _file;
+    private readonly bool _hasFreePages;
 
-    public SqliteBrokerSnapshot(SqliteFiles files, string path, LogHash applied)
+    public SqliteBrokerSnapshot(SqliteFiles files, string path, LogHash applied, bool hasFreePages)
     {
+        _hasFreePages = hasFreePages;
         _files = files;
         _path = path;
 
@@ -291,17 +294,33 @@ internal sealed class SqliteBrokerSnapshot : ISqliteSnapshot
 
     public string? FindProblem(string cluster) => SqliteFileCheck.FindProblem(_path, cluster, Applied);
 
+    /// <summary>Verifies whole pages, because a corrupt snapshot would stop the follower that installs it.</summary>
     public int Read(long offset, Span<byte> buffer)
     {
+        const int Page = PageChecksum.PageBytes;
+        int count = (int)Math.Clamp(Length - offset, 0, buffer.Length);
+        int skipped = (int)(offset % Page);
+        int bytes = count == 0 ? 0 : (skipped + count + Page - 1) / Page * Page;
+        using IMemoryOwner<byte> rented = MemoryPool<byte>.Shared.Rent(bytes + Page);
+        Span<byte> pages = rented.Memory.Span;
         try
         {
             int total = 0;
-            for (int read = -1; read != 0 && total < buffer.Length; total += read)
+            for (int read = -1; read != 0 && total < bytes; total += read)
             {
-                read = RandomAccess.Read(_file, buffer[total..], offset + total);
+                read = RandomAccess.Read(_file, pages[total..bytes], offset - skipped + total);
             }
 
-            return total;
+            for (int start = 0; start < bytes; start += Page)
+            {
+                if (total < bytes || !IsIntact(pages.Slice(start, Page), offset - skipped + start))
+                {
+                    throw new BrokerStoreException($"{_path}: this copy of the state store is corrupt") { IsCorrupt = true };
+                }
+            }
+
+            pages.Slice(skipped, count).CopyTo(buffer);
+            return count;
         }
         catch (IOException exception)
         {
@@ -314,6 +333,10 @@ internal sealed class SqliteBrokerSnapshot : ISqliteSnapshot
         _file.Dispose();
         _files.DeleteSnapshot(_path);
     }
+
+    private bool IsIntact(ReadOnlySpan<byte> page, long position) =>
+        PageChecksum.Matches(page, position)
+        || ((_hasFreePages || position == PageChecksum.LockPagePosition) && !page.ContainsAnyExcept((byte)0));
 }
 
 /// <summary>Tells one start of the machine from the next.</summary>

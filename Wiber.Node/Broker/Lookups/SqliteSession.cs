@@ -61,6 +61,8 @@ internal sealed class SqliteSession : IDisposable
             }
 
             _connection.Execute("PRAGMA journal_mode = WAL; PRAGMA wal_autocheckpoint = 0");
+            bool hasWal = WalBase.HasWal(path);
+            Verifier = new StateVerifier(_connection);
             if (_connection.ExecuteScalar("SELECT count(*) FROM sqlite_master") is 0L)
             {
                 SqliteSchema.Create(_connection, identity.Cluster, identity.Node);
@@ -75,6 +77,11 @@ internal sealed class SqliteSession : IDisposable
                 update.Bind(BootIdentity.Read()).Run();
             }
 
+            if (!hasWal && !isNew)
+            {
+                WalBase.Record(_connection);
+            }
+
             Views = new SqliteViews(_connection, path);
             _writer = new SqliteDeltaWriter(_connection);
             _lookup = new SqliteApplierLookup(Connect(path, SqliteOpenMode.ReadOnly, LookupCacheKiB));
@@ -85,6 +92,7 @@ internal sealed class SqliteSession : IDisposable
             _lookup?.Dispose();
             _writer?.Dispose();
             _connection.Dispose();
+            Verifier?.Dispose();
             throw;
         }
     }
@@ -93,6 +101,8 @@ internal sealed class SqliteSession : IDisposable
     public bool IsWalFull { get; private set; }
 
     public SqliteViews Views { get; }
+
+    public StateVerifier Verifier { get; }
 
     /// <summary>The size of the database without its free pages.</summary>
     public long UsedBytes => (_connection.ReadPragma("page_count") * _connection.ReadPragma("page_size")) - FreeBytes;
@@ -112,7 +122,12 @@ internal sealed class SqliteSession : IDisposable
         try
         {
             connection.Open();
-            if (new FileInfo(path) is { Exists: true, Length: 0 })
+            if (vfs is not null)
+            {
+                StateVerifier.Attach(connection);
+            }
+
+            if (mode != SqliteOpenMode.ReadOnly && new FileInfo(path) is { Exists: true, Length: 0 })
             {
                 ChecksumVfs.Reserve(connection);
             }
@@ -159,6 +174,7 @@ internal sealed class SqliteSession : IDisposable
         if (new FileInfo(_path + "-wal") is { Exists: true } wal && wal.Length > bytesMax
             && (tightFreeBytes is null || CheckpointGrowthBytes() <= tightFreeBytes))
         {
+            Verifier.CheckFiles();
             Views.Preserve();
             _lookup.Refresh();
             bool isComplete = _connection.ReadAll("PRAGMA wal_checkpoint(PASSIVE)", row => row.GetInt64(1) == row.GetInt64(2))[0];
@@ -166,6 +182,10 @@ internal sealed class SqliteSession : IDisposable
 
             // A lookup that begins after a complete checkpoint does not use the log, so it does not prevent the restart.
             _lookup.Refresh();
+            if (isComplete)
+            {
+                WalBase.Record(_connection);
+            }
         }
     }
 
@@ -183,9 +203,13 @@ internal sealed class SqliteSession : IDisposable
             _connection.Execute("PRAGMA temp_store = MEMORY; PRAGMA auto_vacuum = INCREMENTAL; VACUUM; PRAGMA temp_store = DEFAULT");
         }
 
+        Verifier.CheckFiles();
         Views.Preserve();
         _lookup.Refresh();
-        _connection.Execute("PRAGMA wal_checkpoint(TRUNCATE)");
+        if (_connection.ExecuteScalar("PRAGMA wal_checkpoint(TRUNCATE)") is 0L)
+        {
+            WalBase.Record(_connection);
+        }
     }
 
     /// <inheritdoc cref="SqliteDeltaWriter.Write"/>
@@ -226,10 +250,12 @@ internal sealed class SqliteSession : IDisposable
         _blocks.Dispose();
         _lookup.Dispose();
         _writer.Dispose();
+        using (Verifier)
         using (_connection)
         {
             try
             {
+                Verifier.CheckFiles();
                 _connection.Execute("UPDATE meta SET clean = 1");
             }
             catch (SqliteException exception) when (exception.SqliteErrorCode is raw.SQLITE_FULL or raw.SQLITE_CORRUPT)
@@ -249,6 +275,7 @@ internal sealed class SqliteSession : IDisposable
         _blocks.Dispose();
         _lookup.Dispose();
         _writer.Dispose();
+        using (Verifier)
         using (_connection)
         {
             Invariant.Require(_connection.ExecuteScalar("PRAGMA journal_mode = DELETE") is "delete");

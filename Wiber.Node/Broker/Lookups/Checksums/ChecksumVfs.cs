@@ -8,7 +8,8 @@ namespace Wiber.Node.Broker.Lookups.Checksums;
 
 /// <summary>
 /// An SQLite VFS that writes a <see cref="PageChecksum"/> with each page of a database file, and returns SQLITE_CORRUPT for a page
-/// that does not match. It wraps the default VFS. The packaged library does not include SQLite's own checksum extension.
+/// that does not match it or the <see cref="KnownPages"/>. It wraps the default VFS.
+/// The packaged library does not include SQLite's own checksum extension.
 /// </summary>
 /// <remarks>The structures are those of https://www.sqlite.org/c3ref/vfs.html and io_methods.html, in version 3.</remarks>
 internal static unsafe partial class ChecksumVfs
@@ -16,12 +17,19 @@ internal static unsafe partial class ChecksumVfs
     public const string Name = "wiber";
 
     private const string Library = "e_sqlite3";
+    private const int FileControl = 7;
+    private const int HasMovedControl = 20;
+    private const int JournalControl = 28;
     private const int ReserveBytesControl = 38;
     private const int SubpageReadCapability = 0x8000;
+
+    /// <summary>SQLITE_IOERR_CORRUPTFS, which SQLite returns for EIO.</summary>
+    private const int UnreadableSector = raw.SQLITE_IOERR | (33 << 8);
 
     // Counted in pointers from the start of sqlite3_io_methods.
     private const int ReadSlot = 2;
     private const int WriteSlot = 3;
+    private const int TruncateSlot = 4;
     private const int CapabilitiesSlot = 12;
 
     private static Vfs* s_default;
@@ -46,21 +54,55 @@ internal static unsafe partial class ChecksumVfs
         SqliteException.ThrowExceptionForRC(ControlFile(connection.Handle!, null, ReserveBytesControl, &bytes), connection.Handle);
     }
 
+    public static bool HasChecksums(SqliteConnection connection) => (*FindFile(connection, FileControl))->HasChecksums;
+
+    public static void Attach(SqliteConnection connection, int verifier) => (*FindFile(connection, FileControl))->Verifier = verifier;
+
+    /// <summary>Whether the path no longer names the open file. Always false on Windows, which prevents that.</summary>
+    public static bool HasMoved(SqliteConnection connection)
+    {
+        int hasMoved = 0;
+        return ControlFile(connection.Handle!, null, HasMovedControl, &hasMoved) == raw.SQLITE_OK && hasMoved != 0;
+    }
+
+    /// <summary>Reads a page with SQLite's own descriptor, because closing another one would drop the process's POSIX locks.</summary>
+    public static bool Verify(SqliteConnection connection, bool isWal, long position, bool mayBeBlank)
+    {
+        FileState** file = FindFile(connection, isWal ? JournalControl : FileControl);
+        byte* buffer = stackalloc byte[PageChecksum.PageBytes];
+        var page = new ReadOnlySpan<byte>(buffer, PageChecksum.PageBytes);
+        int result = Transfer(ReadSlot, file, buffer, page.Length, position);
+        return result == raw.SQLITE_OK
+            ? (mayBeBlank && !page.ContainsAnyExcept((byte)0)) || IsIntact(*file, page, position, isShort: false)
+            : result is not (raw.SQLITE_IOERR_SHORT_READ or UnreadableSector);
+    }
+
+    private static FileState** FindFile(SqliteConnection connection, int control)
+    {
+        FileState** file = null;
+        SqliteException.ThrowExceptionForRC(ControlFile(connection.Handle!, null, control, &file), connection.Handle);
+        return file;
+    }
+
     [UnmanagedCallersOnly]
     private static int Open(Vfs* _, byte* name, FileState** file, int flags, int* actualFlags)
     {
         int result = s_default->Open(s_default, name, file, flags, actualFlags);
-        if (result == raw.SQLITE_OK && (flags & raw.SQLITE_OPEN_MAIN_DB) != 0)
+        if (result == raw.SQLITE_OK && (flags & (raw.SQLITE_OPEN_MAIN_DB | raw.SQLITE_OPEN_WAL)) != 0)
         {
             var state = (FileState*)((byte*)file + s_default->FileBytes);
             state->DefaultMethods = (void**)*file;
             state->Methods = (*file)->Methods;
             state->Methods[ReadSlot] = (nint)(delegate* unmanaged<FileState**, byte*, int, long, int>)&Read;
             state->Methods[WriteSlot] = (nint)(delegate* unmanaged<FileState**, byte*, int, long, int>)&Write;
+            state->Methods[TruncateSlot] = (nint)(delegate* unmanaged<FileState**, long, int>)&Truncate;
             state->Methods[CapabilitiesSlot] = (nint)(delegate* unmanaged<FileState**, int>)&GetCapabilities;
+            state->IsWal = (flags & raw.SQLITE_OPEN_WAL) != 0;
+            state->Database = state->IsWal ? *FindDatabase(name) : state;
+            state->Verifier = 0;
 
-            // A new file gets its header last.
-            state->HasChecksums = true;
+            // A new database gets its header last.
+            state->HasChecksums = !state->IsWal;
             *file = state;
         }
 
@@ -78,19 +120,37 @@ internal static unsafe partial class ChecksumVfs
             (*file)->HasChecksums = PageChecksum.IsEnabledIn(bytes);
         }
 
-        // SQLite can read a new page that is past the end of the file, and expects zeros.
-        bool isPage = count > PageChecksum.FileHeaderBytes
-            && (result == raw.SQLITE_OK || (result == raw.SQLITE_IOERR_SHORT_READ && bytes.ContainsAnyExcept((byte)0)));
-        return isPage && (*file)->HasChecksums && !PageChecksum.Matches(bytes, position) ? raw.SQLITE_CORRUPT : result;
+        bool isPage = count > PageChecksum.FileHeaderBytes && result is raw.SQLITE_OK or raw.SQLITE_IOERR_SHORT_READ;
+        if (result == UnreadableSector || (isPage && !IsIntact(*file, bytes, position, isShort: result != raw.SQLITE_OK)))
+        {
+            StateVerifier.Find((*file)->Database->Verifier)?.ReportCorruption();
+            return raw.SQLITE_CORRUPT;
+        }
+
+        return result;
+    }
+
+    private static bool IsIntact(FileState* file, ReadOnlySpan<byte> page, long position, bool isShort)
+    {
+        KnownPages? known = FindKnown(file);
+        int? index = page.Length == PageChecksum.PageBytes ? known?.IndexOf(position) : null;
+        if (isShort)
+        {
+            // SQLite can read a new page that is past the end of the file, and expects zeros.
+            return (index is null || !known!.IsDefined(index.Value)) && !(file->HasChecksums && page.ContainsAnyExcept((byte)0));
+        }
+
+        return (!file->HasChecksums || PageChecksum.Matches(page, position))
+            && (index is null || known!.Matches(index.Value, ChecksumOf(file, page, position)));
     }
 
     [UnmanagedCallersOnly]
     private static int Write(FileState** file, byte* buffer, int count, long position)
     {
+        var page = new Span<byte>(buffer, count);
         if ((*file)->HasChecksums)
         {
             // Without reserved space, the checksum would overwrite data.
-            var page = new Span<byte>(buffer, count);
             if (count != PageChecksum.PageBytes || (position == 0 && !PageChecksum.IsEnabledIn(page)))
             {
                 return raw.SQLITE_IOERR_WRITE;
@@ -99,8 +159,30 @@ internal static unsafe partial class ChecksumVfs
             PageChecksum.Write(page, position);
         }
 
-        return Transfer(WriteSlot, file, buffer, count, position);
+        int result = Transfer(WriteSlot, file, buffer, count, position);
+        if (FindKnown(*file) is { } known && known.IndexOf(position) is { } index)
+        {
+            known.Record(index, result == raw.SQLITE_OK && count == PageChecksum.PageBytes ? ChecksumOf(*file, page, position) : null);
+        }
+
+        return result;
     }
+
+    [UnmanagedCallersOnly]
+    private static int Truncate(FileState** file, long bytes)
+    {
+        FindKnown(*file)?.Truncate(bytes);
+        return ((delegate* unmanaged<FileState**, long, int>)(*file)->DefaultMethods[TruncateSlot])(file, bytes);
+    }
+
+    private static KnownPages? FindKnown(FileState* file)
+    {
+        StateVerifier? verifier = StateVerifier.Find(file->Database->Verifier);
+        return file->IsWal ? verifier?.Frames : verifier?.Pages;
+    }
+
+    private static uint ChecksumOf(FileState* file, ReadOnlySpan<byte> page, long position) =>
+        file->HasChecksums ? PageChecksum.Read(page) : PageChecksum.Compute(page, position);
 
     /// <summary>SQLite would otherwise read large values without the ends of their pages.</summary>
     [UnmanagedCallersOnly]
@@ -117,7 +199,10 @@ internal static unsafe partial class ChecksumVfs
     private static partial int RegisterVfs(Vfs* vfs, int isDefault);
 
     [LibraryImport(Library, EntryPoint = "sqlite3_file_control")]
-    private static partial int ControlFile(SafeHandle database, byte* schema, int operation, int* argument);
+    private static partial int ControlFile(SafeHandle database, byte* schema, int operation, void* argument);
+
+    [LibraryImport(Library, EntryPoint = "sqlite3_database_file_object")]
+    private static partial FileState** FindDatabase(byte* walName);
 
     [StructLayout(LayoutKind.Sequential)]
     private struct Vfs
@@ -140,6 +225,9 @@ internal static unsafe partial class ChecksumVfs
     {
         public FileMethods Methods;
         public void** DefaultMethods;
+        public FileState* Database;
+        public int Verifier;
+        public bool IsWal;
         public bool HasChecksums;
     }
 

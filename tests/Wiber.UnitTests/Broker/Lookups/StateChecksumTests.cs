@@ -76,6 +76,74 @@ public sealed class StateChecksumTests : IDisposable
         AssertState();
     }
 
+    [UnixFact]
+    public void The_scrub_finds_any_change_to_the_files_of_an_open_store()
+    {
+        byte[] older = File.ReadAllBytes(FilePath);
+        Action[] changes =
+        [
+            FlipTopicName,
+            () => Flip("added"u8, FilePath + "-wal"),
+            () => File.Delete(FilePath),
+            () => File.Delete(FilePath + "-wal"),
+            () => File.WriteAllBytes(FilePath + "-wal", []),
+            () => File.WriteAllBytes(FilePath, older),
+        ];
+        Assert.All(changes, change =>
+        {
+            AddTopic().Dispose();
+            using SqliteBrokerStore store = AddTopic();
+            store.Scrub(int.MaxValue);
+
+            change();
+
+            Assert.True(Assert.Throws<BrokerStoreException>(() => store.Scrub(int.MaxValue)).IsCorrupt);
+        });
+    }
+
+    [UnixFact]
+    public void A_corrupt_page_of_the_write_ahead_log_does_not_get_a_valid_checksum_on_closing()
+    {
+        using (AddTopic())
+        {
+            Flip("added"u8, FilePath + "-wal");
+        }
+
+        Assert.False(File.Exists(FilePath));
+    }
+
+    [UnixFact]
+    public void A_write_ahead_log_is_replayed_only_over_the_file_that_it_continues()
+    {
+        List<(byte[] File, byte[] Wal)> crashes = [];
+        for (int run = 0; run < 3; run++)
+        {
+            using SqliteBrokerStore store = AddTopic();
+            crashes.Add((File.ReadAllBytes(FilePath), File.ReadAllBytes(FilePath + "-wal")));
+        }
+
+        bool IsKept(int file, int wal)
+        {
+            File.WriteAllBytes(FilePath, crashes[file].File);
+            File.WriteAllBytes(FilePath + "-wal", crashes[wal].Wal);
+            using SqliteBrokerStore store = Open();
+            return store.Load().Applied != LogHash.Start;
+        }
+
+        Assert.Equal((true, true, false, false), (IsKept(1, 1), IsKept(2, 1), IsKept(0, 1), IsKept(2, 0)));
+    }
+
+    [Fact]
+    public void A_copy_that_becomes_corrupt_is_not_sent()
+    {
+        using SqliteBrokerStore store = Open();
+        using IBrokerSnapshot snapshot = store.CreateSnapshot();
+
+        Flip("orders"u8, Directory.GetFiles(Path.Combine(_folder.FullName, "snapshot")).Single());
+
+        Assert.Throws<BrokerStoreException>(() => snapshot.Read(1, new byte[snapshot.Length]));
+    }
+
     [Fact]
     public void A_value_that_spans_pages_is_verified()
     {
@@ -154,6 +222,21 @@ public sealed class StateChecksumTests : IDisposable
     private SqliteBrokerStore Open() =>
         SqliteBrokerStore.Open(FilePath, new BrokerStoreIdentity("wiber", "n1"), _log.LastIndex, NullLogger.Instance);
 
+    /// <summary>Returns the open store, with the topic in its write-ahead log.</summary>
+    private SqliteBrokerStore AddTopic()
+    {
+        SqliteBrokerStore store = Open();
+        MessageBroker broker = TestBroker.Open(store, _log);
+        if (broker.AppliedIndex < _log.LastIndex)
+        {
+            broker.ApplyAll(_log);
+        }
+
+        broker.CreateTopics(_log, $"added{_log.Count}");
+        broker.Checkpoint(store);
+        return store;
+    }
+
     private void AssertState()
     {
         using SqliteBrokerStore store = Open();
@@ -174,9 +257,9 @@ public sealed class StateChecksumTests : IDisposable
 
     private void FlipTopicName() => Flip("orders"u8);
 
-    private void Flip(ReadOnlySpan<byte> text)
+    private void Flip(ReadOnlySpan<byte> text, string? path = null)
     {
-        using FileStream file = File.Open(FilePath, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite);
+        using FileStream file = File.Open(path ?? FilePath, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite);
         byte[] content = new byte[file.Length];
         file.ReadExactly(content);
         file.Position = content.AsSpan().IndexOf(text);
