@@ -273,7 +273,7 @@ internal sealed class NodeHost : INodeLifetime
         }
     }
 
-    /// <summary>Older segments are verified after startup, so corruption can also end a node that is up.</summary>
+    /// <summary>Corruption can end a node at startup, or when it is up.</summary>
     private async Task<int> ServeOrRebuildAsync(NodePidFile self, ILoggerFactory loggers, ILogger logger)
     {
         int exitCode = ExitCode.Failed;
@@ -281,9 +281,21 @@ internal sealed class NodeHost : INodeLifetime
         {
             exitCode = await ServeAsync(self, loggers, logger);
         }
-        catch (Exception exception) when (!_isStopRequested && Rebuild.CanRepair(_cluster, exception))
+        catch (Exception exception) when (!_isStopRequested && Rebuild.IsNeededAfter(exception))
         {
             _corruption = exception;
+        }
+        catch (BrokerStoreException exception) when (exception.IsCorrupt)
+        {
+            RestartToRebuildState(exception);
+            exitCode = ExitCode.Done;
+
+            // A disk that corrupts every new store must not cause a busy loop.
+            await Task.Delay(RoomInterval, _stop);
+        }
+        catch (Exception exception) when (_corruption is not null && ExitCode.Of(exception) is not null)
+        {
+            logger.LogWarning("[{Node}] cannot close the corrupt files: {Reason}", _node.Id, exception.Message);
         }
 
         if (_corruption is null || _isStopRequested)
@@ -382,12 +394,11 @@ internal sealed class NodeHost : INodeLifetime
 
         if (failure is BrokerStoreException { IsCorrupt: true })
         {
-            logger.LogError("[{Node}] restarting to rebuild its state: {Reason}", _node.Id, failure.Message);
-            _isRestartRequested = true;
+            RestartToRebuildState(failure);
             failure = null;
         }
 
-        _corruption = Rebuild.CanRepair(_cluster, failure) ? failure : null;
+        _corruption = Rebuild.IsNeededAfter(failure) ? failure : null;
         if (!Restarts && _corruption is null)
         {
             // After this notice, systemd kills a process that does not exit.
@@ -406,6 +417,12 @@ internal sealed class NodeHost : INodeLifetime
         await _stopping.CancelAsync();
         await StopServerAsync(server);
         return failure is null ? ExitCode.Done : ExitCode.Failed;
+    }
+
+    private void RestartToRebuildState(Exception corruption)
+    {
+        _logger.LogError("[{Node}] restarting to rebuild its state: {Reason}", _node.Id, corruption.Message);
+        _isRestartRequested = true;
     }
 
     /// <summary>Clients on this machine know by it that the address is this node's, and need not ask.</summary>

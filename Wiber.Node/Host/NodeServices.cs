@@ -69,6 +69,7 @@ internal sealed class NodeServices : IAsyncDisposable
         SpaceLedger space,
         LogStore log,
         ArchiveStore archive,
+        SqliteBrokerStore store,
         NodeSecurity security,
         IClockSource clockSource,
         long rebuildAllowedAtMs,
@@ -87,11 +88,7 @@ internal sealed class NodeServices : IAsyncDisposable
         _roles = new RoleLog(addresses, self, _logger);
         var room = new DiskRoom(_roles);
         var identity = new BrokerStoreIdentity(cluster.Name, node.Id);
-        _brokerStore = SqliteBrokerStore.Open(
-            Path.Combine(node.DataDirectory, StorageLayout.Broker),
-            identity,
-            log.LastIndex,
-            _logger);
+        _brokerStore = store;
         _brokerStore.Space = space;
         _brokerStore.OnCorruption = onFatal;
         var reader = new StoreLogReader(log, archive);
@@ -252,6 +249,12 @@ internal sealed class NodeServices : IAsyncDisposable
         _jobs.Add(retention.CreateJobs());
         _jobs.AddOnDedicatedThread(_archiving, _archiving.Signal);
         _jobs.AddOnDedicatedThread(new StateShrinkJob(_brokerStore), new JobSignal());
+        var scrub = new ScrubJob(disk, log, archive, store.Scrub, _logger)
+        {
+            IsNeeded = () => Loop.Status.Membership.Voters is { Count: > 1 } voters
+                && voters.Count(voter => voter != self && Peers.IsConnected(voter)) <= voters.Count / 2,
+        };
+        _jobs.AddOnDedicatedThread(scrub, new JobSignal());
         _jobs.Add([Context.Usage]);
         _jobs.Add([new GroupSessionWatch(groupSessions, () => Loop.Status, _logger)]);
         _jobs.Add([transactions]);
@@ -295,16 +298,24 @@ internal sealed class NodeServices : IAsyncDisposable
         };
         LogStore log = LogStore.Open(disk, Recovery.LogOptionsOf(cluster, node, RandomNumber.Next()) with { Space = space });
         ArchiveStore? archive = null;
+        SqliteBrokerStore? store = null;
         try
         {
-            archive = ArchiveStore.Open(disk, space);
+            archive = ArchiveStore.Open(disk, space, onlyCopyThrough: cluster.Nodes.Count == 1 ? log.PreviousIndex : null);
+            store = SqliteBrokerStore.Open(
+                Path.Combine(node.DataDirectory, StorageLayout.Broker),
+                new BrokerStoreIdentity(cluster.Name, node.Id),
+                log.LastIndex,
+                loggers.CreateLogger(node.Id));
             return new NodeServices(
-                cluster, node, settings, disk, space, log, archive, security, clockSource, rebuildAllowedAtMs, loggers, onFatal, stopping);
+                cluster, node, settings, disk, space, log, archive, store, security, clockSource, rebuildAllowedAtMs,
+                loggers, onFatal, stopping);
         }
         catch
         {
             archive?.Dispose();
             log.Dispose();
+            store?.Dispose();
             throw;
         }
     }

@@ -24,6 +24,13 @@ internal static class CorruptFolder
             Directory.Delete(Path.Combine(disk.Root, Name), recursive: true);
         }
 
+        if (!disk.Exists(StorageLayout.Identity))
+        {
+            // An invalid identity keeps a half-moved folder from passing for a new one.
+            disk.Create(StorageLayout.Identity, 1).Dispose();
+            disk.SyncFolder("");
+        }
+
         Move(disk, "", name => name == StorageLayout.Vote);
         foreach (string folder in Folders.Where(folder => Directory.Exists(Path.Combine(disk.Root, folder))))
         {

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Buffers.Binary;
 using System.Text;
 using System.Text.Unicode;
@@ -16,8 +17,8 @@ internal sealed class DoubleSlotFile : IDisposable
     public const int SectorBytesMax = 4096;
 
     private readonly SlotFormat _format;
-    private readonly IDiskFile _file;
     private readonly byte[] _buffer;
+    private IDiskFile _file;
     private Slot _newest;
 
     private DoubleSlotFile(SlotFormat format, IDiskFile file, Slot newest)
@@ -50,10 +51,7 @@ internal sealed class DoubleSlotFile : IDisposable
                 throw StorageException.Corrupt($"{name}: the file is missing, and the node cannot start: {need}");
             }
 
-            byte[] content = new byte[Distance(format) + format.Bytes];
-            format.Write(content, new Slot(0, first));
-            format.Write(content.AsSpan(Distance(format)), new Slot(0, first));
-            SmallFile.Create(disk, path, content);
+            SmallFile.Create(disk, path, Encode(format, new Slot(0, first), new byte[2 * Distance(format)]));
         }
 
         IDiskFile file = disk.Open(path);
@@ -76,7 +74,39 @@ internal sealed class DoubleSlotFile : IDisposable
         WriteSlot(1);
     }
 
+    /// <summary>Whether the file at the path has the saved state. During a save, the result can be a wrong false.</summary>
+    public bool IsIntact(IDisk disk, string path)
+    {
+        using IMemoryOwner<byte> rented = MemoryPool<byte>.Shared.Rent(2 * Distance(_format));
+        return SmallFile.Matches(disk, path, Encode(_format, _newest, rented.Memory).Span);
+    }
+
+    /// <summary>Writes the file again. An existing one is overwritten, because Windows cannot replace an open file.</summary>
+    public void Repair(IDisk disk, string path)
+    {
+        Memory<byte> content = Encode(_format, _newest, new byte[2 * Distance(_format)]);
+        if (!disk.Exists(path))
+        {
+            SmallFile.Create(disk, path, content);
+        }
+
+        IDiskFile file = disk.Open(path);
+        _file.Dispose();
+        _file = file;
+        file.Write([content], 0);
+        file.Shrink(content.Length);
+        file.Sync();
+    }
+
     public void Dispose() => _file.Dispose();
+
+    private static Memory<byte> Encode(SlotFormat format, Slot slot, Memory<byte> buffer)
+    {
+        buffer.Span[format.Bytes..Distance(format)].Clear();
+        format.Write(buffer.Span, slot);
+        buffer[..format.Bytes].CopyTo(buffer[Distance(format)..]);
+        return buffer[..(Distance(format) + format.Bytes)];
+    }
 
     private static DoubleSlotFile Read(string name, IDiskFile file, SlotFormat format)
     {
@@ -136,13 +166,13 @@ internal sealed class VoteFile : IDisposable
 
     private static readonly SlotFormat Format = new("WBRVOTE1", SlotBytes);
 
-    private readonly DoubleSlotFile _slots;
-
     private VoteFile(DoubleSlotFile slots, HardState state)
     {
-        _slots = slots;
+        Slots = slots;
         State = state;
     }
+
+    public DoubleSlotFile Slots { get; }
 
     public HardState State { get; private set; }
 
@@ -170,12 +200,12 @@ internal sealed class VoteFile : IDisposable
     {
         if (state != State)
         {
-            _slots.Save(Encode(state));
+            Slots.Save(Encode(state));
             State = state;
         }
     }
 
-    public void Dispose() => _slots.Dispose();
+    public void Dispose() => Slots.Dispose();
 
     private static byte[] Encode(HardState state)
     {
@@ -221,14 +251,15 @@ internal sealed class MembersFile : IDisposable
 
     private static readonly SlotFormat Format = new("WBRMEMB1", SlotBytes);
 
-    private readonly DoubleSlotFile _slots;
     private List<PlacedMembership> _saved;
 
     private MembersFile(DoubleSlotFile slots, List<PlacedMembership> saved)
     {
-        _slots = slots;
+        Slots = slots;
         _saved = saved;
     }
+
+    public DoubleSlotFile Slots { get; }
 
     public bool IsEmpty => _saved.Count == 0;
 
@@ -274,11 +305,11 @@ internal sealed class MembersFile : IDisposable
         }
 
         List<PlacedMembership> saved = current is { } kept ? [kept, next] : [next];
-        _slots.Save(Encode(saved));
+        Slots.Save(Encode(saved));
         _saved = saved;
     }
 
-    public void Dispose() => _slots.Dispose();
+    public void Dispose() => Slots.Dispose();
 
     private static byte[] Encode(List<PlacedMembership> saved)
     {

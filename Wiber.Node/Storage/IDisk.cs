@@ -125,8 +125,8 @@ internal class StorageException : Exception
     {
     }
 
-    /// <summary>Whether the log, the vote or the membership is corrupt or missing, which only the other nodes can repair.</summary>
+    /// <summary>Whether a file is corrupt or missing that only the other nodes can repair.</summary>
     public bool IsCorruption { get; private init; }
 
-    public static StorageException Corrupt(string message) => new(message) { IsCorruption = true };
+    public static StorageException Corrupt(string message, Exception? inner = null) => new(message, inner!) { IsCorruption = true };
 }

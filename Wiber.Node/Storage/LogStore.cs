@@ -7,7 +7,7 @@ namespace Wiber.Node.Storage;
 /// A node's durable state: hard state, log, who belongs to the group, and a snapshot that is being received. One thread at a time
 /// writes; any thread reads, and sees only what is on the disk. The layout and the recovery rules are in docs/internals/storage-format.md.
 /// </summary>
-internal sealed class LogStore : IDisposable
+internal sealed partial class LogStore : IDisposable
 {
     /// <summary>Where somebody has read, more is likely to be read for so long.</summary>
     private const int ReadersStayMs = 60_000;
@@ -351,7 +351,7 @@ internal sealed class LogStore : IDisposable
     {
         if (isNew && (!_files.AreEmpty || _log.Last != LogLink.Start))
         {
-            throw new StorageException(
+            throw StorageException.Corrupt(
                 $"{_disk.Root}/{StorageLayout.Identity}: the file is missing, but the folder contains a vote, "
                 + "a log or a snapshot of an unknown node; restore the file, or start the node with an empty data folder");
         }
@@ -362,6 +362,15 @@ internal sealed class LogStore : IDisposable
                 $"{_log.View.Active.Segment.FullName}: corrupt: "
                 + "committed entries are missing: "
                 + $"the log ends with entry {_log.Last.Index}, but entry {_options.KnownCommitted} was committed; "
+                + "to rebuild this node from healthy peers, move its data folder away and start it again");
+        }
+
+        LogIndex membership = _log.View.Oldest.Segment.Header.MembershipIndex;
+        if (_memberships.At(PreviousIndex).Index < membership)
+        {
+            throw StorageException.Corrupt(
+                $"{_disk.Root}/{StorageLayout.Members}: corrupt: it lacks the membership of entry {membership}, "
+                + "so it is an older copy or a log segment is missing; "
                 + "to rebuild this node from healthy peers, move its data folder away and start it again");
         }
 

@@ -15,7 +15,8 @@ namespace Wiber.Node.Storage;
 /// group=1
 /// disk=90c1f2d83b5a6e47
 /// </code>
-/// It is written last when a folder is set up: where it is, the other files must be.
+/// It is written last when a folder is set up: where it is, the other files must be. The checksum of a later version must cover the
+/// version number, or this build takes that number for a flipped bit.
 /// </summary>
 /// <param name="ClusterName">The cluster.</param>
 /// <param name="NodeName">The node.</param>
@@ -63,19 +64,19 @@ internal sealed record NodeIdentity(string ClusterName, string NodeName, uint Gr
         string[] head = lines[0].Split(' ');
         if (head.Length != 3 || head[0] != Magic || !uint.TryParse(head[1], CultureInfo.InvariantCulture, out uint version))
         {
-            throw new StorageException($"{file}: corrupt: it does not begin with \"{Magic}\" and a format version; "
+            throw StorageException.Corrupt($"{file}: corrupt: it does not begin with \"{Magic}\" and a format version; "
                 + "to rebuild this node from healthy peers, move its data folder away and start it again");
         }
 
-        StorageLayout.CheckVersion(file, version);
+        bool hasChecksum = lines.Length == LineCount && Checksum(text[(lines[0].Length + 1)..]) == head[2];
+        StorageLayout.CheckVersion(file, version, hasChecksum);
 
-        if (lines.Length != LineCount
-            || Checksum(text[(lines[0].Length + 1)..]) != head[2]
+        if (!hasChecksum
             || !uint.TryParse(Value(lines[3], "group="), CultureInfo.InvariantCulture, out uint group)
             || !ulong.TryParse(
                 Value(lines[4], "disk="), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong number))
         {
-            throw new StorageException($"{file}: corrupt: checksum mismatch; "
+            throw StorageException.Corrupt($"{file}: corrupt: checksum mismatch; "
                 + "to rebuild this node from healthy peers, move its data folder away and start it again");
         }
 
@@ -132,22 +133,19 @@ internal static class RestoredMark
         if (words is not [Magic, var versionText, ..]
             || !uint.TryParse(versionText, NumberStyles.None, CultureInfo.InvariantCulture, out uint version))
         {
-            throw new StorageException($"{file}: corrupt: it does not begin with \"{Magic}\" and a format version; "
+            throw StorageException.Corrupt($"{file}: corrupt: it does not begin with \"{Magic}\" and a format version; "
                 + "to rebuild this node from healthy peers, move its data folder away and start it again");
         }
 
-        if (version != FormatVersion)
-        {
-            throw new StorageException($"{file}: format version {version} is not supported (supported: version {FormatVersion}); "
-                + "start the node with the version of Wiber that wrote the file, or a newer one");
-        }
-
-        return words is [_, _, var index, _]
-            && ulong.TryParse(index, NumberStyles.None, CultureInfo.InvariantCulture, out ulong value)
-            && text == Line(new LogIndex(value))
-                ? new LogIndex(value)
-                : throw new StorageException($"{file}: corrupt: checksum mismatch; "
-                    + "to rebuild this node from healthy peers, move its data folder away and start it again");
+        ulong value = 0;
+        bool hasChecksum = words is [_, _, var index, var checksum]
+            && ulong.TryParse(index, NumberStyles.None, CultureInfo.InvariantCulture, out value)
+            && Line(new LogIndex(value)).EndsWith($" {index} {checksum}", StringComparison.Ordinal);
+        StorageLayout.CheckVersion(file, version, hasChecksum, FormatVersion);
+        return hasChecksum
+            ? new LogIndex(value)
+            : throw StorageException.Corrupt($"{file}: corrupt: checksum mismatch; "
+                + "to rebuild this node from healthy peers, move its data folder away and start it again");
     }
 
     public static void Create(IDisk disk, LogIndex last) =>

@@ -98,7 +98,7 @@ internal sealed class PhysicalDisk : IDisk
         }
         catch (IOException e)
         {
-            throw new StorageException(e.Message, e);
+            throw Directory.Exists(folder) ? new StorageException(e.Message, e) : PhysicalErrors.Missing(folder, e);
         }
     }
 
@@ -232,7 +232,9 @@ internal sealed class PhysicalDiskFile : IDiskFile
         }
         catch (IOException e)
         {
-            throw PhysicalErrors.Of(_path, e);
+            throw PhysicalErrors.IsMediumError(e)
+                ? StorageException.Corrupt($"{_path}: cannot read byte {position}: {e.Message}", e)
+                : PhysicalErrors.OfAccess(_path, e);
         }
     }
 
@@ -309,6 +311,14 @@ internal static class PhysicalErrors
         ? [0x80070004, 0x80070020, 0x80070021, 0x800704C8]
         : [OperatingSystem.IsLinux() ? 11u : 35u, 16, 21, 23, 24];
 
+    /// <summary>On Windows: a CRC error, a missing sector, a device error and a corrupt file. Elsewhere: EIO, EBADMSG and EUCLEAN.</summary>
+    private static readonly uint[] MediumErrors = OperatingSystem.IsWindows() ? [0x80070017, 0x8007001B, 0x8007045D, 0x80070570]
+        : OperatingSystem.IsLinux() ? [5, 74, 117]
+        : [5];
+
+    /// <summary>Whether the stored bytes are unreadable, as opposed to a lack of memory or a lost connection.</summary>
+    public static bool IsMediumError(IOException e) => MediumErrors.Contains(unchecked((uint)e.HResult));
+
     /// <summary>Whether an operation was denied and had no effect. After any other error, the device may be failing.</summary>
     public static bool IsAccessError(Exception e) =>
         e is UnauthorizedAccessException || (e is IOException && AccessErrors.Contains(unchecked((uint)e.HResult)));
@@ -335,7 +345,11 @@ internal static class PhysicalErrors
 
     /// <summary>Translates the failure of an operation on a file name, as opposed to a read, write or sync.</summary>
     public static StorageException OfAccess(string path, Exception e) =>
-        IsAccessError(e) ? new FileAccessException($"{path}: {e.Message}", e) : Of(path, e);
+        IsAccessError(e) ? new FileAccessException($"{path}: {e.Message}", e)
+        : e is FileNotFoundException or DirectoryNotFoundException ? Missing(path, e)
+        : Of(path, e);
+
+    public static StorageException Missing(string path, Exception e) => StorageException.Corrupt($"{path} is missing: {e.Message}", e);
 
     public static StorageException Of(string path, Exception e) =>
         DiskErrors.IsFull(e.HResult)

@@ -40,14 +40,14 @@ internal sealed class ReceivedSnapshotStream(string name, IDiskFile file, long t
         _checksumState = Crc32C.Update(_checksumState, buffer[..read]);
         if (read < wanted)
         {
-            throw new StorageException(
+            throw StorageException.Corrupt(
                 $"{name}: corrupt: the file is truncated at byte {ReceivedSnapshotFile.DataOffset + _position}; "
                 + "remove the file, and the leader sends the snapshot again");
         }
 
         if (_position == totalBytes && ~_checksumState != checksum)
         {
-            throw new StorageException(
+            throw StorageException.Corrupt(
                 $"{name}: corrupt: checksum mismatch in the data that starts at byte {ReceivedSnapshotFile.DataOffset}; "
                 + "remove the file, and the leader sends the snapshot again");
         }

@@ -10,6 +10,9 @@ namespace Wiber.Node.Storage;
 internal sealed class Segment : IDisposable
 {
     private readonly string _root;
+
+    /// <summary>Readers may still use these after <see cref="Restore"/>.</summary>
+    private readonly List<IDiskFile> _unlinked = [];
     private readonly Lock _checking = new();
     private volatile Action? _check;
 
@@ -24,7 +27,7 @@ internal sealed class Segment : IDisposable
 
     public SegmentHeader Header { get; }
 
-    public IDiskFile File { get; }
+    public IDiskFile File { get; private set; }
 
     public PositionTable Positions { get; }
 
@@ -157,7 +160,37 @@ internal sealed class Segment : IDisposable
         disk.SyncFolder(StorageLayout.LogFolder);
     }
 
-    public void Dispose() => File.Dispose();
+    /// <summary>Copies the open file back to its path, after another program has deleted or replaced it there.</summary>
+    public void Restore(IDisk disk)
+    {
+        IDiskFile copy = disk.Create(TemporaryPath(Header), Capacity);
+        try
+        {
+            var window = new FileWindow(File);
+            for (long position = 0; window.At(position, 1) is { IsEmpty: false } bytes; position += bytes.Length)
+            {
+                copy.Write([bytes], position);
+            }
+
+            copy.Shrink(Capacity);
+            copy.Sync();
+            Install(disk);
+        }
+        catch
+        {
+            copy.Dispose();
+            throw;
+        }
+
+        _unlinked.Add(File);
+        File = copy;
+    }
+
+    public void Dispose()
+    {
+        File.Dispose();
+        _unlinked.ForEach(file => file.Dispose());
+    }
 
     private static string TemporaryPath(SegmentHeader header) =>
         StorageLayout.SegmentPath(header.Previous.Index.Next) + StorageLayout.TemporarySuffix;
@@ -228,9 +261,12 @@ internal readonly record struct SegmentHeader(
         }
 
         uint version = BinaryPrimitives.ReadUInt32LittleEndian(source[8..]);
-        StorageLayout.CheckVersion(file, version);
+        Span<byte> supported = [.. source[..ChecksumOffset]];
+        BinaryPrimitives.WriteUInt32LittleEndian(supported[8..], StorageLayout.FormatVersion);
+        bool hasChecksum = Crc32C.Compute(supported) == BinaryPrimitives.ReadUInt32LittleEndian(source[ChecksumOffset..]);
+        StorageLayout.CheckVersion(file, version, hasChecksum);
 
-        if (Crc32C.Compute(source[..ChecksumOffset]) != BinaryPrimitives.ReadUInt32LittleEndian(source[ChecksumOffset..]))
+        if (!hasChecksum)
         {
             throw StorageException.Corrupt($"{file}: corrupt: checksum mismatch in the segment header; "
                 + "to rebuild this node from healthy peers, move its data folder away and start it again");

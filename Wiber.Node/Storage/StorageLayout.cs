@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Globalization;
 using Wiber.Node.Raft;
 
@@ -55,13 +56,16 @@ internal static class StorageLayout
         return true;
     }
 
+    /// <summary>If the file has the checksum of the supported version, only its version number is corrupt.</summary>
     /// <exception cref="StorageException">The file is of another version than this build's.</exception>
-    public static void CheckVersion(string file, uint version)
+    public static void CheckVersion(string file, uint version, bool hasSupportedChecksum = false, uint supported = FormatVersion)
     {
-        if (version != FormatVersion)
+        if (version != supported)
         {
-            throw new StorageException($"{file}: format version {version} is not supported (supported: version {FormatVersion}); "
-                + "start the node with the version of Wiber that wrote the file, or a newer one");
+            string problem = $"{file}: format version {version} is not supported (supported: version {supported})";
+            throw hasSupportedChecksum
+                ? StorageException.Corrupt($"{problem}; the number is corrupt, because the checksum is that of version {supported}")
+                : new StorageException($"{problem}; start the node with the version of Wiber that wrote the file, or a newer one");
         }
     }
 
@@ -138,6 +142,22 @@ internal static class SmallFile
         disk.SyncFolder(StorageLayout.FolderOf(path));
     }
 
+    /// <summary>Whether the file exists, can be read, and has this content.</summary>
+    /// <exception cref="FileAccessException">The file is locked.</exception>
+    public static bool Matches(IDisk disk, string path, ReadOnlySpan<byte> content)
+    {
+        try
+        {
+            using IDiskFile file = disk.Open(path);
+            using IMemoryOwner<byte> rented = MemoryPool<byte>.Shared.Rent(content.Length + 1);
+            return content.SequenceEqual(rented.Memory.Span[..file.Read(rented.Memory.Span, 0)]);
+        }
+        catch (StorageException exception) when (exception.IsCorruption)
+        {
+            return false;
+        }
+    }
+
     /// <exception cref="StorageException">It cannot be read, or is far larger than any file of ours.</exception>
     public static byte[] Read(IDisk disk, string path)
     {
@@ -145,7 +165,7 @@ internal static class SmallFile
         long length = file.Length;
         if (length > BytesMax)
         {
-            throw new StorageException(
+            throw StorageException.Corrupt(
                 $"{disk.Root}/{path}: the file is {length} bytes long, which exceeds the limit of {BytesMax} bytes; "
                 + "it is corrupt, or Wiber did not write it");
         }

@@ -3,18 +3,18 @@ using Wiber.Testing;
 
 namespace Wiber.ClusterTests;
 
-/// <summary>A node with a corrupt log or vote rebuilds from the others, but only while they are a majority.</summary>
+/// <summary>A node with a corrupt or missing file rebuilds from the others, but only while they are a majority.</summary>
 public sealed class RebuildTests
 {
     [Fact]
-    public async Task A_node_without_its_vote_keeps_its_files_until_the_others_have_a_leader_and_then_rebuilds()
+    public async Task A_node_without_its_identity_keeps_its_files_until_the_others_have_a_leader_and_then_rebuilds()
     {
         await using TestCluster cluster = await TestCluster.StartAsync(profile: TestProfile.Local);
         await cluster.Client.PublishAsync("t", OutgoingMessage.Text("kept"));
         await cluster.WaitForEqualHashesAsync();
         await Task.WhenAll(cluster.Node("n1").KillAsync(), cluster.Node("n2").KillAsync());
         string folder = cluster.Address("n1").DataDirectory;
-        File.Delete(Path.Combine(folder, "vote"));
+        File.Delete(Path.Combine(folder, "identity"));
 
         Task starting = cluster.Node("n1").StartAsync();
         await TestCluster.WaitUntilAsync(

@@ -76,25 +76,16 @@ internal sealed class StateCheckpoint
         DeleteFile(StorageLayout.Checkpoint);
     }
 
-    /// <summary>Verifies the whole checkpoint; returns whether it was corrupt.</summary>
+    /// <summary>Verifies the whole checkpoint; returns whether it was corrupt, missing or an older copy.</summary>
     public bool DeleteIfCorrupt()
     {
-        if (!_disk.Exists(StorageLayout.Checkpoint))
+        if (_disk.Exists(StorageLayout.Checkpoint) ? IsIntact() : Applied == LogIndex.Zero)
         {
             return false;
         }
 
-        try
-        {
-            using var stream = new DiskFileStream(_disk.Open(StorageLayout.Checkpoint));
-            SnapshotHeader.Read(stream).CopyContent(stream, Stream.Null);
-            return false;
-        }
-        catch (InvalidSnapshotException)
-        {
-            Delete();
-            return true;
-        }
+        Delete();
+        return true;
     }
 
     /// <summary>
@@ -116,6 +107,21 @@ internal sealed class StateCheckpoint
         catch (InvalidSnapshotException)
         {
             Delete();
+            return false;
+        }
+    }
+
+    private bool IsIntact()
+    {
+        try
+        {
+            using var stream = new DiskFileStream(_disk.Open(StorageLayout.Checkpoint));
+            SnapshotHeader header = SnapshotHeader.Read(stream);
+            header.CopyContent(stream, Stream.Null);
+            return header.Applied.Index >= Applied;
+        }
+        catch (Exception exception) when (exception is InvalidSnapshotException or StorageException { IsCorruption: true })
+        {
             return false;
         }
     }

@@ -11,6 +11,8 @@ internal sealed class ArchiveRepair(ArchiverParts parts, RangeRewriter rewriter)
     /// <summary>Unless the cluster's messages have shrunk, files are fetched again at an average of at most 4 MB/s.</summary>
     private const int RefetchBytesPerMs = 4_000;
 
+    private const long ScrubPauseMsMin = 10_000;
+
     private readonly Backoff _catchUpBackoff = new(parts.Options.BackoffMs);
     private readonly Backoff _repairBackoff = new(parts.Options.BackoffMs);
     private readonly Backoff _staleBackoff = new(parts.Options.BackoffMs);
@@ -112,13 +114,14 @@ internal sealed class ArchiveRepair(ArchiverParts parts, RangeRewriter rewriter)
         ArchiveView view = parts.Archive.View;
         if (_unverified.Count == 0 && nowMs >= _scrubAtMs)
         {
-            _scrubAtMs = nowMs + parts.Options.ScrubIntervalMs;
+            long intervalMs = ScrubPauseMsMin + ((view.Bytes + parts.Checkpoint.Bytes) * 1_000 / ScrubJob.BytesPerSecond);
+            _scrubAtMs = nowMs + Math.Min(parts.Options.ScrubIntervalMs, intervalMs);
             view.Files.ToList().ForEach(_unverified.Enqueue);
 
             // Last, so that a locked checkpoint fails only this round.
             if (parts.Checkpoint.DeleteIfCorrupt())
             {
-                parts.Logger.LogWarning("ARCHIVE -> the checkpoint of the state store is corrupt; writing a new one");
+                parts.Logger.LogWarning("ARCHIVE -> the checkpoint of the state store is corrupt or missing; writing a new one");
             }
         }
 

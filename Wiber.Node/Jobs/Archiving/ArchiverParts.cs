@@ -52,7 +52,7 @@ internal sealed record ArchiveOptions
     /// <summary>The bytes that one round verifies in the background.</summary>
     public long ScrubBytes { get; init; } = 4 * 1024 * 1024;
 
-    /// <summary>The time between two verifications of the whole archive.</summary>
+    /// <summary>The longest time between two verifications of the whole archive.</summary>
     public long ScrubIntervalMs { get; init; } = 7L * 24 * 60 * 60 * 1000;
 }
 

@@ -158,6 +158,9 @@ internal sealed class ArchiveFile : IDisposable
         }
     }
 
+    /// <summary>Sets <see cref="Corruption"/>. The open file remains readable, so the repair needs no other node.</summary>
+    public void MarkMissing() => _corruption ??= $"{FullName}: the file is missing";
+
     /// <summary>Reads bytes of the file without checking them, and returns their number.</summary>
     public int Read(Span<byte> buffer, long position) => _file!.Read(buffer, position);
 

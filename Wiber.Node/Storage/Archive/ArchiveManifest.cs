@@ -47,7 +47,7 @@ internal sealed record ArchiveManifest(LogIndex Through, IReadOnlyList<ListedFil
     public static long MeasureBytes(int fileCount) => 2 * (HeaderBytes + ((long)fileCount * FileBytes) + sizeof(uint));
 
     /// <summary>The error for a manifest without which the files cannot be used.</summary>
-    public static StorageException Unusable(IDisk disk, string problem) => new(
+    public static StorageException Unusable(IDisk disk, string problem) => StorageException.Corrupt(
         $"{disk.Root}/{Path} {problem}. If other nodes have the data, move the folder {StorageLayout.ArchiveFolder} away, and "
         + "the node fetches it again; otherwise restore a backup");
 
@@ -153,4 +153,8 @@ internal readonly record struct ListedFile(ulong Id, LogIndex After, LogIndex Th
     public const string Suffix = ".archive";
 
     public string Path => string.Create(CultureInfo.InvariantCulture, $"{StorageLayout.ArchiveFolder}/{Id:D12}{Suffix}");
+
+    /// <summary>The number in a file's name; 0 if it has none.</summary>
+    public static ulong IdOf(string path) =>
+        ulong.TryParse(System.IO.Path.GetFileNameWithoutExtension(path), CultureInfo.InvariantCulture, out ulong id) ? id : 0;
 }

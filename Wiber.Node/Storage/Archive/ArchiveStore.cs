@@ -11,18 +11,19 @@ internal sealed class ArchiveStore : IDisposable
 {
     private readonly IDisk _disk;
     private readonly Lock _gate = new();
+    private readonly Lock _manifestGate = new();
     private readonly List<ArchivePin> _pins = [];
     private readonly List<ArchiveFile> _replaced = [];
     private volatile ArchiveView _view;
     private ulong _lastId;
-    private bool _hasManifest;
+    private ArchiveManifest? _saved;
     private long _writtenBytes;
 
     private ArchiveStore(IDisk disk, ArchiveManifest? manifest, SpaceLedger? space)
     {
         Space = space ?? SpaceLedger.Unlimited;
         _disk = disk;
-        _hasManifest = manifest is not null;
+        _saved = manifest;
         manifest ??= ArchiveManifest.Empty;
         _lastId = manifest.Files.Select(file => file.Id).DefaultIfEmpty().Max();
         _view = new ArchiveView(
@@ -52,8 +53,14 @@ internal sealed class ArchiveStore : IDisposable
     }
 
     /// <summary>Opens the archive of a node's folder, and deletes the files that an interrupted change left behind.</summary>
+    /// <param name="disk">The node's folder.</param>
+    /// <param name="space">Grants the space for writes.</param>
+    /// <param name="onlyCopyThrough">
+    /// The start of the log, if no other node has the data. An archive that is incomplete up to there keeps its unlisted files,
+    /// because the manifest may be an older copy.
+    /// </param>
     /// <exception cref="StorageException">The manifest is corrupt or missing, or the disk failed.</exception>
-    public static ArchiveStore Open(IDisk disk, SpaceLedger? space = null)
+    public static ArchiveStore Open(IDisk disk, SpaceLedger? space = null, LogIndex? onlyCopyThrough = null)
     {
         disk.CreateFolder(StorageLayout.ArchiveFolder);
         string[] found = [.. disk.List(StorageLayout.ArchiveFolder).Select(name => $"{StorageLayout.ArchiveFolder}/{name}")];
@@ -71,7 +78,14 @@ internal sealed class ArchiveStore : IDisposable
         // The process may have been killed between renaming the manifest and syncing the folder.
         disk.SyncFolder(StorageLayout.ArchiveFolder);
         ArchiveManifest manifest = ArchiveManifest.Read(disk);
-        foreach (string path in dataFiles.Except(manifest.Files.Select(file => file.Path)))
+        string[] listed = [.. manifest.Files.Select(file => file.Path)];
+        if (onlyCopyThrough is { } through && (manifest.Through < through || listed.Except(dataFiles).Any()))
+        {
+            ulong lastId = dataFiles.Concat(listed).Select(ListedFile.IdOf).DefaultIfEmpty().Max();
+            return new ArchiveStore(disk, manifest, space) { _lastId = lastId };
+        }
+
+        foreach (string path in dataFiles.Except(listed))
         {
             disk.Delete(path);
         }
@@ -84,12 +98,11 @@ internal sealed class ArchiveStore : IDisposable
     public ArchiveWriter CreateWriter(LogIndex after, LogIndex through, SpacePurpose purpose, Action pace)
     {
         Invariant.Require(after < through && after <= _view.Through);
-        if (!_hasManifest)
+        if (_saved is null)
         {
             // Files without a manifest then always mean that it was lost, and are never mistaken for leftovers.
             _disk.SyncFolder("");
             Save(_view);
-            _hasManifest = true;
         }
 
         return new ArchiveWriter(_disk, new ListedFile(++_lastId, after, through, 0), Space, purpose, pace, Discard);
@@ -124,6 +137,32 @@ internal sealed class ArchiveStore : IDisposable
         ArchiveView next = _view with { Files = [.. _view.Files.Except(removed)], Marks = _view.Marks.Raise(marks) };
         Save(next);
         Switch(next);
+    }
+
+    /// <summary>Rewrites the manifest if it differs from the saved one; returns whether it did. For any thread.</summary>
+    public bool RepairManifest()
+    {
+        lock (_manifestGate)
+        {
+            if (_saved is null || SmallFile.Matches(_disk, ArchiveManifest.Path, _saved.Encode()))
+            {
+                return false;
+            }
+
+            _disk.CreateFolder(StorageLayout.ArchiveFolder);
+            _disk.SyncFolder("");
+            _saved.Save(_disk);
+            return true;
+        }
+    }
+
+    /// <summary>Marks the files that were deleted for repair. For any thread.</summary>
+    public void FindMissing()
+    {
+        foreach (ArchiveFile file in _view.Files.Where(file => !_disk.Exists(file.Listed.Path)))
+        {
+            file.MarkMissing();
+        }
     }
 
     /// <summary>Keeps the current files on disk, even if they are replaced, until the result is disposed. For any thread.</summary>
@@ -192,8 +231,12 @@ internal sealed class ArchiveStore : IDisposable
 
     private void Save(ArchiveView view) => Space.WriteMetadata(view.ToManifest(), manifest =>
     {
-        manifest.Save(_disk);
-        return true;
+        lock (_manifestGate)
+        {
+            manifest.Save(_disk);
+            _saved = manifest;
+            return true;
+        }
     });
 
     private void QueueDeletion(ArchiveFile file)

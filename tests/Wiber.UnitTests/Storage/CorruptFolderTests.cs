@@ -24,6 +24,7 @@ public sealed class CorruptFolderTests : IDisposable
         Assert.Single(_disk.List("corrupt/log"));
         Assert.Equal(2ul, Open(newDisk: 2));
 
+        _disk.Delete("identity");
         CorruptFolder.SetAside(_disk);
 
         Assert.Equal(["identity", "members", "vote"], _disk.List("corrupt").Order());

@@ -79,6 +79,7 @@ public sealed class IdentityTests
             SimulatedDisk damaged = _disk.Copy();
             damaged.Flip("identity", position, 2);
             StorageException e = Assert.Throws<StorageException>(() => LogStore.Open(damaged, Options));
+            Assert.True(e.IsCorruption);
             Assert.Contains("disk/identity", e.Message, StringComparison.Ordinal);
         }
     }
@@ -95,7 +96,7 @@ public sealed class IdentityTests
         {
             SimulatedDisk damaged = _disk.Copy();
             damaged.Delete(path);
-            Assert.Throws<StorageException>(() => LogStore.Open(damaged, Options));
+            Assert.True(Assert.Throws<StorageException>(() => LogStore.Open(damaged, Options)).IsCorruption);
         }
     }
 
@@ -110,6 +111,34 @@ public sealed class IdentityTests
 
         _disk.WriteAll("vote", blankVote);
         AssertRefused(Options, "disk/vote", "term 0", "term 6");
+    }
+
+    [Fact]
+    public void A_segment_version_is_corrupt_only_if_the_checksum_does_not_cover_it()
+    {
+        string path = StorageLayout.SegmentPath(new LogIndex(1));
+        _disk.Flip(path, 8, 1);
+        Assert.True(Assert.Throws<StorageException>(() => LogStore.Open(_disk, Options)).IsCorruption);
+
+        byte[] newer = _disk.ReadAll(path);
+        BinaryPrimitives.WriteUInt32LittleEndian(newer.AsSpan(60), Crc32C.Compute(newer.AsSpan(0, 60)));
+        _disk.WriteAll(path, newer);
+        Assert.False(Assert.Throws<StorageException>(() => LogStore.Open(_disk, Options)).IsCorruption);
+    }
+
+    [Fact]
+    public void An_older_copy_of_the_members_is_refused()
+    {
+        byte[] older = _disk.ReadAll("members");
+        using (LogStore store = LogStore.Open(_disk, Options))
+        {
+            var log = new LogBuilder();
+            store.Persist([InTerm(1, [log.AppendMembership(1, "n1"), .. log.AppendMany(10, 200)])]);
+            store.RemovePrefix(log.Last);
+        }
+
+        _disk.WriteAll("members", older);
+        AssertRefused(Options, "disk/members", "older copy");
     }
 
     private void AssertRefused(LogStoreOptions options, params string[] parts)

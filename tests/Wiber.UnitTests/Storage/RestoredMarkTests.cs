@@ -39,6 +39,7 @@ public sealed class RestoredMarkTests : IDisposable
             File.WriteAllBytes(MarkFile, damaged);
 
             StorageException refused = Assert.Throws<StorageException>(() => RestoredMark.Read(_disk));
+            Assert.True(refused.IsCorruption);
             Assert.Contains("restored: ", refused.Message, StringComparison.Ordinal);
         }
     }

@@ -140,6 +140,29 @@ public sealed class ArchiveRepairTests
     }
 
     [Fact]
+    public void An_older_manifest_does_not_delete_the_only_copy_of_a_file()
+    {
+        ArchiveManifest.Empty.Save(_node.Disk);
+
+        ArchiveStore.Open(_node.Disk, onlyCopyThrough: _node.Log.PreviousIndex).Dispose();
+
+        Assert.True(_node.Disk.Exists(FirstFile.Path));
+    }
+
+    [Fact]
+    public void A_running_node_rewrites_a_deleted_file_and_checkpoint_by_itself()
+    {
+        _node.Disk.Delete(FirstFile.Path);
+        _node.Disk.Delete(StorageLayout.Checkpoint);
+
+        _node.Archive.FindMissing();
+        _node.Settle();
+
+        _node.Restart(losesState: true);
+        Assert.Equal(_expected, EveryRead.Of(_node.Broker, 0));
+    }
+
+    [Fact]
     public void A_lagging_follower_fetches_only_what_it_lacks_before_it_accepts_a_snapshot()
     {
         var follower = new ArchivingNode { Peers = { _node } };

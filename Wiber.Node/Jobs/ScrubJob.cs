@@ -1,0 +1,106 @@
+using Wiber.Node.Raft;
+using Wiber.Node.Storage;
+using Wiber.Node.Storage.Archive;
+
+namespace Wiber.Node.Jobs;
+
+/// <summary>
+/// Finds files that were corrupted or deleted while the node runs, and rewrites those whose content the node still has. Other
+/// corruption ends the job, and the host rebuilds the node. The archiver verifies its blocks and the checkpoint itself.
+/// </summary>
+internal sealed class ScrubJob(IDisk disk, LogStore log, ArchiveStore archive, Action<int> scrubState, ILogger logger) : IJob
+{
+    /// <summary>The average rate for each kind of file. It is low enough to run all the time.</summary>
+    public const int BytesPerSecond = 256 * 1024;
+
+    private static readonly string[] ConstantFiles = [StorageLayout.Identity, StorageLayout.Restored];
+
+    private readonly Dictionary<string, byte[]> _constants =
+        ConstantFiles.Where(disk.Exists).ToDictionary(path => path, path => SmallFile.Read(disk, path));
+
+    private (StorageException Error, LogIndex LogStart)? _finding;
+
+    public string Name => "scrub";
+
+    /// <summary>Whether the cluster would lose its majority without this node, which then postpones its rebuild.</summary>
+    public Func<bool> IsNeeded { private get; init; } = () => false;
+
+    public IEnumerable<ProposalBatch> Run(long nowMs)
+    {
+        // The log is first: if its folder is gone, nothing else is worth rewriting.
+        Exception? failure = ScrubLog();
+        Repair(StorageLayout.Vote, log.RepairSlots);
+        Repair(StorageLayout.Members, log.RepairSlots);
+        Repair(ArchiveManifest.Path, _ => archive.RepairManifest());
+        foreach (string path in _constants.Keys)
+        {
+            Repair(path, RepairConstant);
+        }
+
+        archive.FindMissing();
+        scrubState(BytesPerSecond);
+        return failure is null ? [] : throw new PostponedRepairException(failure);
+    }
+
+    private static void SkipIfLocked(Action check)
+    {
+        try
+        {
+            check();
+        }
+        catch (FileAccessException)
+        {
+            // A file that a virus scanner holds is not corrupt, and must not keep the others from being verified.
+        }
+    }
+
+    /// <summary>Returns the reason if a repair must wait. A finding stands until a segment is removed, and is then verified again.</summary>
+    private StorageException? ScrubLog()
+    {
+        if (_finding?.LogStart == log.PreviousIndex && IsNeeded())
+        {
+            return _finding?.Error;
+        }
+
+        try
+        {
+            _finding = null;
+            SkipIfLocked(() => log.Scrub(BytesPerSecond).ForEach(Report));
+            return null;
+        }
+        catch (DiskFullException exception)
+        {
+            return exception;
+        }
+        catch (StorageException exception) when (exception.IsCorruption && disk.Exists(StorageLayout.Identity) && IsNeeded())
+        {
+            _finding = (exception, log.PreviousIndex);
+            return exception;
+        }
+    }
+
+    private void Repair(string path, Func<string, bool> repair) => SkipIfLocked(() =>
+    {
+        if (repair(path))
+        {
+            Report(path);
+        }
+    });
+
+    private bool RepairConstant(string path)
+    {
+        if (SmallFile.Matches(disk, path, _constants[path]))
+        {
+            return false;
+        }
+
+        SmallFile.Create(disk, path, _constants[path]);
+        return true;
+    }
+
+    private void Report(string path) =>
+        logger.LogWarning("SCRUB -> rewrote {Folder}/{File}, which was corrupt or missing; check the disk", disk.Root, path);
+}
+
+/// <summary>A repair waits for other nodes or for disk space. It fails the job, which doctor and the alerts report.</summary>
+internal sealed class PostponedRepairException(Exception reason) : Exception($"{reason.Message}; the repair is postponed");

@@ -1,0 +1,109 @@
+using Microsoft.Extensions.Logging.Abstractions;
+using Wiber.Node.Jobs;
+using Wiber.Node.Raft;
+using Wiber.Node.Storage;
+using Wiber.Node.Storage.Archive;
+using Wiber.UnitTests.Storage;
+using static Wiber.UnitTests.Storage.StoreFixture;
+
+namespace Wiber.UnitTests.Jobs;
+
+/// <summary>Another program changes the files of an open log.</summary>
+public sealed class ScrubJobTests : IDisposable
+{
+    private readonly PhysicalDisk _disk = new(Directory.CreateTempSubdirectory("wiber-scrub-").FullName);
+    private readonly LogBuilder _entries = new();
+    private readonly LogStore _log;
+    private readonly ArchiveStore _archive;
+    private readonly ScrubJob _job;
+    private bool _isNeeded;
+
+    public ScrubJobTests()
+    {
+        _log = LogStore.Open(_disk, Options);
+        _log.Persist([InTerm(1, _entries.AppendMany(4, 201))]);
+        _archive = ArchiveStore.Open(_disk);
+        _archive.Update([], default);
+        RestoredMark.Create(_disk, new LogIndex(1));
+        _job = new ScrubJob(_disk, _log, _archive, _ => { }, NullLogger.Instance) { IsNeeded = () => _isNeeded };
+    }
+
+    public void Dispose()
+    {
+        _archive.Dispose();
+        _log.Dispose();
+        Directory.Delete(_disk.Root, recursive: true);
+    }
+
+    [UnixFact]
+    public void Deleted_and_replaced_files_are_rewritten_and_receive_the_later_writes()
+    {
+        Dictionary<string, byte[]> files =
+            Directory.GetFiles(_disk.Root, "*", SearchOption.AllDirectories).ToDictionary(path => path, File.ReadAllBytes);
+        foreach (bool replaces in (bool[])[false, true])
+        {
+            foreach (string path in files.Keys)
+            {
+                File.Delete(path);
+                if (replaces)
+                {
+                    File.WriteAllText(path, "other");
+                }
+            }
+
+            _job.Run(0);
+
+            Assert.All(files, file => Assert.Equal(file.Value, File.ReadAllBytes(file.Key)));
+        }
+
+        _log.Persist([InTerm(2, _entries.AppendMany(1, 10, term: 2))]);
+        using LogStore reopened = LogStore.Open(_disk, Options);
+        AssertHolds(reopened, _entries.Entries);
+    }
+
+    [Fact]
+    public void A_flipped_bit_anywhere_in_the_log_is_found_in_small_steps()
+    {
+        foreach (SegmentSpan span in _log.Spans)
+        {
+            for (long position = 0; position < span.End; position += 5)
+            {
+                Flip(span.Segment.File, position);
+                Assert.True(Assert.Throws<StorageException>(ScrubEachEntry).IsCorruption);
+                Flip(span.Segment.File, position);
+            }
+        }
+
+        ScrubEachEntry();
+    }
+
+    [Fact]
+    public void A_node_that_the_majority_needs_reports_its_corrupt_log_and_rebuilds_later()
+    {
+        Flip(_log.Spans.First().Segment.File, 200);
+
+        _isNeeded = true;
+        Assert.True(FailurePolicy.IsTransient(Assert.Throws<PostponedRepairException>(() => _job.Run(0))));
+
+        _isNeeded = false;
+        Assert.True(Assert.Throws<StorageException>(() => _job.Run(0)).IsCorruption);
+    }
+
+    [UnixFact]
+    public void A_deleted_log_folder_is_corruption()
+    {
+        Directory.Delete(Path.Combine(_disk.Root, "log"), recursive: true);
+
+        Assert.True(Assert.Throws<StorageException>(() => _job.Run(0)).IsCorruption);
+    }
+
+    private static void Flip(IDiskFile file, long position)
+    {
+        byte[] value = new byte[1];
+        file.Read(value, position);
+        value[0] ^= 1;
+        file.Write([value], position);
+    }
+
+    private void ScrubEachEntry() => Assert.Empty(_entries.Entries.SelectMany(_ => _log.Scrub(bytes: 1)));
+}
