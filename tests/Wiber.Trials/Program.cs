@@ -1,4 +1,5 @@
 using Wiber.Trials;
+using Wiber.Trials.Corruptions;
 using Wiber.Trials.Endurance;
 using Wiber.Trials.Endurance.Clients;
 using Wiber.Trials.Links;
@@ -29,6 +30,7 @@ return args switch
     ["endurance", .. var rest] when EnduranceOptions.Parse(rest) is { } options => await EnduranceTrial.RunAsync(options),
     [ClientProgram.Command, var name, var folder, .. var rest] => await ClientProgram.RunAsync(name, folder, rest),
     ["partitions", .. var rest] when PartitionsOptions.Parse(rest) is { } options => await PartitionsTrial.RunAsync(options),
+    ["corruptions", .. var rest] when CorruptionsOptions.Parse(rest) is { } options => await CorruptionsTrial.RunAsync(options),
     ["requests", .. var rest] when RequestsTrial.Parse(rest) is var (options, profile) => await RequestsTrial.RunAsync(options, profile),
     ["workers", .. var rest] when WorkersOptions.Parse(rest) is { } options => await WorkersTrial.RunAsync(options),
     [HostedWorker.Command, var folder, var worker, var mode, var parallel] =>
@@ -97,6 +99,9 @@ static int Usage()
           partitions [--seconds N] [--seed N]
                                  three nodes in network namespaces, cut, cut one way, flapping and lossy for N (60) seconds
                                  (root and iproute2)
+          corruptions [--cases N] [--seed N] [--clusters N]
+                                 N (1,000) corruptions of one node's files, on N (8) clusters at a time: no wrong response, three
+                                 nodes repair it, and a single node repairs or reports it (not on Windows)
           requests [--seconds N] [--seed N] [--first N] [--episodes N] [--plaintext]
                                  generated HTTP and Kafka requests with odd values for N (1,800) seconds, against three nodes with
                                  512 MiB of heap each: no node stops, no internal error, no out-of-memory error

@@ -1,0 +1,116 @@
+using System.Collections.Concurrent;
+using System.Security.Cryptography;
+using Wiber.Client.Api;
+using Wiber.Client.Backups;
+using Wiber.Client.Configuration;
+using Wiber.Client.Lifecycle;
+using Wiber.Client.Processes;
+using Wiber.Testing;
+
+namespace Wiber.Trials.Corruptions;
+
+/// <summary>Seeded corruptions of every kind of file of one node. See docs/internals/corruption.md.</summary>
+internal sealed class CorruptionsTrial(BackupFile backup)
+{
+    /// <summary>Consecutive seeds share a cluster, and every fifth cluster is a single node.</summary>
+    private const int CasesPerCluster = 20;
+
+    private const int InitialRounds = 12;
+    private const int LogLinesShown = 40;
+
+    private static readonly LogOptions SmallSegments = new() { SegmentBytes = LogOptions.SegmentBytesMin };
+
+    /// <summary>Many clusters share the CPUs, so they send fewer heartbeats.</summary>
+    private static readonly RaftOptions Relaxed = new() { HeartbeatMs = 200, ElectionTimeoutMsMin = 1_000, ElectionTimeoutMsMax = 2_000 };
+
+    private readonly ConcurrentBag<(int Nodes, string Kind, Outcome Outcome)> _results = [];
+
+    public static async Task<int> RunAsync(CorruptionsOptions options)
+    {
+        DirectoryInfo folder = Directory.CreateTempSubdirectory("wiber-trial-");
+        try
+        {
+            var trial = new CorruptionsTrial(await CreateBackupAsync(Path.Combine(folder.FullName, "backup")));
+            await Parallel.ForEachAsync(
+                Enumerable.Range(options.Seed, options.Cases).GroupBy(seed => seed / CasesPerCluster),
+                new ParallelOptions { MaxDegreeOfParallelism = options.Clusters },
+                async (seeds, _) => await trial.RunAsync(new Queue<int>(seeds), nodes: seeds.Key % 5 == 4 ? 1 : 3));
+            return trial.Report();
+        }
+        finally
+        {
+            folder.Delete(recursive: true);
+        }
+    }
+
+    /// <summary>Clusters start from this backup, so that they have an archive and the file <c>restored</c> at once.</summary>
+    private static async Task<BackupFile> CreateBackupAsync(string path)
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(nodes: 1, log: SmallSegments, profile: TestProfile.Local);
+        await Workload.CreateTopicsAsync(cluster.Client);
+        for (var workload = new Workload(0); workload.Rounds < InitialRounds;)
+        {
+            await workload.WriteAsync(cluster.Client);
+        }
+
+        await new SpaceReclaim(cluster.Client, _ => { }).RunAsync(TimeSpan.FromMinutes(1));
+        var file = new BackupFile(path);
+        await cluster.Client.BackupAsync(file);
+        return file;
+    }
+
+    private async Task RunAsync(Queue<int> seeds, int nodes)
+    {
+        while (seeds.Count > 0)
+        {
+            TestCluster started = await TestCluster.StartAsync(
+                nodes, Relaxed, SmallSegments, prepare: config => new OfflineBackups(config).RestoreAsync(backup),
+                profile: TestProfile.Local);
+            await using var cluster = new CorruptedCluster(started, new Workload(InitialRounds));
+            await started.WaitForEqualHashesAsync();
+
+            // Without a checkpoint, a single node cannot rebuild its state store.
+            string checkpoint = Path.Combine(started.Config.Nodes[0].DataDirectory, "checkpoint");
+            await TestCluster.WaitUntilAsync(() => Task.FromResult(File.Exists(checkpoint)), "the first checkpoint");
+            for (Outcome outcome = Outcome.Repaired; outcome is Outcome.Repaired or Outcome.Absorbed && seeds.TryDequeue(out int seed);)
+            {
+                outcome = await RunCaseAsync(cluster, seed);
+                _results.Add((nodes, cluster.Corruption?.Kind ?? "none", outcome));
+            }
+        }
+    }
+
+    private static async Task<Outcome> RunCaseAsync(CorruptedCluster cluster, int seed)
+    {
+        try
+        {
+            // Random gives similar sequences for consecutive seeds.
+            Outcome outcome = await cluster.RunAsync(new Random(BitConverter.ToInt32(SHA256.HashData(BitConverter.GetBytes(seed)))));
+            Console.WriteLine($"{seed}: {cluster.Situation}, {cluster.Corruption}: {outcome}");
+            return outcome;
+        }
+        catch (Exception error) when (error is FindingException or WiberApiException or NodeStartException or TimeoutException)
+        {
+            Console.WriteLine(
+                $"{seed}: {cluster.Situation}, {cluster.Corruption}: FAILED: {error.Message}\n"
+                + $"  replay: corruptions --seed {seed - (seed % CasesPerCluster)} --cases {(seed % CasesPerCluster) + 1}\n"
+                + string.Join('\n', cluster.Log.TakeLast(LogLinesShown).Select(line => $"  {line}")));
+            return Outcome.Failed;
+        }
+    }
+
+    private int Report()
+    {
+        Outcome[] outcomes = Enum.GetValues<Outcome>();
+        Console.WriteLine($"\nNodes {"File",-18}{string.Concat(outcomes.Select(outcome => $"{outcome,10}"))}");
+        foreach (var row in _results.GroupBy(each => (each.Nodes, each.Kind), each => each.Outcome).OrderBy(row => row.Key))
+        {
+            IEnumerable<string> counts = outcomes.Select(outcome => $"{row.Count(each => each == outcome),10}");
+            Console.WriteLine($"{row.Key.Nodes,5} {row.Key.Kind,-18}{string.Concat(counts)}");
+        }
+
+        int failed = _results.Count(each => each.Outcome == Outcome.Failed);
+        Console.WriteLine($"{_results.Count} cases, {failed} failed");
+        return failed == 0 ? 0 : 1;
+    }
+}
