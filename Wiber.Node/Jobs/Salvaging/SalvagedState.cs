@@ -76,6 +76,11 @@ internal sealed record SalvagedState(string Path, BrokerStoreIdentity Identity, 
     {
         try
         {
+            if (WalBase.FindProblem(path) is not null)
+            {
+                return null;
+            }
+
             ChecksumMigration.TryRun(new SqliteFiles(path));
             using SqliteConnection copy = SqliteSession.Connect(path, SqliteOpenMode.ReadWrite);
             long? version = SqliteFileCheck.ReadVersion(copy);
