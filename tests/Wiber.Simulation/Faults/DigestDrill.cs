@@ -1,9 +1,9 @@
 using Wiber.Client.Api;
-using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 using Wiber.Simulation.Checks;
 using Wiber.Simulation.Cluster;
+using TopicDescription = Wiber.Node.Broker.Topics.TopicDescription;
 
 namespace Wiber.Simulation.Faults;
 

@@ -1,7 +1,6 @@
 using Wiber.Client.Processes;
 using Wiber.Testing;
 using Wiber.Testing.Endurance;
-using Wiber.Testing.Networks;
 
 namespace Wiber.Trials.Endurance;
 

@@ -1,7 +1,6 @@
 using Wiber.Client.Api;
 using Wiber.Node.Jobs;
 using Wiber.Node.Peers;
-using Wiber.Node.Raft;
 
 namespace Wiber.UnitTests.Jobs;
 

@@ -3,6 +3,7 @@ using Wiber.Node.Jobs;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
+using Wiber.Testing;
 using Wiber.UnitTests.Storage;
 using static Wiber.UnitTests.Storage.StoreFixture;
 
@@ -35,7 +36,7 @@ public sealed class ScrubJobTests : IDisposable
         Directory.Delete(_disk.Root, recursive: true);
     }
 
-    [UnixFact]
+    [UnixFact("Windows locks open files")]
     public void Deleted_and_replaced_files_are_rewritten_and_receive_the_later_writes()
     {
         Dictionary<string, byte[]> files =
@@ -89,7 +90,7 @@ public sealed class ScrubJobTests : IDisposable
         Assert.True(Assert.Throws<StorageException>(() => _job.Run(0)).IsCorruption);
     }
 
-    [UnixFact]
+    [UnixFact("Windows locks open files")]
     public void A_deleted_log_folder_is_corruption()
     {
         Directory.Delete(Path.Combine(_disk.Root, "log"), recursive: true);

@@ -4,6 +4,7 @@ using Wiber.Node.Broker;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Lookups.Checksums;
 using Wiber.Node.Broker.Snapshots;
+using Wiber.Testing;
 
 namespace Wiber.UnitTests.Broker.Lookups;
 
@@ -76,7 +77,7 @@ public sealed class StateChecksumTests : IDisposable
         AssertState();
     }
 
-    [UnixFact]
+    [UnixFact("Windows locks open files")]
     public void The_scrub_finds_any_change_to_the_files_of_an_open_store()
     {
         byte[] older = File.ReadAllBytes(FilePath);
@@ -101,7 +102,7 @@ public sealed class StateChecksumTests : IDisposable
         });
     }
 
-    [UnixFact]
+    [UnixFact("Windows locks open files")]
     public void A_corrupt_page_of_the_write_ahead_log_does_not_get_a_valid_checksum_on_closing()
     {
         using (AddTopic())
@@ -112,7 +113,7 @@ public sealed class StateChecksumTests : IDisposable
         Assert.False(File.Exists(FilePath));
     }
 
-    [UnixFact]
+    [UnixFact("Windows locks open files")]
     public void A_write_ahead_log_is_replayed_only_over_the_file_that_it_continues()
     {
         List<(byte[] File, byte[] Wal)> crashes = [];
