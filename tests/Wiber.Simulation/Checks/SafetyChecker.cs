@@ -166,7 +166,6 @@ internal sealed class SafetyChecker(LogModel model, Func<long> nowUs)
         if (isFirst)
         {
             _hashes.Add(applied.Hash);
-            FollowTime(node, entry);
         }
 
         Check.That(position < _hashes.Count, $"{node} applied entry {entry.Index} before entry {_hashes.Count + 1}");
@@ -292,8 +291,14 @@ internal sealed class SafetyChecker(LogModel model, Func<long> nowUs)
     private (Term Term, LogIndex Index) Last(NodeId node) =>
         _media.TryGetValue(node, out DurableRecord? medium) ? (medium.LastTerm, medium.LastIndex) : default;
 
-    private void FollowTime(NodeId node, LogEntry entry)
+    /// <summary>Records when an entry was first applied, even by a node whose state was altered.</summary>
+    public void FollowTime(NodeId node, LogEntry entry)
     {
+        if (entry.Index.Value <= (ulong)_times.Count)
+        {
+            return;
+        }
+
         Check.That(
             entry.Header.HybridTime > _lastHybridTime,
             $"{node}: entry {entry.Index} has the hybrid time {entry.Header.HybridTime}, but {_lastHybridTime} came before it");

@@ -138,7 +138,12 @@ internal sealed partial class SimulatedNode : IReplicaOutput
             LogEntry? entry = job.Entries?[position] ?? _store!.Read(index, index, ReadBytesMax).FirstOrDefault();
             PendingProposal[] waiting = [.. job.Waiting.Where(pending => pending.Index == index)];
             _applier!.Run(new ApplyJob(index, index, entry is null ? null : [entry], waiting));
-            if (_broker!.AppliedIndex == index && entry is not null && _altered is null)
+            if (_broker!.AppliedIndex == index && entry is not null)
+            {
+                _checker.FollowTime(Id, entry);
+            }
+
+            if (_broker.AppliedIndex == index && entry is not null && _altered is null)
             {
                 _checker.Applied(Id, entry, _broker);
                 CheckDigest();
