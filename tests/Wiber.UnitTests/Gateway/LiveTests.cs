@@ -111,7 +111,13 @@ public sealed class LiveTests
         Assert.Equal("first", await question.LookAsync(CancellationToken.None));
         Assert.True(question.SilentMs > 0);
         all[1].SetException(new WiberApiException(WiberErrorCodes.Unreachable, null, "gone"));
-        Assert.Null(await question.LookAsync(CancellationToken.None));
+        using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(60));
+        while (await question.LookAsync(deadline.Token) is { } last)
+        {
+            Assert.Equal("first", last);
+        }
+
+        Assert.Equal(WiberErrorCodes.Unreachable, question.Failure?.Code);
     }
 
     [Fact]
