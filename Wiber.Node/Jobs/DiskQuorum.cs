@@ -22,6 +22,7 @@ internal sealed class DiskQuorum(PeerDisk own, IReadOnlyList<VoterDisk> others, 
     /// <inheritdoc cref="SpaceLedger.CompletesMajority"/>
     public bool CompletesMajority => WritableCount < majority
         && others.Count + 1 >= majority
+        && others.All(voter => voter.Disk is not null)
         && BacklogBytes <= Math.Max(
             own.HeadroomBytes + (own.ReserveBytesPerNode * 3 / 4), own.ReserveBytesPerNode / SpaceLedger.SmallWriteDivisor);
 

@@ -417,9 +417,10 @@ internal sealed partial class LogStore : IDisposable
         LogChange change = _log.Prepare(plan, term, _memberships);
         try
         {
-            // A new snapshot replaces the previous one.
+            // A new snapshot replaces the previous one. Without one, the file's header needs space too.
+            long heldBytes = _files.Snapshot.State?.TotalBytes ?? -ReceivedSnapshotFile.DataOffset;
             using IDisposable? reservation = plan.Chunks is [{ Offset: 0 } first, ..]
-                ? _options.Space.ReserveForLog(Math.Max(0, first.TotalBytes - (_files.Snapshot.State?.TotalBytes ?? 0)), first.TotalBytes)
+                ? _options.Space.ReserveForLog(Math.Max(0, first.TotalBytes - heldBytes), first.TotalBytes)
                 : null;
             _files.Snapshot.Reserve(plan.Chunks);
             return change;

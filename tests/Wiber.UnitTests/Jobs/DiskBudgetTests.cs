@@ -78,6 +78,10 @@ public sealed class DiskBudgetTests
         Assert.Equal(replaces, new DiskQuorum(Yielding("n1", headroom, lag).Disk!, others[..reachable], majority: 2).CompletesMajority);
     }
 
+    [Fact]
+    public void A_full_voter_keeps_its_reserve_while_its_backlog_is_unknown() =>
+        Assert.False(new DiskQuorum(Yielding("n1", -500).Disk!, [new VoterDisk(new NodeId("n2"), null)], majority: 2).CompletesMajority);
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
