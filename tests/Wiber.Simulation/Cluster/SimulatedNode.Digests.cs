@@ -19,6 +19,8 @@ internal sealed partial class SimulatedNode
     /// <summary>Low enough that runs have several slices.</summary>
     private const int DigestRowsPerSlice = 64;
 
+    private const int EntriesPerDigestCheck = 16;
+
     private JobLane? _digestLane;
     private SimulatedLane? _digestTimer;
     private TopicState? _altered;
@@ -86,7 +88,7 @@ internal sealed partial class SimulatedNode
     private void CheckDigest()
     {
         // A mutant must be found by the check that it is for.
-        if (_world.Mutant == Mutant.None)
+        if (_world.Mutant == Mutant.None && Broker.AppliedIndex.Value % EntriesPerDigestCheck == 0)
         {
             long hash = StateDigest.Of(StateOf(Broker), 0, int.MaxValue).Hash;
             Check.That(

@@ -26,7 +26,7 @@ internal sealed record World(
     /// <summary>Whether the nodes may have different state digests.</summary>
     public bool WasStateAltered { get; set; }
 
-    /// <summary>The digest of the whole state after each entry.</summary>
+    /// <summary>The digest of the whole state at each checked index.</summary>
     public Dictionary<LogIndex, long> Digests { get; } = [];
 
     /// <summary>Runs the next tick. An event that stands for a slow thread calls it to let time pass.</summary>
