@@ -15,7 +15,11 @@ internal sealed class WiberPauseCluster : IPauseCluster
     public WiberPauseCluster(PauseHosts hosts, string program)
     {
         string file = Path.Combine(hosts.Folder, ClusterConfig.DefaultFileName);
-        new ClusterConfig("benchmark", file, PauseHosts.DataFolder, new RaftOptions(), hosts.Addresses).Save();
+        new ClusterConfig("benchmark", file, PauseHosts.DataFolder, new RaftOptions(), hosts.Addresses)
+        {
+            // The other systems also run without TLS and authentication on these private networks.
+            Security = new SecurityOptions { AllowPlaintext = true },
+        }.Save();
         var config = ClusterConfig.Load(file);
         _clients = [new WiberClient(config, new WiberClientOptions { CallTimeout = TimeSpan.FromMinutes(1) })];
         _nodes =
