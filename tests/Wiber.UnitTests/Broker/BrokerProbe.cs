@@ -80,6 +80,9 @@ internal static class BrokerProbe
         return [.. ids];
     }
 
+    /// <summary>The description without the log position and the digest, which change with every entry.</summary>
+    public static string DescribeContents(this MessageBroker broker) => broker.Describe().Split('\n', 2)[1];
+
     /// <summary>Everything that a broker answers, as text, to compare two of them.</summary>
     public static string Describe(this MessageBroker broker)
     {

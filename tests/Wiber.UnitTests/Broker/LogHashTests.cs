@@ -104,12 +104,12 @@ public sealed class LogHashTests
         byte[] body = good.Body.ToArray()[..^1];
         var other = new TestLog();
         LogEntry bad = other.Append(Proposal.Of(EntryKind.Messages, body));
-        string before = broker.Describe();
+        string before = $"{broker.Applied} {broker.DescribeContents()}";
 
         var failure = Assert.Throws<InvariantException>(() => broker.Apply(bad));
 
         Assert.Contains("log entry 1", failure.Message, StringComparison.Ordinal);
-        Assert.Equal(before, broker.Describe());
+        Assert.Equal(before, $"{broker.Applied} {broker.DescribeContents()}");
     }
 
     private static void Append(TestLog log, string payload)

@@ -146,14 +146,14 @@ public sealed class TrimTests
 
         TrimLog older = _broker.PlanTrim(new LogIndex(3))!;
         Trim(new LogIndex(5));
-        string before = _broker.Describe()[_broker.Applied.ToString().Length..];
+        string before = _broker.DescribeContents();
 
         Assert.Null(_broker.PlanTrim(new LogIndex(5)));
         Assert.Null(_broker.PlanTrim(_broker.AppliedIndex.Next));
         Assert.Equal(ApplyStatus.Advanced, _broker.Apply(_log.AppendCommand(older)).Status);
         Assert.Equal(ApplyStatus.Advanced, _broker.Apply(_log.AppendCommand(new TrimLog(_log.LastIndex.Next, []))).Status);
         Assert.Equal(new LogIndex(5), _broker.Trim.LastRemoved);
-        Assert.Equal(before, _broker.Describe()[_broker.Applied.ToString().Length..]);
+        Assert.Equal(before, _broker.DescribeContents());
     }
 
     [Fact]
