@@ -17,21 +17,18 @@ internal sealed class OffsetRecovery(AppliedState state, SalvagedLog log, Archiv
         from entry in ReadEntries(cancellationToken)
         group entry by entry.Partition into partition
         let archiveEnd = FindArchiveEnd(partition.Key)
-        from span in partition.GroupBy(entry => FindSpan(partition.Key, entry.Record.Index, archiveEnd))
-        from located in Locate([.. span], span.Key.Start, span.Key.End)
+        from span in partition.GroupBy(entry => FindSpan(partition.Key, entry.Record.Index))
+        from located in Locate([.. span], span.Key.Start, archiveEnd, span.Key.End)
         orderby located.Record.Index
         select located;
 
-    private static (Anchor Start, Anchor End) FindSpan(PartitionState partition, LogIndex index, Anchor? archiveEnd)
+    private static (Anchor Start, Anchor End) FindSpan(PartitionState partition, LogIndex index)
     {
         OffsetIndexItem item = partition.FindAtOrBefore(index).GetValueOrDefault();
-        var start = new Anchor(item.Index, item.BaseOffset);
         Anchor end = partition.FindBehind(index) is { } next
             ? new Anchor(next.Index, next.BaseOffset)
             : new Anchor(partition.Bounds.LastIndex.Next, partition.EndOffset);
-        return archiveEnd is not { } split || split.Index <= start.Index || split.Index >= end.Index ? (start, end)
-            : index < split.Index ? (start, split)
-            : (split, end);
+        return (new Anchor(item.Index, item.BaseOffset), end);
     }
 
     private List<LocatedEntry> ReadEntries(CancellationToken cancellationToken)
@@ -62,16 +59,22 @@ internal sealed class OffsetRecovery(AppliedState state, SalvagedLog log, Archiv
             if (slot >= 0 && file.Blocks[slot].Partition == partition.ArchiveKey)
             {
                 long end = file.Blocks[slot].EndOffset;
-                return archive.Marks.OmittedAt <= state.Applied.Index && partition.CountRetained(end, end + 1) > 0
-                    ? new Anchor(archive.Through.Next, end)
-                    : null;
+                bool isExact = archive.Marks.OmittedAt <= state.Applied.Index && partition.CountRetained(end, end + 1) > 0;
+                return new Anchor(archive.Through.Next, end, isExact);
             }
         }
 
         return null;
     }
 
-    private IEnumerable<LocatedEntry> Locate(LocatedEntry[] entries, Anchor start, Anchor end)
+    /// <summary>A span can start before the log does, so counting also starts at the end of the archive.</summary>
+    private IEnumerable<LocatedEntry> Locate(LocatedEntry[] entries, Anchor start, Anchor? archiveEnd, Anchor end) =>
+        archiveEnd is { } middle && middle.Index > start.Index
+            ? Count(entries, start, end).UnionBy(
+                Count([.. entries.Where(entry => entry.Record.Index >= middle.Index)], middle, end), entry => entry.Record.Index)
+            : Count(entries, start, end);
+
+    private IEnumerable<LocatedEntry> Count(LocatedEntry[] entries, Anchor start, Anchor end)
     {
         long missing = end.Offset - start.Offset - entries.Sum(entry => (long)entry.StoredCount);
         long offset = start.Offset;
@@ -79,7 +82,7 @@ internal sealed class OffsetRecovery(AppliedState state, SalvagedLog log, Archiv
         // A surplus means that the entries are not the ones that the state has applied.
         foreach (LocatedEntry entry in missing < 0 ? [] : entries)
         {
-            if (missing == 0 || log.IsIntact(start.Index, entry.Record.Index))
+            if (missing == 0 || (start.IsExact && log.IsIntact(start.Index, entry.Record.Index)))
             {
                 yield return entry with { BaseOffset = offset };
             }
@@ -92,8 +95,8 @@ internal sealed class OffsetRecovery(AppliedState state, SalvagedLog log, Archiv
         }
     }
 
-    /// <summary>The offset of the first message that is stored at or after an entry.</summary>
-    private readonly record struct Anchor(LogIndex Index, long Offset);
+    /// <summary>The offset of the first message that is stored at or after an entry, or a lower bound of it.</summary>
+    private readonly record struct Anchor(LogIndex Index, long Offset, bool IsExact = true);
 }
 
 /// <summary>A log entry with its offsets.</summary>

@@ -84,7 +84,7 @@ public sealed class SalvageTests(SalvageSample sample) : IClassFixture<SalvageSa
     [Theory]
     [InlineData("plain 50-51", "plain 25.")]
     [InlineData("plain 50-55", "plain 25.", "plain 27.")]
-    [InlineData("ledger 33-33", "ledger 33.", "ledger 34.")]
+    [InlineData("ledger 21-22", "ledger 22.")] // Offset 20 is aborted, so it is unknown where the log starts.
     [InlineData("plain 74-, table 37-, ledger 35-", "plain 37.")]
     [InlineData("plain 80-, table 39-, ledger 35-", "table 39.")]
     public async Task Corrupt_log_records_never_shift_an_offset(string expected, params string[] payloads)
