@@ -19,7 +19,7 @@ internal sealed class SalvagedLog(CancellationToken cancellationToken) : IDispos
     /// <summary>The last intact record header.</summary>
     public LogRecordHeader Newest { get; private set; }
 
-    /// <summary>The last entry that the log had; null if unreadable bytes at its end may hold further entries.</summary>
+    /// <summary>The last entry that the log had; null if its end is unreadable or missing.</summary>
     public LogIndex? End { get; private set; }
 
     /// <param name="disk">A data folder.</param>
@@ -106,7 +106,7 @@ internal sealed class SalvagedLog(CancellationToken cancellationToken) : IDispos
                 }
 
                 expectedAt = position += length;
-                (Newest, next, endsInGarbage) = (header, header.Index.Next, position > file.Length);
+                (Newest, next, endsInGarbage) = (header, header.Index.Next, false);
             }
             else
             {
@@ -116,7 +116,8 @@ internal sealed class SalvagedLog(CancellationToken cancellationToken) : IDispos
             }
         }
 
-        return endsInGarbage ? null : next.Previous;
+        // The active segment has unused space. One without any was truncated, or sealed for a successor.
+        return endsInGarbage || expectedAt >= file.Length ? null : next.Previous;
     }
 
     /// <summary>After a corrupt header, the scan crosses a payload, which can contain the records of any log.</summary>

@@ -95,6 +95,14 @@ public sealed class SalvageTests(SalvageSample sample) : IClassFixture<SalvageSa
     }
 
     [Fact]
+    public async Task A_missing_last_segment_is_an_unknown_loss()
+    {
+        _files.Remove(_files.Keys.Where(name => name.EndsWith(".log", StringComparison.Ordinal)).Max(StringComparer.Ordinal)!);
+
+        Assert.Matches(@"^plain \d+-, table \d+-, ledger 35-$", await SalvageAsync());
+    }
+
+    [Fact]
     public async Task A_backup_survives_a_corrupt_frame_header_block_and_record()
     {
         byte[] backup = _files[SalvageSample.Backup];
