@@ -97,8 +97,9 @@ internal sealed class Salvage : IDisposable
         await using var stream = new DiskFileStream(file);
         var reader = new BackupReader(stream, path);
         BackupManifest manifest = await reader.ReadManifestAsync(_cancellationToken);
-        var disk = new PhysicalDisk(Path.Combine(_work.Root, "source"));
-        _log.ScanBackup(source, path, new BackupUnpacker(file, disk, _cancellationToken).Run(manifest, reader.BytesRead), manifest);
+        var disk = new ReadOnlyDisk(Path.Combine(_work.Root, "source"));
+        var unpacker = new BackupUnpacker(file, new PhysicalDisk(disk.Root), _cancellationToken);
+        _log.ScanBackup(source, path, unpacker.Run(manifest, reader.BytesRead), manifest);
         return Run(disk, SalvagedState.CopyNewest(disk, _work.Root), OpenArchive(disk), manifest);
     }
 
