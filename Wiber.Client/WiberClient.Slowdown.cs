@@ -20,7 +20,7 @@ public sealed partial class WiberClient
     {
         ArgumentNullException.ThrowIfNull(slowdown);
         byte[] body = JsonSerializer.SerializeToUtf8Bytes(slowdown, WiberJsonContext.Default.NodeSlowdown);
-        ApiRequest request = Change(HttpMethod.Put, "/v1/slowdown", body) with { AttemptTimeout = _options.StatusTimeout };
+        ApiRequest request = Change(HttpMethod.Put, "/v1/slowdown", body) with { AttemptTimeout = CommandTimeout };
         try
         {
             return await AskOneAsync(node, request, WiberJsonContext.Default.NodeIsolation, cancellationToken).ConfigureAwait(false);

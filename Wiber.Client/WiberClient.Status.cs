@@ -351,7 +351,7 @@ public sealed partial class WiberClient
     private Task<NodeIsolation> ChangeIsolationAsync(
         Uri node, HttpMethod method, ReadOnlyMemory<byte> body, CancellationToken cancellationToken)
     {
-        ApiRequest request = Change(method, IsolationPath, body) with { AttemptTimeout = _options.StatusTimeout };
+        ApiRequest request = Change(method, IsolationPath, body) with { AttemptTimeout = CommandTimeout };
         return AskOneAsync(node, request, WiberJsonContext.Default.NodeIsolation, cancellationToken);
     }
 }
