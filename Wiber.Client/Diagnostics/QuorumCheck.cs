@@ -95,6 +95,8 @@ internal sealed class QuorumCheck(ClusterSurvey cluster, IClusterAdvice advice)
                 cluster.Joiners is [var joiner, ..]
                     ? $"Wait until {joiner} has caught up."
                     : $"Three nodes tolerate one failure: {advice.AddNode}"),
+            _ when cluster.Status.Leader is null =>
+                ClusterFinding.Warning("Margin", cluster.Name, "the margin is unknown until a leader is elected", null),
             _ => ClusterFinding.Ok("Margin", cluster.Name,
                 $"the cluster can tolerate {spare} more node {(spare == 1 ? "failure" : "failures")}"),
         };

@@ -20,6 +20,8 @@ public enum Symptom
 /// <summary>A warning or error of doctor. The target is a node, or <see cref="Observation.Any"/> for the cluster.</summary>
 public sealed record Alarm(string Check, string Target, string Message)
 {
+    public bool FitsElection => Check == "Leader" || Has("until a leader is elected");
+
     /// <summary>A broken link is reported for either of its ends.</summary>
     public bool Concerns(string node) => Target == node || (Shows(Symptom.Disconnected) && Message.Split(' ', ':').Contains(node));
 

@@ -47,7 +47,7 @@ public sealed class DoctorChecker(EnduranceHistory history)
         {
             // The trial moves the leader between faults, and a new term proves that an election took place.
             bool isElection = _runs[Math.Max(i - 2, 0)].Term < _runs[Math.Min(i + 2, _runs.Length - 1)].Term;
-            foreach (Alarm alarm in run.Alarms.Where(alarm => !(isElection && alarm.Check == "Leader") && !IsExplained(alarm, run)))
+            foreach (Alarm alarm in run.Alarms.Where(alarm => !(isElection && alarm.FitsElection) && !IsExplained(alarm, run)))
             {
                 yield return $"{history.At(run.Ms)}: {alarm}";
             }

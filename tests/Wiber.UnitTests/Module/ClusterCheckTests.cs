@@ -67,6 +67,10 @@ public sealed class ClusterCheckTests
     }
 
     [Fact]
+    public void No_margin_is_claimed_without_a_leader() => Assert.Equal(
+        ["Leader", "Margin"], Bad([.. Three().Select(node => node with { Role = "candidate" })]).Select(finding => finding.Check));
+
+    [Fact]
     public void The_second_query_decides_whether_a_node_responds()
     {
         NodeAnswer[] up = Three(), down = [up[0] with { IsThere = false }, up[1], up[2]];
