@@ -8,6 +8,8 @@ public enum Symptom
     DiskFull,
     DiskStalled,
     Corrupt,
+
+    /// <summary>Any warning, from the loss of acknowledged entries until the node is a voter again.</summary>
     Rejoining,
 
     /// <summary>The only symptom that leaves the margin intact.</summary>
@@ -32,7 +34,6 @@ public sealed record Alarm(string Check, string Target, string Message)
         Symptom.DiskFull => Has("disk full", "disk is full", "disk is almost full"),
         Symptom.DiskStalled => Has("disk stalled"),
         Symptom.Corrupt => Has("corrupt"),
-        Symptom.Rejoining => Has("is joining", "catching up"),
         Symptom.DiskSlow => Has("far slower"),
         _ => true,
     };

@@ -13,7 +13,7 @@ internal sealed class DiskEvents(Hosts hosts, EnduranceCluster cluster, ClientFl
     public async Task LoseAsync(Member member)
     {
         await member.WipeAsync();
-        await RejoinAsync(member);
+        await faults.RejoinAsync(member);
     }
 
     /// <summary>Flips a bit in the first block of the largest archive file, which the node must replace.</summary>
@@ -43,7 +43,11 @@ internal sealed class DiskEvents(Hosts hosts, EnduranceCluster cluster, ClientFl
         string aside = Path.Combine(member.DataDirectory, "corrupt");
         await member.Process.KillAsync();
         FlipBit(Directory.GetFiles(Path.Combine(member.DataDirectory, "log"), "*.log").Max(StringComparer.Ordinal)!, 24);
-        CutFromPeers(member);
+        foreach (Member other in cluster.Members.Except([member]))
+        {
+            hosts.Network.CutOneWay(member.Host, other.Host);
+        }
+
         Task repair = faults.RepairAsync(member, () => Directory.Exists(aside) ? null : $"{member.Id} has not set its log aside");
         await faults.HoldAsync(TimeSpan.Zero, Symptom.Corrupt, member);
         hosts.Network.Heal();
@@ -65,7 +69,7 @@ internal sealed class DiskEvents(Hosts hosts, EnduranceCluster cluster, ClientFl
         await member.WipeAsync();
         File.Delete(NodeFiles.ConsoleLog(copy));
         SystemCommand.Run("mv", copy, member.DataDirectory);
-        await RejoinAsync(member);
+        await faults.RejoinAsync(member);
         await hosts.WaitAsync(() => FindLastChange() != before, $"{leader.Id} has not noticed the revert of {member.Id}");
 
         // After an election, the node catches up like any lagging follower.
@@ -110,31 +114,10 @@ internal sealed class DiskEvents(Hosts hosts, EnduranceCluster cluster, ClientFl
         File.WriteAllBytes(file, content);
     }
 
-    /// <summary>Starts a node that has lost acknowledged entries. Its writes wait, or it would catch up before doctor runs.</summary>
-    private async Task RejoinAsync(Member member)
-    {
-        CutFromPeers(member);
-        await member.Process.StartAsync();
-        await DelayWritesAsync(member, "1h", () =>
-        {
-            hosts.Network.Heal();
-            return faults.HoldAsync(TimeSpan.Zero, Symptom.Rejoining, member);
-        });
-        await faults.RepairAsync(member, () => null);
-    }
-
     private async Task DelayWritesAsync(Member member, string delay, Func<Task> meanwhile)
     {
         await hosts.RunCliAsync(member.Host, EnduranceCluster.Admin, null, ["slow", member.Id, "--disk-delay", delay]);
         await meanwhile();
         await hosts.RunCliAsync(member.Host, EnduranceCluster.Admin, null, ["heal", member.Id]);
-    }
-
-    private void CutFromPeers(Member member)
-    {
-        foreach (Member other in cluster.Members.Except([member]))
-        {
-            hosts.Network.CutOneWay(member.Host, other.Host);
-        }
     }
 }

@@ -30,6 +30,9 @@ internal sealed class EnduranceCluster(Hosts hosts, Recorder recorder) : IAsyncD
     /// <summary>A client with the admin token.</summary>
     public HttpClient Http => _http!;
 
+    /// <summary>The last time at which the leader is known to have had a member that was not a voter.</summary>
+    public long LastSawJoinerMs { get; private set; }
+
     public Task<string> AdminAsync(params string[] arguments) =>
         hosts.RunCliAsync(NodeNetwork.ClientHost, Admin, null, arguments);
 
@@ -99,8 +102,11 @@ internal sealed class EnduranceCluster(Hosts hosts, Recorder recorder) : IAsyncD
                 throw new InvalidOperationException($"{stopped.Id} stopped by itself; see logs/{stopped.Id}.log");
             }
 
+            long asked = Recorder.Now;
             NodeStatus?[] statuses = await GetStatusesAsync();
-            leader = statuses.FirstOrDefault(status => status?.Role == "leader")?.Node;
+            NodeStatus? leading = statuses.FirstOrDefault(status => status?.Role == "leader");
+            LastSawJoinerMs = leading?.Members?.Any(member => member.Role != "voter") == true ? asked : LastSawJoinerMs;
+            leader = leading?.Node;
             committed ??= leader is null ? null : statuses.Max(status => status?.CommitIndex);
             return statuses
                 .Zip(Members, (status, member) => FindObstacle(status, leader, committed)?.Insert(0, $"{member.Id} "))

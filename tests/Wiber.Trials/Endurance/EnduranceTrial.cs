@@ -97,7 +97,6 @@ internal sealed class EnduranceTrial(EnduranceOptions options, Hosts hosts, Reco
 
             Announce($"{planned.Kind}");
             await events.RunAsync(planned.Kind);
-            await cluster.WaitUntilHealthyAsync();
             await clients.WaitUntilResumedAsync();
         }
 

@@ -38,17 +38,14 @@ internal sealed class FaultLog(Hosts hosts, EnduranceCluster cluster, Recorder r
     {
         long from = Recorder.Now;
         await hosts.DelayAsync(time);
-        await hosts.WaitAsync(
-            () => Recorder.Now - from > 2 * DoctorChecker.LimitMs
-                || members.All(member => ReadDiagnoses(from).Any(run => run.Reports(member.Id, symptom))),
-            "doctor has not reported the fault");
+        await WaitForDoctorAsync(from, symptom, members);
         foreach (Member member in members)
         {
             recorder.WriteSince(from, Observed.Fault, member.Id, $"{symptom}");
         }
     }
 
-    /// <summary>Starts a node that has lost its data or address, unless it runs, and waits until it has repaired itself.</summary>
+    /// <summary>Starts a node that has lost its data or address, and waits until it has repaired itself.</summary>
     /// <param name="member">The node.</param>
     /// <param name="findObstacle">Returns null once there is evidence of the expected repair.</param>
     public async Task RepairAsync(Member member, Func<string?> findObstacle)
@@ -59,6 +56,22 @@ internal sealed class FaultLog(Hosts hosts, EnduranceCluster cluster, Recorder r
         await cluster.WaitUntilHealthyAsync();
         recorder.WriteSince(from, Observed.Fault, member.Id, $"{Symptom.Repair}");
     }
+
+    /// <summary>Starts a node that has lost acknowledged entries. Doctor must claim no margin until the leader has promoted it.</summary>
+    public async Task RejoinAsync(Member member)
+    {
+        long from = Recorder.Now;
+        await WaitForDoctorAsync(from, Symptom.Down, [member]);
+        long started = Recorder.Now;
+        await RepairAsync(member, () => null);
+        long until = Math.Max(started, cluster.LastSawJoinerMs);
+        recorder.Write(new Observation(from, Observed.Fault, member.Id, Number: until, Text: $"{Symptom.Rejoining}"));
+    }
+
+    private Task WaitForDoctorAsync(long from, Symptom symptom, IReadOnlyList<Member> members) => hosts.WaitAsync(
+        () => Recorder.Now - from > 2 * DoctorChecker.LimitMs
+            || members.All(member => ReadDiagnoses(from).Any(run => run.Reports(member.Id, symptom))),
+        "doctor has not reported the fault");
 
     private IEnumerable<Diagnosis> ReadDiagnoses(long from) =>
         Observation.Load(Recorder.FolderIn(hosts.Folder), Diagnosis.Client).Where(each => each.Number >= from).Select(Diagnosis.Of);
