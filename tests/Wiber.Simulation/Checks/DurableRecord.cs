@@ -40,10 +40,13 @@ internal sealed class DurableRecord(string node)
 
     /// <summary>
     /// Whether so much of a snapshot was on this disk. Also true if no piece of it ever came here, or if a log and its state are
-    /// there: a late piece brings them nothing.
+    /// there: a late piece brings them nothing. The state can be another snapshot that awaits its installation.
     /// </summary>
     public bool HasReceived(ulong snapshotId, long bytes) =>
-        !_receivedMax.TryGetValue(snapshotId, out long max) || bytes <= max || (!AwaitsState && LastIndex > LogIndex.Zero);
+        !_receivedMax.TryGetValue(snapshotId, out long max)
+        || bytes <= max
+        || (!AwaitsState && LastIndex > LogIndex.Zero)
+        || (Snapshot is { IsWhole: true } whole && whole.SnapshotId != snapshotId && whole.StateIndex >= Previous.Index);
 
     /// <summary>The record of a copy of the disk, taken with no write in flight. <see cref="Recover"/> must be its next call.</summary>
     public DurableRecord Copy()
