@@ -9,13 +9,14 @@ export function showFacts(parent, app) {
   const facts = parent.facts ??= makeFacts(parent);
   const { state, history } = app;
   const up = state.nodes.filter(node => !['down', 'suspended', 'silent', 'unknown'].includes(roleOf(node))).length;
+  const isHealthy = up === state.nodes.length && state.nodes.every(node => (node.status?.health ?? 'ok') === 'ok');
   const majority = Math.floor(state.nodes.length / 2) + 1;
   setText(facts.cluster, state.cluster ?? 'cluster');
   setText(facts.leader, state.leader ?? 'none');
   setText(facts.term, count(state.term));
   setText(facts.up, `${up} of ${state.nodes.length}`);
   setText(facts.rate, rate(history.rate));
-  setClass(facts.dot, `dot ${state.leader === null ? 'bad' : up === state.nodes.length ? 'good' : up >= majority ? 'fair' : 'bad'}`);
+  setClass(facts.dot, `dot ${state.leader === null ? 'bad' : isHealthy ? 'good' : up >= majority ? 'fair' : 'bad'}`);
 }
 
 function makeFacts(parent) {
