@@ -5,7 +5,7 @@ public sealed class DoctorChecker(EnduranceHistory history)
 {
     public const long LimitMs = 10_000;
 
-    /// <summary>The trial does not wait for everything that doctor checks, such as the clock of a restarted node.</summary>
+    /// <summary>The trial declares a recovery after one good sample, while a link may still be replaced.</summary>
     private const long SettleMs = 2_000;
 
     private readonly Diagnosis[] _runs = [.. history[Observed.Diagnosis].Select(Diagnosis.Of).OrderBy(run => run.Ms)];

@@ -172,6 +172,7 @@ internal sealed class EnduranceCluster(Hosts hosts, Recorder recorder) : IAsyncD
         { Storage.IsComplete: false } => "has an incomplete archive",
         { DiskFull: true } or { Disk.FullNode: not null } => "reports a full disk",
         { Health: not (null or "ok") } => $"is unhealthy: {status.Health}",
+        { Clock.State: "unsynchronized" } => "has not synchronized its clock",
 
         // Release 0.2.0, which reports no storage, does not track links between followers.
         { Storage: not null } when HostedCluster.ConnectedPeers(status).Count < Members.Count - 1 =>
