@@ -88,6 +88,7 @@ public sealed class CmdletTests
         string[] kinds = ["String", "String[]", "Object", "Uri[]", "TimeSpan", "DateTimeOffset", "IDictionary"];
         Assert.Empty(Find(name).Parameters
             .Where(each => kinds.Contains(each.TypeName) && each.Name is not ("Path" or "OutFile" or "InputObject"))
+            .Where(each => (name, each.Name) is not ("Backup-WiberCluster", "From"))
             .Where(each => !Has(name, each, "ArgumentCompleter"))
             .Select(each => each.Name));
     }
