@@ -1,6 +1,7 @@
 using System.Net;
 using Wiber.Benchmarks.Systems;
 using Wiber.Client.Configuration;
+using Wiber.Testing;
 using Wiber.Testing.Disks;
 using Wiber.Testing.Networks;
 
@@ -57,6 +58,15 @@ internal sealed class PauseHosts : IDisposable
             IPEndPoint.Parse($"{host.Host}:{host.Port}"),
             IPEndPoint.Parse($"{host.Host}:{host.PeerPort}"))),
     ];
+
+    /// <summary>Gives each server its own session, as Wiber's nodes have, because Linux shares the CPUs between sessions.</summary>
+    public ServerSite[] PlaceInSessions(string program)
+    {
+        string script = Path.Combine(Folder, Path.GetFileName(program));
+        File.WriteAllText(script, $"#!/bin/sh\nexec setsid '{program}' \"$@\"\n");
+        SystemCommand.Run("chmod", "700", script);
+        return Place(script);
+    }
 
     public FaultTarget Select(int index, int pid) => new(pid, Network, Addresses[index].Id, _disks[index], Folder);
 

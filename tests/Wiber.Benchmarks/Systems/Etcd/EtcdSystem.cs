@@ -18,7 +18,7 @@ internal sealed class EtcdSystem : IPauseSystem
 
     public async Task<IPauseCluster> StartAsync(PauseHosts hosts, CancellationToken cancellationToken)
     {
-        EtcdCluster cluster = await StartAsync(hosts.Place(ServerProcess.Find(Program)!), cancellationToken);
+        EtcdCluster cluster = await StartAsync(hosts.PlaceInSessions(ServerProcess.Find(Program)!), cancellationToken);
         return new OtherPauseCluster(cluster, server => new EtcdTopic(cluster, $"{Guid.NewGuid():N}", server));
     }
 

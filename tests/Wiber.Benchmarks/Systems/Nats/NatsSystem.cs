@@ -36,7 +36,7 @@ internal sealed partial class NatsSystem(bool isSynced) : IPauseSystem
 
     public async Task<IPauseCluster> StartAsync(PauseHosts hosts, CancellationToken cancellationToken)
     {
-        NatsCluster cluster = await StartAsync(hosts.Place(_program), cancellationToken);
+        NatsCluster cluster = await StartAsync(hosts.PlaceInSessions(_program), cancellationToken);
         return new OtherPauseCluster(cluster, server => new NatsTopic(cluster, IPauseCluster.Topic, server));
     }
 
