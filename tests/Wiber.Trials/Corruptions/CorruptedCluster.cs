@@ -114,7 +114,7 @@ internal sealed class CorruptedCluster(TestCluster cluster, Workload workload) :
         {
             Corruptor.Spare => 0,
             _ when moment == Moment.Running => 20,
-            "vote" or "members" or "archive/manifest" or Corruptor.ActiveSegment or Corruptor.Wal or Corruptor.WalIndex => 0,
+            "vote" or "members" or Corruptor.ActiveSegment or Corruptor.Wal or Corruptor.WalIndex => 0,
             _ => 5,
         };
         var clock = Stopwatch.StartNew();

@@ -57,7 +57,7 @@ internal sealed class Workload(int rounds)
         Rounds++;
     }
 
-    /// <summary>Reads everything from one node. Returns false if the node is unavailable.</summary>
+    /// <summary>Reads everything from one node. Returns false if the node is unavailable or lagging.</summary>
     /// <exception cref="FindingException">A response is wrong.</exception>
     public async Task<bool> TryVerifyAsync(WiberClient node)
     {
@@ -73,7 +73,14 @@ internal sealed class Workload(int rounds)
                 (await ReadAsync(node, Table)).TakeLast(Keys).Select(message => $"{message.Offset} {message.Key} {message.GetText()}"));
             foreach (string group in (string[])[Group, Queue])
             {
-                Require($"offset of {group}", [$"{Rounds}"], (await node.GetGroupAsync(group)).Partitions.Select(each => $"{each.Offset}"));
+                // This is a local read, which lags if the node has restarted since the reads above.
+                IReadOnlyList<GroupPartition> partitions = (await node.GetGroupAsync(group)).Partitions;
+                if (partitions is [var only] && only.Offset < Rounds)
+                {
+                    return false;
+                }
+
+                Require($"offset of {group}", [$"{Rounds}"], partitions.Select(each => $"{each.Offset}"));
             }
 
             return true;
