@@ -53,7 +53,10 @@ internal sealed class StateVerifier : IDisposable
     public static void Attach(SqliteConnection connection)
     {
         string path = PathOf(connection);
-        ChecksumVfs.Attach(connection, Open.Where(each => each.Value._path == path).Select(each => each.Key).DefaultIfEmpty().Max());
+        if (Open.Values.Where(each => each._path == path).MaxBy(each => each._id) is { } verifier)
+        {
+            ChecksumVfs.Attach(connection, verifier._id);
+        }
     }
 
     public void ReportCorruption() => _isCorrupt = true;
