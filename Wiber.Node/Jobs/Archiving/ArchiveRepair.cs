@@ -1,5 +1,6 @@
 using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Raft;
+using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
 using Wiber.Node.Storage.Space;
 
@@ -125,23 +126,26 @@ internal sealed class ArchiveRepair(ArchiverParts parts, RangeRewriter rewriter)
             }
         }
 
-        for (long bytes = 0; bytes < parts.Options.ScrubBytes && _unverified.TryPeek(out ArchiveFile? file);)
+        for (long bytes = 0; _unverified.TryPeek(out ArchiveFile? file);)
         {
             bool isCurrent = view.Files.ElementAtOrDefault(view.CountBefore(file.Listed.Through)) == file;
+            using IDiskFile? reopened = isCurrent ? parts.Archive.TryReopen(file) : null;
             if (isCurrent && _nextSlot == 0)
             {
-                file.VerifyIndex();
+                file.VerifyIndex(reopened);
             }
 
-            if (isCurrent && _nextSlot < file.Blocks.Length && IsIntact(file, _nextSlot))
+            while (isCurrent && _nextSlot < file.Blocks.Length && IsIntact(file, _nextSlot, reopened))
             {
                 bytes += file.Blocks[_nextSlot++].StoredBytes;
+                if (bytes >= parts.Options.ScrubBytes)
+                {
+                    return;
+                }
             }
-            else
-            {
-                _unverified.Dequeue();
-                _nextSlot = 0;
-            }
+
+            _unverified.Dequeue();
+            _nextSlot = 0;
         }
     }
 
@@ -190,11 +194,11 @@ internal sealed class ArchiveRepair(ArchiverParts parts, RangeRewriter rewriter)
         return isFetched;
     }
 
-    private static bool IsIntact(ArchiveFile file, int slot)
+    private static bool IsIntact(ArchiveFile file, int slot, IDiskFile? reopened)
     {
         try
         {
-            file.Verify(slot);
+            file.Verify(slot, reopened);
             return true;
         }
         catch (ArchiveCorruptException)

@@ -142,17 +142,19 @@ internal sealed class ArchiveFile : IDisposable
     }
 
     /// <summary>Checks the checksum of a block.</summary>
+    /// <param name="slot">The block.</param>
+    /// <param name="reopened">The handle to read; null for the one that serves reads.</param>
     /// <exception cref="ArchiveCorruptException">The block is corrupt.</exception>
-    public void Verify(int slot)
+    public void Verify(int slot, IDiskFile? reopened = null)
     {
         using IMemoryOwner<byte> rented = MemoryPool<byte>.Shared.Rent(_blocks[slot].StoredBytes);
-        ReadStored(slot, rented.Memory.Span);
+        ReadStored(slot, rented.Memory.Span, reopened);
     }
 
     /// <summary>Checks the index on disk, which is otherwise read only at startup, and sets <see cref="Corruption"/>.</summary>
-    public void VerifyIndex()
+    public void VerifyIndex(IDiskFile? reopened = null)
     {
-        if (_file is not null && ReadIndex(_file, Listed) is null)
+        if (_file is not null && ReadIndex(reopened ?? _file, Listed) is null)
         {
             _corruption ??= $"{FullName}: the index is corrupt";
         }
@@ -223,10 +225,10 @@ internal sealed class ArchiveFile : IDisposable
         }
     }
 
-    private Span<byte> ReadStored(int slot, Span<byte> buffer)
+    private Span<byte> ReadStored(int slot, Span<byte> buffer, IDiskFile? reopened = null)
     {
         Span<byte> stored = buffer[.._blocks[slot].StoredBytes];
-        Require(TryFill(_file!, stored, _positions[slot]), slot, "cannot be read");
+        Require(TryFill(reopened ?? _file!, stored, _positions[slot]), slot, "cannot be read");
         Require(Crc32C.Compute(stored) == _blocks[slot].Checksum, slot, "has a wrong checksum");
         return stored;
     }

@@ -165,6 +165,19 @@ internal sealed class ArchiveStore : IDisposable
         }
     }
 
+    /// <summary>Opens what the next start would find under a file's name. Returns null if that is locked or missing.</summary>
+    public IDiskFile? TryReopen(ArchiveFile file)
+    {
+        try
+        {
+            return _disk.Open(file.Listed.Path);
+        }
+        catch (StorageException)
+        {
+            return null;
+        }
+    }
+
     /// <summary>Keeps the current files on disk, even if they are replaced, until the result is disposed. For any thread.</summary>
     public ArchivePin Pin()
     {

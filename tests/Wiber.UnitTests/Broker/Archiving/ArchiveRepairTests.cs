@@ -163,6 +163,17 @@ public sealed class ArchiveRepairTests
     }
 
     [Fact]
+    public void A_running_node_rewrites_a_file_that_was_replaced_by_a_rename()
+    {
+        SmallFile.Create(_node.Disk, FirstFile.Path, new byte[FirstFile.Bytes]);
+
+        _node.Settle();
+
+        _node.Restart();
+        Assert.Equal(_expected, EveryRead.Of(_node.Broker, 0));
+    }
+
+    [Fact]
     public void A_lagging_follower_fetches_only_what_it_lacks_before_it_accepts_a_snapshot()
     {
         var follower = new ArchivingNode { Peers = { _node } };
