@@ -121,7 +121,7 @@ public sealed record NodeProcessOptions
 
     /// <summary>
     /// Gets how long a node may take to start before it is killed. The default is one minute, because a node may open a restored
-    /// log, wait for its name to resolve, or run on a busy machine.
+    /// log, wait for its name to resolve, or run on a busy machine. Each 5 MB of its state store adds a second.
     /// </summary>
     public TimeSpan StartTimeout { get; init; } = TimeSpan.FromMinutes(1);
 

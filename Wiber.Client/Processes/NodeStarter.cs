@@ -16,6 +16,7 @@ namespace Wiber.Client.Processes;
 /// </summary>
 internal sealed class NodeStarter(ClusterConfig config, NodeConfig node, NodeProcessOptions options)
 {
+    private const long StateBytesPerSecond = 5_000_000;
     private const int ErrorTextCharsMax = 16 * 1024;
     private const int OutputCharsMax = 1024;
 
@@ -80,7 +81,7 @@ internal sealed class NodeStarter(ClusterConfig config, NodeConfig node, NodePro
             exitCode,
             said,
             exitCode is null
-                ? $"did not finish starting within {options.StartTimeout.TotalSeconds:0.#} s"
+                ? $"did not finish starting within {StartTimeout.TotalSeconds:0.#} s"
                 : $"did not start (exit code {exitCode})",
             exitCode is null or PortInUse ? await FindOtherClusterAsync(cancellationToken).ConfigureAwait(false) : null);
     }
@@ -150,13 +151,19 @@ internal sealed class NodeStarter(ClusterConfig config, NodeConfig node, NodePro
         return text.ToString().Trim();
     }
 
+    /// <summary>A node may check or convert its whole state store before it is up, and would start over after a kill.</summary>
+    private TimeSpan StartTimeout =>
+        options.StartTimeout > TimeSpan.Zero && new FileInfo(Path.Combine(node.DataDirectory, "broker.db")) is { Exists: true } state
+            ? options.StartTimeout + TimeSpan.FromSeconds(state.Length / StateBytesPerSecond)
+            : options.StartTimeout;
+
     /// <summary>Waits until the child runs or has ended; at the deadline it is ended and the answer is false.</summary>
     private async Task<bool> WaitUntilSettledAsync(
         Process child, Task saidUp, Task errorText, CancellationToken cancellationToken)
     {
         Task heard = Task.WhenAny(saidUp, errorText);
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        deadline.CancelAfter(options.StartTimeout);
+        deadline.CancelAfter(StartTimeout);
         try
         {
             while (!child.HasExited && !IsRunning(child, heard))

@@ -101,7 +101,7 @@ internal sealed class Rebuild(ClusterConfig cluster, NodeConfig node, IPAddress[
                 logger.LogWarning("[{Node}] CORRUPT: {Waiting}", node.Id, waiting);
 
                 // A command that waits for the node to start shows this after its timeout.
-                await Console.Error.WriteOrDropAsync($"{corruption.Message}; {waiting}{Environment.NewLine}");
+                await Console.Error.WriteOrDropAsync($"{corruption.Message}; {waiting}, if it is running then{Environment.NewLine}");
             }
 
             await Task.Delay(PollInterval, stop);

@@ -136,6 +136,21 @@ public sealed class NodeProcessTests
     }
 
     [LinuxFact]
+    public async Task A_large_state_store_extends_the_deadline()
+    {
+        var options = new NodeProcessOptions { StartTimeout = TimeSpan.FromMilliseconds(1) };
+        using var fake = new FakeNode("sleep 0.2\n" + FakeNode.Runs, options);
+        using (FileStream sparse = File.Create(Path.Combine(Directory.CreateDirectory(fake.DataDirectory).FullName, "broker.db")))
+        {
+            sparse.SetLength(300_000_000);
+        }
+
+        await fake.Process.StartAsync();
+
+        Assert.Equal(NodeRunState.Up, fake.Process.GetState().State);
+    }
+
+    [LinuxFact]
     public async Task A_cancelled_start_leaves_no_process()
     {
         using var fake = new FakeNode(FakeNode.WritePidFile + "exec sleep 300\n");
