@@ -126,10 +126,10 @@ internal sealed class StateCheckpoint
         }
     }
 
-    private IBrokerSnapshot CreateSnapshot(IBrokerStore store, SpaceLedger space)
+    private static IBrokerSnapshot CreateSnapshot(IBrokerStore store, SpaceLedger space)
     {
         // The store must not take the checkpoint's space for a copy of its own.
-        using IDisposable? reservation = space.TryReserve(SpacePurpose.Rewrite, Bytes);
+        using IDisposable? reservation = space.TryReserve(SpacePurpose.Rewrite, SnapshotHeader.Bytes + store.CopyBytes);
         try
         {
             return store.CreateSnapshot();

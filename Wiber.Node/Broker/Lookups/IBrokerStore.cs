@@ -63,6 +63,9 @@ internal interface IBrokerStore : IDisposable
     /// <exception cref="BrokerStoreException">It cannot be written.</exception>
     public LogIndex Flush();
 
+    /// <summary>The disk space that <see cref="CreateSnapshot"/> uses if it is available.</summary>
+    public long CopyBytes => 0;
+
     /// <summary>
     /// Copies the state after the last change that was written, while others read and write. Takes as long as copying all of it.
     /// </summary>

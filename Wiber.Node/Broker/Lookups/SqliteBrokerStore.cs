@@ -147,6 +147,8 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
         }
     }
 
+    public long CopyBytes => Use(session => session.UsedBytes);
+
     /// <summary>Prefers a copy on disk, which is compact and stays valid under any load.</summary>
     public IBrokerSnapshot CreateSnapshot()
     {
@@ -156,7 +158,7 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
             Scrub(bytes: 0);
             try
             {
-                using IDisposable? reservation = Space.TryReserve(SpacePurpose.Rewrite, Use(session => session.UsedBytes));
+                using IDisposable? reservation = Space.TryReserve(SpacePurpose.Rewrite, CopyBytes);
                 if (reservation is not null)
                 {
                     return Guard(Copy);

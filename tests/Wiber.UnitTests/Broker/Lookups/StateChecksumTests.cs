@@ -1,9 +1,12 @@
 using Microsoft.Data.Sqlite;
 using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Lookups.Checksums;
 using Wiber.Node.Broker.Snapshots;
+using Wiber.Node.Storage;
+using Wiber.Node.Storage.Space;
 using Wiber.Testing;
 
 namespace Wiber.UnitTests.Broker.Lookups;
@@ -49,6 +52,20 @@ public sealed class StateChecksumTests : IDisposable
                 AssertState();
             }
         }
+    }
+
+    [Fact]
+    public void The_first_checkpoint_is_written_if_only_one_copy_fits()
+    {
+        using SqliteBrokerStore store = Open();
+        var space = new SpaceLedger(() => new Volume(9_000_000 - store.DiskBytes, 100_000_000), () => 10_000_000);
+        store.Space = space;
+        using IDisposable rest = space.Reserve(SpacePurpose.Rewrite, space.Available(SpacePurpose.Rewrite) - store.CopyBytes - Page);
+        var checkpoint = new StateCheckpoint(new PhysicalDisk(_folder.FullName));
+
+        checkpoint.Save(store, space);
+
+        Assert.Equal(_log.LastIndex, checkpoint.Applied);
     }
 
     [Fact]
