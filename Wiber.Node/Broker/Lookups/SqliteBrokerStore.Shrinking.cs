@@ -27,14 +27,32 @@ internal sealed partial class SqliteBrokerStore
     /// Does one step. Shrinking starts when a quarter of the file is free, and ends when no page is. Returns whether the next step
     /// should follow soon.
     /// </summary>
-    public bool Shrink() => Use(session =>
+    public bool Shrink()
+    {
+        // A copy prevents checkpoints, so every step would add to the write-ahead log.
+        if (!_copyGate.TryEnter())
+        {
+            return false;
+        }
+
+        try
+        {
+            return Use(Shrink);
+        }
+        finally
+        {
+            _copyGate.Exit();
+        }
+    }
+
+    private bool Shrink(SqliteSession session)
     {
         // Sweeps advance with each change, but an idle or full cluster has none.
         bool hasSwept = _isIdle && session.IsSweeping && TryWrite(SpacePurpose.Rewrite, StepBytesMin, () => session.Write(null));
         _isIdle = true;
         _isShrinking = session.FreeBytes > (_isShrinking ? 0 : Math.Max(FreeBytesMin, session.UsedBytes / 3));
         return (_isShrinking && TryVacuum(session)) || (hasSwept && Space.Level >= SpaceLevel.Low);
-    });
+    }
 
     private bool TryVacuum(SqliteSession session)
     {
