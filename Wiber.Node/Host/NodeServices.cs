@@ -100,6 +100,7 @@ internal sealed class NodeServices : IAsyncDisposable
             _logger.LogWarning("restored the state store from the checkpoint at entry {Index}", broker.AppliedIndex);
         }
 
+        PersistentState state = Recovery.TakeState(log, broker, restoredTo);
         _checkpointer = new BrokerCheckpointer(broker, _brokerStore, onDiskFull: room.Note);
         _snapshots = new SnapshotSource(reader, _brokerStore, () => unchecked((ulong)Random.Shared.NextInt64()));
         var installer = new SnapshotInstaller(log, broker, room.Note, _logger, stopping);
@@ -114,7 +115,6 @@ internal sealed class NodeServices : IAsyncDisposable
         var synchronized = new SynchronizedClock(clockSource, new DriftLimit(cluster.Clock.DriftPpmMax));
         HybridClock clock = Recovery.CreateClock(log, synchronized.Read);
         Clocks = CreateClocks(cluster, self, synchronized, clock, addresses);
-        PersistentState state = Recovery.TakeState(log, broker, restoredTo);
         var delaySignal = new JobSignal();
         var delays = new DelayedDelivery(synchronized.Read, delaySignal.Set);
         var digestParts = new DigestParts(self, broker)

@@ -32,6 +32,15 @@ internal static class Recovery
     public static PersistentState TakeState(LogStore log, MessageBroker broker, LogIndex restoredTo)
     {
         PersistentState state = log.Recovered.State;
+        if (broker.AppliedIndex < log.PreviousIndex
+            && state is { Snapshot: null, Memberships: [.., { Membership.Members: [var only] }] }
+            && only.Id.Disk == log.Recovered.Disk)
+        {
+            throw new StorageException(
+                $"{StorageLayout.Broker} and {StorageLayout.Checkpoint} are corrupt or missing, the log starts at entry "
+                + $"{log.PreviousIndex.Next}, and no other node has the state; keep the data folder, and restore a backup");
+        }
+
         if (restoredTo > LogIndex.Zero && state.Last.Index == restoredTo)
         {
             return state with { Memberships = [], RestoredTo = restoredTo };

@@ -1,6 +1,7 @@
 using Wiber.Client.Api;
 using Wiber.Client.Backups;
 using Wiber.Client.Configuration;
+using Wiber.Client.Processes;
 using Wiber.Testing;
 
 namespace Wiber.ClusterTests;
@@ -97,6 +98,12 @@ public sealed class ArchiveTests : IDisposable
         {
             await WaitForMessagesAsync(restored, node, expected);
         }
+
+        await saved.Node("n1").KillAsync();
+        string data = saved.Address("n1").DataDirectory;
+        Array.ForEach([.. Directory.GetFiles(data, "broker.db*"), Path.Combine(data, "checkpoint")], File.Delete);
+        NodeStartException error = await Assert.ThrowsAsync<NodeStartException>(() => saved.Node("n1").StartAsync());
+        Assert.Contains("no other node has the state", error.Message, StringComparison.Ordinal);
     }
 
     [Fact]
