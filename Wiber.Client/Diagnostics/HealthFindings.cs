@@ -35,8 +35,12 @@ internal static class HealthFindings
 
         foreach (string job in node.FailingJobs ?? [])
         {
+            string caution = job == "scrub" ? "A file may be corrupt, so start all other voters before you restart this node. " : "";
             yield return job == "state_digest" ? Dispute(node, advice) : ClusterFinding.Warning(
-                "Node", node.Node, $"the background job {job} keeps failing", $"Look for JOB in the log: {advice.ShowLog(node.Node)}");
+                "Node",
+                node.Node,
+                $"the background job {job} keeps failing",
+                $"{caution}Look for JOB in the log: {advice.ShowLog(node.Node)}");
         }
     }
 

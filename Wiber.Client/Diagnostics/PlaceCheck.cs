@@ -73,7 +73,14 @@ internal sealed class PlaceCheck(ClusterConfig config, NodeConfig node, ICluster
             ];
         }
 
-        return [ClusterFinding.Ok("Folder", node.Id, $"{folder} is writable"), CheckSpace(free), CheckSync(latency)];
+        return [FindCorruptData() ?? ClusterFinding.Ok("Folder", node.Id, $"{folder} is writable"), CheckSpace(free), CheckSync(latency)];
+    }
+
+    private ClusterFinding? FindCorruptData()
+    {
+        string folder = Path.Combine(node.DataDirectory, "corrupt");
+        string remedy = $"Check the disk, and delete {folder} once the node is healthy.";
+        return Directory.Exists(folder) ? ClusterFinding.Warning("Folder", node.Id, "the node has set corrupt data aside", remedy) : null;
     }
 
     private ClusterFinding CheckSpace(long free)

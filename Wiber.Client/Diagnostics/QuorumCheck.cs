@@ -78,6 +78,8 @@ internal sealed class QuorumCheck(ClusterSurvey cluster, IClusterAdvice advice)
         spare = spare <= 0 ? spare : Math.Min(spare, withSpace - majority);
         yield return spare switch
         {
+            < 0 when up.Length >= majority && up.Count(HealthFindings.CanWrite) < majority => ClusterFinding.Error(
+                "Margin", cluster.Name, $"no quorum: fewer than {majority} of {voters.Length} voters can write to their disks", action),
             < 0 => ClusterFinding.Error(
                 "Margin",
                 cluster.Name,

@@ -12,6 +12,8 @@ namespace Wiber.Node.Host;
 /// <summary>Sets the data of a corrupt node aside once <see cref="RebuildRule"/> allows it. The node's files must be closed.</summary>
 internal sealed class Rebuild(ClusterConfig cluster, NodeConfig node, IPAddress[] listenAddresses, ILogger logger)
 {
+    private const string Remedy = "if no node is intact, stop them and run wiber backup FILE --salvage --offline";
+
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
     public static bool IsNeededAfter(Exception? failure) =>
@@ -76,7 +78,7 @@ internal sealed class Rebuild(ClusterConfig cluster, NodeConfig node, IPAddress[
     {
         var self = new NodeId(node.Id, disk ?? 0);
         await using NodeSecurity security = NodeSecurity.Load(cluster, node, logger);
-        const string Reason = "the node's data is corrupt; it will rebuild when a majority without it has a leader";
+        const string Reason = "the node's data is corrupt; it will rebuild when a majority without it has a leader; " + Remedy;
         await using IAsyncDisposable server = await UnavailableServer.StartAsync(listenAddresses, node.Port, security.Tls, Reason, logger);
         NodeAddress address = new NodeAddresses(cluster).At(node.Host, node.Port, node.PeerPort);
         using var peers = new PeerClient(self, address, new PeerIsolation(), new PeerConnector(security.Tls), security.PeerSecret);
@@ -101,7 +103,8 @@ internal sealed class Rebuild(ClusterConfig cluster, NodeConfig node, IPAddress[
                 logger.LogWarning("[{Node}] CORRUPT: {Waiting}", node.Id, waiting);
 
                 // A command that waits for the node to start shows this after its timeout.
-                await Console.Error.WriteOrDropAsync($"{corruption.Message}; {waiting}, if it is running then{Environment.NewLine}");
+                await Console.Error.WriteOrDropAsync(
+                    $"{corruption.Message}; {waiting}, if it is running then; {Remedy}{Environment.NewLine}");
             }
 
             await Task.Delay(PollInterval, stop);

@@ -56,13 +56,11 @@ internal sealed class BackupEndpoint(NodeContext node, ReadGate gate, ILogger lo
         Query.AllowOnly(context.Request, "consistency", "salvage");
         bool isSalvage = Query.Choice(context.Request, "salvage", "false", "true") == "true";
         string consistency = Query.Choice(context.Request, "consistency", ReadGate.Linearizable, ReadGate.Leader, ReadGate.Local);
-        await gate.PassAsync(context, consistency);
-        if (node.Health is var health && !health.ServesCopies())
-        {
-            throw new ProblemException(Problem.NotReady(
-                $"{health.Describe()}; back up another node; if no node has an intact copy, stop this one and add --offline --salvage"));
-        }
 
+        // First, because an unhealthy node would time out at the gate and blame the leader.
+        RequireUsableCopy();
+        await gate.PassAsync(context, consistency);
+        RequireUsableCopy();
         HttpResponse response = context.Response;
         response.ContentType = BackupFile.MediaType;
         if (HeadRequests.IsHead(response))
@@ -134,6 +132,15 @@ internal sealed class BackupEndpoint(NodeContext node, ReadGate gate, ILogger lo
             throw new ProblemException(
                 Problem.NotReady(
                     "this node does not have enough free disk space to copy its state store for the backup; back up another node"));
+        }
+    }
+
+    private void RequireUsableCopy()
+    {
+        if (node.Health is var health && !health.ServesCopies())
+        {
+            throw new ProblemException(Problem.NotReady(
+                $"{health.Describe()}; back up another node; if no node has an intact copy, stop this one and add --offline --salvage"));
         }
     }
 }

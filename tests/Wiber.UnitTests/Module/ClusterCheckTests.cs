@@ -67,6 +67,11 @@ public sealed class ClusterCheckTests
     }
 
     [Fact]
+    public void Stalled_disks_are_named_as_the_reason_for_a_lost_quorum() => Assert.Contains(
+        Bad([.. Three().Select(node => node with { Health = "disk_stalled" })]),
+        finding => finding.Message == "no quorum: fewer than 2 of 3 voters can write to their disks");
+
+    [Fact]
     public void No_margin_is_claimed_without_a_leader() => Assert.Equal(
         ["Leader", "Margin"], Bad([.. Three().Select(node => node with { Role = "candidate" })]).Select(finding => finding.Check));
 

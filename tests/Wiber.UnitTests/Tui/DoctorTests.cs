@@ -81,6 +81,15 @@ public sealed class DoctorTests : IDisposable
     }
 
     [Fact]
+    public async Task The_files_that_a_rebuild_has_left_cause_a_warning()
+    {
+        Directory.CreateDirectory(Path.Combine(_directory, "data", "n1", Node.Storage.CorruptFolder.Name));
+        (int exitCode, JsonElement report) = await RunAsync("--machine");
+        Assert.Equal(ExitCode.Done, exitCode);
+        Assert.Contains("corrupt data", MessageOf(report, "warn", "Folder", "n1"));
+    }
+
+    [Fact]
     public async Task A_cluster_that_does_not_run_fails_and_is_told_how_to_start()
     {
         (int exitCode, JsonElement report) = await RunAsync();
