@@ -58,7 +58,7 @@ public sealed class StateChecksumTests : IDisposable
     public void The_first_checkpoint_is_written_if_only_one_copy_fits()
     {
         using SqliteBrokerStore store = Open();
-        var space = new SpaceLedger(() => new Volume(9_000_000 - store.DiskBytes, 100_000_000), () => 10_000_000);
+        var space = new SpaceLedger(() => new Volume(5_000_000 - store.DiskBytes, 100_000_000), () => 10_000_000);
         store.Space = space;
         using IDisposable rest = space.Reserve(SpacePurpose.Rewrite, space.Available(SpacePurpose.Rewrite) - store.CopyBytes - Page);
         var checkpoint = new StateCheckpoint(new PhysicalDisk(_folder.FullName));

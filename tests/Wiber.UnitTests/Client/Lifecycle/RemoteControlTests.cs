@@ -70,11 +70,14 @@ public sealed class RemoteControlTests(GuardedNode guarded, SingleNode open)
     {
         await using FakeApiNode busy = await FakeApiNode.StartAsync(async (context, _) =>
         {
-            await Task.Delay(100);
+            await Task.Delay(500);
             await FakeApiNode.JsonAsync(context, """{"node":"n1","role":"leader","term":1}""");
         });
         using HttpResponseMessage warmUp = await open.Http.GetAsync(new Uri(busy.Uri, "/v1/status"));
         using var client = new WiberClient([busy.Uri], new WiberClientOptions { StatusTimeout = TimeSpan.FromMilliseconds(10) });
+
+        // A new connection would get more time anyway.
+        await client.RequireStatusAsync(busy.Uri, CancellationToken.None);
         string folder = Path.Combine(open.Context.Node.DataDirectory, "copy");
         NodeConfig node = open.Context.Node with { Port = busy.Uri.Port, DataDirectory = folder };
 
