@@ -67,6 +67,9 @@ internal sealed class DiskWait
     /// </summary>
     public bool IsHeld { get; set; }
 
+    /// <summary>The storage for which the thread left a write queued while <see cref="IsHeld"/>.</summary>
+    public StorageThread? Deferred { private get; set; }
+
     /// <summary>Whether another thread has the rest of its work.</summary>
     public bool IsRelieved => Volatile.Read(ref _state) == Relieved;
 
@@ -76,6 +79,22 @@ internal sealed class DiskWait
 
     /// <summary>The calling thread has no more work of this kind.</summary>
     public static void End() => s_ofThisThread = null;
+
+    /// <summary>Ends <see cref="IsHeld"/>, and starts the deferred write on this thread or on the storage thread.</summary>
+    public void WriteDeferred(bool mayWait)
+    {
+        IsHeld = false;
+        if (mayWait)
+        {
+            Deferred?.Write();
+        }
+        else
+        {
+            Deferred?.Wake();
+        }
+
+        Deferred = null;
+    }
 
     /// <summary>The thread begins to wait.</summary>
     public void Enter() => Interlocked.CompareExchange(ref _state, Waiting, Working);

@@ -141,6 +141,7 @@ internal sealed class StorageThread : IDisposable
         // What is reported leads here again, and is written by the loop below.
         if (DiskWait.OfThisThread is not { IsHeld: false } wait)
         {
+            DiskWait.OfThisThread?.Deferred = this;
             return;
         }
 
@@ -280,7 +281,7 @@ internal sealed class StorageThread : IDisposable
         }
     }
 
-    private void Wake()
+    public void Wake()
     {
         lock (_gate)
         {

@@ -251,7 +251,11 @@ internal sealed class ClientSocket : DefaultConnectionContext, IConnectionSocket
                 return true;
             }
 
+            // Handlers run inline. One that waited for a full or hanging disk could not respond, so the write follows it.
+            DiskWait wait = DiskWait.OfThisThread!;
+            wait.IsHeld = true;
             _passing = PassAsync(received);
+            wait.WriteDeferred(mayWait: _passing is { IsCompletedSuccessfully: true, Result: true });
         }
 #pragma warning disable CA1031 // As above.
         catch (Exception error)
