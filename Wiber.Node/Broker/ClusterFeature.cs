@@ -48,5 +48,7 @@ internal readonly record struct ClusterFeature(int Since)
     /// <summary>A partition records how far the producers' timestamps are ahead of the log's.</summary>
     public static ClusterFeature TimestampLeads => new(ClusterVersion.Archive);
 
+    public static ClusterFeature ConditionalPublish => new(ClusterVersion.Conditions);
+
     public bool IsIn(int clusterVersion) => clusterVersion >= Since;
 }

@@ -19,8 +19,11 @@ internal static class ClusterVersion
     /// <summary>The version that introduced the archive, among other features.</summary>
     public const int Archive = 3;
 
+    /// <summary>The version that introduced conditional publishing, among other features.</summary>
+    public const int Conditions = 4;
+
     /// <summary>The newest that this build knows.</summary>
-    public const int Newest = Archive;
+    public const int Newest = Conditions;
 }
 
 /// <summary>

@@ -23,8 +23,11 @@ internal static class MessageVersion
     /// <summary>With it a node can apply all that <see cref="Broker.ClusterVersion.Archive"/> allows.</summary>
     public const ushort Archive = 4;
 
+    /// <summary>A node with this version supports <see cref="Broker.ClusterVersion.Conditions"/>.</summary>
+    public const ushort Conditions = 5;
+
     /// <summary>The newest that this build knows.</summary>
-    public const ushort Newest = Archive;
+    public const ushort Newest = Conditions;
 
     /// <summary>What two nodes use of which one knows this.</summary>
     public static ushort With(ushort other) => Math.Min(other, Newest);
