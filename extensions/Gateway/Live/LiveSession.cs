@@ -79,7 +79,7 @@ internal sealed class LiveSession : IAsyncDisposable
         Func<CancellationToken, Task>? run =
             command.Topic is { Length: > 0 } ? new TopicStream(_gateway, _outbox, id, command).RunAsync
             : command.Node is { } node && _gateway.Cluster.FindNode(node) is { } found
-                ? new LogStream(new NodeLog(found, () => _gateway.Client), _outbox, id, command.Tail ?? 0).RunAsync
+                ? new Streams.LogStream(new NodeLog(found, () => _gateway.Client), _outbox, id, command.Tail ?? 0).RunAsync
             : null;
         if (run is null || !await _streams.BeginAsync(id, run))
         {
