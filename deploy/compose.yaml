@@ -33,7 +33,8 @@ x-container: &container
 x-server: &server
   <<: *container
   build: {context: .., dockerfile: deploy/Containerfile, target: wiber}
-  restart: on-failure
+  # A node exits with 0 when the machine shuts down, so on-failure would leave it stopped after a reboot.
+  restart: unless-stopped
   depends_on:
     secrets: {condition: service_completed_successfully}
 

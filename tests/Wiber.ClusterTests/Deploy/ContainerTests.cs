@@ -27,6 +27,7 @@ public sealed class ContainerTests : IDisposable
         Assert.Equal(token, File.ReadAllText(tokenFile).Trim());
         string[] servers = [.. compose.Services.Keys.Where(name => name != "secrets")];
         Assert.Equal(["n1", "n2", "n3", "dashboard"], servers);
+        Assert.All(servers, name => Assert.Equal("unless-stopped", compose.Services[name]["restart"]));
 
         Array.ForEach(servers, name => compose.Start(name));
         foreach (string name in servers)
