@@ -38,7 +38,7 @@ public sealed class ServerCertificate : IDisposable
             var all = new X509Certificate2Collection();
             all.ImportFromPemFile(certificatePath);
             X509Certificate2 certificate = X509Certificate2.CreateFromPemFile(certificatePath, keyPath);
-            return new ServerCertificate(WithLastingKey(certificate), [.. all.Skip(1)]);
+            return new ServerCertificate(WithLastingKey(certificate, keyPath), [.. all.Skip(1)]);
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {
@@ -62,8 +62,36 @@ public sealed class ServerCertificate : IDisposable
         }
     }
 
+    /// <summary>Builds the chain from the file alone. By default, .NET downloads missing issuers from the URLs in the certificate.</summary>
+    internal SslStreamCertificateContext CreateContext() => SslStreamCertificateContext.Create(Certificate, Between, offline: true);
+
+    /// <summary>
+    /// Imports a key into the user's key store, or else into the machine's. A WinRM or SSH public key login cannot unlock the user's.
+    /// </summary>
+    internal static T ImportKey<T>(string keyPath, Func<X509KeyStorageFlags, T> import)
+    {
+        CryptographicException? failure = null;
+        foreach (X509KeyStorageFlags store in (X509KeyStorageFlags[])[X509KeyStorageFlags.UserKeySet, X509KeyStorageFlags.MachineKeySet])
+        {
+            try
+            {
+                return import(store);
+            }
+            catch (CryptographicException error)
+            {
+                failure = error;
+            }
+        }
+
+        throw new SecurityFileException(
+            keyPath,
+            $"cannot import the key into the user's or the machine's key store ({failure!.Message}); log in with a password, "
+            + "or run as an administrator",
+            failure);
+    }
+
     /// <summary>Windows serves no connections with a key that lives in memory only.</summary>
-    private static X509Certificate2 WithLastingKey(X509Certificate2 certificate)
+    private static X509Certificate2 WithLastingKey(X509Certificate2 certificate, string keyPath)
     {
         if (!OperatingSystem.IsWindows())
         {
@@ -72,7 +100,8 @@ public sealed class ServerCertificate : IDisposable
 
         using (certificate)
         {
-            return new X509Certificate2(certificate.Export(X509ContentType.Pkcs12));
+            byte[] pkcs12 = certificate.Export(X509ContentType.Pkcs12);
+            return ImportKey(keyPath, store => new X509Certificate2(pkcs12, (string?)null, store));
         }
     }
 }
@@ -85,7 +114,7 @@ public sealed class TrustedAuthority
     /// <summary>The supported TLS versions.</summary>
     public const SslProtocols Protocols = SslProtocols.Tls12 | SslProtocols.Tls13;
 
-    private const string ServerPurpose = "1.3.6.1.5.5.7.3.1";
+    internal const string ServerPurpose = "1.3.6.1.5.5.7.3.1";
     private const string ClientPurpose = "1.3.6.1.5.5.7.3.2";
 
     private readonly X509Certificate2Collection _authorities;
@@ -133,7 +162,7 @@ public sealed class TrustedAuthority
     /// <param name="between">The intermediate certificates that the client presented.</param>
     public string? FindProblem(X509Certificate2 certificate, IEnumerable<X509Certificate2> between)
     {
-        using var chain = new X509Chain { ChainPolicy = CreatePolicy(ClientPurpose) };
+        using var chain = new X509Chain { ChainPolicy = CreateClientPolicy() };
         foreach (X509Certificate2 each in between)
         {
             chain.ChainPolicy.ExtraStore.Add(each);
@@ -143,6 +172,9 @@ public sealed class TrustedAuthority
             ? null
             : string.Join("; ", chain.ChainStatus.Select(status => status.StatusInformation.Trim()).Distinct());
     }
+
+    /// <summary>Creates the policy for client certificates, which downloads nothing.</summary>
+    internal X509ChainPolicy CreateClientPolicy() => CreatePolicy(ClientPurpose);
 
     /// <summary>Returns the certificates in PEM format.</summary>
     internal string ExportPem() => _authorities.ExportCertificatePems() + "\n";
@@ -158,7 +190,7 @@ public sealed class TrustedAuthority
     /// <summary>Whether one of these CAs signed a node certificate, even if it has expired.</summary>
     internal bool HasSigned(X509Certificate2 certificate)
     {
-        using var chain = new X509Chain { ChainPolicy = CreatePolicy(ClientPurpose) };
+        using var chain = new X509Chain { ChainPolicy = CreateClientPolicy() };
         chain.ChainPolicy.VerificationFlags = X509VerificationFlags.IgnoreNotTimeValid;
         return chain.Build(certificate);
     }

@@ -105,9 +105,13 @@ internal sealed class NodeTls : IDisposable
     /// <summary>How clients are served.</summary>
     public HttpsConnectionAdapterOptions CreateClientOptions() => new()
     {
-        // Kestrel requires a certificate up front, but the context takes precedence.
-        ServerCertificate = _current.Own.Certificate,
-        OnAuthenticate = (_, options) => options.ServerCertificateContext = _current.Context,
+        // Kestrel requires a selector or a certificate, and would download the issuers of a certificate.
+        ServerCertificateSelector = (_, _) => null,
+        OnAuthenticate = (_, options) =>
+        {
+            options.ServerCertificateSelectionCallback = null;
+            options.ServerCertificateContext = _current.Context;
+        },
         SslProtocols = TrustedAuthority.Protocols,
     };
 
@@ -117,6 +121,9 @@ internal sealed class NodeTls : IDisposable
         ServerCertificateContext = _current.Context,
         EnabledSslProtocols = TrustedAuthority.Protocols,
         ClientCertificateRequired = true,
+
+        // SslStream builds a chain before it calls back. With the default policy, it would download from a URL that the caller chose.
+        CertificateChainPolicy = _current.Authority.CreateClientPolicy(),
         RemoteCertificateValidationCallback = (_, certificate, chain, _) => certificate is X509Certificate2 known && IsNode(known, chain),
     };
 
@@ -183,7 +190,7 @@ internal sealed class NodeTls : IDisposable
 
         return new Credentials(
             own,
-            SslStreamCertificateContext.Create(own.Certificate, own.Between, offline: true),
+            own.CreateContext(),
             authority,
             own.Between.Append(own.Certificate).Min(each => each.NotAfter.ToUniversalTime()));
     }
@@ -196,7 +203,10 @@ internal sealed class NodeTls : IDisposable
                     + $"its subject alternative names must include {NodeName.Of(_cluster, _node.Id)}"
                 : !certificate.MatchesHostname(_node.Host)
                     ? $"the certificate is not valid for {_node.Host}, the host of {_node.Id} in cluster.toml"
-                    : null;
+                    : AllowsServerUse(certificate) ? null : "the certificate's extended key usage must include serverAuth";
+
+    private static bool AllowsServerUse(X509Certificate2 certificate) => certificate.Extensions.OfType<X509EnhancedKeyUsageExtension>()
+        .All(extension => extension.EnhancedKeyUsages[TrustedAuthority.ServerPurpose] is not null);
 
     private bool IsNode(X509Certificate2 certificate, X509Chain? chain)
     {

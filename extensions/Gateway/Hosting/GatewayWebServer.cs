@@ -1,3 +1,4 @@
+using System.Net.Security;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
@@ -59,11 +60,14 @@ internal static class GatewayWebServer
                 listen.Protocols = HttpProtocols.Http1;
                 if (gateway.Security.Certificate is { } own)
                 {
-                    listen.UseHttps(new HttpsConnectionAdapterOptions
+                    SslStreamCertificateContext certificate = own.CreateContext();
+                    listen.UseHttps(new TlsHandshakeCallbackOptions
                     {
-                        ServerCertificate = own.Certificate,
-                        ServerCertificateChain = own.Between,
-                        SslProtocols = TrustedAuthority.Protocols,
+                        OnConnection = _ => ValueTask.FromResult(new SslServerAuthenticationOptions
+                        {
+                            ServerCertificateContext = certificate,
+                            EnabledSslProtocols = TrustedAuthority.Protocols,
+                        }),
                     });
                 }
             });

@@ -1,0 +1,102 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using Wiber.Client;
+using Wiber.Client.Api;
+using Wiber.Client.Configuration;
+using Wiber.Client.Processes;
+using Wiber.Client.Security;
+
+namespace Wiber.ClusterTests.Security;
+
+/// <summary>Nodes with certificates from an intermediate CA. Each names a URL of its issuer, where a listener never responds.</summary>
+public sealed class CompanyCertificateTests : IDisposable
+{
+    private readonly DateTimeOffset _now = DateTimeOffset.UtcNow;
+    private readonly TemporaryFolder _folder = new();
+    private readonly TcpListener _issuerServer = new(IPAddress.Loopback, 0);
+
+    public CompanyCertificateTests() => _issuerServer.Start();
+
+    public void Dispose()
+    {
+        _issuerServer.Dispose();
+        _folder.Dispose();
+    }
+
+    [Fact]
+    public async Task A_cluster_forms_without_downloading_an_issuer()
+    {
+        ClusterConfig config = Configure();
+        NodeProcess[] nodes = [.. config.Nodes.Select(node => new NodeProcess(config, node))];
+        try
+        {
+            await Task.WhenAll(nodes.Select(node => node.StartAsync()));
+            Assert.False(_issuerServer.Pending());
+            using var client = new WiberClient(config, new WiberClientOptions { CallTimeout = TimeSpan.FromMinutes(1) });
+
+            await client.PublishAsync("t", OutgoingMessage.Text("x"));
+
+            Assert.False(_issuerServer.Pending());
+        }
+        finally
+        {
+            await Task.WhenAll(nodes.Select(node => node.KillAsync()));
+        }
+    }
+
+    [Fact]
+    public async Task A_certificate_only_for_clients_is_rejected()
+    {
+        ClusterConfig config = Configure(new X509EnhancedKeyUsageExtension([new Oid("1.3.6.1.5.5.7.3.2")], critical: false));
+
+        ProgramRun run = await ProgramRun.OfAsync(
+            NodeExecutable.Locate(), ["--id", "n1", "--config", config.FilePath], null, TimeSpan.FromMinutes(1));
+
+        Assert.Equal(2, run.ExitCode);
+        Assert.Contains("must include serverAuth", run.Errors, StringComparison.Ordinal);
+    }
+
+    private ClusterConfig Configure(params X509Extension[] extensions)
+    {
+        string path = Path.Combine(_folder.Path, ClusterConfig.DefaultFileName);
+        new ClusterConfig("company", path, "data", new RaftOptions(), FreePorts.PickNodes(2)).Save();
+        File.AppendAllText(path, "\n[tls]\nca = \"ca.pem\"\n");
+        ClusterConfig config = ClusterConfig.Load(path);
+        using X509Certificate2 root = Issue("root", null, X509BasicConstraintsExtension.CreateForCertificateAuthority());
+        using X509Certificate2 issuer = Issue("issuer", root, X509BasicConstraintsExtension.CreateForCertificateAuthority());
+        File.WriteAllText(config.Tls!.Authority, root.ExportCertificatePem());
+        foreach (NodeConfig node in config.Nodes)
+        {
+            var names = new SubjectAlternativeNameBuilder();
+            names.AddIpAddress(IPAddress.Loopback);
+            names.AddUri(NodeName.Of(config.Name, node.Id));
+            using X509Certificate2 certificate = Issue(node.Id, issuer, [names.Build(), .. extensions]);
+            (string certificateFile, string keyFile) = config.CertificateFilesOf(node);
+            File.WriteAllLines(certificateFile, [certificate.ExportCertificatePem(), issuer.ExportCertificatePem()]);
+            File.WriteAllText(keyFile, certificate.GetECDsaPrivateKey()!.ExportPkcs8PrivateKeyPem());
+            if (!OperatingSystem.IsWindows())
+            {
+                File.SetUnixFileMode(keyFile, UnixFileMode.UserRead);
+            }
+        }
+
+        return config;
+    }
+
+    private X509Certificate2 Issue(string name, X509Certificate2? issuer, params X509Extension[] extensions)
+    {
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        var request = new CertificateRequest($"CN={name} {Guid.NewGuid():N}", key, HashAlgorithmName.SHA256);
+        Array.ForEach(extensions, request.CertificateExtensions.Add);
+        if (issuer is null)
+        {
+            return request.CreateSelfSigned(_now.AddDays(-1), _now.AddDays(90));
+        }
+
+        request.CertificateExtensions.Add(new X509AuthorityInformationAccessExtension(null, [$"http://{_issuerServer.LocalEndpoint}/ca.crt"]));
+        using X509Certificate2 signed = request.Create(issuer, _now.AddDays(-1), _now.AddDays(90), RandomNumberGenerator.GetBytes(8));
+        return signed.CopyWithPrivateKey(key);
+    }
+}
