@@ -1,3 +1,4 @@
+using Wiber.Client.Processes;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Handlers;
 using Wiber.Tui.Terminal;
@@ -9,5 +10,6 @@ if (!StandardDescriptor.IsGiven(StandardDescriptor.Input)
     ProgramStarter.RestartWithEmptyInput();
 }
 
+OpenFileLimit.Raise();
 using var interrupt = new Interrupt();
 return await WiberCommandLine.RunAsync(args, CommandStreams.OfProcess(), interrupt.Token);

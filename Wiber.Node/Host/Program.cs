@@ -1,9 +1,11 @@
 using Wiber.Client.Lifecycle;
+using Wiber.Client.Processes;
 using Wiber.Client.Text;
 using Wiber.Node;
 using Wiber.Node.Host;
 
 StandardText.UseUnicode();
+OpenFileLimit.Raise();
 
 if (args is ["--help"] or ["-h"])
 {

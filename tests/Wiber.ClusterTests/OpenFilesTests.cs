@@ -8,7 +8,7 @@ namespace Wiber.ClusterTests;
 
 /// <summary>
 /// Goal: whoever connects, and however often, a node keeps the files that it needs for its log.
-/// Method: a node that may have few files, and more idle connections than that to each of its ports.
+/// Method: a node that may have few files, and more idle connections than that to each of its ports. It must raise its soft limit.
 /// </summary>
 public sealed class OpenFilesTests
 {
@@ -23,7 +23,7 @@ public sealed class OpenFilesTests
         {
             string program = Path.Combine(folder, "node");
             await File.WriteAllTextAsync(
-                program, $"#!/bin/sh\nulimit -n {FilesMax}\nexec '{NodeExecutable.Locate()}' \"$@\"\n");
+                program, $"#!/bin/sh\nulimit -n {FilesMax}\nulimit -Sn {FilesMax / 2}\nexec '{NodeExecutable.Locate()}' \"$@\"\n");
             SystemCommand.Run("chmod", "500", program);
             await using TestCluster cluster = await TestCluster.StartAsync(
                 nodes: 1,
