@@ -6,10 +6,8 @@ namespace Wiber.Node.Host;
 
 /// <summary>
 /// Finds the addresses that a node listens on: its <c>listen</c> setting, or else those of its host name. After a boot or a move,
-/// the
-/// name may resolve late, or still point to the previous address. The node waits then, because a service manager does not restart
-/// it
-/// after a usage error.
+/// the machine may get its address late, and the name may resolve late or to the previous address. The node waits then, because a
+/// service manager does not restart it after a usage error.
 /// </summary>
 /// <param name="configPath">The path of cluster.toml, for messages.</param>
 /// <param name="cluster">Its content.</param>
@@ -22,12 +20,18 @@ internal sealed class ListenAddresses(string configPath, ClusterConfig cluster, 
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(500);
 
+    /// <summary>Called when the node has a new reason to wait.</summary>
+    public Action? OnWaiting { get; init; }
+
+    private IPAddress? Literal => IPAddress.TryParse(node.Listen ?? node.Host, out IPAddress? address) ? address : null;
+
     /// <summary>Returns the addresses, or null if <paramref name="stopped"/> completes first.</summary>
     public async Task<IPAddress[]?> WaitAsync(Task stopped, ILogger logger)
     {
-        if (node.Listen is { } listen)
+        if (Literal is { } literal)
         {
-            return [IPAddress.Parse(listen)];
+            // Waiting cannot correct this error.
+            PlaintextRule.Require(configPath, cluster, node, [literal]);
         }
 
         string? logged = null;
@@ -49,6 +53,7 @@ internal sealed class ListenAddresses(string configPath, ClusterConfig cluster, 
             {
                 logged = problem;
                 await ReportAsync(problem, logger);
+                OnWaiting?.Invoke();
             }
 
             await Task.WhenAny(stopped, Task.Delay(RetryDelay));
@@ -71,7 +76,7 @@ internal sealed class ListenAddresses(string configPath, ClusterConfig cluster, 
     }
 
     private static bool IsMeantAsLoopback(string host) =>
-        IPAddress.TryParse(host, out _) || $".{host.TrimEnd('.')}".EndsWith(".localhost", StringComparison.OrdinalIgnoreCase);
+        $".{host.TrimEnd('.')}".EndsWith(".localhost", StringComparison.OrdinalIgnoreCase);
 
     private static async Task<IPAddress[]> TryResolveAsync(string host)
     {
@@ -132,6 +137,12 @@ internal sealed class ListenAddresses(string configPath, ClusterConfig cluster, 
 
     private async Task<(IPAddress[] Addresses, string? Problem)> ResolveAsync(ILogger logger)
     {
+        if (Literal is { } literal)
+        {
+            bool isFinal = isDetached || literal.Equals(IPAddress.IPv6Any) || IsLocal(literal);
+            return isFinal ? ([literal], null) : ([], $"{literal} is not an address of this machine");
+        }
+
         IPAddress[] addresses;
         try
         {
@@ -149,7 +160,7 @@ internal sealed class ListenAddresses(string configPath, ClusterConfig cluster, 
         }
 
         return local.Length > 0 ? (local, null)
-            : isDetached || IPAddress.TryParse(node.Host, out _) ? (addresses, null)
+            : isDetached ? (addresses, null)
             : ([], $"{node.Host} resolves to {string.Join(", ", addresses.Select(each => each.ToString()).Order(StringComparer.Ordinal))}, "
                 + "which is not an address of this machine");
     }
@@ -157,11 +168,13 @@ internal sealed class ListenAddresses(string configPath, ClusterConfig cluster, 
     private async Task ReportAsync(string problem, ILogger logger)
     {
         int position = cluster.Nodes.TakeWhile(each => each.Id != node.Id).Count();
+        string key = node.Listen is null ? "host" : "listen";
+        string condition = Literal is null ? "the name resolves to this machine" : "the address is assigned";
         string message = new ClusterConfigException(
             configPath,
-            ClusterConfigLines.Find(configPath, position, "host"),
-            $"node[{position}].host",
-            $"{problem}; the node waits until the name resolves to this machine").Message;
+            ClusterConfigLines.Find(configPath, position, key),
+            $"node[{position}].{key}",
+            $"{problem}; the node waits until {condition}").Message;
         logger.LogWarning("[{Node}] {Message}", node.Id, message);
         if (isDetached)
         {

@@ -106,7 +106,7 @@ internal sealed class NodeHost : INodeLifetime
 
     /// <summary>Runs a node until it is told to stop or fails.</summary>
     /// <param name="commandLine">Which, and how.</param>
-    /// <param name="onUp">Called when it serves.</param>
+    /// <param name="onUp">Called when it serves, and when it waits for its address: Windows cannot stop a starting service.</param>
     /// <param name="stop">Stops it in good order, as a signal does.</param>
     /// <returns>One of <see cref="ExitCode"/>.</returns>
     public static async Task<int> RunAsync(NodeCommandLine commandLine, Action? onUp = null, CancellationToken stop = default)
@@ -345,7 +345,7 @@ internal sealed class NodeHost : INodeLifetime
 
         var settings = new LiveSettings(_cluster, _node, LoadConfig);
         using IDisposable? reloads = SignalWatch.StartReloads(_commandLine.IsDetached, () => Reload(settings, logger));
-        var listen = new ListenAddresses(_configPath, _cluster, _node, _commandLine.IsDetached);
+        var listen = new ListenAddresses(_configPath, _cluster, _node, _commandLine.IsDetached) { OnWaiting = _onUp };
         if (await listen.WaitAsync(_end.Task, logger) is not { } addresses)
         {
             return ExitCode.Done;
@@ -493,8 +493,12 @@ internal sealed class NodeHost : INodeLifetime
         }
         catch (SocketException exception)
         {
-            throw new StartException(
-                $"{_configPath}: node {_node.Id} cannot listen on {_node.Listen ?? _node.Host}: {exception.Message}", exception);
+            string message = $"{_configPath}: node {_node.Id} cannot listen on {_node.Listen ?? _node.Host}: {exception.Message}";
+
+            // An address that was lost during recovery may return, so the service manager must restart the node.
+            throw exception.SocketErrorCode == SocketError.AddressNotAvailable && !_commandLine.IsDetached
+                ? new IOException(message, exception)
+                : new StartException(message, exception);
         }
     }
 

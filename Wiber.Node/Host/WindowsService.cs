@@ -109,7 +109,7 @@ internal sealed class WindowsService : ServiceBase
     {
         try
         {
-            return await NodeHost.RunAsync(_commandLine, _up.SetResult, _stop.Token);
+            return await NodeHost.RunAsync(_commandLine, () => _up.TrySetResult(), _stop.Token);
         }
         catch (Exception error)
         {

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Http.Headers;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
+using Wiber.ClusterTests.Security;
 using Wiber.Testing;
 using Wiber.Testing.Networks;
 
@@ -14,6 +15,40 @@ public sealed class ContainerTests : IDisposable
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false, AllowAutoRedirect = false });
 
     public void Dispose() => _http.Dispose();
+
+    [NetworkFact]
+    public async Task A_node_waits_for_an_address_that_its_machine_gets_late()
+    {
+        using NodeNetwork network = NodeNetwork.Create(1);
+        using var folder = new TemporaryFolder();
+        File.WriteAllText(Path.Combine(folder.Path, ClusterConfig.DefaultFileName), """
+            [cluster]
+            name = "late"
+            [security]
+            allow_plaintext = true
+            [[node]]
+            id = "n1"
+            host = "192.0.2.1"
+            port = 9101
+            [[node]]
+            id = "n2"
+            host = "192.0.2.1"
+            listen = "192.0.2.1"
+            port = 9102
+            """);
+        using var first = new HostProcess(network, "n1", folder.Path, [NodeExecutable.Locate(), "--id", "n1"]);
+        using var second = new HostProcess(network, "n1", folder.Path, [NodeExecutable.Locate(), "--id", "n2"]);
+        await WaitForLogAsync(first, "node[0].host: 192.0.2.1 is not an address of this machine");
+        await WaitForLogAsync(second, "node[1].listen: 192.0.2.1 is not an address of this machine");
+
+        SystemCommand.Run(network.ProgramOn("n1", "ip"), "address", "add", "192.0.2.1/32", "dev", "lo");
+
+        await WaitForLogAsync(first, "connected to peer");
+        await WaitForLogAsync(second, "connected to peer");
+
+        static Task WaitForLogAsync(HostProcess node, string text) => TestCluster.WaitUntilAsync(
+            () => Task.FromResult(node.Output.Contains(text, StringComparison.Ordinal)), text, () => Task.FromResult(node.Output));
+    }
 
     [NetworkFact]
     public async Task The_commands_and_environment_of_the_compose_file_form_a_protected_cluster()

@@ -36,7 +36,7 @@ public sealed class ProtectionTests : IDisposable
         Assert.Contains("allow_plaintext = true", refused.Errors, StringComparison.Ordinal);
 
         Write("192.0.2.1", "[security]\nallow_plaintext = true\n");
-        Assert.Contains("cannot listen on 192.0.2.1", (await RunNodeAsync()).Errors, StringComparison.Ordinal);
+        Assert.Contains("cannot listen on 192.0.2.1", (await RunNodeAsync("--detached")).Errors, StringComparison.Ordinal);
     }
 
     [UnixFact("Windows has no Unix file modes")]
@@ -199,8 +199,8 @@ public sealed class ProtectionTests : IDisposable
         maker.MakeNode(cluster, node, [host], 30);
     }
 
-    private Task<ProgramRun> RunNodeAsync() =>
-        ProgramRun.OfAsync(NodeExecutable.Locate(), ["--id", "n1", "--config", ConfigPath], null, Patience);
+    private Task<ProgramRun> RunNodeAsync(params string[] options) =>
+        ProgramRun.OfAsync(NodeExecutable.Locate(), ["--id", "n1", "--config", ConfigPath, .. options], null, Patience);
 
     private async Task<string> RefusedAsync()
     {
