@@ -12,7 +12,7 @@ internal static class SystemdUnit
     private static readonly string[] ForUsers =
     [
         "Description", "StartLimitIntervalSec", "StartLimitBurst", "Type", Command, "ExecReload", "UMask", "TimeoutStartSec",
-        "TimeoutStopSec", "Restart", "RestartSec", "RestartPreventExitStatus", "LimitNOFILE", "WantedBy",
+        "TimeoutStopSec", "Restart", "RestartSec", "RestartPreventExitStatus", "SyslogLevel", "LimitNOFILE", "WantedBy",
     ];
 
     /// <summary>Returns the unit of one node.</summary>

@@ -25,7 +25,7 @@ internal sealed class LogFile : IAsyncDisposable
     /// <summary>How often a file that cannot be written is tried again.</summary>
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
 
-    private readonly Channel<string> _lines;
+    private readonly Channel<(string Text, LogLevel Level)> _lines;
     private readonly string _path;
     private readonly TextWriter? _copy;
     private readonly Task _writing;
@@ -41,7 +41,7 @@ internal sealed class LogFile : IAsyncDisposable
         Format = format;
         _path = path;
         _copy = copy;
-        _lines = Channel.CreateBounded<string>(
+        _lines = Channel.CreateBounded<(string, LogLevel)>(
             new BoundedChannelOptions(LinesMax) { SingleReader = true, FullMode = BoundedChannelFullMode.DropWrite },
             _ => Interlocked.Increment(ref _dropped));
         Directory.CreateDirectory(Path.GetDirectoryName(path)!);
@@ -51,7 +51,10 @@ internal sealed class LogFile : IAsyncDisposable
     /// <summary>How the lines are written.</summary>
     public LogFormat Format { get; }
 
-    public void Write(string line) => _lines.Writer.TryWrite(line);
+    /// <summary>Whether the copy goes to the <see cref="Journal"/>, and has a priority on each line.</summary>
+    public bool CopiesToJournal { get; init; }
+
+    public void Write(string line, LogLevel level = LogLevel.Information) => _lines.Writer.TryWrite((line, level));
 
     /// <summary>Writes what is still queued and closes the file.</summary>
     public async ValueTask DisposeAsync()
@@ -65,10 +68,11 @@ internal sealed class LogFile : IAsyncDisposable
     {
         while (await _lines.Reader.WaitToReadAsync())
         {
-            string block = TakeBlock();
+            StringBuilder? journal = CopiesToJournal ? new StringBuilder() : null;
+            string block = TakeBlock(journal);
             if (_copy is not null)
             {
-                await _copy.WriteOrDropAsync(block);
+                await _copy.WriteOrDropAsync(journal?.ToString() ?? block);
             }
 
             await WriteBlockAsync(Encoding.UTF8.GetBytes(block));
@@ -99,22 +103,28 @@ internal sealed class LogFile : IAsyncDisposable
         }
     }
 
-    private string TakeBlock()
+    private string TakeBlock(StringBuilder? journal)
     {
         var text = new StringBuilder();
         long dropped = Interlocked.Exchange(ref _dropped, 0);
         if (dropped > 0)
         {
             var lost = new LogEvent(LogLevel.Warning, "log", $"dropped {dropped} log lines");
-            text.Append(LogLine.Format(Format, lost)).Append('\n');
+            Add(LogLine.Format(Format, lost), lost.Level);
         }
 
-        while (text.Length < BlockCharsMax && _lines.Reader.TryRead(out string? line))
+        while (text.Length < BlockCharsMax && _lines.Reader.TryRead(out (string Text, LogLevel Level) line))
         {
-            text.Append(line).Append('\n');
+            Add(line.Text, line.Level);
         }
 
         return text.ToString();
+
+        void Add(string line, LogLevel level)
+        {
+            text.Append(line).Append('\n');
+            journal?.Append(Journal.PrefixOf(level)).Append(line).Append('\n');
+        }
     }
 
     private async Task<bool> TryWriteAsync(byte[] block, bool isTold)
@@ -191,7 +201,7 @@ internal sealed class LogFileProvider(LogFile file) : ILoggerProvider
             {
                 Fields = state as IReadOnlyList<KeyValuePair<string, object?>> ?? [],
             };
-            file.Write(LogLine.Format(file.Format, happened));
+            file.Write(LogLine.Format(file.Format, happened), logLevel);
         }
     }
 }

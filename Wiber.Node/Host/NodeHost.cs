@@ -191,7 +191,10 @@ internal sealed class NodeHost : INodeLifetime
             await using var file = new LogFile(
                 NodeFiles.ConsoleLog(_node.DataDirectory),
                 _commandLine.IsDetached ? null : Console.Out,
-                _commandLine.LogFormat ?? _cluster.Log.Format);
+                _commandLine.LogFormat ?? _cluster.Log.Format)
+            {
+                CopiesToJournal = Journal.IsStandardOutput,
+            };
             using var loggers = new LoggerFactory([new LogFileProvider(file)], CreateLogFilter());
             return await ServeAsync(self, loggers);
         }

@@ -113,6 +113,24 @@ public sealed class DaemonTests : IDisposable
         }
     }
 
+    [ProgramFact("stat")]
+    public async Task Lines_have_priorities_only_in_the_journal()
+    {
+        string file = Write("[cluster]\nname = \"x\"\n[[node]]\nid = \"n1\"\nhost = \"192.0.2.1\"\nport = 1\n");
+
+        Assert.Matches(@"^<6>\S+ INF .*\n<2>\S+ CRT ", await RunWithAsync("$(stat -L -c %d:%i /proc/$$/fd/1)"));
+        Assert.Matches(@"^\d\S+ INF ", await RunWithAsync("8:1"));
+        Assert.All(
+            File.ReadLines(NodeFiles.ConsoleLog(ClusterConfig.Load(file).Nodes[0].DataDirectory)), line => Assert.Matches(@"^\d", line));
+
+        // The node logs its addresses, and exits because it has no TLS.
+        async Task<string> RunWithAsync(string stream) => (await ProgramRun.OfAsync(
+            "sh",
+            ["-c", $"export JOURNAL_STREAM={stream}; exec \"$0\" --id n1 --config \"$1\"", NodeExecutable.Locate(), file],
+            null,
+            TimeSpan.FromMinutes(1))).Output;
+    }
+
     [Fact]
     public async Task A_second_process_for_the_same_node_is_refused()
     {
