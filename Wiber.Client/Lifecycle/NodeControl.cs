@@ -55,9 +55,11 @@ public sealed class NodeControl(
             return NodeStopOutcome.WasDown;
         }
 
+        using var witness = new StopWitness();
+        await witness.StartAsync(connect(), node, cancellationToken).ConfigureAwait(false);
         await RequestAsync("stop", "", cancellationToken).ConfigureAwait(false);
         long start = Stopwatch.GetTimestamp();
-        while (!await HasStoppedAsync(cancellationToken).ConfigureAwait(false))
+        while (!await HasStoppedAsync(witness, cancellationToken).ConfigureAwait(false))
         {
             await PauseAsync(start, _options.StopTimeout, "stop, but may still be running", cancellationToken)
                 .ConfigureAwait(false);
@@ -190,7 +192,7 @@ public sealed class NodeControl(
         }
     }
 
-    private async Task<bool> HasStoppedAsync(CancellationToken cancellationToken)
+    private async Task<bool> HasStoppedAsync(StopWitness witness, CancellationToken cancellationToken)
     {
         try
         {
@@ -200,7 +202,7 @@ public sealed class NodeControl(
         catch (WiberApiException error)
         {
             // No other node is left to confirm the stop of an entry. Its proxy reports that, or its port forward closes the connection.
-            return ProvesDown(error) || (connect().FindEntryMember(node) == node.Id && IsEntryGone(error));
+            return witness.HasSeenStop || ProvesDown(error) || (connect().FindEntryMember(node) == node.Id && IsEntryGone(error));
         }
     }
 

@@ -84,6 +84,7 @@ internal sealed class AttemptTimer : IDisposable
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         try
         {
+            SynRetries.DisableForLoopback(socket, addresses);
             await socket.ConnectAsync(addresses, context.DnsEndPoint.Port, cancellationToken).ConfigureAwait(false);
             timer?.Restart(HandshakeTime);
             timer?._entry.NoteConnection(socket, addresses);

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
+using Wiber.Client.Transport;
 
 namespace Wiber.Node.Peers;
 
@@ -67,6 +68,7 @@ internal sealed class PeerConnector(NodeTls? tls)
             Stream? stream = null;
             try
             {
+                SynRetries.DisableForLoopback(socket, address);
                 error = await TryConnectAsync(socket, new IPEndPoint(address, target.Port), cancellationToken);
                 if (error == SocketError.Success)
                 {

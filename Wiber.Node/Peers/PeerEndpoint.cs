@@ -215,6 +215,7 @@ internal sealed class PeerEndpoint(
         network.RemoveSender(stream.Hello);
         if (_streams.TryRemove(KeyValuePair.Create(from, stream)) && !network.Isolation.IsFrom(from))
         {
+            network.FindLink(from)?.NotePeerDisconnected(stream.Silence);
             loop.TryBring(new ReplicaEvent.Disconnected(from));
         }
     }

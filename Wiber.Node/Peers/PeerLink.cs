@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Diagnostics;
+using System.Net.Sockets;
 using System.Threading.Channels;
 using Wiber.Client.Transport;
 using Wiber.Node.Raft;
@@ -31,6 +32,7 @@ internal sealed class PeerLink : IAsyncDisposable
 
     private Task _run = Task.CompletedTask;
     private volatile bool _isConnected;
+    private volatile bool _isPresumedDown;
     private volatile PeerFrameWriter? _writer;
     private volatile ControlStream? _control;
     private volatile Attempt? _attempt;
@@ -62,6 +64,12 @@ internal sealed class PeerLink : IAsyncDisposable
     public bool IsDelivering => _isConnected
         && _options.FindInbound() is { } inbound
         && (inbound.SendsPings || SinceConfirmed < _options.Liveness.SilenceTimeout);
+
+    /// <summary>
+    /// Whether the peer closed a working stream, and its host has been silent since. That is how a stopped node appears through a
+    /// firewall that drops connections to closed ports. In a partition, the stream goes silent first.
+    /// </summary>
+    public bool IsPresumedDown => _isPresumedDown;
 
     /// <summary>The version of what is said to the peer.</summary>
     public ushort Version
@@ -146,9 +154,13 @@ internal sealed class PeerLink : IAsyncDisposable
     /// <summary>Closes the connection and reconnects, unless the connection is within its grace period.</summary>
     public void Replace(string reason) => Abandon(isConnected: true, reason);
 
+    /// <summary>The peer's stream has ended, this long after its last data.</summary>
+    public void NotePeerDisconnected(TimeSpan silence) => _isPresumedDown = silence < _options.Liveness.SilenceTimeout / 2;
+
     /// <summary>The peer has opened a stream, so it is up: an attempt that still hangs leads to where it was before.</summary>
     public void NotePeerConnected(PeerHello hello)
     {
+        _isPresumedDown = false;
         Abandon(isConnected: false, "no response in time");
 
         // Any other peer reports in its first ping whether it receives this link's data.
@@ -220,6 +232,13 @@ internal sealed class PeerLink : IAsyncDisposable
         catch (Exception exception)
             when (exception is not InvariantException && TransportError.IsFailedTry(exception, _stop.Token))
         {
+            if (exception.GetBaseException() is SocketException { SocketErrorCode: SocketError.ConnectionRefused }
+                && attempt.Age < _options.Liveness.GracePeriod)
+            {
+                // This host refuses promptly, so its silence would mean a partition.
+                _isPresumedDown = false;
+            }
+
             string reason = exception.InnerException?.Message ?? exception.Message;
             NoteFailure(address.Peers, exception is OperationCanceledException ? "no response in time" : reason);
         }

@@ -16,11 +16,15 @@ internal sealed class PeerStream(PeerHello hello, PeerInput input, PeerConnectio
     private readonly byte[] _header = new byte[PeerFrame.HeaderBytes];
     private byte[]? _payload;
     private int _payloadRead;
+    private long _receivedAtMs;
     private volatile bool _isClosing;
 
     public PeerHello Hello => hello;
 
     public PeerConnection Connection => connection;
+
+    /// <summary>The time since data last arrived.</summary>
+    public TimeSpan Silence => TimeSpan.FromMilliseconds(Environment.TickCount64 - _receivedAtMs);
 
     /// <summary>Whether the reader is to stop after its current read.</summary>
     public bool IsClosing
@@ -46,6 +50,7 @@ internal sealed class PeerStream(PeerHello hello, PeerInput input, PeerConnectio
             messages.Add(ReadPayload(payload, group, rate));
         }
 
+        _receivedAtMs = messages.Count > 0 ? Environment.TickCount64 : _receivedAtMs;
         return messages;
     }
 

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Wiber.Client.Configuration;
+using Wiber.Client.Transport;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
@@ -99,7 +100,7 @@ internal sealed class KafkaEviction(NodeContext node)
         IReadOnlyList<NodeId> voters = node.Loop.Status.Membership.Voters;
         NodeId[] others = [.. voters.Where(id => id != node.Self)];
         bool[] areDown = await Task.WhenAll(
-            others.Select(id => node.Leadership.ClientUri(id) is { } address ? RefusesAsync(address) : Task.FromResult(true)));
+            others.Select(id => node.Leadership.ClientUri(id) is { } address ? IsDownAsync(id, address) : Task.FromResult(true)));
         string[] running = [.. others.Where((_, index) => !areDown[index]).Select(id => id.Value)];
         if (voters.Count == 0 || running.Length < Quorum.Size(voters.Count))
         {
@@ -111,7 +112,7 @@ internal sealed class KafkaEviction(NodeContext node)
             : [.. running.Select(node.Addresses.KafkaAddressOf).OfType<KafkaAddress>()];
     }
 
-    private static async Task<bool> RefusesAsync(Uri address)
+    private async Task<bool> IsDownAsync(NodeId peer, Uri address)
     {
         using var timeout = new CancellationTokenSource(ResolveTimeoutMs);
         try
@@ -121,12 +122,14 @@ internal sealed class KafkaEviction(NodeContext node)
                 : await Dns.GetHostAddressesAsync(address.IdnHost, timeout.Token).WaitAsync(timeout.Token);
             timeout.CancelAfter(ConnectTimeoutMs);
             using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
+            SynRetries.DisableForLoopback(socket, addresses);
             await socket.ConnectAsync(addresses, address.Port, timeout.Token);
             return false;
         }
         catch (Exception exception) when (exception is SocketException or OperationCanceledException)
         {
-            return exception is SocketException { SocketErrorCode: SocketError.ConnectionRefused };
+            return exception is SocketException { SocketErrorCode: SocketError.ConnectionRefused }
+                || node.Peers.FindLink(peer) is { IsPresumedDown: true };
         }
     }
 }

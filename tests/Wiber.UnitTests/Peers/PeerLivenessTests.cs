@@ -130,6 +130,25 @@ public sealed class PeerLivenessTests(SingleNode node) : IClassFixture<SingleNod
     }
 
     [Fact]
+    public async Task A_peer_that_closes_a_working_stream_is_presumed_down_until_its_host_responds()
+    {
+        await using PeerNetwork network = StartNetwork(new PeerLiveness { GracePeriod = TimeSpan.FromHours(1) });
+        network.TryAddSender(HelloOf(sendsPings: true));
+        PeerLink link = network.FindLink(_peer.Id)!;
+
+        link.NotePeerDisconnected(network.Liveness.SilenceTimeout);
+        Assert.False(link.IsPresumedDown);
+        link.NotePeerDisconnected(network.Liveness.PingInterval);
+        Assert.True(link.IsPresumedDown);
+        network.TryAddSender(HelloOf(sendsPings: true));
+        Assert.False(link.IsPresumedDown);
+
+        link.NotePeerDisconnected(TimeSpan.Zero);
+        _peer.StopListening();
+        await TestCluster.WaitUntilAsync(() => Task.FromResult(!link.IsPresumedDown), "a refused connection");
+    }
+
+    [Fact]
     public async Task A_follower_that_cannot_reply_to_its_leader_is_not_ready()
     {
         // The peer never accepts the node's link. It raises its term each time, because the node elects itself again.

@@ -112,6 +112,44 @@ public sealed class RemoteControlTests(GuardedNode guarded, SingleNode open)
         Assert.Equal(["stop", "restart"], guarded.Lifetime.Requests);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Without_a_refused_connection_only_a_complete_log_confirms_a_stop(bool isComplete)
+    {
+        var stopped = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using FakeApiNode remote = await FakeApiNode.StartAsync(async (context, _) =>
+        {
+            bool isLog = context.Request.Path == "/v1/nodes/n1/log";
+            if (isLog)
+            {
+                await context.Response.Body.FlushAsync();
+                await stopped.Task;
+            }
+
+            if (isLog ? !isComplete : stopped.Task.IsCompleted)
+            {
+                context.Abort();
+            }
+            else if (context.Request.Method == "POST")
+            {
+                stopped.SetResult();
+            }
+            else if (!isLog)
+            {
+                await FakeApiNode.JsonAsync(context, """{"node":"n1","role":"leader","term":1}""");
+            }
+        });
+        using var client = new WiberClient([remote.Uri], new WiberClientOptions { StatusTimeout = Deadline, AttemptTimeout = Deadline });
+        NodeConfig node = open.Context.Node with { Port = remote.Uri.Port, DataDirectory = Path.Combine(open.Context.Node.DataDirectory, "copy") };
+        var options = new NodeProcessOptions { StopTimeout = isComplete ? Deadline : TimeSpan.FromMilliseconds(300) };
+
+        Exception? error = await Record.ExceptionAsync(() => new NodeControl(open.Context.Cluster, node, () => client, options).StopAsync());
+
+        Assert.True(stopped.Task.IsCompleted);
+        Assert.Equal(isComplete ? null : typeof(NodeControlException), error?.GetType());
+    }
+
     [Fact]
     public async Task A_followed_log_loses_and_repeats_nothing_when_it_is_rotated_during_a_restart()
     {
