@@ -1,5 +1,6 @@
 using System.Globalization;
 using Wiber.Client.Files;
+using Wiber.Client.Security;
 
 namespace Wiber.Client.Backups;
 
@@ -70,6 +71,9 @@ public sealed class BackupFile(string path)
             {
                 Mode = FileMode.Create,
                 Access = FileAccess.Write,
+
+                // No reader may open the file before it has its ACL.
+                Share = OperatingSystem.IsWindows() ? FileShare.None : FileShare.Read,
                 BufferSize = BufferBytes,
                 Options = FileOptions.Asynchronous | FileOptions.SequentialScan,
             };
@@ -83,6 +87,11 @@ public sealed class BackupFile(string path)
             var file = new FileStream(temporary, options);
             await using (file.ConfigureAwait(false))
             {
+                if (OperatingSystem.IsWindows())
+                {
+                    WindowsAcl.RemoveAllUsers(temporary);
+                }
+
                 await write(file, cancellationToken).ConfigureAwait(false);
                 await file.FlushAsync(cancellationToken).ConfigureAwait(false);
                 DurableFile.Sync(file.SafeFileHandle);

@@ -143,6 +143,11 @@ internal sealed partial class WindowsServices(ClusterConfig config) : ServiceMan
         }
 
         yield return [Rights, Config.DataDirectory, "/grant", $"{AccountId}:(OI)(CI)M", "/Q"];
+        if (Directory.Exists(node.DataDirectory))
+        {
+            // A node's folder may have its own ACL, which inherits nothing.
+            yield return [Rights, node.DataDirectory, "/grant", $"{AccountId}:(OI)(CI)M", "/Q"];
+        }
 
         // A file that takes the place of cluster.toml has the rights that its folder gives.
         yield return [Rights, Path.GetDirectoryName(Config.FilePath)!, "/grant", $"{AccountId}:(OI)(NP)RX", "/Q"];

@@ -1,6 +1,7 @@
 using System.Runtime.Versioning;
 using System.ServiceProcess;
 using Wiber.Client.Processes;
+using Wiber.Node.Storage;
 
 namespace Wiber.Node.Host;
 
@@ -89,6 +90,8 @@ internal sealed class WindowsService : ServiceBase
 
     private static StreamWriter OpenErrors(string dataDirectory)
     {
+        // A new data folder must get its ACL.
+        _ = new PhysicalDisk(dataDirectory);
         string path = NodeFiles.CrashLog(dataDirectory);
         Directory.CreateDirectory(Path.GetDirectoryName(path)!);
         return new StreamWriter(new FileStream(path, FileMode.Create, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete))

@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using System.Runtime.Versioning;
 using Microsoft.Win32.SafeHandles;
 using Wiber.Client.Files;
+using Wiber.Client.Security;
 
 namespace Wiber.Node.Storage;
 
@@ -21,7 +22,12 @@ internal sealed class PhysicalDisk : IDisk
     public PhysicalDisk(string root)
     {
         Root = Path.GetFullPath(root);
+        bool isNew = !Directory.Exists(Root);
         PhysicalErrors.Translate(Root, () => MakeDurable(Root));
+        if (isNew && OperatingSystem.IsWindows())
+        {
+            WindowsAcl.RemoveAllUsers(Root);
+        }
     }
 
     public string Root { get; }

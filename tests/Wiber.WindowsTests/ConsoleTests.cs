@@ -59,6 +59,8 @@ public sealed class ConsoleTests(WindowsBuild windows) : IClassFixture<WindowsBu
         Assert.Equal([Hello, "one", "two", "three"], await ReceiveAsync());
 
         await SucceedAsync(null, "backup", Backup);
+        AssertPrivate(Path.Combine(Folder, Backup));
+        AssertPrivate(Path.Combine(Data, "n1"));
         await StopAsync();
         Directory.Delete(Data, recursive: true);
         await SucceedAsync(null, "restore", Backup);
@@ -74,6 +76,8 @@ public sealed class ConsoleTests(WindowsBuild windows) : IClassFixture<WindowsBu
         Assert.Equal(["n1 wiber@n1 RUNNING", "n2 wiber@n2 RUNNING", "n3 wiber@n3 RUNNING"], LinesOf(await SucceedAsync(null, "service", "status")));
         await SucceedAsync(null, "send", "chat", Hello);
         Assert.Equal([Hello], await ReceiveAsync());
+
+        AssertPrivate(Path.Combine(Data, "n1"));
 
         await SucceedAsync(null, "service", "uninstall");
 
@@ -118,6 +122,10 @@ public sealed class ConsoleTests(WindowsBuild windows) : IClassFixture<WindowsBu
 
         Assert.Equal((0, "1001 1 after"), (run.ExitCode, run.Output.Trim()));
     }
+
+    /// <summary>Wine stores the rights of Everyone as those of other users.</summary>
+    private static void AssertPrivate(string path) =>
+        Assert.False(OperatingSystem.IsWindows() || File.GetUnixFileMode(path).HasFlag(UnixFileMode.OtherRead), path);
 
     private static string[] LinesOf(string output) => output.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
 
