@@ -51,13 +51,13 @@ internal sealed class ScriptAttempt(
 
     /// <summary>Runs the block on the pipeline's thread. Blocking pool threads would delay heartbeats.</summary>
     /// <returns>Whether it succeeded.</returns>
-    public bool Invoke(System.Management.Automation.PowerShell shell, EngineIntrinsics engine, ChildProcesses? children)
+    public bool Invoke(System.Management.Automation.PowerShell shell, EngineIntrinsics engine, ChildProcesses children)
     {
         Session.Inherit(cluster);
-        children?.KeepExisting();
+        children.KeepExisting();
         using CancellationTokenRegistration stopping = cancellationToken.Register(() =>
         {
-            children?.KillNew();
+            children.KillNew();
             shell.BeginStop(null, null);
         });
         if (!cancellationToken.IsCancellationRequested)

@@ -128,7 +128,7 @@ internal sealed class ScriptRunner(Runspace runspace, HandlerLog output, Handler
     /// <summary>Runs on the pipeline's thread.</summary>
     private void RunAttempts(Shell shell, EngineIntrinsics engine)
     {
-        using var children = ChildProcesses.OfCurrentThread();
+        using var children = new ChildProcesses(runspace);
         do
         {
             LastReceived.Note(_current!.Message, runspace);
