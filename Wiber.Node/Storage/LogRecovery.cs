@@ -7,7 +7,7 @@ namespace Wiber.Node.Storage;
 /// leave behind is put in order, anything else is damage and refused. The rules, and why they are right, are in
 /// docs/internals/storage-format.md.
 /// </summary>
-internal sealed class LogRecovery(IDisk disk, LogStoreOptions options)
+internal sealed class LogRecovery(IDisk disk, LogStoreOptions options, LogIndex committed)
 {
     private const ulong FirstWrite = 1;
 
@@ -234,6 +234,11 @@ internal sealed class LogRecovery(IDisk disk, LogStoreOptions options)
         if (tail.LaterRecordPosition is { } later)
         {
             throw Damage(segment, walk, $"; this is not a torn write, because a record of a later write follows at byte {later}");
+        }
+
+        if (walk.Last.Index < committed)
+        {
+            throw Damage(segment, walk, $"; this is not a torn write, because entry {committed} was committed");
         }
 
         MakeLastWriteDurable(segment, walk);

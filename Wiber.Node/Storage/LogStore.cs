@@ -16,6 +16,7 @@ internal sealed partial class LogStore : IDisposable
     private readonly LogStoreOptions _options;
     private readonly StoreFiles _files;
     private readonly LogWriter _log;
+    private readonly CommitMark _commitMark;
     private readonly MembershipHistory _memberships;
     private readonly Lock _writer = new();
 
@@ -31,7 +32,8 @@ internal sealed partial class LogStore : IDisposable
         _options = options;
         _files = files;
         _log = new LogWriter(disk, options, recovery);
-        _floor = Math.Max(options.KnownCommitted.Value, PreviousIndex.Value);
+        _commitMark = new CommitMark(disk, number);
+        _floor = PreviousIndex.Value;
         Counters = counters;
         TornBytes = recovery.TornBytes;
         PlacedMembership? first = files.Members.At(PreviousIndex);
@@ -98,7 +100,7 @@ internal sealed partial class LogStore : IDisposable
         LogStore? store = null;
         try
         {
-            var recovery = new LogRecovery(metered, options);
+            var recovery = new LogRecovery(metered, options, CommitMark.Read(metered, identity.Disk));
             recovery.Run(isNew);
             store = new LogStore(metered, options, counters, identity.Disk, files, recovery);
             store.CheckRecovered(isNew);
@@ -321,6 +323,7 @@ internal sealed partial class LogStore : IDisposable
         {
             _failure ??= new ObjectDisposedException(nameof(LogStore));
             _files.Dispose();
+            _commitMark.Dispose();
             _log.Dispose();
         }
     }
@@ -354,15 +357,6 @@ internal sealed partial class LogStore : IDisposable
             throw StorageException.Corrupt(
                 $"{_disk.Root}/{StorageLayout.Identity}: the file is missing, but the folder contains a vote, "
                 + "a log or a snapshot of an unknown node; restore the file, or start the node with an empty data folder");
-        }
-
-        if (_log.Last.Index < _options.KnownCommitted)
-        {
-            throw StorageException.Corrupt(
-                $"{_log.View.Active.Segment.FullName}: corrupt: "
-                + "committed entries are missing: "
-                + $"the log ends with entry {_log.Last.Index}, but entry {_options.KnownCommitted} was committed; "
-                + "to rebuild this node from healthy peers, move its data folder away and start it again");
         }
 
         LogIndex membership = _log.View.Oldest.Segment.Header.MembershipIndex;
@@ -447,6 +441,7 @@ internal sealed partial class LogStore : IDisposable
 
         _log.Apply(change);
         Follow(plan, change);
+        _commitMark.Advance(_log.Last.Index, _memberships.Current.Membership);
     }
 
     /// <summary>Keeps track of the memberships in the log, to know which one to save when its front is removed.</summary>
@@ -495,9 +490,6 @@ internal sealed record LogStoreOptions
 
     /// <summary>Whether an entry must be the first one of its segment.</summary>
     public Func<LogEntry, bool> StartsSegment { get; init; } = _ => false;
-
-    /// <summary>What is known from elsewhere to be committed: a log that ends before it has lost something.</summary>
-    public LogIndex KnownCommitted { get; init; } = LogIndex.Zero;
 
     /// <summary>The length of a segment that is created now.</summary>
     public long NextSegmentBytes() => Space.NextSegmentBytes(SegmentBytes);

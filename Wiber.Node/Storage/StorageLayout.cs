@@ -15,6 +15,7 @@ internal static class StorageLayout
     public const string Members = "members";
     public const string Restored = "restored";
     public const string Ages = "ages";
+    public const string CommitMark = "committed";
 
     /// <summary>The broker's lookups, an SQLite file.</summary>
     public const string Broker = "broker.db";

@@ -49,7 +49,7 @@ internal sealed class SalvagedLog(CancellationToken cancellationToken) : IDispos
             End = Scan(segments[i].File, SegmentHeader.Bytes, segments[i].First, last);
         }
 
-        End = end ?? End;
+        End = end ?? (End < CommitMark.Read(disk, diskNumber: null) ? null : End);
     }
 
     /// <summary>

@@ -92,11 +92,7 @@ internal sealed class CorruptedCluster(TestCluster cluster, Workload workload) :
     private async Task CorruptAsync(Moment moment, Random random)
     {
         await (moment == Moment.Stopped ? Process.StopAsync() : moment == Moment.Killed ? Process.KillAsync() : Task.CompletedTask);
-
-        // See "Limits" in docs/internals/corruption.md.
-        string? spared = moment == Moment.Running ? Corruptor.WalIndex
-            : moment == Moment.Killed && IsSingle ? Corruptor.ActiveSegment : null;
-        Corruption = _corruptor.Corrupt(random, spared);
+        Corruption = _corruptor.Corrupt(random);
         try
         {
             await (moment == Moment.Running ? Task.CompletedTask : Process.StartAsync());
@@ -112,9 +108,9 @@ internal sealed class CorruptedCluster(TestCluster cluster, Workload workload) :
     {
         int seconds = Corruption!.Kind switch
         {
-            Corruptor.Spare => 0,
+            Corruptor.Spare or Corruptor.CommitMark => 0,
             _ when moment == Moment.Running => 20,
-            "vote" or "members" or Corruptor.ActiveSegment or Corruptor.Wal or Corruptor.WalIndex => 0,
+            "vote" or "members" or Corruptor.ActiveSegment or Corruptor.Wal => 0,
             _ => 5,
         };
         var clock = Stopwatch.StartNew();

@@ -5,7 +5,7 @@ internal sealed class Corruptor(string folder)
 {
     public const string ActiveSegment = "active segment";
     public const string Wal = "broker.db-wal";
-    public const string WalIndex = "broker.db-shm";
+    public const string CommitMark = "committed";
     public const string Spare = "spare";
 
     private const string SealedSegment = "sealed segment";
@@ -16,7 +16,7 @@ internal sealed class Corruptor(string folder)
     /// <summary>Those with the most structure appear twice.</summary>
     private static readonly string[] Kinds =
     [
-        "identity", "vote", "members", "restored", "checkpoint", "archive/manifest", "archive/*.archive", WalIndex, Spare,
+        "identity", "vote", "members", "restored", "checkpoint", "archive/manifest", "archive/*.archive", CommitMark, Spare,
         "broker.db", "broker.db", Wal, Wal, ActiveSegment, ActiveSegment, SealedSegment, SealedSegment,
     ];
 
@@ -32,7 +32,7 @@ internal sealed class Corruptor(string folder)
     }
 
     /// <summary>Draws again if the folder has no such file, or if the file would not change.</summary>
-    public Corruption Corrupt(Random random, string? sparedKind)
+    public Corruption Corrupt(Random random)
     {
         while (true)
         {
@@ -41,7 +41,7 @@ internal sealed class Corruptor(string folder)
             var details = new Random(random.Next());
             try
             {
-                if (kind != sparedKind && Find(kind) is [_, ..] paths && paths[details.Next(paths.Length)] is var path
+                if (Find(kind) is [_, ..] paths && paths[details.Next(paths.Length)] is var path
                     && Read(path) is [_, ..] content && TryApply(path, content, damage, details) is { } detail)
                 {
                     return new Corruption(kind, damage, path, detail);

@@ -163,18 +163,46 @@ public sealed class DamageTests
         Assert.Contains(names[3], e.Message, StringComparison.Ordinal);
     }
 
-    [Fact]
-    public void A_log_that_ends_before_what_is_known_to_be_committed_is_refused()
+    [Theory]
+    [InlineData("n1", false, true)]
+    [InlineData("n1", true, false)]
+    [InlineData("n1 n2 n3", false, false)]
+    public void The_only_member_reports_a_corrupt_last_write_that_it_has_committed(string members, bool isMarkCorrupt, bool isReported)
     {
-        SimulatedDisk disk = WriteOneByOne(10);
-        LogStore.Open(disk.Copy(), OneSegment with { KnownCommitted = new LogIndex(10) }).Dispose();
-        byte[] content = disk.ReadAll(FirstSegment);
-        content.AsSpan(64 + (128 * 9), 128).Clear();
-        disk.WriteAll(FirstSegment, content);
-        LogStore.Open(disk.Copy(), OneSegment with { KnownCommitted = new LogIndex(9) }).Dispose();
-        StorageException e = Assert.Throws<StorageException>(
-            () => LogStore.Open(disk, OneSegment with { KnownCommitted = new LogIndex(10) }));
-        Assert.Contains("ends with entry 9, but entry 10 was committed", e.Message, StringComparison.Ordinal);
+        LogEntry membership = _log.AppendMembership(1, members.Split(' '));
+        LogStoreOptions options = OneSegment with { NewDisk = Membership.Of(membership).Members[0].Id.Disk };
+        var disk = new SimulatedDisk();
+        using (LogStore store = LogStore.Open(disk, options))
+        {
+            store.Persist([InTerm(1, membership)]);
+            store.Persist([Batch(_log.Append(40))]);
+        }
+
+        LogStore.Open(disk, options).Dispose();
+        FlipLastUsedByte(FirstSegment);
+        if (isMarkCorrupt)
+        {
+            FlipLastUsedByte(StorageLayout.CommitMark);
+        }
+
+        if (isReported)
+        {
+            byte[] before = disk.ReadAll(FirstSegment);
+            Assert.Contains("entry 2 was committed", Assert.Throws<StorageException>(() => LogStore.Open(disk, options)).Message);
+            Assert.Equal(before, disk.ReadAll(FirstSegment));
+        }
+        else
+        {
+            using LogStore store = LogStore.Open(disk, options);
+            Assert.Equal(membership.Index, store.LastIndex);
+        }
+
+        void FlipLastUsedByte(string path)
+        {
+            byte[] content = disk.ReadAll(path);
+            content[content.AsSpan().LastIndexOfAnyExcept((byte)0)] ^= 1;
+            disk.WriteAll(path, content);
+        }
     }
 
     [Fact]

@@ -8,7 +8,7 @@ namespace Wiber.Node.Broker.Lookups.Checksums;
 
 /// <summary>
 /// An SQLite VFS that writes a <see cref="PageChecksum"/> with each page of a database file, and returns SQLITE_CORRUPT for a page
-/// that does not match it or the <see cref="KnownPages"/>. It wraps the default VFS.
+/// that does not match it or the <see cref="KnownPages"/>. It wraps the platform's VFS.
 /// The packaged library does not include SQLite's own checksum extension.
 /// </summary>
 /// <remarks>The structures are those of https://www.sqlite.org/c3ref/vfs.html and io_methods.html, in version 3.</remarks>
@@ -37,7 +37,12 @@ internal static unsafe partial class ChecksumVfs
     /// <summary>Call it once. SQLite uses the memory until the process exits.</summary>
     public static void Register()
     {
-        s_default = FindVfs(null);
+        // This VFS locks out other processes, and so keeps the index of the write-ahead log in memory instead of an unverified file.
+        fixed (byte* exclusive = "unix-excl"u8)
+        {
+            s_default = FindVfs(OperatingSystem.IsWindows() ? null : exclusive);
+        }
+
         Invariant.Require(s_default->Version == 3);
         var own = (Vfs*)NativeMemory.Alloc((nuint)sizeof(Vfs));
         *own = *s_default;
