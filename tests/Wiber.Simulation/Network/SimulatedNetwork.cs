@@ -20,6 +20,7 @@ internal sealed class SimulatedNetwork(World world, int nodes)
     private readonly Link[] _links = [.. Enumerable.Range(0, nodes * nodes).Select(_ => new Link())];
     private Action<NodeId, NodeId, RaftMessage> _deliver = (_, _, _) => { };
     private int _inFlight;
+    private int _delayUsMax = world.Plan.DelayUsMax;
 
     /// <summary>Tells where messages go: from whom, to whom, and what.</summary>
     public void Attach(Action<NodeId, NodeId, RaftMessage> deliver) => _deliver = deliver;
@@ -27,6 +28,8 @@ internal sealed class SimulatedNetwork(World world, int nodes)
     public void Cut(int from, int to) => _links[(from * nodes) + to].IsCut = true;
 
     public void Heal() => Array.ForEach(_links, link => link.IsCut = false);
+
+    public void LimitDelay(int delayUsMax) => _delayUsMax = Math.Min(_delayUsMax, delayUsMax);
 
     /// <summary>Holds back everything on a link until then.</summary>
     public void Clog(int from, int to, long durationUs) => _links[(from * nodes) + to].ClearUs = world.Events.NowUs + durationUs;
@@ -96,7 +99,7 @@ internal sealed class SimulatedNetwork(World world, int nodes)
 
     private void Carry(Link link, NodeId from, NodeId to, byte[] frame, bool isControl)
     {
-        long delay = 100 + world.Random.Next(world.Plan.DelayUsMax);
+        long delay = 100 + world.Random.Next(_delayUsMax);
         if (world.Chance(world.Plan.LatePerMille))
         {
             delay += world.Random.Next(LateUsMax);

@@ -51,6 +51,7 @@ public sealed class SimulationRun
     private readonly FillingProducer? _filler;
     private readonly TopicKeeper? _keeper;
     private readonly LogModel _model = new();
+    private readonly int _electionTimeoutUs;
     private long _tick;
 
     private SimulationRun(SimulationOptions options, TextWriter? trace)
@@ -80,6 +81,7 @@ public sealed class SimulationRun
         _checker = new SafetyChecker(_model, () => events.NowUs);
         RaftOptions raft = NodeProfile.SharedOptions(random, options.Mutant);
         raft = plan.BytesPerSecond == 0 ? raft : raft with { BacklogBytesMin = 200, TransitTicksMax = random.Next(10, 200) };
+        _electionTimeoutUs = raft.ElectionTimeoutTicksMin * World.TickUs;
         var retention = new RetentionLimits(
             random.Next(2) == 0 ? 0 : random.Next(1_000, 40_000), random.Next(4) > 0 ? 0 : random.Next(200, 20_000));
         retention = load.FillsDisks ? new RetentionLimits(0, 0) : retention;
@@ -176,6 +178,9 @@ public sealed class SimulationRun
         }
 
         _faults.Heal();
+
+        // Raft keeps a leader only if a round trip is well below the election timeout, so a higher latency is a fault too.
+        _network.LimitDelay(_electionTimeoutUs / 4);
         _world.Trace.Line("", $"everything is healed");
         long healedUs = _world.Events.NowUs;
         WaitFor(
@@ -309,7 +314,7 @@ public sealed class SimulationRun
                 && node.Digests.IsConfirmed
                 && node.IsArchiveAtRest
                 && node.Broker.Transactions.Open.Count == 0
-                && node.Broker.Groups.ListSessions().Count + node.Broker.Groups.ListClassic().Count == 0;
+                && CountSessions(node) == 0;
             if (!isAtRest)
             {
                 return null;
@@ -320,6 +325,8 @@ public sealed class SimulationRun
 
         return members;
     }
+
+    private static int CountSessions(SimulatedNode node) => node.Broker.Groups.ListSessions().Count + node.Broker.Groups.ListClassic().Count;
 
     private void CheckEqual(List<SimulatedNode> members)
     {
@@ -344,6 +351,8 @@ public sealed class SimulationRun
     private string Describe() => string.Join("; ", _nodes.Select(node => node.IsUp
         ? $"{node.Name} {node.Core.Role} term {node.Core.CurrentTerm} log {node.Core.PreviousIndex} to {node.Core.LastIndex}, "
             + $"commit {node.Core.CommitIndex} applied {node.AppliedIndex}, members {node.Core.Membership}"
+            + $", {CountSessions(node)} sessions"
+            + (node.Digests.IsConfirmed ? "" : ", digest not confirmed")
             + (node.IsArchiveAtRest ? "" : ", archive not at rest")
             + (node.IsWaitingForSpace ? $", waiting for space with {node.DescribeDisk()}" : "")
         : $"{node.Name} down"));
