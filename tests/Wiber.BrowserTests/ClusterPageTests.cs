@@ -162,6 +162,21 @@ public sealed class ClusterPageTests(DashboardFixture fixture) : IAsyncLifetime
     }
 
     [BrowserFact]
+    public async Task A_node_that_waits_with_corrupt_data_shows_that_reason()
+    {
+        string folder = Directory.CreateDirectory(_config.Nodes[0].DataDirectory).FullName;
+        await File.WriteAllTextAsync(NodeFiles.Identity(folder), "corrupt");
+        await using GatewayHost gateway = await StartGatewayAsync(FreePorts.Pick(1)[0]);
+        await using DashboardBrowser browser = fixture.Open(gateway.Address);
+        IPage page = await browser.OpenAsync();
+        ILocator card = page.Locator(".node[data-node=n1]");
+
+        await card.GetByText("Start", new() { Exact = true }).ClickAsync();
+
+        await card.GetByText("Unhealthy: the node's data is corrupt").WaitForAsync();
+    }
+
+    [BrowserFact]
     public async Task The_page_comes_back_with_the_gateway()
     {
         int port = FreePorts.Pick(1)[0];

@@ -45,7 +45,8 @@ internal abstract record MonitorEvent
     /// <param name="Node">Its id.</param>
     /// <param name="Process">Its process on this machine.</param>
     /// <param name="Status">What it answered; null if it was not asked or did not answer.</param>
-    public sealed record NodePolled(string Node, NodeProcessState Process, NodeStatus? Status) : MonitorEvent;
+    /// <param name="IsUnusable">The node returned a reason instead of its status, such as corrupt data.</param>
+    public sealed record NodePolled(string Node, NodeProcessState Process, NodeStatus? Status, bool IsUnusable = false) : MonitorEvent;
 
     /// <summary>Nodes were added or taken out; these are there now, in the order in which they are shown.</summary>
     public sealed record NodesKnown(IReadOnlyList<KnownNode> Nodes) : MonitorEvent;

@@ -68,10 +68,16 @@ internal static class StatusReducer
     private static NodeState Apply(NodeState node, MonitorEvent.NodePolled polled, DateTimeOffset now)
     {
         // A node on another machine has no process here, but it answers.
-        NodeRunState run = polled.Process.State == NodeRunState.Down && polled.Status is not null
+        NodeRunState run = polled.Process.State == NodeRunState.Down && (polled.Status is not null || polled.IsUnusable)
             ? NodeRunState.Up
             : polled.Process.State;
-        NodeState seen = node with { Run = run, Pid = polled.Process.Pid, Answers = polled.Status is not null };
+        NodeState seen = node with
+        {
+            Run = run,
+            Pid = polled.Process.Pid,
+            Answers = polled.Status is not null,
+            HealthReason = polled.IsUnusable ? "not ready" : HealthText.Reason(polled.Status?.Health),
+        };
         bool isClockDue = now - node.ClockAt >= ClockInterval;
         return polled.Status is not { } status
             ? run == NodeRunState.Down ? seen with { StartedAt = null, IsolatedFrom = "", Slowdown = null } : seen
@@ -83,7 +89,6 @@ internal static class StatusReducer
                 AppliedIndex = status.AppliedIndex,
                 CommitLatency = status.CommitLatency,
                 IsolatedFrom = string.Join(',', status.IsolatedFrom ?? []),
-                HealthReason = HealthText.Reason(status.Health),
                 Slowdown = status.Slowdown,
                 Clock = isClockDue ? status.Clock : node.Clock,
                 ClockAt = isClockDue ? now : node.ClockAt,

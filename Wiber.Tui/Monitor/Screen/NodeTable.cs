@@ -52,7 +52,7 @@ internal static class NodeTable
         { Run: null } => new Cell("?", Tone.Faint),
         { Run: NodeRunState.Down } => new Cell("down", Tone.Bad),
         { Run: NodeRunState.Suspended } => new Cell("suspended", Tone.Warning),
-        { Answers: false } => new Cell("no response", Tone.Warning),
+        { Answers: false } => new Cell(node.HealthReason ?? "no response", Tone.Warning),
         { IsolatedFrom.Length: > 0 } => new Cell($"isolated from {node.IsolatedFrom}", Tone.Warning),
         { HealthReason: { } reason } => new Cell(reason, Tone.Warning),
         { Slowdown: not null } => new Cell("slowed", Tone.Warning),

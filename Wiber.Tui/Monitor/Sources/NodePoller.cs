@@ -39,6 +39,7 @@ internal sealed class NodePoller(
     private long _lastQuestion;
     private string? _told;
     private bool _hasResponded;
+    private bool _isUnusable;
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
@@ -58,7 +59,7 @@ internal sealed class NodePoller(
             NodeStatus? status = state.State == NodeRunState.Suspended || !IsDue(state)
                 ? null
                 : await AskAsync(state, cancellationToken);
-            await queue.PostAsync(new MonitorEvent.NodePolled(node.Id, state, status), cancellationToken);
+            await queue.PostAsync(new MonitorEvent.NodePolled(node.Id, state, status, _isUnusable), cancellationToken);
             (NodeProcessState, string?, long?, long?) now = (state, status?.Role, status?.Term, status?.AppliedIndex);
             same = now == seen ? same + 1 : 0;
             seen = now;
@@ -73,6 +74,7 @@ internal sealed class NodePoller(
     private async Task<NodeStatus?> AskAsync(NodeProcessState state, CancellationToken cancellationToken)
     {
         _lastQuestion = time.GetTimestamp();
+        _isUnusable = false;
         try
         {
             NodeStatus status = await client.GetStatusAsync(node.ClientUri, cancellationToken);
@@ -91,12 +93,14 @@ internal sealed class NodePoller(
         }
         catch (WiberApiException error)
         {
-            // That it does not answer is its status; another cluster at its address is told of once.
+            // That it does not answer is its status; another cluster at its address, or the node's own reason, is reported once.
+            _isUnusable = error.Code == "not_ready";
             _patience = state.State == NodeRunState.Up || _patience >= IntervalMax ? _patience : 2 * _patience;
-            if (error.Code == WiberErrorCodes.OtherCluster && _told != error.LocalMessage)
+            if ((_isUnusable || error.Code == WiberErrorCodes.OtherCluster) && _told != error.LocalMessage)
             {
                 _told = error.LocalMessage;
-                await queue.PostAsync(new MonitorEvent.Told(ActionText.Line(_told)), cancellationToken);
+                string reason = _isUnusable ? $"{node.Id}: {error.Detail}" : _told;
+                await queue.PostAsync(new MonitorEvent.Told(ActionText.Line(reason)), cancellationToken);
             }
 
             return null;

@@ -73,6 +73,9 @@ internal sealed record NodeView
     /// <summary>What is at its address instead, if that is a node of another cluster; else null.</summary>
     public string? Occupant { get; init; }
 
+    /// <summary>The reason that the node returns instead of its status, such as corrupt data.</summary>
+    public string? Problem { get; init; }
+
     /// <summary>What it last said of itself; null if it did not, or not since it is down.</summary>
     public NodeStatus? Status { get; init; }
 }

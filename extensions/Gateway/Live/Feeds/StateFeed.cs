@@ -81,6 +81,7 @@ internal sealed class StateFeed : ILiveFeed
             Configured = true,
             SilentMs = question.SilentMs,
             Occupant = question.Failure is { Code: WiberErrorCodes.OtherCluster } other ? other.Detail : null,
+            Problem = question.Failure is { Code: "not_ready" } unusable ? unusable.Detail : null,
             Status = status,
         };
     }

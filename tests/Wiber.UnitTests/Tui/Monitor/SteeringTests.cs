@@ -202,6 +202,16 @@ public sealed class SteeringTests
     }
 
     [Fact]
+    public void A_remote_node_that_returns_a_reason_instead_of_its_status_is_not_down()
+    {
+        SampleCluster cluster = SampleCluster.Running()
+            .Happen(new MonitorEvent.NodePolled("n2", new(NodeRunState.Down, null), null, IsUnusable: true));
+
+        Assert.True(cluster.State.Find("n2") is { Run: NodeRunState.Up, HealthReason: "not ready" });
+        Assert.Equal(1, cluster.State.Without("n1").Up);
+    }
+
+    [Fact]
     public void A_slowdown_from_elsewhere_is_reported_and_can_be_healed()
     {
         SampleCluster cluster = SampleCluster.Running().Up("n2", "follower", 1, slowdown: new() { LinkBitsPerSecond = 1_500_000 });

@@ -124,6 +124,7 @@ function noteOf(node, role, status) {
   const missing = (status?.peers ?? []).filter(peer => !peer.connected).map(peer => peer.id);
   const verdict = isUnhealthy(status) ? `Unhealthy: ${status.health.replaceAll('_', ' ')}. ` : '';
   return !node.configured ? 'This member is not listed in cluster.toml.'
+    : node.problem ? `Unhealthy: ${node.problem}.`
     : role === 'down' ? node.occupant ? `Not running: ${node.occupant}.` : 'Not running.'
     : role === 'suspended' ? 'The process is suspended.'
     : role === 'silent' ? `No response for ${ms(node.silentMs)}.`
