@@ -46,9 +46,10 @@ internal static class WiberCommandLine
         }
 
         ParseResult parsed = root.Parse(TextArguments.Protect(args, root), Configuration);
-        if (parsed.Errors.Count > 0 && parsed.Action is not (HelpWithNotes or PrintVersion))
+        string[] errors = [.. EmptyValues.Find(parsed.CommandResult)];
+        if (errors.Length + parsed.Errors.Count > 0 && parsed.Action is not (HelpWithNotes or PrintVersion))
         {
-            foreach (string message in DescribeErrors(parsed))
+            foreach (string message in errors.Length > 0 ? errors : DescribeErrors(parsed))
             {
                 streams.Error.WriteLine($"wiber: {message}");
             }

@@ -32,6 +32,17 @@ public sealed class BridgeTests(BridgeTests.Bridged kafka) : IClassFixture<Bridg
     }
 
     [Fact]
+    public async Task An_empty_text_filter_is_rejected()
+    {
+        string topic = kafka.Produce([Text("any")]);
+
+        WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(
+            () => kafka.Client.FetchAsync(topic, FetchStart.Earliest, filter: new MessageFilter { Text = "" }));
+
+        Assert.Contains("text is empty", error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task An_offline_partition_hides_no_other_and_is_named()
     {
         using WiberClient client = kafka.SparseBridge.Connect();

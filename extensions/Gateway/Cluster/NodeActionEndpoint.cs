@@ -103,8 +103,12 @@ internal sealed class NodeActionEndpoint(GatewayContext gateway)
     private async Task<string> ForceOrderingAsync(NodeControl process, HttpContext context)
     {
         string? topic = context.Request.Query["topic"];
-        ForcedMessages forced = await gateway.Client.ForceOrderingAsync(
-            process.Node.ClientUri, string.IsNullOrEmpty(topic) ? null : topic, context.RequestAborted);
+        if (topic is "")
+        {
+            throw new ProblemException(GatewayProblem.Invalid("query parameter topic is empty; specify a value or omit it"));
+        }
+
+        ForcedMessages forced = await gateway.Client.ForceOrderingAsync(process.Node.ClientUri, topic, context.RequestAborted);
         return FormattableString.Invariant($"asked to deliver {forced.Forced} held messages");
     }
 

@@ -28,11 +28,16 @@ internal sealed class DeadLettersEndpoint(GatewayContext gateway)
         string topic = TopicOf(context);
         IQueryCollection query = context.Request.Query;
         string? group = query["group"];
+        if (group is "")
+        {
+            throw new ProblemException(GatewayProblem.Invalid("query parameter group is empty; specify a value or omit it"));
+        }
+
         string? before = query["before"];
         FetchAnswer answer = await gateway.Client.FetchAsync(
             topic,
             FetchStart.Last(ReadLimit(query["limit"]), string.IsNullOrEmpty(before) ? null : before),
-            filter: string.IsNullOrEmpty(group) ? null : new MessageFilter
+            filter: group is null ? null : new MessageFilter
             {
                 Headers = new Dictionary<string, string> { [DeadLetterHeaders.Group] = group },
             },

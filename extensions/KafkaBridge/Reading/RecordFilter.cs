@@ -27,13 +27,18 @@ internal sealed class RecordFilter
             return null;
         }
 
+        if (query["text"] is [""])
+        {
+            throw BridgeProblem.Invalid("query parameter text is empty; specify a value or omit it");
+        }
+
         return new RecordFilter
         {
             _sender = Bytes("sender"),
             _recipient = Bytes("recipient"),
             _key = Bytes("key") ?? (query.TryGetValue("keyBase64", out StringValues key) ? Convert.FromBase64String(key!) : null),
             _id = Bytes("id"),
-            _text = Bytes("text") is { Length: > 0 } text ? new TextPattern(text) : null,
+            _text = Bytes("text") is { } text ? new TextPattern(text) : null,
             _headers = [.. query["header"].Select(each => ReadHeader(each!))],
             _fromUs = fromUs ?? long.MinValue,
             _untilUs = query.TryGetValue("until", out StringValues until) ? ReadTime("until", until!) : long.MaxValue,

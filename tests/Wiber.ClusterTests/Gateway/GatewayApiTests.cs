@@ -161,6 +161,16 @@ public sealed class GatewayApiTests(GatewayFixture gateway) : IClassFixture<Gate
         Assert.InRange(delivered.GetRawText().Length, 1_500, 20_000);
     }
 
+    [Theory]
+    [InlineData("GET", "/cluster/dead-letters/orders.dead?group=")]
+    [InlineData("POST", "/cluster/node/n1/force-ordering?topic=")]
+    public async Task An_empty_selector_is_rejected(string method, string path)
+    {
+        using var request = new HttpRequestMessage(new HttpMethod(method), path);
+        using HttpResponseMessage response = await gateway.Http.SendAsync(request);
+        Assert.Contains("is empty", await response.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task A_node_is_cut_off_from_whom_the_body_names_and_from_nobody_else()
     {
