@@ -39,6 +39,7 @@ public sealed class BackupWiberClusterCommand : ClusterCommand
     [Parameter]
     [ArgumentCompleter(typeof(NodeCompleter))]
     [NoScriptBlock]
+    [ValidateNotNullOrEmpty]
     public string? Node { get; set; }
 
     /// <summary>Reads the data directory of a stopped node on this machine. Requires -Node.</summary>

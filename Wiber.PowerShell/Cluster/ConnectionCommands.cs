@@ -16,6 +16,8 @@ namespace Wiber.PowerShell.Cluster;
 /// Subsequent cmdlets use this cluster unless you specify -Config. If you connect by address, you need only some of the nodes, and the
 /// others are discovered. Cmdlets that access the processes, logs or files of nodes do not work over such a connection.
 ///
+/// The session keeps -Token for this cluster. If the cmdlet fails, subsequent cmdlets do not fall back to another cluster.
+///
 /// With -Kafka, the cmdlets for messages, topics and consumer groups operate on a Kafka cluster. This requires the Wiber.Kafka tool: dotnet
 /// tool install --global Wiber.Kafka. Features that only Wiber supports report an error.
 /// </remarks>
@@ -44,6 +46,8 @@ public sealed class ConnectWiberClusterCommand : ClusterCommand
 {
     private const string ByUri = "Uri";
     private const string OfKafka = "Kafka";
+
+    private readonly ConnectionAttempt _attempt = new("Connect-WiberCluster");
 
     /// <summary>Specifies node addresses, such as http://10.0.0.1:9101 or 10.0.0.1:9101. A host without a port uses port 9101.</summary>
     [Parameter(Position = 0, ParameterSetName = ByUri)]
@@ -84,7 +88,15 @@ public sealed class ConnectWiberClusterCommand : ClusterCommand
     [Parameter]
     public SwitchParameter PassThru { get; set; }
 
-    internal override void ProcessInput()
+    internal override void ProcessInput() => _attempt.Run(ConnectSession);
+
+    internal override void DisposeConnections()
+    {
+        _attempt.FailIfNotRun();
+        base.DisposeConnections();
+    }
+
+    private void ConnectSession()
     {
         if (ParameterSetName == OfKafka)
         {
@@ -98,7 +110,8 @@ public sealed class ConnectWiberClusterCommand : ClusterCommand
                 "-Uri and -Config cannot be used together", "Specify only one of them.", Config);
         }
 
-        ClusterTarget target = Uri is null ? Target with { Discovered = null } : ClusterTarget.OfNodes(Uri);
+        ClusterTarget target = Uri is null ? Target with { Discovered = null, Token = null } : ClusterTarget.OfNodes(Uri);
+        _attempt.Wanted = target;
         using ClusterConnection connection = ClusterConnection.Open(target, ClientOptions);
         ClusterStatus status = AskStatus(connection);
         if (connection is { Config: null, Kafka: null })
@@ -112,7 +125,7 @@ public sealed class ConnectWiberClusterCommand : ClusterCommand
             target = ClusterTarget.OfNodes(FindAddresses(status, target)) with { Discovered = Await(connection.DiscoverAsync) };
         }
 
-        Session.Current = target;
+        _attempt.Succeed(target with { Token = Token?.Copy() });
         Detail($"the session is connected to {target}");
         if (PassThru)
         {
@@ -129,7 +142,7 @@ public sealed class ConnectWiberClusterCommand : ClusterCommand
 
         // It says what is wrong, where a question for its status alone does not.
         Await(connection.Client.GetTopicsAsync);
-        Session.Current = target;
+        _attempt.Succeed(target);
         Detail($"the session is connected to {target}");
         if (PassThru)
         {

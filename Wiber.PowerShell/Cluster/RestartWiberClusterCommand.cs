@@ -26,11 +26,10 @@ namespace Wiber.PowerShell.Cluster;
 public sealed class RestartWiberClusterCommand : ClusterCommand
 {
     /// <summary>Specifies the node IDs. Wildcards are permitted. Default: all nodes.</summary>
-    [Parameter(Position = 0)]
+    [Parameter(Position = 0, ValueFromPipelineByPropertyName = true)]
     [Alias("Name", "Node")]
     [ArgumentCompleter(typeof(NodeCompleter))]
     [ValidateNotNullOrEmpty]
-    [NoScriptBlock]
     public string[]? Id { get; set; }
 
     /// <summary>

@@ -16,6 +16,7 @@ namespace Wiber.PowerShell.Cluster;
 /// Running nodes are not affected, so the cmdlet is safe to run twice. The nodes keep running after the session ends; stop them with
 /// Stop-WiberCluster. With -Ephemeral, each call creates another cluster in a temporary directory and on free ports. Its nodes and files
 /// are removed when the session ends, even if PowerShell is killed. Subsequent cmdlets use this cluster unless you specify -Config.
+/// If the start fails, they do not fall back to another cluster.
 ///
 /// If some nodes are on other hosts, the cmdlet succeeds when the local nodes run, even without a leader.
 ///
@@ -44,6 +45,8 @@ namespace Wiber.PowerShell.Cluster;
 public sealed class StartWiberClusterCommand : ClusterCommand
 {
     private const int NodesDefault = 3;
+
+    private readonly ConnectionAttempt _attempt = new("Start-WiberCluster");
 
     /// <summary>
     /// Specifies the number of nodes. If the configuration file does not exist, it is created with this many nodes, on ports starting at
@@ -77,7 +80,15 @@ public sealed class StartWiberClusterCommand : ClusterCommand
     [Parameter]
     public SwitchParameter PassThru { get; set; }
 
-    internal override void ProcessInput()
+    internal override void ProcessInput() => _attempt.Run(Start);
+
+    internal override void DisposeConnections()
+    {
+        _attempt.FailIfNotRun();
+        base.DisposeConnections();
+    }
+
+    private void Start()
     {
         if (Ephemeral && !string.IsNullOrEmpty(Config))
         {
@@ -88,15 +99,16 @@ public sealed class StartWiberClusterCommand : ClusterCommand
         }
 
         bool isChosenHere = Nodes is not null && !Ephemeral && string.IsNullOrEmpty(Config);
-        ClusterTarget target = isChosenHere ? FindTarget(connected: null, CurrentFolder) : Target;
+        ClusterTarget? target = Ephemeral ? null : isChosenHere ? Session.FindConfigured(CurrentFolder) : Target;
+        _attempt.Wanted = target;
         string description = Ephemeral ? $"ephemeral cluster of {Nodes ?? NodesDefault} nodes" : $"cluster of {target}";
         if (!ShouldProcess(description, "Start"))
         {
             return;
         }
 
-        string? ports = Ephemeral ? null : WriteIfMissing(target);
-        Config = Ephemeral ? EphemeralClusters.Create(Nodes ?? NodesDefault, Kafka).FilePath : target.ToString();
+        string? ports = target is null ? null : WriteIfMissing(target);
+        Config = target is null ? EphemeralClusters.Create(Nodes ?? NodesDefault, Kafka).FilePath : target.ToString();
         if (ports is not null)
         {
             Say($"wrote {target}: {ports}");
@@ -139,7 +151,7 @@ public sealed class StartWiberClusterCommand : ClusterCommand
             }
         }
 
-        Session.Current = Target;
+        _attempt.Succeed(Target);
         string leader = status.Leader is null ? "no leader is known yet" : $"{status.Leader} is the leader in term {status.Term}";
         Detail($"{leader}; the session is connected to {Target}");
         if (PassThru)

@@ -61,7 +61,7 @@ public sealed class StopWiberClusterCommand : ClusterCommand
                 Await(connection.Client.GetClusterStatusAsync), connection.ConfigOrAddresses));
         }
 
-        if (EphemeralClusters.Remove(config.FilePath) && Session.Current == target)
+        if (EphemeralClusters.Remove(config.FilePath) && Session.Current == target && !Session.HasFailed)
         {
             Session.Current = null;
         }

@@ -74,8 +74,8 @@ public abstract class Completer : IArgumentCompleter
         var session = (PathIntrinsics)answers[0]!.BaseObject;
         var token = (bound?["Token"] ?? answers[1]?.BaseObject) as SecureString;
         ClusterTarget cluster = bound?["Config"] as string is { Length: > 0 } named
-            ? ClusterTarget.Read(named, session.GetUnresolvedProviderPathFromPSPath)
-            : ClusterCommand.FindTarget(Session.Current, session.CurrentFileSystemLocation.ProviderPath);
+            ? Session.Resolve(named, session.GetUnresolvedProviderPathFromPSPath)
+            : Session.ResolveDefault(session.CurrentFileSystemLocation.ProviderPath);
         return (cluster, ClusterCommand.Reveal(token));
     }
 

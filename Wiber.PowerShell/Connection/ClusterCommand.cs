@@ -1,7 +1,5 @@
 using System.Management.Automation;
-using System.Management.Automation.Runspaces;
 using System.Net;
-using System.Runtime.CompilerServices;
 using System.Security;
 using Wiber.Client;
 using Wiber.Client.Api;
@@ -35,6 +33,7 @@ public abstract class ClusterCommand : WiberCommand
     /// </summary>
     [Parameter(ValueFromPipelineByPropertyName = true)]
     [ArgumentCompleter(typeof(ConfigCompleter))]
+    [ValidateNotNullOrEmpty]
     public string? Config { get; set; }
 
     /// <summary>
@@ -48,7 +47,8 @@ public abstract class ClusterCommand : WiberCommand
     public object RequestTimeout { get; set; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// Specifies the API token, if the cluster requires one. Default: $env:WIBER_TOKEN, then the file named by $env:WIBER_TOKEN_FILE.
+    /// Specifies the API token, if the cluster requires one. Default: the token of Connect-WiberCluster, then $env:WIBER_TOKEN, then the
+    /// file named by $env:WIBER_TOKEN_FILE.
     /// </summary>
     [Parameter]
     [ArgumentCompleter(typeof(NoCompleter))]
@@ -62,10 +62,7 @@ public abstract class ClusterCommand : WiberCommand
             // Asked for with every message of a pipeline, and to find the current location takes longer than to send one.
             if (_target is null || _targetConfig != Config)
             {
-                _target = string.IsNullOrEmpty(Config)
-                    ? FindTarget(Session.Current, CurrentFolder)
-                    : Session.Current is { Discovered: not null } connected && connected.ToString() == Config ? connected
-                    : ClusterTarget.Read(Config, ResolvePath);
+                _target = string.IsNullOrEmpty(Config) ? Session.ResolveDefault(CurrentFolder) : Session.Resolve(Config, ResolvePath);
                 _targetConfig = Config;
             }
 
@@ -173,15 +170,15 @@ public abstract class ClusterCommand : WiberCommand
         }
     }
 
-    /// <summary>Chooses the cluster where -Config names none.</summary>
-    /// <param name="connected">The one that the session is connected to; null for none.</param>
-    /// <param name="currentFolder">Where the session is.</param>
-    internal static ClusterTarget FindTarget(ClusterTarget? connected, string currentFolder) =>
-        connected ?? ClusterTarget.Read(
-            Environment.GetEnvironmentVariable(ClusterConfig.PathVariable) is { Length: > 0 } named
-                ? named
-                : ClusterConfig.DefaultFileName,
-            path => Path.Combine(currentFolder, path));
+    /// <summary>An exported row names the cluster that it came from, but is often imported to fill another one.</summary>
+    internal void WarnIfRowSelectsCluster()
+    {
+        if (Piped is { Current.BaseObject: PSCustomObject } && !Piped.IsArgument(nameof(Config)) && Config is not null
+            && Config != _targetConfig && Target.ToString() != (Session.Current ?? Session.FindConfigured(CurrentFolder)).ToString())
+        {
+            WriteWarning($"The Config column selects the cluster of {Target}. To use another cluster, specify -Config.");
+        }
+    }
 
     internal override string SuggestRemedy(Failure failure) =>
         failure.Category is ErrorCategory.ConnectionError or ErrorCategory.OperationTimeout
@@ -207,43 +204,4 @@ public abstract class ClusterCommand : WiberCommand
 
         _connections.Clear();
     }
-}
-
-/// <summary>
-/// The cluster that cmdlets of a session mean where they are not told another one. A process may have several sessions, each
-/// with a runspace of its own: thread jobs, tabs of an editor, ForEach-Object -Parallel. One that is begun by another one begins with
-/// its cluster: what is sent there must not go elsewhere than what is sent here.
-/// </summary>
-internal static class Session
-{
-    /// <summary>Forgets a session's cluster with its runspace.</summary>
-    private static readonly ConditionalWeakTable<object, Connection> Connections = new();
-
-    /// <summary>Goes from a thread to those that it starts.</summary>
-    private static readonly AsyncLocal<ClusterTarget?> Inherited = new();
-
-    /// <summary>For threads that belong to no session.</summary>
-    private static readonly object NoRunspace = new();
-
-    /// <summary>The cluster that the session of this thread is connected to.</summary>
-    public static ClusterTarget? Current
-    {
-        get => Connections.TryGetValue(Key, out Connection? own) ? own.Target : Inherited.Value;
-        set
-        {
-            Connections.AddOrUpdate(Key, new Connection(value));
-            Inherited.Value = value;
-        }
-    }
-
-    /// <summary>What this thread begins from now on means this cluster, whatever the session is connected to.</summary>
-    public static void Inherit(ClusterTarget cluster) => Inherited.Value = cluster;
-
-    /// <summary>Tells the session of this thread from others.</summary>
-    public static Guid Id => Runspace.DefaultRunspace?.InstanceId ?? Guid.Empty;
-
-    private static object Key => (object?)Runspace.DefaultRunspace ?? NoRunspace;
-
-    /// <param name="Target">The cluster; null after the session was disconnected.</param>
-    private sealed record Connection(ClusterTarget? Target);
 }

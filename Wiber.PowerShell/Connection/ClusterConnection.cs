@@ -1,4 +1,5 @@
 using System.Management.Automation;
+using System.Security;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
@@ -58,7 +59,7 @@ internal sealed class ClusterConnection : IDisposable
             loaded?.Invoke(config);
         }
 
-        return new ClusterConnection(target, config, options);
+        return new ClusterConnection(target, config, options with { Token = options.Token ?? ClusterCommand.Reveal(target.Token) });
     }
 
     /// <summary>The configuration, for what can only be done on the machine where the nodes are.</summary>
@@ -160,6 +161,9 @@ internal sealed record ClusterTarget
     /// </summary>
     public ClusterConfig? Discovered { get; init; }
 
+    /// <summary>The token of Connect-WiberCluster. It is kept with its cluster, so that no other cluster receives it.</summary>
+    public SecureString? Token { get; init; }
+
     public static ClusterTarget OfConfig(string path) => new(Path.GetFullPath(path), []);
 
     public static ClusterTarget OfNodes(IReadOnlyList<Uri> nodes) => new(null, nodes);
@@ -188,8 +192,9 @@ internal sealed record ClusterTarget
     /// <summary>The file, or the addresses.</summary>
     public override string ToString() => _text;
 
-    /// <summary>True for the same file, or the same addresses and discovery.</summary>
-    public bool Equals(ClusterTarget? other) => other?._text == _text && ReferenceEquals(other.Discovered, Discovered);
+    /// <summary>True for the same file, or the same addresses and discovery, with the same token.</summary>
+    public bool Equals(ClusterTarget? other) =>
+        other?._text == _text && ReferenceEquals(other.Discovered, Discovered) && ReferenceEquals(other.Token, Token);
 
     /// <inheritdoc/>
     public override int GetHashCode() => _text.GetHashCode(StringComparison.Ordinal);

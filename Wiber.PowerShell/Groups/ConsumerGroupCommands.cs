@@ -31,16 +31,19 @@ namespace Wiber.PowerShell.Groups;
 [OutputType(typeof(WiberConsumerGroup))]
 public sealed class GetWiberConsumerGroupCommand : ClusterCommand
 {
-    /// <summary>Specifies the group names. Wildcards are permitted. Default: all groups.</summary>
+    /// <summary>Specifies the group names. Wildcards are permitted. Default: all groups, or those of a piped topic.</summary>
     [Parameter(Position = 0, ValueFromPipeline = true, ValueFromPipelineByPropertyName = true)]
     [Alias("Name")]
     [ArgumentCompleter(typeof(GroupCompleter))]
+    [ValidateNotNullOrEmpty]
     public string[]? Group { get; set; }
+
+    internal override ObjectKind? RelatedKind => ObjectKind.Topic;
 
     internal override void ProcessInput()
     {
         ClusterConnection connection = ConnectToLeader();
-        var pattern = new NamePattern(Group);
+        var pattern = new NamePattern(Piped is { Kind: ObjectKind.Topic } ? null : Group);
         IEnumerable<string> listed = pattern.NeedsList
             ? Await(connection.Client.GetGroupsAsync).Select(group => group.Group).Where(pattern.IsMatch)
             : [];
@@ -60,6 +63,11 @@ public sealed class GetWiberConsumerGroupCommand : ClusterCommand
         catch (WiberApiException error) when (error.Code == WiberErrorCodes.UnknownGroup && !isAskedFor)
         {
             // It was removed since the list was made.
+            return;
+        }
+
+        if (Piped is { Kind: ObjectKind.Topic } && !Piped.FindTopics().Intersect(group.Partitions.Select(each => each.Topic)).Any())
+        {
             return;
         }
 
@@ -140,15 +148,17 @@ public sealed class ResetWiberConsumerGroupCommand : ClusterCommand
     [ValidateNotNullOrEmpty]
     public string Group { get; set; } = "";
 
-    /// <summary>Specifies the topic.</summary>
+    /// <summary>Specifies the topics. A piped group supplies its own.</summary>
     [Parameter(Mandatory = true, Position = 1, ValueFromPipelineByPropertyName = true)]
+    [Alias("Topics")]
     [ArgumentCompleter(typeof(TopicCompleter))]
     [ValidateNotNullOrEmpty]
-    public string Topic { get; set; } = "";
+    public string[] Topic { get; set; } = [];
 
     /// <summary>Specifies a single partition to reset. Default: all partitions of the topic.</summary>
-    [Parameter]
+    [Parameter(ValueFromPipelineByPropertyName = true)]
     [ValidateRange(0, int.MaxValue)]
+    [NotBlank]
     public int? Partition { get; set; }
 
     /// <summary>Specifies the new position: Earliest, Latest or an offset.</summary>
@@ -167,11 +177,13 @@ public sealed class ResetWiberConsumerGroupCommand : ClusterCommand
     [Parameter]
     public SwitchParameter PassThru { get; set; }
 
-    internal override void ProcessInput() => Guard(Group, () =>
+    internal override void ProcessInput() => Array.ForEach(Topic, Reset);
+
+    private void Reset(string topic) => Guard(Group, () =>
     {
         ClusterConnection connection = Connect();
         string place = To ?? ((DateTimeOffset)Since!).ToString("u", CultureInfo.InvariantCulture);
-        if (!ShouldProcess($"group {Group} in topic {Topic} to {place}, cluster of {connection.ConfigOrAddresses}", "Reset"))
+        if (!ShouldProcess($"group {Group} in topic {topic} to {place}, cluster of {connection.ConfigOrAddresses}", "Reset"))
         {
             return;
         }
@@ -180,7 +192,7 @@ public sealed class ResetWiberConsumerGroupCommand : ClusterCommand
         bool isOffset = To is not null && long.TryParse(To, NumberStyles.None, CultureInfo.InvariantCulture, out offset);
         var reset = new GroupReset
         {
-            Topic = Topic,
+            Topic = topic,
             Partition = Partition,
             To = isOffset ? null : To?.ToLowerInvariant(),
             Offset = isOffset ? offset : null,

@@ -1,5 +1,6 @@
 using Wiber.Client.Api.Groups;
 using Wiber.PowerShell.Messages;
+using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell.Groups;
 
@@ -48,7 +49,7 @@ public sealed class WiberConsumerGroup
     public int MemberCount => _group.Members.Count;
 
     /// <summary>The topics that it consumes or has offsets in.</summary>
-    public IReadOnlyList<string> Topics => [.. _group.Partitions.Select(each => each.Topic).Distinct()];
+    public IReadOnlyList<string> Topics => new TextList(_group.Partitions.Select(each => each.Topic).Distinct());
 
     /// <summary>Grows whenever the members, or what they consume, change.</summary>
     public long Generation => _group.Generation;

@@ -50,10 +50,9 @@ namespace Wiber.PowerShell.Handlers;
 public sealed class RegisterWiberHandlerCommand : ClusterCommand
 {
     /// <summary>Specifies the topic to consume.</summary>
-    [Parameter(Mandatory = true, Position = 0)]
+    [Parameter(Mandatory = true, Position = 0, ValueFromPipelineByPropertyName = true)]
     [ArgumentCompleter(typeof(TopicCompleter))]
     [ValidateNotNullOrEmpty]
-    [NoScriptBlock]
     public string Topic { get; set; } = "";
 
     /// <summary>Specifies the script block to run for each message. The message is available as $_.</summary>
@@ -232,9 +231,9 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
 public sealed class GetWiberHandlerCommand : WiberCommand
 {
     /// <summary>Specifies the topics whose handlers to get. Wildcards are permitted. Default: all topics.</summary>
-    [Parameter(Position = 0)]
-    [NoScriptBlock]
+    [Parameter(Position = 0, ValueFromPipelineByPropertyName = true)]
     [ArgumentCompleter(typeof(NoCompleter))]
+    [ValidateNotNullOrEmpty]
     public string[]? Topic { get; set; }
 
     internal override void ProcessInput()
@@ -281,6 +280,7 @@ public sealed class UnregisterWiberHandlerCommand : WiberCommand
 
     /// <summary>Specifies the IDs of the handlers to stop, as shown by Get-WiberHandler.</summary>
     [Parameter(Mandatory = true, ParameterSetName = ById, ValueFromPipelineByPropertyName = true)]
+    [NotBlank]
     public int[] Id { get; set; } = [];
 
     internal override void ProcessInput()

@@ -39,6 +39,7 @@ public sealed class GetWiberLogCommand : ClusterCommand
     [Parameter(Position = 0, ValueFromPipeline = true, ValueFromPipelineByPropertyName = true)]
     [Alias("Name", "Node")]
     [ArgumentCompleter(typeof(NodeCompleter))]
+    [ValidateNotNullOrEmpty]
     public string[]? Id { get; set; }
 
     /// <summary>Specifies the number of lines to get from the end of each log. Default: 50.</summary>

@@ -4,6 +4,7 @@ using Wiber.Client.Api;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Errors;
+using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell.Messages;
 
@@ -11,6 +12,8 @@ namespace Wiber.PowerShell.Messages;
 /// <remarks>
 /// Dead letters are stored in a separate topic, by default the name of the original topic followed by .dead. Each contains the original
 /// message, the failure reason and the original position. Use Restore-WiberDeadLetter to republish them.
+///
+/// A piped topic, group, queue or handler selects its own dead letters in the default dead-letter topics.
 /// </remarks>
 /// <example>
 /// <code>Get-WiberDeadLetter orders.dead</code>
@@ -24,26 +27,65 @@ namespace Wiber.PowerShell.Messages;
 [OutputType(typeof(WiberDeadLetter))]
 public sealed class GetWiberDeadLetterCommand : MessageReadCommand
 {
+    /// <summary>Get-WiberTopic pipes both a topic and its dead-letter topic, which must be read only once.</summary>
+    private readonly HashSet<(string Cluster, string Topic, string? Group)> _read = [];
+
+    internal override ObjectKind? RelatedKind => ObjectKind.Group;
+
     internal override void ProcessInput() => Guard(Topic, () =>
     {
         ClusterConnection connection = ConnectToLeader();
+        if (Piped is { Kind: ObjectKind.Topic or ObjectKind.Group or ObjectKind.Handler })
+        {
+            WriteLettersOf(Piped, connection);
+        }
+        else if (!WriteLetters(connection, group: null) && FindDeadTopics(connection, [Topic]) is [var deadTopic])
+        {
+            WriteWarning($"The messages that failed in topic {Topic} are in another topic. Run Get-WiberDeadLetter {deadTopic}.");
+        }
+    });
+
+    private void WriteLettersOf(PipelineInput input, ClusterConnection connection)
+    {
+        string? group = input.Find("Group") as string;
+        string[] topics = FindDeadTopics(connection, input.FindTopics());
+        if (topics.Length == 0 && input.Find("Dead") is > 0L)
+        {
+            WriteWarning($"Queue {group} has no default dead-letter topic. Run Get-WiberDeadLetter with the topic that its workers use.");
+        }
+
+        // A piped topic can itself be a dead-letter topic, under any name.
+        foreach (string topic in group is null ? topics.Prepend(Topic) : topics)
+        {
+            if (_read.Add((connection.ConfigOrAddresses, topic, group)))
+            {
+                Topic = topic;
+                WriteLetters(connection, group);
+            }
+        }
+    }
+
+    private string[] FindDeadTopics(ClusterConnection connection, string[] topics) =>
+    [
+        .. topics.Select(topic => topic + DeadLetter.TopicSuffix)
+            .Intersect(Await(connection.Client.GetTopicsAsync).Select(each => each.Topic)),
+    ];
+
+    private bool WriteLetters(ClusterConnection connection, string? group)
+    {
         bool isFound = false;
         foreach (Message message in Enumerate(token => OpenReader(connection).ReadAsync(Start(FetchStart.Earliest), token)))
         {
             // Others may publish there too.
-            if (DeadLetter.Find(message) is { } letter)
+            if (DeadLetter.Find(message) is { } letter && (group is null || letter.Group == group))
             {
                 isFound = true;
                 WriteObject(new WiberDeadLetter(letter, PayloadReader.Read(message, AsJson), connection.ConfigOrAddresses));
             }
         }
 
-        string deadTopic = Topic + DeadLetter.TopicSuffix;
-        if (!isFound && Await(connection.Client.GetTopicsAsync).Any(each => each.Topic == deadTopic))
-        {
-            WriteWarning($"The messages that failed in topic {Topic} are in another topic. Run Get-WiberDeadLetter {deadTopic}.");
-        }
-    });
+        return isFound;
+    }
 }
 
 /// <summary>Republishes dead letters to their original topic.</summary>

@@ -43,6 +43,7 @@ public sealed class GetWiberMessageCommand : MessageReadCommand
     /// </summary>
     [Parameter]
     [ValidateRange(0, long.MaxValue)]
+    [NotBlank]
     public long? Offset { get; set; }
 
     private static readonly string[] Search =
@@ -133,42 +134,49 @@ public abstract class MessageReadCommand : ClusterCommand
     /// <summary>Reads only this partition. Default: all partitions, in the order in which messages were stored.</summary>
     [Parameter]
     [ValidateRange(0, int.MaxValue)]
+    [NotBlank]
     public int? Partition { get; set; }
 
     /// <summary>Gets only messages from this sender.</summary>
     [Parameter]
     [NoScriptBlock]
     [ArgumentCompleter(typeof(SenderCompleter))]
+    [ValidateNotNullOrEmpty]
     public string? Sender { get; set; }
 
     /// <summary>Gets only messages for this recipient.</summary>
     [Parameter]
     [NoScriptBlock]
     [ArgumentCompleter(typeof(RecipientCompleter))]
+    [ValidateNotNullOrEmpty]
     public string? Recipient { get; set; }
 
     /// <summary>Gets only messages with this key, which can be a string or a byte array.</summary>
     [Parameter]
     [NoScriptBlock]
     [ArgumentCompleter(typeof(KeyCompleter))]
+    [ValidateNotNullOrEmpty]
     public object? Key { get; set; }
 
     /// <summary>Gets only the message with this ID.</summary>
     [Parameter]
     [NoScriptBlock]
     [ArgumentCompleter(typeof(NoCompleter))]
+    [ValidateNotNullOrEmpty]
     public string? Id { get; set; }
 
     /// <summary>Gets only messages that have these headers.</summary>
     [Parameter]
     [Alias("Header")]
     [ArgumentCompleter(typeof(NoCompleter))]
+    [ValidateNotNullOrEmpty]
     public IDictionary? Headers { get; set; }
 
     /// <summary>Gets only messages that contain this text. The comparison is case-insensitive for the letters A to Z.</summary>
     [Parameter]
     [NoScriptBlock]
     [ArgumentCompleter(typeof(NoCompleter))]
+    [ValidateNotNullOrEmpty]
     public string? Text { get; set; }
 
     /// <summary>

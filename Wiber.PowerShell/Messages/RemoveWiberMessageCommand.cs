@@ -1,6 +1,7 @@
 using System.Management.Automation;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
+using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell.Messages;
 
@@ -29,11 +30,13 @@ public sealed class RemoveWiberMessageCommand : ClusterCommand
     /// <summary>Specifies the offset of the message in its partition.</summary>
     [Parameter(Mandatory = true, Position = 1, ValueFromPipelineByPropertyName = true)]
     [ValidateRange(0, long.MaxValue)]
+    [NotBlank]
     public long Offset { get; set; }
 
     /// <summary>Specifies the partition.</summary>
     [Parameter(ValueFromPipelineByPropertyName = true)]
     [ValidateRange(0, int.MaxValue)]
+    [NotBlank]
     public int Partition { get; set; }
 
     internal override void ProcessInput() => Guard($"{Topic}[{Partition}]@{Offset}", () =>

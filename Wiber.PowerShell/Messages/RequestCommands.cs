@@ -206,6 +206,7 @@ public abstract class AnswerCommand : ClusterCommand
     [Parameter]
     [ArgumentCompleter(typeof(ConfigCompleter))]
     [NoScriptBlock]
+    [ValidateNotNullOrEmpty]
     public new string? Config { get; set; }
 
     /// <summary>Makes a message of an object, without an id: a copy of a message is another one here.</summary>

@@ -300,6 +300,11 @@ public sealed class SendWiberMessageCommand : ClusterCommand
         // Any object may have a property Config; only those of this module mean a cluster by it.
         object? config = given.TryGet(nameof(Config), out object? one) ? one : IsOfWiber ? Config : null;
         base.Config = config is null ? null : LanguagePrimitives.ConvertTo<string>(config);
+        if (string.IsNullOrEmpty(base.Config) && given.TryGet(nameof(Config), out _))
+        {
+            throw CommandException.InvalidArgument("-Config is null or empty", "Specify a cluster, or omit -Config.", Subject);
+        }
+
         return !IsWanted() ? default : OrRefuse(() =>
         {
             RequireNews();

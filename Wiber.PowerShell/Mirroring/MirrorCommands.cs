@@ -4,6 +4,7 @@ using Wiber.Client.Api;
 using Wiber.Client.Mirroring;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
+using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell.Mirroring;
@@ -20,16 +21,15 @@ public abstract class MirrorCommand : ClusterCommand
     [NoScriptBlock]
     public string To { get; set; } = "";
 
-    /// <summary>Specifies the API token for the target. Default: the token for the source.</summary>
+    /// <summary>Specifies the API token for the target. Default: the value of -Token.</summary>
     [Parameter]
     [ArgumentCompleter(typeof(NoCompleter))]
     public SecureString? ToToken { get; set; }
 
     /// <summary>Specifies the topics. Default: all topics.</summary>
-    [Parameter]
+    [Parameter(ValueFromPipelineByPropertyName = true)]
     [ValidateNotNullOrEmpty]
     [ArgumentCompleter(typeof(TopicCompleter))]
-    [NoScriptBlock]
     public string[] Topic { get; set; } = [];
 
     /// <summary>Skips reading all messages from both clusters to compare them.</summary>
@@ -39,7 +39,7 @@ public abstract class MirrorCommand : ClusterCommand
     internal static MirrorSide SideOf(ClusterConnection connection) => new(connection.Client, connection.Kafka is not null);
 
     internal ClusterConnection ConnectTarget() =>
-        ClusterConnection.Open(ClusterTarget.Read(To, ResolvePath), ClientOptions with { Token = Reveal(ToToken ?? Token) });
+        ClusterConnection.Open(Session.Resolve(To, ResolvePath), ClientOptions with { Token = Reveal(ToToken ?? Token) });
 }
 
 /// <summary>Copies topics to another Wiber or Apache Kafka cluster while both are in use.</summary>
@@ -78,6 +78,12 @@ public sealed class SyncWiberMirrorCommand : MirrorCommand
 
     internal override void ProcessInput()
     {
+        if (Follow && Topic.Length > 0 && Piped?.IsArgument(nameof(Topic)) == false)
+        {
+            throw CommandException.InvalidArgument(
+                "-Follow would never get past the first piped topic; list the topics in -Topic", "Or omit -Follow.", Topic[0]);
+        }
+
         ClusterConnection source = Connect();
         using ClusterConnection target = ConnectTarget();
         if (!ShouldProcess($"cluster of {target.ConfigOrAddresses}", $"Copy topics from {source.ConfigOrAddresses}"))

@@ -159,6 +159,7 @@ public sealed class MoveWiberLeaderCommand : ClusterCommand
     [Parameter(Position = 0, ValueFromPipeline = true, ValueFromPipelineByPropertyName = true)]
     [Alias("Name", "Node", "To")]
     [ArgumentCompleter(typeof(NodeCompleter))]
+    [ValidateNotNullOrEmpty]
     public string? Id { get; set; }
 
     /// <summary>Returns the new leader.</summary>
@@ -168,13 +169,12 @@ public sealed class MoveWiberLeaderCommand : ClusterCommand
     internal override void ProcessInput() => Guard(Id, () =>
     {
         ClusterConnection connection = Connect();
-        string? target = string.IsNullOrEmpty(Id) ? null : Id;
-        if (!ShouldProcess($"leadership of {connection.ConfigOrAddresses} to {target ?? "another node"}", "Move"))
+        if (!ShouldProcess($"leadership of {connection.ConfigOrAddresses} to {Id ?? "another node"}", "Move"))
         {
             return;
         }
 
-        string leader = Await(token => connection.Client.MoveLeaderAsync(target, token));
+        string leader = Await(token => connection.Client.MoveLeaderAsync(Id, token));
         Detail($"{leader} is the leader");
         if (PassThru)
         {

@@ -186,6 +186,7 @@ public sealed class GetWiberNodeCommand : ClusterCommand
     [Parameter(Position = 0, ValueFromPipeline = true, ValueFromPipelineByPropertyName = true)]
     [Alias("Name", "Node")]
     [ArgumentCompleter(typeof(NodeCompleter))]
+    [ValidateNotNullOrEmpty]
     public string[]? Id { get; set; }
 
     internal override void ProcessInput()

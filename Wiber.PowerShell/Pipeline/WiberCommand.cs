@@ -4,6 +4,7 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Processes;
 using Wiber.PowerShell.Errors;
+using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell.Pipeline;
 
@@ -28,6 +29,12 @@ public abstract class WiberCommand : PSCmdlet, IDisposable
     /// <summary>Cancelled when the pipeline is stopped.</summary>
     internal CancellationToken StopToken => _stopping.Token;
 
+    /// <summary>The pipeline input, or null if the cmdlet is the first of its pipeline.</summary>
+    internal PipelineInput? Piped { get; private set; }
+
+    /// <summary>Another kind of piped object that the cmdlet resolves itself, such as a group to its topics.</summary>
+    internal virtual ObjectKind? RelatedKind => null;
+
     /// <summary>Ends what the cmdlet still has open.</summary>
     public void Dispose()
     {
@@ -37,10 +44,18 @@ public abstract class WiberCommand : PSCmdlet, IDisposable
     }
 
     /// <inheritdoc/>
-    protected sealed override void BeginProcessing() => Guard(null, Begin, isEnd: true);
+    protected sealed override void BeginProcessing()
+    {
+        Piped = MyInvocation.ExpectingInput ? new PipelineInput(this) : null;
+        Guard(null, Begin, isEnd: true);
+    }
 
     /// <inheritdoc/>
-    protected sealed override void ProcessRecord() => Guard(null, ProcessInput);
+    protected sealed override void ProcessRecord() => Guard(null, () =>
+    {
+        Piped?.Bind(RelatedKind);
+        ProcessInput();
+    });
 
     /// <inheritdoc/>
     protected sealed override void EndProcessing()

@@ -95,6 +95,7 @@ public sealed class UpdateWiberCertificateCommand : ClusterCommand
     [Alias("Name", "Node")]
     [SupportsWildcards]
     [ArgumentCompleter(typeof(NodeCompleter))]
+    [ValidateNotNullOrEmpty]
     public string[]? Id { get; set; }
 
     /// <summary>Specifies the new validity period, in days.</summary>

@@ -14,6 +14,7 @@ public abstract class ServiceCommand : ClusterCommand
     [Alias("Name", "Node")]
     [SupportsWildcards]
     [ArgumentCompleter(typeof(NodeCompleter))]
+    [ValidateNotNullOrEmpty]
     public string[]? Id { get; set; }
 
     /// <summary>Uses per-user systemd units, which do not require root.</summary>

@@ -117,6 +117,7 @@ public sealed class NewWiberBundleCommand : ClusterCommand
     [Alias("Name", "Node")]
     [SupportsWildcards]
     [ArgumentCompleter(typeof(NodeCompleter))]
+    [ValidateNotNullOrEmpty]
     public string[]? Id { get; set; }
 
     /// <summary>Specifies the new host of the node.</summary>
@@ -179,6 +180,7 @@ public sealed class InstallWiberNodeCommand : WiberCommand
     [Parameter]
     [NoScriptBlock]
     [ArgumentCompleter(typeof(ConfigCompleter))]
+    [ValidateNotNullOrEmpty]
     public string? Config { get; set; }
 
     /// <summary>Runs the node as a system service. Requires root or an elevated session.</summary>
@@ -193,6 +195,7 @@ public sealed class InstallWiberNodeCommand : WiberCommand
     [Parameter]
     [NoScriptBlock]
     [ArgumentCompleter(typeof(ConfigCompleter))]
+    [ValidateNotNullOrEmpty]
     public string? Restore { get; set; }
 
     internal override void ProcessInput()

@@ -24,6 +24,7 @@ public sealed class GetWiberTimeStatisticCommand : ClusterCommand
     [Parameter(Position = 0, ValueFromPipeline = true, ValueFromPipelineByPropertyName = true)]
     [Alias("Name", "Node")]
     [ArgumentCompleter(typeof(NodeCompleter))]
+    [ValidateNotNullOrEmpty]
     public string[]? Id { get; set; }
 
     internal override void ProcessInput()

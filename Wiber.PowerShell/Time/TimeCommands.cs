@@ -14,6 +14,7 @@ public abstract class TimeCommand : ClusterCommand
     [Parameter(Position = 0, ValueFromPipeline = true, ValueFromPipelineByPropertyName = true)]
     [Alias("Name", "Node")]
     [ArgumentCompleter(typeof(NodeCompleter))]
+    [ValidateNotNullOrEmpty]
     public string[]? Id { get; set; }
 
     internal abstract Task<NodeTime> AskAsync(WiberClient client, Uri node, CancellationToken cancellationToken);

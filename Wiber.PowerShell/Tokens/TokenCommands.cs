@@ -31,6 +31,8 @@ public abstract class TokenCommand : ClusterCommand
 /// <remarks>
 /// The token is returned once and cannot be recovered. With an admin token, it is stored in the cluster, and a node that does not
 /// confirm it causes an error. Without one, or without a majority, it is stored in the token file.
+///
+/// A token from Get-WiberToken, or its CSV row, supplies the name, role, rules, expiry and storage. The secret is always new.
 /// </remarks>
 /// <example>
 /// <code>$env:WIBER_TOKEN = (New-WiberToken me -Role Admin -AsPlainText).Token</code>
@@ -45,38 +47,34 @@ public abstract class TokenCommand : ClusterCommand
 public sealed class NewWiberTokenCommand : TokenCommand
 {
     /// <summary>Specifies the name, which identifies the token in lists and logs.</summary>
-    [Parameter(Mandatory = true, Position = 0)]
+    [Parameter(Mandatory = true, Position = 0, ValueFromPipelineByPropertyName = true)]
     [ArgumentCompleter(typeof(NoCompleter))]
-    [NoScriptBlock]
     public string Name { get; set; } = "";
 
     /// <summary>Specifies the role: Monitor (no messages), Read, Write (publish, and consume in groups) or Admin.</summary>
-    [Parameter(Mandatory = true, Position = 1)]
+    [Parameter(Mandatory = true, Position = 1, ValueFromPipelineByPropertyName = true)]
     public ApiRole Role { get; set; }
 
     /// <summary>Limits the token to topics: names, or prefixes followed by *.</summary>
-    [Parameter]
+    [Parameter(ValueFromPipelineByPropertyName = true)]
     [ValidateNotNullOrEmpty]
     [ArgumentCompleter(typeof(TopicCompleter))]
-    [NoScriptBlock]
     public string[]? Topic { get; set; }
 
     /// <summary>Limits the token to groups: names, or prefixes followed by *.</summary>
-    [Parameter]
+    [Parameter(ValueFromPipelineByPropertyName = true)]
     [ValidateNotNullOrEmpty]
     [ArgumentCompleter(typeof(GroupCompleter))]
-    [NoScriptBlock]
     public string[]? Group { get; set; }
 
     /// <summary>Limits the token to transactional ids. Default: the patterns of -Group.</summary>
-    [Parameter]
+    [Parameter(ValueFromPipelineByPropertyName = true)]
     [ValidateNotNullOrEmpty]
     [ArgumentCompleter(typeof(NoCompleter))]
-    [NoScriptBlock]
     public string[]? TransactionalId { get; set; }
 
     /// <summary>Specifies when the token expires, in seconds or as a duration such as 90d. Default: never.</summary>
-    [Parameter]
+    [Parameter(ValueFromPipelineByPropertyName = true)]
     [DurationTransformation]
     [ValidateDuration(1_000, 36_500 * 86_400_000L)]
     [ArgumentCompleter(typeof(AgeCompleter))]
@@ -98,6 +96,7 @@ public sealed class NewWiberTokenCommand : TokenCommand
 
     internal override void ProcessInput()
     {
+        WarnIfRowSelectsCluster();
         ClusterConnection connection = Connect();
         if (!ShouldProcess($"token {Name}", "Create"))
         {
@@ -113,10 +112,17 @@ public sealed class NewWiberTokenCommand : TokenCommand
             TransactionalIds = TransactionalId,
             ExpiresAt = DateTimeOffset.UtcNow + (TimeSpan?)ExpiresIn,
         };
+        bool inFile = InFile;
+        if (Piped is { } input && !(input.IsArgument(nameof(Name)) && input.IsArgument(nameof(Role))))
+        {
+            wanted = TokenTemplate.Apply(input, wanted);
+            inFile |= !input.IsArgument(nameof(InFile)) && input.Find(nameof(WiberToken.Source)) is TokenDescription.InFile;
+        }
+
         string? path = OutFile is null ? null : ResolvePath(OutFile);
         TokenChange change = Await(token => path is null
-            ? ManagerOf(connection).CreateAsync(wanted, InFile, token)
-            : ManagerOf(connection).CreateAndSaveAsync(wanted, path, InFile, token));
+            ? ManagerOf(connection).CreateAsync(wanted, inFile, token)
+            : ManagerOf(connection).CreateAndSaveAsync(wanted, path, inFile, token));
         WriteObject(new WiberNewToken
         {
             Name = Name,
@@ -152,6 +158,7 @@ public sealed class GetWiberTokenCommand : TokenCommand
     [SupportsWildcards]
     [ArgumentCompleter(typeof(NoCompleter))]
     [NoScriptBlock]
+    [ValidateNotNullOrEmpty]
     public string[] Name { get; set; } = ["*"];
 
     internal override void ProcessInput()
@@ -170,10 +177,10 @@ public sealed class GetWiberTokenCommand : TokenCommand
             {
                 Name = token.Name,
                 Role = token.Role,
-                Rules = token.Rules?.ToArray(),
+                Rules = token.Rules is null ? null : new TextList(token.Rules),
                 ExpiresAt = token.ExpiresAt,
                 Source = token.Source,
-                Nodes = token.Nodes?.ToArray(),
+                Nodes = token.Nodes is null ? null : new TextList(token.Nodes),
                 Config = connection.ConfigOrAddresses,
             });
         }

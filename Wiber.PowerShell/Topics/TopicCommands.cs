@@ -95,7 +95,8 @@ public abstract class TopicSettingsCommand : ClusterCommand
     {
         var settings = new TopicSettings
         {
-            Partitions = Partitions ?? ReadColumn<int>(nameof(Partitions)),
+            Partitions = Partitions ?? ReadPartitions(),
+            CleanupPolicy = FindColumn(nameof(WiberTopic.CleanupPolicy))?.ToString(),
             RetentionMs = (long?)((TimeSpan?)Retention ?? ReadColumn<TimeSpan>(nameof(Retention)))?.TotalMilliseconds,
             RetentionBytes = RetentionBytes ?? ReadColumn<long>(nameof(RetentionBytes)),
             RetentionMessages = RetentionMessages ?? ReadColumn<long>(nameof(RetentionMessages)),
@@ -107,22 +108,34 @@ public abstract class TopicSettingsCommand : ClusterCommand
             CompactionLagMs =
                 (long?)((TimeSpan?)CompactionLag ?? ReadColumn<TimeSpan>(nameof(CompactionLag)))?.TotalMilliseconds,
         };
-        return MyInvocation.BoundParameters.ContainsKey(nameof(Compact))
-            ? settings with { CleanupPolicy = Compact ? CleanupPolicies.CompactWith(settings) : CleanupPolicies.Delete }
+        bool? compact = MyInvocation.BoundParameters.ContainsKey(nameof(Compact)) ? Compact.IsPresent : ReadColumn<bool>(nameof(Compact));
+        return compact is { } isCompact
+            ? settings with { CleanupPolicy = isCompact ? CleanupPolicies.CompactWith(settings) : CleanupPolicies.Delete }
             : settings;
     }
 
-    /// <summary>
-    /// What a row of a table says, such as one of a CSV file. A topic that comes through the pipeline says how it is, and not how it is
-    /// to be.
-    /// </summary>
+    /// <summary>The Partitions property of a topic is a list, of which Export-Csv writes the type name.</summary>
+    private int? ReadPartitions() => ReadColumn<int>(nameof(WiberTopic.PartitionCount)) is { } count
+        && !int.TryParse(FindColumn(nameof(Partitions))?.ToString(), out _)
+            ? count
+            : ReadColumn<int>(nameof(Partitions));
+
+    /// <summary>A piped topic is a template for a new one. Set-WiberTopic must not write its settings back: they may be stale.</summary>
+    private object? FindColumn(string name) => Argument.Base(PipelineObject) is PSCustomObject
+        || (Argument.Base(PipelineObject) is WiberTopic && this is NewWiberTopicCommand)
+            ? Piped?.Find(name)
+            : null;
+
     private T? ReadColumn<T>(string name)
         where T : struct
     {
-        object? value = PipelineObject is PSObject { BaseObject: PSCustomObject } row ? row.Properties[name]?.Value : null;
-        return value is null or "" ? null
+        object? value = FindColumn(name);
+
+        // PowerShell converts every text to true, even "False".
+        return value is null ? null
+            : typeof(T) == typeof(bool) && bool.TryParse(value.ToString(), out bool flag) ? (T)(object)flag
             : typeof(T) == typeof(TimeSpan) && DurationTransformationAttribute.TryRead(value, out TimeSpan time) ? (T)(object)time
-            : LanguagePrimitives.TryConvertTo(value, out T read) ? read
+            : typeof(T) != typeof(bool) && LanguagePrimitives.TryConvertTo(value, out T read) ? read
             : throw CommandException.InvalidArgument(
                 $"\"{value}\" is not a valid value for {name}", $"See Get-Help New-WiberTopic -Parameter {name}.", value);
     }
@@ -132,6 +145,8 @@ public abstract class TopicSettingsCommand : ClusterCommand
 /// <remarks>
 /// Returns when the change is committed. The cmdlet succeeds if the topic already exists with the same settings. Publishing to a topic also
 /// creates it, unless [topics] auto_create is disabled in cluster.toml, so you need this cmdlet only for non-default settings.
+///
+/// A piped topic, or a row that Export-Csv wrote for one, supplies all settings. Specify -Config to create it in another cluster.
 /// </remarks>
 /// <example>
 /// <code>New-WiberTopic invoices -Partitions 6 -Retention 7d</code>
@@ -158,6 +173,7 @@ public sealed class NewWiberTopicCommand : TopicSettingsCommand
 
     internal override void ProcessInput()
     {
+        WarnIfRowSelectsCluster();
         ClusterConnection connection = Connect();
         TopicSettings settings = ReadSettings();
         foreach (string name in Topic)

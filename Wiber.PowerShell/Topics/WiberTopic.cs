@@ -3,6 +3,7 @@ using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
+using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell.Topics;
 
@@ -17,7 +18,7 @@ public sealed class WiberTopic
         LiveBytes = topic.LiveBytes;
         DiskBytes = topic.DiskBytes;
         ReclaimableBytes = topic.ReclaimableBytes;
-        Retention = topic.RetentionMs == 0 ? null : TimeSpan.FromMilliseconds(topic.RetentionMs);
+        Retention = topic.RetentionMs == 0 ? null : ToTimeSpan(topic.RetentionMs);
         RetentionBytes = topic.RetentionBytes == 0 ? null : topic.RetentionBytes;
         RetentionMessages = topic.RetentionMessages == 0 ? null : topic.RetentionMessages;
         MessageBytesMax = topic.MessageBytesMax;
@@ -109,16 +110,19 @@ public sealed class WiberTopic
 [OutputType(typeof(WiberTopic))]
 public sealed class GetWiberTopicCommand : ClusterCommand
 {
-    /// <summary>Specifies the topic names. Wildcards are permitted. Default: all topics.</summary>
+    /// <summary>Specifies the topic names. Wildcards are permitted. Default: all topics, or those of a piped group.</summary>
     [Parameter(Position = 0, ValueFromPipeline = true, ValueFromPipelineByPropertyName = true)]
     [Alias("Name")]
     [ArgumentCompleter(typeof(TopicCompleter))]
+    [ValidateNotNullOrEmpty]
     public string[]? Topic { get; set; }
+
+    internal override ObjectKind? RelatedKind => ObjectKind.Group;
 
     internal override void ProcessInput()
     {
         ClusterConnection connection = ConnectToLeader();
-        var pattern = new NamePattern(Topic);
+        var pattern = new NamePattern(Piped is { Kind: ObjectKind.Group } ? Piped.FindTopics() : Topic);
         if (pattern.NeedsList)
         {
             IReadOnlyList<TopicDescription> all = Await(connection.Client.GetTopicsAsync);

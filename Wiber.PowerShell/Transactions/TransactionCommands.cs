@@ -2,6 +2,7 @@ using System.Management.Automation;
 using Wiber.Client.Api;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
+using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell.Transactions;
 
@@ -50,6 +51,7 @@ public sealed class StopWiberTransactionCommand : ClusterCommand
 
     /// <summary>Specifies the transaction's number, so that a later one is not aborted. Default: the open transaction.</summary>
     [Parameter(ValueFromPipelineByPropertyName = true)]
+    [NotBlank]
     public long? Number { get; set; }
 
     internal override void ProcessInput()

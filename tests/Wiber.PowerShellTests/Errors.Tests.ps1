@@ -53,6 +53,10 @@ AfterAll {
 }
 
 Describe 'An error' {
+    AfterEach {
+        Connect-WiberCluster -Config $cluster.Config
+    }
+
     It 'of <Command> is <Id>' -ForEach $cases {
         $errors = @()
         try {

@@ -65,6 +65,7 @@ Describe 'A mocked cmdlet' {
             NodeUriTransformationAttribute = '127.0.0.1', '127.0.0.1:9101', 'localhost:9101, http://127.0.0.1:9102'
             CredentialAttribute = '([pscredential]::new("ana", [securestring]::new()))'
             NoScriptBlockAttribute = @()
+            NotBlankAttribute = @()
         }
         $calls = foreach ($cmdlet in $cmdlets) {
             foreach ($parameter in $cmdlet.Parameters.Values) {

@@ -53,6 +53,13 @@ function Wait-Until {
     }
 }
 
+# Returns the parameters of a cmdlet, without the common and the hidden ones.
+function Get-OwnParameter {
+    param([string] $Cmdlet)
+    $common = @([Management.Automation.Cmdlet]::CommonParameters) + 'WhatIf', 'Confirm', 'PipelineObject'
+    (Get-Command $Cmdlet).Parameters.Values.Where({ $_.Name -notin $common })
+}
+
 # What one node serves of a topic, whoever leads.
 function Read-FromNode {
     [CmdletBinding()]

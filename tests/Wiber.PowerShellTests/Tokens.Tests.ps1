@@ -52,6 +52,26 @@ Describe 'A token from a vault' {
         }
     }
 
+    It 'is kept by Connect-WiberCluster for that cluster only' {
+        $uri = (Get-WiberNode -Token (Get-Secret wiber)).Uri
+        try {
+            foreach ($place in @{ Config = $file }, @{ Uri = $uri }) {
+                Connect-WiberCluster @place -Token (Get-Secret wiber)
+                Send-WiberMessage kept tea
+                Get-WiberTopic kept | Get-WiberMessage -Last 1 | ForEach-Object Payload | Should -Be tea
+            }
+
+            $module = Get-ModulePath
+            1 | ForEach-Object -Parallel { Import-Module $using:module; (Get-WiberTopic kept).Topic } | Should -Be kept
+            { Get-WiberTopic -Config $file } | Should -Throw -ErrorId 'Unauthorized,*'
+        }
+        finally {
+            Start-WiberCluster -Config $file -Token (Get-Secret wiber) -Timeout 60
+        }
+
+        { Send-WiberMessage kept tea } | Should -Throw -ErrorId 'Unauthorized,*'
+    }
+
     It 'opens it to the whole session: <_>' -ForEach @(
         'Get-WiberCluster', 'Get-WiberNode', 'Get-WiberTime', 'Get-WiberTopic orders', 'Get-WiberMessage orders', 'Get-WiberLog -Tail 1'
         'Receive-WiberMessage orders -Group readers', 'Get-WiberConsumerGroup readers', 'New-WiberTopic fresh'
@@ -72,6 +92,27 @@ Describe 'A token from a vault' {
         Get-WiberToken shop | Revoke-WiberToken
         (Get-WiberToken).Name | Should -Be me
         { Send-WiberMessage shop.orders tea -Token $shop.Token } | Should -Throw -ErrorId 'Unauthorized,*'
+    }
+
+    It 'copies every setting of a token through CSV, and never widens its rules' {
+        $global:PSDefaultParameterValues['*-Wiber*:Token'] = Get-Secret wiber
+        $settings = @{ Role = 'Write'; Topic = 'a', 'b.*'; Group = 'g*'; TransactionalId = 't'; ExpiresIn = '1d'; InFile = $true }
+        Get-OwnParameter New-WiberToken | Where-Object Name -NotIn Name, AsPlainText, OutFile, Config, Token, RequestTimeout |
+            ForEach-Object Name | Should -BeIn @($settings.Keys)
+        $created = New-WiberToken csv @settings
+        try {
+            $row = Get-WiberToken csv | ConvertTo-Csv | ConvertFrom-Csv
+            $row.Name = 'csv2'
+            $null = $row | New-WiberToken
+            Get-WiberToken csv2 | ConvertTo-Csv | Should -Be ($row | ConvertTo-Csv)
+
+            $row.Rules += ' deny:read:topic:b.secret'
+            { $row | New-WiberToken csv3 -ErrorAction Stop } | Should -Throw '*cannot copy*'
+            { $created | New-WiberToken csv3 -ErrorAction Stop } | Should -Throw '*cannot copy*'
+        }
+        finally {
+            Get-WiberToken csv* | Revoke-WiberToken
+        }
     }
 
     It 'completes names too' {

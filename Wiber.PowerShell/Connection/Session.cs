@@ -1,0 +1,87 @@
+using System.Management.Automation;
+using System.Management.Automation.Runspaces;
+using System.Runtime.CompilerServices;
+using Wiber.Client.Configuration;
+using Wiber.PowerShell.Errors;
+
+namespace Wiber.PowerShell.Connection;
+
+/// <summary>
+/// The cluster that cmdlets of a session mean where they are not told another one. A process may have several sessions, each
+/// with a runspace of its own: thread jobs, tabs of an editor, ForEach-Object -Parallel. One that is begun by another one begins with
+/// its cluster: what is sent there must not go elsewhere than what is sent here.
+/// </summary>
+internal static class Session
+{
+    /// <summary>Forgets a session's cluster with its runspace.</summary>
+    private static readonly ConditionalWeakTable<object, Connection> Connections = new();
+
+    /// <summary>Goes from a thread to those that it starts.</summary>
+    private static readonly AsyncLocal<Connection?> Inherited = new();
+
+    /// <summary>For threads that belong to no session.</summary>
+    private static readonly object NoRunspace = new();
+
+    private static readonly Failure NotConnected = new(
+        "NotConnected", ErrorCategory.InvalidOperation, "Fix the earlier error, and start or connect again.", EndsPipeline: true);
+
+    /// <summary>The cluster that the session of this thread last connected to. Setting it clears a failure.</summary>
+    public static ClusterTarget? Current
+    {
+        get => State.Target;
+        set => State = new Connection(value);
+    }
+
+    /// <summary>Whether the last start or connect failed.</summary>
+    public static bool HasFailed => State.FailedCmdlet is not null;
+
+    /// <summary>What this thread begins from now on means this cluster, whatever the session is connected to.</summary>
+    public static void Inherit(ClusterTarget cluster) => Inherited.Value = new Connection(cluster);
+
+    /// <summary>Tells the session of this thread from others.</summary>
+    public static Guid Id => Runspace.DefaultRunspace?.InstanceId ?? Guid.Empty;
+
+    private static object Key => (object?)Runspace.DefaultRunspace ?? NoRunspace;
+
+    private static Connection State
+    {
+        get => Connections.TryGetValue(Key, out Connection? own) ? own : Inherited.Value ?? new Connection(Target: null);
+        set
+        {
+            Connections.AddOrUpdate(Key, value);
+            Inherited.Value = value;
+        }
+    }
+
+    /// <summary>Records a failed start or connect. The rest of the script is meant for that cluster, and must reach no other.</summary>
+    public static void Fail(string cmdlet, ClusterTarget? wanted) => State = new Connection(Current, cmdlet, wanted);
+
+    /// <summary>Returns the cluster of a cmdlet without -Config.</summary>
+    /// <exception cref="CommandException">The session failed to connect to a different cluster.</exception>
+    public static ClusterTarget ResolveDefault(string currentFolder)
+    {
+        Connection state = State;
+        ClusterTarget target = state.Target ?? FindConfigured(currentFolder);
+        return state.FailedCmdlet is null || state.Wanted?.ToString() == target.ToString() ? target : throw new CommandException(
+            NotConnected,
+            $"this session has no cluster, because {state.FailedCmdlet} failed; start or connect again, specify -Config, "
+            + "or run Disconnect-WiberCluster to use the default cluster");
+    }
+
+    /// <summary>Returns the cluster of -Config. If the session is connected to it, that includes its token and its members.</summary>
+    public static ClusterTarget Resolve(string config, Func<string, string> resolvePath)
+    {
+        ClusterTarget target = ClusterTarget.Read(config, resolvePath);
+        return Current is { Kafka: null } connected && connected.ToString() == target.ToString() ? connected : target;
+    }
+
+    /// <summary>Returns the cluster of WIBER_CONFIG, or else of cluster.toml in a folder.</summary>
+    public static ClusterTarget FindConfigured(string folder) => ClusterTarget.Read(
+        Environment.GetEnvironmentVariable(ClusterConfig.PathVariable) is { Length: > 0 } named ? named : ClusterConfig.DefaultFileName,
+        path => Path.Combine(folder, path));
+
+    /// <param name="Target">The cluster; null after the session was disconnected.</param>
+    /// <param name="FailedCmdlet">The cmdlet that has since failed to connect, or null.</param>
+    /// <param name="Wanted">The cluster of that attempt, if it is known.</param>
+    private sealed record Connection(ClusterTarget? Target, string? FailedCmdlet = null, ClusterTarget? Wanted = null);
+}
