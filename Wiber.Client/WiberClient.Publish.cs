@@ -5,6 +5,7 @@ using System.Text.Json;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Client.Publishing;
+using Wiber.Client.Telemetry;
 using Wiber.Client.Transport;
 
 namespace Wiber.Client;
@@ -34,12 +35,17 @@ public sealed partial class WiberClient
     /// A payload does not match its content type, a field is not valid Unicode, or the messages were first sent in different
     /// requests.
     /// </exception>
-    public async Task<IReadOnlyList<PublishAnswer>> PublishAsync(
+    public Task<IReadOnlyList<PublishAnswer>> PublishAsync(
         string topic,
         IReadOnlyList<OutgoingMessage> messages,
         Acks? acks = null,
         int? partition = null,
-        CancellationToken cancellationToken = default)
+        CancellationToken cancellationToken = default) => ClientTelemetry.RecordsSend
+            ? RecordPublishAsync(topic, messages, acks, partition, cancellationToken)
+            : PublishCoreAsync(topic, messages, acks, partition, cancellationToken);
+
+    private async Task<IReadOnlyList<PublishAnswer>> PublishCoreAsync(
+        string topic, IReadOnlyList<OutgoingMessage> messages, Acks? acks, int? partition, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(messages);
         if (messages.Count == 0)
@@ -275,12 +281,17 @@ public sealed partial class WiberClient
     /// <exception cref="ArgumentException">
     /// The topic name or a message exceeds a limit, or the messages were first sent in different requests. Nothing was sent.
     /// </exception>
-    public async Task<BatchPublishAnswer> PublishBatchAsync(
+    public Task<BatchPublishAnswer> PublishBatchAsync(
         string topic,
         int partition,
         IReadOnlyList<OutgoingMessage> messages,
         Acks? acks = null,
-        CancellationToken cancellationToken = default)
+        CancellationToken cancellationToken = default) => ClientTelemetry.RecordsSend
+            ? RecordPublishBatchAsync(topic, partition, messages, acks, cancellationToken)
+            : PublishBatchCoreAsync(topic, partition, messages, acks, cancellationToken);
+
+    private async Task<BatchPublishAnswer> PublishBatchCoreAsync(
+        string topic, int partition, IReadOnlyList<OutgoingMessage> messages, Acks? acks, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(messages);
         ArgumentOutOfRangeException.ThrowIfZero(messages.Count, nameof(messages));

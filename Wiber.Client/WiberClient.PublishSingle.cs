@@ -1,6 +1,7 @@
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Client.Publishing;
+using Wiber.Client.Telemetry;
 using Wiber.Client.Transport;
 
 namespace Wiber.Client;
@@ -35,17 +36,22 @@ public sealed partial class WiberClient
     /// The payload does not match its content type, a field is not valid Unicode, or the message was first sent to another
     /// partition.
     /// </exception>
-    public async Task<PublishAnswer> PublishAsync(
+    public Task<PublishAnswer> PublishAsync(
         string topic,
         OutgoingMessage message,
         Acks? acks = null,
         int? partition = null,
-        CancellationToken cancellationToken = default)
+        CancellationToken cancellationToken = default) => ClientTelemetry.RecordsSend
+            ? RecordPublishAsync(topic, message, acks, partition, cancellationToken)
+            : PublishCoreAsync(topic, message, acks, partition, cancellationToken);
+
+    private async Task<PublishAnswer> PublishCoreAsync(
+        string topic, OutgoingMessage message, Acks? acks, int? partition, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(message);
         if (_options.Kafka is not null)
         {
-            return (await PublishAsync(topic, [message], acks, partition, cancellationToken).ConfigureAwait(false))[0];
+            return (await PublishCoreAsync(topic, [message], acks, partition, cancellationToken).ConfigureAwait(false))[0];
         }
 
         if (TryBegin(topic, message, acks, partition, cancellationToken) is not { } begun)

@@ -5,6 +5,7 @@ using System.Runtime.CompilerServices;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Client.Reading;
+using Wiber.Client.Telemetry;
 using Wiber.Client.Transport;
 
 namespace Wiber.Client;
@@ -53,8 +54,12 @@ public sealed partial class WiberClient
         MessageFilter? filter = null,
         ReadConsistency consistency = ReadConsistency.Local,
         TimestampOrder? order = null,
-        CancellationToken cancellationToken = default) =>
-        FetchPageAsync(topic, new(start, limit, Wait: wait ?? default), partition, filter, consistency, order, cancellationToken);
+        CancellationToken cancellationToken = default)
+    {
+        Task<FetchAnswer> fetching =
+            FetchPageAsync(topic, new(start, limit, Wait: wait ?? default), partition, filter, consistency, order, cancellationToken);
+        return ClientTelemetry.RecordsReceive ? ClientTelemetry.ReceiveAsync(fetching) : fetching;
+    }
 
     internal async Task<FetchAnswer> FetchPageAsync(
         string topic,
@@ -138,7 +143,7 @@ public sealed partial class WiberClient
                 {
                     before.Pass(message);
                     message.Origin = answered;
-                    yield return message;
+                    yield return ClientTelemetry.Receive(message);
                 }
             }
 
@@ -193,7 +198,7 @@ public sealed partial class WiberClient
 
             foreach (Message message in answer.Messages)
             {
-                yield return message;
+                yield return ClientTelemetry.Receive(message);
             }
 
             start = FetchStart.AtCursor(answer.Cursor ?? throw NotOfThisApi(null)).InHistory(answer.History);

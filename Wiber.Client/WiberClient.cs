@@ -14,7 +14,7 @@ namespace Wiber.Client;
 /// Provides a client that publishes to and reads from a cluster. It tracks all nodes, follows the leader, and retries with
 /// failover until a deadline. An instance is a single producer, is thread-safe, and is intended to be long-lived.
 /// </summary>
-public sealed partial class WiberClient : IDisposable
+public sealed partial class WiberClient : IWiberPublisher, IWiberReader, IWiberRequestClient, IDisposable
 {
     /// <summary>The environment variable that specifies the CA certificate for a client created from addresses.</summary>
     public const string AuthorityVariable = "WIBER_CA";

@@ -1,7 +1,9 @@
+using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Wiber.Client.Messages;
+using Wiber.Client.Telemetry;
 
 namespace Wiber.Client.Api;
 
@@ -245,6 +247,13 @@ public sealed record Message
 
     /// <inheritdoc/>
     public override int GetHashCode() => HashCode.Combine(Topic, Partition, Offset);
+
+    /// <summary>
+    /// Starts a span for processing this message, as a child of the span that published it, and makes it
+    /// <see cref="Activity.Current"/>. Call it in a receive loop; a handler already runs in such a span.
+    /// </summary>
+    /// <returns>The activity, which the caller must dispose, or null if there is no listener and no trace context.</returns>
+    public Activity? StartActivity() => MessageSpans.StartConsume(MessageSpans.Source, "process", this, group: null);
 
     /// <summary>Returns all headers in order.</summary>
     public IReadOnlyList<MessageHeader> GetHeaders() =>

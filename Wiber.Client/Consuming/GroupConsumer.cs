@@ -3,6 +3,7 @@ using System.Threading.Channels;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming.Queues;
+using Wiber.Client.Telemetry;
 
 namespace Wiber.Client.Consuming;
 
@@ -15,7 +16,7 @@ namespace Wiber.Client.Consuming;
 /// await foreach (Message message in consumer.ReceiveAsync(cancellationToken)) ...
 /// </code>
 /// </summary>
-public sealed class GroupConsumer : IAsyncDisposable
+public sealed class GroupConsumer : IWiberConsumer
 {
     private const int WaitingMax = 1_000;
 
@@ -30,6 +31,7 @@ public sealed class GroupConsumer : IAsyncDisposable
     private readonly MembershipKeeper _keeper;
     private readonly IdleMemberWatch _idle;
     private readonly TimeSpan? _timeLimit;
+    private readonly bool _handlerStartsSpan;
     private Task _keeping = Task.CompletedTask;
     private int _isClosed;
 
@@ -38,6 +40,7 @@ public sealed class GroupConsumer : IAsyncDisposable
         Group = requests.Group;
         Member = requests.Member;
         _timeLimit = options.TimeLimit;
+        _handlerStartsSpan = options.HandlerStartsSpan;
         bool isParallel = options.Parallel > 1;
         _partitions = new OwnedPartitions(isParallel);
         _committer = new OffsetCommitter(requests, options, _partitions);
@@ -134,7 +137,10 @@ public sealed class GroupConsumer : IAsyncDisposable
     /// <exception cref="InvalidOperationException">
     /// The consumer is configured for parallel processing; use <see cref="HandleAsync"/>.
     /// </exception>
-    public async IAsyncEnumerable<Message> ReceiveAsync([EnumeratorCancellation] CancellationToken cancellationToken = default)
+    public IAsyncEnumerable<Message> ReceiveAsync(CancellationToken cancellationToken = default) =>
+        DeliverAsync(isForHandler: false, cancellationToken);
+
+    private async IAsyncEnumerable<Message> DeliverAsync(bool isForHandler, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         if (_parallel is not null)
         {
@@ -147,7 +153,7 @@ public sealed class GroupConsumer : IAsyncDisposable
         {
             await foreach (Message job in _queue.ReceiveAsync(cancellationToken).ConfigureAwait(false))
             {
-                yield return job;
+                yield return ClientTelemetry.Receive(job, Group);
             }
 
             yield break;
@@ -157,7 +163,7 @@ public sealed class GroupConsumer : IAsyncDisposable
         {
             try
             {
-                yield return next.Message;
+                yield return isForHandler ? next.Message : ClientTelemetry.Receive(next.Message, Group);
                 _handout.MarkDoneUnlessFailed();
             }
             finally
@@ -196,7 +202,7 @@ public sealed class GroupConsumer : IAsyncDisposable
         Func<Message, CancellationToken, Task> handle, CancellationToken ending, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(handle);
-        var handler = new HandlerInvoker(handle, _timeLimit);
+        var handler = new HandlerInvoker(ClientTelemetry.Instrument(handle, Group, _handlerStartsSpan), _timeLimit);
         if (_queue is not null)
         {
             await _queue.HandleAsync(handler, ending, cancellationToken).ConfigureAwait(false);
@@ -210,7 +216,7 @@ public sealed class GroupConsumer : IAsyncDisposable
         }
 
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ending, cancellationToken);
-        await foreach (Message message in ReceiveAsync(stop.Token).ConfigureAwait(false))
+        await foreach (Message message in DeliverAsync(isForHandler: true, stop.Token).ConfigureAwait(false))
         {
             if (await handler.InvokeAsync(message, cancellationToken).ConfigureAwait(false) is { } error)
             {
@@ -436,6 +442,9 @@ public sealed record GroupConsumerOptions
     /// thread, and must not block or throw.
     /// </summary>
     public Action<string?>? OnStall { get; init; }
+
+    /// <summary>Whether the handler starts the span of each attempt, as Hosting does from its own source.</summary>
+    internal bool HandlerStartsSpan { get; init; }
 
     /// <summary>Refuses what no consumer can do.</summary>
     /// <exception cref="ArgumentException">It cannot.</exception>

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Threading.Channels;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
+using Wiber.Client.Telemetry;
 
 namespace Wiber.Client.Publishing;
 
@@ -132,6 +133,9 @@ public sealed class MessageBatcher<TState> : IAsyncDisposable
 
     private async Task SendAllAsync()
     {
+        // Requests do not belong to the trace that happened to create the batcher.
+        Activity.Current = null;
+
         // A channel never continues a cancelable wait synchronously.
         using CancellationTokenRegistration stopping = _stop.Token.Register(() => _queue.Writer.TryComplete());
         var request = new List<Item>();
@@ -248,6 +252,9 @@ public sealed class MessageBatcher<TState> : IAsyncDisposable
         public static Item Of(OutgoingMessage message, TState state)
         {
             ArgumentNullException.ThrowIfNull(message);
+
+            // The caller's activity does not reach the loop that sends the message.
+            message = ClientTelemetry.IsTracing ? MessageSpans.AddContext([message])[0] : message;
             long fields = (message.Id?.Length ?? 0) + (message.Key?.Length ?? message.KeyBytes?.Length ?? 0)
                 + (message.Sender?.Length ?? 0) + (message.Recipient?.Length ?? 0) + (message.ContentType?.Length ?? 0)
                 + (message.Headers?.Sum(header => header.Key.Length + header.Value?.Length) ?? 0)

@@ -53,6 +53,7 @@ internal static class AssemblyStripper
     private static bool IsUnused(CustomAttribute attribute, ICustomAttributeProvider owner) => attribute.AttributeType.Name switch
     {
         "NullableAttribute" or "NullableContextAttribute" or "TupleElementNamesAttribute" or "DebuggerHiddenAttribute" => true,
+        "EditorBrowsableAttribute" => true,
 
         // A stack trace needs it on a state machine to show the name of the async method.
         "CompilerGeneratedAttribute" => owner is not TypeDefinition,

@@ -112,10 +112,9 @@ internal sealed class LeaseReceiver(WiberClient client, QueueSession session, Jo
         bool isTransient = false;
         try
         {
-            FetchAnswer page = await client.FetchAsync(
+            FetchAnswer page = await client.FetchPageAsync(
                 first.Topic,
-                FetchStart.At(first.Offset + 1),
-                limit: lease.Attempts.Count - 1,
+                new(FetchStart.At(first.Offset + 1), Limit: lease.Attempts.Count - 1),
                 partition: first.Partition,
                 consistency: ReadConsistency.Leader,
                 cancellationToken: session.Ended).ConfigureAwait(false);

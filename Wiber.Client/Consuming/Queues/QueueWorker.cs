@@ -263,8 +263,8 @@ internal sealed class QueueWorker(
         Message? message = null;
         try
         {
-            FetchAnswer page = await client.FetchAsync(
-                job.Topic, FetchStart.At(job.Offset), limit: 1, partition: job.Partition, cancellationToken: cancellationToken)
+            FetchAnswer page = await client.FetchPageAsync(
+                job.Topic, new(FetchStart.At(job.Offset), Limit: 1), job.Partition, cancellationToken: cancellationToken)
                 .ConfigureAwait(false);
             message = page.Messages.FirstOrDefault(each => each.Offset == job.Offset);
         }
