@@ -7,12 +7,12 @@ internal static class ClusterAddress
 {
     /// <summary>Makes the client of a cluster.</summary>
     /// <exception cref="InvalidOperationException">There is no such text, or it is neither addresses nor a file.</exception>
-    public static WiberClient Open(string? text, string name, WiberClientOptions options)
+    public static WiberClient Open(string? text, string setting, WiberClientOptions options)
     {
         if (string.IsNullOrWhiteSpace(text))
         {
             throw new InvalidOperationException(
-                $"the connection string \"{name}\" is missing: set ConnectionStrings:{name} to node addresses, such as "
+                $"the connection string is missing: set {setting} to node addresses, such as "
                     + "http://localhost:9101,http://localhost:9102, or to the path of a cluster.toml");
         }
 
@@ -34,7 +34,7 @@ internal static class ClusterAddress
         return nodes.Count == 0 && File.Exists(text)
             ? new WiberClient(ClusterConfig.Load(text), options)
             : throw new InvalidOperationException(
-                $"ConnectionStrings:{name} is \"{text}\", but must be node addresses, such as http://localhost:9101, or the path "
+                $"{setting} is \"{text}\", but must be node addresses, such as http://localhost:9101, or the path "
                     + "of an existing cluster.toml");
     }
 }

@@ -6,6 +6,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Wiber.Client.Api;
 using Wiber.Client.Consuming;
+using Wiber.Client.Telemetry;
 
 namespace Wiber.Client.Hosting;
 
@@ -105,6 +106,7 @@ internal sealed class ConsumerService<T> : IHostedLifecycleService
     {
         GroupConsumerOptions options = _consumer.Options.OfGroup(_consumer.Topic) with
         {
+            HandlerStartsSpan = true,
             OnFailure = Report,
             OnStall = ReportStall,
             OnNoPartitions = () => _logger.LogWarning(
@@ -130,7 +132,7 @@ internal sealed class ConsumerService<T> : IHostedLifecycleService
 
     private async Task HandleAsync(Message message, CancellationToken cancellationToken)
     {
-        using Activity? activity = MessageTrace.StartProcess(message, _consumer.Group);
+        using Activity? activity = MessageSpans.StartConsume(MessageTrace.Source, "process", message, _consumer.Group);
         try
         {
             T? value = message.IsPayloadNull ? default : JsonSerializer.Deserialize(message.GetBytes(), _json);
@@ -151,7 +153,7 @@ internal sealed class ConsumerService<T> : IHostedLifecycleService
         }
         catch (Exception error)
         {
-            MessageTrace.NoteError(activity, error);
+            MessageSpans.SetError(activity, error);
             throw;
         }
     }

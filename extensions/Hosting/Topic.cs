@@ -1,58 +1,45 @@
-using System.Diagnostics;
-using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using Microsoft.Extensions.Logging;
 using Wiber.Client.Api;
+using Wiber.Client.Telemetry;
 
 namespace Wiber.Client.Hosting;
 
-/// <summary>Represents a topic whose messages have a single type. Tests can substitute their own implementation.</summary>
-/// <typeparam name="T">The message type.</typeparam>
-public interface ITopic<T>
-{
-    /// <summary>Gets the topic name.</summary>
-    public string Name { get; }
-
-    /// <summary>Publishes a message. When the task completes, the message is on disk on a majority of nodes.</summary>
-    /// <param name="message">The message, which is serialized as JSON.</param>
-    /// <param name="key">The message key, or null. Messages with the same key keep their order.</param>
-    /// <param name="id">The deduplication ID: messages with the same ID are stored once. If null, the node assigns one.</param>
-    /// <param name="cancellationToken">The token to cancel the operation. The message might still be stored.</param>
-    /// <exception cref="WiberApiException">The message was rejected or was not acknowledged in time.</exception>
-    public Task<PublishAnswer> PublishAsync(
-        T message, string? key = null, string? id = null, CancellationToken cancellationToken = default);
-}
-
 /// <summary>A topic of the service's cluster.</summary>
-internal sealed class Topic<T>(WiberClient client, TopicTypes types) : ITopic<T>
+internal sealed class Topic<T>(IWiberPublisher publisher, TopicTypes types, ILogger<WiberClient>? logger = null) : ITopic<T>
 {
-    public string Name { get; } = types.TopicOf(typeof(T));
+    public string Name { get; } = types.TopicOf(typeof(T), logger);
 
     private readonly JsonTypeInfo<T> _json = types.JsonOf<T>();
 
-    public async Task<PublishAnswer> PublishAsync(
-        T message, string? key = null, string? id = null, CancellationToken cancellationToken = default)
+    public Task<PublishAnswer> PublishAsync(T message, string? key = null, string? id = null, CancellationToken cancellationToken = default) =>
+        PublishMessageAsync(new TopicMessage<T>(message) { Key = key, Id = id }, cancellationToken);
+
+    public async Task<PublishAnswer> PublishMessageAsync(TopicMessage<T> message, CancellationToken cancellationToken = default)
     {
-        var outgoing = new OutgoingMessage
-        {
-            Payload = JsonSerializer.SerializeToUtf8Bytes(message, _json),
-            ContentType = "application/json",
-            Key = key,
-            Id = id,
-        };
-        using Activity? activity = MessageTrace.StartSend(Name);
-        try
-        {
-            PublishAnswer answer = await client.PublishAsync(
-                Name,
-                outgoing with { Headers = MessageTrace.HeadersOf(activity ?? Activity.Current) },
-                cancellationToken: cancellationToken).ConfigureAwait(false);
-            MessageTrace.NotePlace(activity, answer.Partition, answer.Offset, answer.Id);
-            return answer;
-        }
-        catch (Exception error)
-        {
-            MessageTrace.NoteError(activity, error);
-            throw;
-        }
+        OutgoingMessage outgoing = Serialize(message);
+        return await (MessageTrace.IsActive
+            ? TraceAsync(outgoing, cancellationToken)
+            : publisher.PublishAsync(Name, outgoing, cancellationToken: cancellationToken)).ConfigureAwait(false);
+    }
+
+    public async Task<IReadOnlyList<PublishAnswer>> PublishBatchAsync(
+        IEnumerable<TopicMessage<T>> messages, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(messages);
+        return await MessageSpans.SendAsync(
+            MessageTrace.Source,
+            Name,
+            [.. messages.Select(Serialize)],
+            traced => publisher.PublishAsync(Name, traced, cancellationToken: cancellationToken)).ConfigureAwait(false);
+    }
+
+    private Task<PublishAnswer> TraceAsync(OutgoingMessage message, CancellationToken cancellationToken) => MessageSpans.SendAsync(
+        MessageTrace.Source, Name, [message], traced => publisher.PublishAsync(Name, traced[0], cancellationToken: cancellationToken));
+
+    private OutgoingMessage Serialize(TopicMessage<T> message)
+    {
+        ArgumentNullException.ThrowIfNull(message);
+        return message.Serialize(_json);
     }
 }

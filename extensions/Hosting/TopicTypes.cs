@@ -1,4 +1,6 @@
 using System.Text.Json.Serialization.Metadata;
+using Microsoft.Extensions.Logging;
+using Wiber.Client.Api;
 
 namespace Wiber.Client.Hosting;
 
@@ -7,7 +9,7 @@ internal sealed class TopicTypes
 {
     private readonly List<Func<Type, JsonTypeInfo?>> _sources = [];
     private readonly Dictionary<Type, string> _topics = [];
-    private readonly Dictionary<Type, string> _suggested = [];
+    private readonly List<(Type Type, string Topic, string? DeadLetterTopic)> _consumers = [];
 
     public void Add(Func<Type, JsonTypeInfo?> source) => _sources.Add(source);
 
@@ -24,14 +26,32 @@ internal sealed class TopicTypes
         }
     }
 
-    /// <summary>Says where a type is consumed from: it is published there too, unless that is said otherwise.</summary>
-    public void SuggestTopic(Type type, string topic) => _suggested.TryAdd(type, topic);
+    /// <summary>Registers a consumer, whose topic is the default for publishing its type.</summary>
+    public void AddConsumer(Type type, string topic, string? deadLetterTopic) => _consumers.Add((type, topic, deadLetterTopic));
 
-    /// <exception cref="InvalidOperationException">None was said.</exception>
-    public string TopicOf(Type type) => _topics.TryGetValue(type, out string? topic) || _suggested.TryGetValue(type, out topic)
-        ? topic
-        : throw new InvalidOperationException(
+    /// <summary>Returns the topic to publish a type to. An ambiguity is only logged, because released programs run with it.</summary>
+    /// <exception cref="InvalidOperationException">The type has neither a topic nor a consumer.</exception>
+    public string TopicOf(Type type, ILogger? logger)
+    {
+        if (_topics.TryGetValue(type, out string? topic))
+        {
+            return topic;
+        }
+
+        string[] consumed = [.. _consumers.Where(each => each.Type == type).Select(each => each.Topic).Distinct()];
+        topic = consumed.OrderBy(IsDeadLetterTopic).FirstOrDefault() ?? throw new InvalidOperationException(
             $"no topic is registered for {type.Name}: call AddTopic<{type.Name}>(\"...\") after AddWiber");
+        if (consumed.Length > 1 || IsDeadLetterTopic(topic))
+        {
+            logger?.LogWarning(
+                "ITopic<{Type}> publishes to {Topic}, which was inferred from the consumers of {Topics}. Call AddTopic to choose the topic",
+                type.Name,
+                topic,
+                string.Join(", ", consumed));
+        }
+
+        return topic;
+    }
 
     /// <exception cref="InvalidOperationException">No context has the type.</exception>
     public JsonTypeInfo<T> JsonOf<T>()
@@ -48,4 +68,7 @@ internal sealed class TopicTypes
             $"no JSON metadata is registered for {typeof(T).Name}: call UseJson after AddWiber, with a JsonSerializerContext "
                 + $"that has [JsonSerializable(typeof({typeof(T).Name}))]");
     }
+
+    private bool IsDeadLetterTopic(string topic) =>
+        topic.EndsWith(DeadLetter.TopicSuffix, StringComparison.Ordinal) || _consumers.Exists(each => each.DeadLetterTopic == topic);
 }

@@ -2,19 +2,15 @@ using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
-using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
 
 namespace Wiber.Client.Hosting;
 
 /// <summary>Provides extension methods that add Wiber to a host.</summary>
 public static class WiberHostExtensions
 {
-    private const string HealthCheckName = "wiber";
-
     /// <summary>
     /// Registers a <see cref="WiberClient"/>, typed topics (<see cref="ITopic{T}"/>) and a health check named <c>wiber</c>. The
     /// cluster does not have to be running yet: consumers wait for it.
@@ -30,28 +26,7 @@ public static class WiberHostExtensions
         this IHostApplicationBuilder builder, string name = "wiber", Func<WiberClientOptions, WiberClientOptions>? configure = null)
     {
         ArgumentNullException.ThrowIfNull(builder);
-        if (builder.Services.Any(service => service.ServiceType == typeof(TopicTypes)))
-        {
-            throw new InvalidOperationException("AddWiber has already been called; a host can connect to only one cluster");
-        }
-
-        var types = new TopicTypes();
-        IConfiguration configuration = builder.Configuration;
-        builder.Services.AddSingleton(types);
-        builder.Services.AddSingleton(typeof(ITopic<>), typeof(Topic<>));
-        builder.Services.AddSingleton<ConsumerStates>();
-        builder.Services.TryAddSingleton(services =>
-        {
-            ILogger logger = services.GetRequiredService<ILoggerFactory>().CreateLogger<WiberClient>();
-            var options = new WiberClientOptions
-            {
-                WaitsForCluster = true,
-                Report = sentence => logger.LogWarning("{Report}", sentence),
-            };
-            return ClusterAddress.Open(configuration.GetConnectionString(name), name, configure?.Invoke(options) ?? options);
-        });
-        builder.Services.AddHealthChecks().AddCheck<ClusterHealthCheck>(HealthCheckName);
-        return new WiberBuilder(builder.Services, types);
+        return WiberServiceCollectionExtensions.Register(builder.Services, builder.Configuration, name, configure);
     }
 }
 
@@ -98,7 +73,7 @@ public sealed class WiberBuilder
     }
 
     /// <summary>
-    /// Maps a message type to the topic that it is published to. A type that the service consumes is mapped automatically.
+    /// Maps a message type to the topic that it is published to. A type that is consumed from one topic is mapped automatically.
     /// </summary>
     /// <exception cref="InvalidOperationException">The type is already mapped to another topic.</exception>
     public WiberBuilder AddTopic<T>(string topic)

@@ -39,7 +39,7 @@ public static class WiberConsumerExtensions
             throw new InvalidOperationException("call AddWiber before AddWiberConsumer");
         }
 
-        types.SuggestTopic(typeof(T), topic);
+        types.AddConsumer(typeof(T), topic, consumer.Options.DeadLetterTopic);
 
         // Native programs cannot make one for a struct out of the general one.
         services.TryAddSingleton<ITopic<T>, Topic<T>>();

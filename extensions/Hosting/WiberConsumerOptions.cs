@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Configuration;
 using Wiber.Client.Api;
 using Wiber.Client.Consuming;
 
@@ -53,6 +54,30 @@ public sealed record WiberConsumerOptions
     /// false, such messages are logged and skipped, unless the type is a nullable value type.
     /// </summary>
     public bool ReceiveNull { get; init; }
+
+    /// <summary>Reads options from a configuration section without reflection. A missing key keeps its default.</summary>
+    /// <exception cref="InvalidOperationException">The section has an unknown key or an invalid value.</exception>
+    public static WiberConsumerOptions FromConfiguration(IConfiguration section)
+    {
+        ArgumentNullException.ThrowIfNull(section);
+        var settings = new SettingsReader(section);
+        var defaults = new WiberConsumerOptions();
+        var options = new WiberConsumerOptions
+        {
+            Queue = settings.ReadBoolean(nameof(Queue)) ?? defaults.Queue,
+            Parallel = settings.ReadInteger(nameof(Parallel)) ?? defaults.Parallel,
+            Attempts = settings.ReadInteger(nameof(Attempts)) ?? defaults.Attempts,
+            FirstPause = settings.ReadTime(nameof(FirstPause)) ?? defaults.FirstPause,
+            LongestPause = settings.ReadTime(nameof(LongestPause)) ?? defaults.LongestPause,
+            DeadLetterTopic = settings.ReadText(nameof(DeadLetterTopic)) is { Length: > 0 } topic ? topic : null,
+            Start = settings.ReadStart(nameof(Start)) ?? defaults.Start,
+            SessionTimeout = settings.ReadTime(nameof(SessionTimeout)) ?? defaults.SessionTimeout,
+            TimeLimit = settings.ReadTime(nameof(TimeLimit)),
+            ReceiveNull = settings.ReadBoolean(nameof(ReceiveNull)) ?? defaults.ReceiveNull,
+        };
+        settings.RejectUnknownKeys();
+        return options;
+    }
 
     /// <exception cref="ArgumentException">No consumer can do so.</exception>
     internal void Require()

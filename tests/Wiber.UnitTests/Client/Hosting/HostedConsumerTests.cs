@@ -90,13 +90,13 @@ public sealed class HostedConsumerTests(SingleNode node) : IClassFixture<SingleN
     [Fact]
     public async Task Baggage_reaches_the_handler()
     {
-        using (Activity sending = new Activity("send").AddBaggage("tenant", "ana").Start())
-        {
-            await _client.PublishAsync("traced", OutgoingMessage.Text("1") with { Headers = MessageTrace.HeadersOf(sending) });
-        }
-
         using IHost host = await StartAsync(services => services.AddWiberConsumer<int>(
             "traced", "traced", (_, _, _) => RecordAsync(Activity.Current?.GetBaggageItem("tenant"))));
+        using (new Activity("send").AddBaggage("tenant", "ana").Start())
+        {
+            await host.Services.GetRequiredService<ITopic<int>>().PublishAsync(1);
+        }
+
         await WaitAsync(() => !_handled.IsEmpty, "the message");
         await host.StopAsync();
 
@@ -126,6 +126,33 @@ public sealed class HostedConsumerTests(SingleNode node) : IClassFixture<SingleN
         finish.SetResult();
         await stopping;
         Assert.Equal(0, (await _client.GetGroupAsync("busy")).Lag);
+    }
+
+    [Theory]
+    [InlineData("orders.dead orders", false, "orders", 1)]
+    [InlineData("parked orders", false, "orders", 1)]
+    [InlineData("eu us", false, "eu", 1)]
+    [InlineData("orders.dead", false, "orders.dead", 1)]
+    [InlineData("orders orders", false, "orders", 0)]
+    [InlineData("orders orders.dead", true, "orders.dead", 0)]
+    public void An_inferred_topic_avoids_dead_letters_and_a_doubtful_one_is_logged(string consumed, bool isChosen, string topic, int warnings)
+    {
+        IServiceCollection services = new ServiceCollection().AddLogging(logging => logging.AddProvider(_log)).AddSingleton(_client);
+        WiberBuilder wiber = services.AddWiber().UseJson(JsonSerializerOptions.Web);
+        foreach (string each in consumed.Split(' '))
+        {
+            services.AddWiberConsumer<int>(each, "g", (_, _, _) => Task.CompletedTask, new() { DeadLetterTopic = "parked" });
+        }
+
+        if (isChosen)
+        {
+            wiber.AddTopic<int>(topic);
+        }
+
+        using ServiceProvider provider = services.BuildServiceProvider();
+
+        Assert.Equal(topic, provider.GetRequiredService<ITopic<int>>().Name);
+        Assert.Equal(warnings, _log.Entries.Count(entry => entry.Text.Contains("AddTopic", StringComparison.Ordinal)));
     }
 
     private static Task WaitAsync(Func<bool> condition, string what) => ScriptedGroupNode.WaitAsync(condition, what);

@@ -1,9 +1,7 @@
-using System.Diagnostics;
 using System.Text.Json.Serialization;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Wiber.Client;
-using Wiber.Client.Api;
 using Wiber.Client.Hosting;
 using Wiber.Client.Processes;
 
@@ -97,31 +95,6 @@ public sealed partial class HostingTests
         await Task.WhenAll(consumer.StopAsync(CancellationToken.None), host.StopAsync(), consumer.StopAsync(CancellationToken.None));
         host.Dispose();
         await consumer.StopAsync(CancellationToken.None);
-    }
-
-    [Fact]
-    public void A_trace_goes_on_where_a_message_is_handled()
-    {
-        using var listener = new ActivityListener
-        {
-            ShouldListenTo = source => source.Name == MessageTrace.SourceName,
-            Sample = (ref ActivityCreationOptions<ActivityContext> _) => ActivitySamplingResult.AllData,
-        };
-        ActivitySource.AddActivityListener(listener);
-        string parent;
-        IReadOnlyDictionary<string, string>? headers;
-        using (Activity sent = MessageTrace.StartSend("orders")!)
-        {
-            parent = sent.Id!;
-            headers = MessageTrace.HeadersOf(sent);
-        }
-
-        var message = new Message { Topic = "orders", Partition = 2, Offset = 7, Headers = headers };
-        using Activity handled = MessageTrace.StartProcess(message, "billing")!;
-        Assert.Equal(parent, handled.ParentId);
-        Assert.Equal(ActivityKind.Consumer, handled.Kind);
-        Assert.Equal("billing", handled.GetTagItem("messaging.consumer.group.name"));
-        Assert.Equal("2", handled.GetTagItem("messaging.destination.partition.id"));
     }
 
     private static HostApplicationBuilder Build(params (string Key, string? Value)[] configuration)

@@ -1,0 +1,56 @@
+using System.Globalization;
+using Microsoft.Extensions.Configuration;
+using Wiber.Client.Api;
+
+namespace Wiber.Client.Hosting;
+
+/// <summary>
+/// Reads options from a configuration section. The configuration binder needs reflection for init-only properties, ignores a
+/// misspelled key, and reads the timeout <c>10</c> as ten days.
+/// </summary>
+internal sealed class SettingsReader(IConfiguration section)
+{
+    private readonly List<string> _keys = [];
+
+    public string? ReadText(string key)
+    {
+        _keys.Add(key);
+        return section[key];
+    }
+
+    public bool? ReadBoolean(string key) => Read<bool>(key, "true or false", text => bool.TryParse(text, out bool value) ? value : null);
+
+    public int? ReadInteger(string key) => Read<int>(
+        key, "an integer", text => int.TryParse(text, CultureInfo.InvariantCulture, out int value) ? value : null);
+
+    public TimeSpan? ReadTime(string key) => Read<TimeSpan>(
+        key,
+        "a time such as 00:00:10",
+        text => text.AsSpan().Count(':') == 2 && TimeSpan.TryParseExact(text, "c", null, out TimeSpan value) && value >= TimeSpan.Zero
+            ? value
+            : null);
+
+    public FetchStart? ReadStart(string key) => Read<FetchStart>(key, "Earliest or Latest", text => text.ToUpperInvariant() switch
+    {
+        "EARLIEST" => FetchStart.Earliest,
+        "LATEST" => FetchStart.Latest,
+        _ => null,
+    });
+
+    /// <summary>Rejects a value that was not read. Subsections belong to the application.</summary>
+    public void RejectUnknownKeys()
+    {
+        foreach (IConfigurationSection child in section.GetChildren())
+        {
+            if (!string.IsNullOrEmpty(child.Value) && !_keys.Contains(child.Key, StringComparer.OrdinalIgnoreCase))
+            {
+                throw new InvalidOperationException($"{child.Path} is not a setting; the settings are {string.Join(", ", _keys)}");
+            }
+        }
+    }
+
+    private T? Read<T>(string key, string expected, Func<string, T?> parse)
+        where T : struct => ReadText(key) is { Length: > 0 } text
+        ? parse(text) ?? throw new InvalidOperationException($"{section.GetSection(key).Path} is \"{text}\", but must be {expected}")
+        : null;
+}
