@@ -25,7 +25,8 @@ internal static class ClientTelemetry
     public static bool RecordsProcess => RecordsReceive || ProcessDuration.Enabled;
 
     /// <summary>A typed topic of Hosting starts the span before it calls the client.</summary>
-    private static bool IsInSendSpan => Activity.Current is { Kind: ActivityKind.Producer, Source.Name: "Wiber.Client" or "Wiber.Client.Hosting" };
+    private static bool IsInSendSpan =>
+        Activity.Current is { Kind: ActivityKind.Producer, Source.Name: "Wiber.Client" or "Wiber.Client.Hosting" };
 
     public static async Task<T> SendAsync<T>(
         string topic, IReadOnlyList<OutgoingMessage> messages, Func<IReadOnlyList<OutgoingMessage>, Task<T>> send)

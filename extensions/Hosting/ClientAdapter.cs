@@ -32,7 +32,8 @@ internal sealed class ClientAdapter(WiberClient client) : IWiberPublisher, IWibe
         string topic, FetchStart start, int? partition, MessageFilter? filter, CancellationToken cancellationToken) =>
         client.ReceiveAsync(topic, start, partition, filter, cancellationToken);
 
-    public Task<Message> RequestAsync(string topic, OutgoingMessage request, RequestOptions? options, CancellationToken cancellationToken) =>
+    public Task<Message> RequestAsync(
+        string topic, OutgoingMessage request, RequestOptions? options, CancellationToken cancellationToken) =>
         client.RequestAsync(topic, request, options, cancellationToken);
 
     public Task<PublishAnswer> ReplyAsync(Message request, OutgoingMessage answer, CancellationToken cancellationToken) =>

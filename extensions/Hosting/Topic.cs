@@ -12,7 +12,8 @@ internal sealed class Topic<T>(IWiberPublisher publisher, TopicTypes types, ILog
 
     private readonly JsonTypeInfo<T> _json = types.JsonOf<T>();
 
-    public Task<PublishAnswer> PublishAsync(T message, string? key = null, string? id = null, CancellationToken cancellationToken = default) =>
+    public Task<PublishAnswer> PublishAsync(
+        T message, string? key = null, string? id = null, CancellationToken cancellationToken = default) =>
         PublishMessageAsync(new TopicMessage<T>(message) { Key = key, Id = id }, cancellationToken);
 
     public async Task<PublishAnswer> PublishMessageAsync(TopicMessage<T> message, CancellationToken cancellationToken = default)

@@ -55,7 +55,8 @@ public static class WiberServiceCollectionExtensions
         services.AddSingleton(types);
         services.AddSingleton(typeof(ITopic<>), typeof(Topic<>));
         services.AddSingleton<ConsumerStates>();
-        services.TryAddSingleton(provider => CreateClient(provider, configuration ?? provider.GetService<IConfiguration>(), name, configure));
+        services.TryAddSingleton(
+            provider => CreateClient(provider, configuration ?? provider.GetService<IConfiguration>(), name, configure));
         services.TryAddTransient<IWiberPublisher, ClientAdapter>();
         services.TryAddTransient<IWiberReader, ClientAdapter>();
         services.TryAddTransient<IWiberRequestClient, ClientAdapter>();

@@ -95,6 +95,7 @@ internal sealed class FakeTopic<T> : ITopic<T>
 {
     public string Name => "fake";
 
-    public Task<PublishAnswer> PublishAsync(T message, string? key = null, string? id = null, CancellationToken cancellationToken = default) =>
+    public Task<PublishAnswer> PublishAsync(
+        T message, string? key = null, string? id = null, CancellationToken cancellationToken = default) =>
         Task.FromResult(new PublishAnswer { Topic = Name, Partition = 0, Id = id });
 }

@@ -84,7 +84,8 @@ public sealed class TelemetryTests(SingleNode node) : IClassFixture<SingleNode>,
         var own = new MessageHeader("traceparent", "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01");
         MessageHeader[] full = [.. Enumerable.Range(0, MessageBatchLimits.HeadersMax).Select(i => new MessageHeader($"h{i}", "v"))];
 
-        await _client.PublishAsync(_topic, [plain with { IsCopy = true }, plain with { HeaderList = [own] }, plain with { HeaderList = full }]);
+        await _client.PublishAsync(
+            _topic, [plain with { IsCopy = true }, plain with { HeaderList = [own] }, plain with { HeaderList = full }]);
 
         Assert.Equal([[], [own], full], (await ReadAsync()).Select(message => message.GetHeaders().ToArray()));
     }
@@ -128,7 +129,8 @@ public sealed class TelemetryTests(SingleNode node) : IClassFixture<SingleNode>,
         Assert.Equal([ActivityStatusCode.Error, ActivityStatusCode.Unset], attempts.Select(span => span!.Status));
         Assert.Equal(2, Sum("messaging.client.consumed.messages"));
         Assert.Equal(
-            ["System.FormatException", null], _measured.Where(each => each.Name == "messaging.process.duration").Select(each => each.Error));
+            ["System.FormatException", null],
+            _measured.Where(each => each.Name == "messaging.process.duration").Select(each => each.Error));
     }
 
     [Theory]
@@ -155,7 +157,8 @@ public sealed class TelemetryTests(SingleNode node) : IClassFixture<SingleNode>,
         Listen(sources);
         var builder = new HostApplicationBuilder(new HostApplicationBuilderSettings { DisableDefaults = true });
         builder.Services.AddSingleton(_client).AddWiber().UseJson(JsonSerializerOptions.Web);
-        builder.Services.AddWiberConsumer<int>(_topic, _topic, (_, _, _) => Task.CompletedTask, new() { SessionTimeout = TimeSpan.FromMinutes(2) });
+        builder.Services.AddWiberConsumer<int>(
+            _topic, _topic, (_, _, _) => Task.CompletedTask, new() { SessionTimeout = TimeSpan.FromMinutes(2) });
         using IHost host = builder.Build();
 
         await host.Services.GetRequiredService<ITopic<int>>().PublishAsync(7, id: "seven");

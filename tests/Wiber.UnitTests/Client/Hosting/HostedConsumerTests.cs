@@ -135,7 +135,8 @@ public sealed class HostedConsumerTests(SingleNode node) : IClassFixture<SingleN
     [InlineData("orders.dead", false, "orders.dead", 1)]
     [InlineData("orders orders", false, "orders", 0)]
     [InlineData("orders orders.dead", true, "orders.dead", 0)]
-    public void An_inferred_topic_avoids_dead_letters_and_a_doubtful_one_is_logged(string consumed, bool isChosen, string topic, int warnings)
+    public void An_inferred_topic_avoids_dead_letters_and_a_doubtful_one_is_logged(
+        string consumed, bool isChosen, string topic, int warnings)
     {
         IServiceCollection services = new ServiceCollection().AddLogging(logging => logging.AddProvider(_log)).AddSingleton(_client);
         WiberBuilder wiber = services.AddWiber().UseJson(JsonSerializerOptions.Web);
