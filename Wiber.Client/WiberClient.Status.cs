@@ -101,7 +101,7 @@ public sealed partial class WiberClient
                 .Select(node => node with
                 {
                     Via = FindEntry(node),
-                    CatchUp = CatchUpStatus.Of(Array.Find(all, answer => answer.Node == node.Id), leader),
+                    CatchUp = CatchUpStatus.Of(Array.FindLast(all, answer => answer.Node == node.Id), leader),
                     Configured = node.Configured || (_config is null && _nodes.Any(IsAlias)),
                     Member = members?.Any(member => member.Id == node.Id),
                     Problem = refusals.GetValueOrDefault(new Uri(node.Url)) is { } refusal ? Describe(refusal) : null,
@@ -246,7 +246,7 @@ public sealed partial class WiberClient
     private bool HasMoved(ClusterMember member, NodeStatus?[] answers)
     {
         int i = _config?.Nodes.TakeWhile(node => node.Id != member.Id).Count() ?? answers.Length;
-        return i < answers.Length && answers[i] is null && member.Url is not null && member.Url != _nodes[i];
+        return i < answers.Length && answers[i] is null or { Health: "retired" } && member.Url is not null && member.Url != _nodes[i];
     }
 
     private async Task<NodeStatus?> AskAsync(

@@ -211,7 +211,7 @@ public sealed record NodeStatus
 
     /// <summary>
     /// Gets <c>ok</c>, or why the node is not a usable copy: <c>diverged</c>, <c>disk_full</c>, <c>disk_stalled</c>, <c>rebuilding</c>,
-    /// <c>catching_up</c> or <c>joining</c>. Later releases may add reasons. The value is null from an older node.
+    /// <c>catching_up</c>, <c>joining</c> or <c>retired</c>. Later releases may add reasons. The value is null from an older node.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Health { get; init; }
@@ -219,6 +219,12 @@ public sealed record NodeStatus
     /// <summary>Gets the approximate duration of the fastest recent write to the log, or null from an idle or older node.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public long? LogWriteMs { get; init; }
+
+    /// <summary>
+    /// Gets the removed or replaced members that still run and call this node, or null if there are none. Their role is <c>retired</c>.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<ClusterMember>? RetiredMembers { get; init; }
 
     /// <summary>Gets the names of the background jobs that keep failing, or null from an older node.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]

@@ -5,6 +5,11 @@ namespace Wiber.Client.Diagnostics;
 /// <summary>Turns a node's health verdict and failing background jobs into findings.</summary>
 internal static class HealthFindings
 {
+    public const string RetiredRemedy =
+        "It was removed or replaced. Stop it and uninstall its service, or see docs/reference/health.md#retired-nodes to bring it back.";
+
+    public static bool IsRetired(NodeStatus node) => node.Health == "retired";
+
     public static bool IsHealthy(NodeStatus node) => VerdictOf(node) == "ok";
 
     /// <summary>Whether the node can acknowledge writes, at least after it has caught up.</summary>
@@ -20,6 +25,10 @@ internal static class HealthFindings
                 ? "Free disk space; the node resumes automatically."
                 : "Check or replace the disk; the node resumes when its writes complete.";
             yield return ClusterFinding.Error("Node", node.Node, message, remedy);
+        }
+        else if (IsRetired(node))
+        {
+            yield return ClusterFinding.Warning("Node", node.Node, message, RetiredRemedy);
         }
         else if (verdict == "diverged")
         {

@@ -52,8 +52,9 @@ internal sealed class NodeCheck(ClusterSurvey cluster, IClusterAdvice advice)
                 $"Check again shortly; {advice.ShowLog(node.Node)}");
         }
 
-        // A requested isolation was reported above.
-        foreach (NodeStatus node in cluster.Responses.Where(node => !cluster.Links.IsInTouch(node) && !IsIsolated(node)))
+        // A requested isolation or a retirement was reported above.
+        foreach (NodeStatus node in cluster.Responses
+            .Where(node => !cluster.Links.IsInTouch(node) && !IsIsolated(node) && !HealthFindings.IsRetired(node)))
         {
             isAllUp = false;
             yield return cluster.Links.Describe(node, advice);
@@ -102,11 +103,23 @@ internal sealed class NodeCheck(ClusterSurvey cluster, IClusterAdvice advice)
                 "Update its address in the file.");
         }
 
+        foreach (ClusterMember retired in FindRetired())
+        {
+            isAsConfigured = false;
+            yield return ClusterFinding.Warning(
+                "Member", retired.Id, $"a retired {retired.Id} still runs at {retired.Host}:{retired.Port}", HealthFindings.RetiredRemedy);
+        }
+
         if (isAsConfigured)
         {
             yield return ClusterFinding.Ok("Member", cluster.Name, "the membership matches the configuration");
         }
     }
+
+    /// <summary>A node with an old membership can mistake a new member for a retired one.</summary>
+    private IEnumerable<ClusterMember> FindRetired() => cluster.Responses.SelectMany(node => node.RetiredMembers ?? [])
+        .Where(retired => !cluster.Responses.Any(node => node.Node == retired.Id && HealthFindings.IsRetired(node)))
+        .ExceptBy(cluster.Members.Select(member => (member.Id, member.Disk)), retired => (retired.Id, retired.Disk));
 
     /// <summary>Each node is queried twice. The margin depends on the second response, so that one decides.</summary>
     private bool Responds(ClusterNodeStatus node) => cluster.Responses.Any(response => response.Node == node.Id);

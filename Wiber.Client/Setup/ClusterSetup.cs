@@ -106,7 +106,7 @@ public static class ClusterSetup
         {
             // Not an error, because a host that has failed is the usual reason to replace it.
             warn($"{node.Id} does not respond on {node.Host}, so it may still be running, and two nodes must not share an ID; "
-                + "make sure that it is stopped and stays stopped before you install the bundle");
+                + "make sure that it is stopped before you install the bundle");
         }
 
         ClusterConfigEdit edit = ClusterConfigEditor.SetHost(config.FilePath, node.Id, host);

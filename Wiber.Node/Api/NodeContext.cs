@@ -58,6 +58,12 @@ internal sealed record NodeContext(
     /// <summary>Signals that the node receives no new messages.</summary>
     public required StallWatch Stall { get; init; }
 
+    /// <inheritdoc cref="Wiber.Node.Jobs.Retirement"/>
+    public required Retirement Retirement { get; init; }
+
+    /// <inheritdoc cref="Wiber.Node.Peers.RetiredPeers"/>
+    public required RetiredPeers RetiredPeers { get; init; }
+
     /// <summary>Whether this node is a usable copy.</summary>
     public HealthVerdict Health => Loop.Status.JudgeHealth(Self, Applier.AppliedIndex, Archiver.Status.LacksRange);
 

@@ -107,6 +107,7 @@ internal static class NodeWebServer
         app.Use(PageAccess.HandleAsync);
         app.UseWebSockets();
         app.Use(cluster.CheckAsync);
+        app.Use(RetirementGate.Of(node.Retirement));
         app.UseMiddleware<AccessGate>(node);
         app.Use(cluster.ListMembersAsync);
         app.Use(ConnectedClients.NoteRequest);

@@ -52,6 +52,7 @@ internal static class PeerRoutes
             context.Abort();
             return Task.CompletedTask;
         });
+        branch.Use(new PeerFence(node.Addresses, node.Self.Disk, node.Loop, node.Peers, identity, node.RetiredPeers).HandleAsync);
         branch.Run(context => (context.Request.Method, context.Request.Path.Value) switch
         {
             ("POST", PeerProtocol.StreamPath or PeerProtocol.ControlPath) => streams.HandleAsync(context),

@@ -109,8 +109,12 @@ internal sealed class NodeServices : IAsyncDisposable
         var messages = new PeerMessageLog(() => Clocks!.Clock.Read().TimeUs, () => Environment.TickCount64);
         var traffic = new PeerTraffic(self, isolation, messages);
         PeerLiveness liveness = PeerLiveness.For(cluster.Raft.ElectionTimeoutMsMax);
-        Peers = new PeerNetwork(PeerProtocol.Group, member, addresses, traffic, security, liveness, _logger, onFatal);
-        PeerClient = new PeerClient(self, address, isolation, Peers.Connector, security.PeerSecret);
+        Peers = new PeerNetwork(PeerProtocol.Group, member, addresses, traffic, security, liveness, _logger, onFatal)
+        {
+            Claim = () => _founder!.Claim,
+        };
+        PeerClient = new PeerClient(self, address, isolation, Peers.Connector, security.PeerSecret) { Claim = Peers.Claim };
+        var retirement = new Retirement();
         var output = new NodeOutput(log, _snapshots, Applier, Peers, _roles, _logger, onFatal);
         var synchronized = new SynchronizedClock(clockSource, new DriftLimit(cluster.Clock.DriftPpmMax));
         HybridClock clock = Recovery.CreateClock(log, synchronized.Read);
@@ -133,6 +137,7 @@ internal sealed class NodeServices : IAsyncDisposable
             CreateReplicaOptions(cluster.Raft) with
             {
                 IsDiskFull = () => room.IsFull,
+                IsRetired = () => retirement.IsRetired,
                 IsDiverged = () => digests.IsDiverged,
                 IsDisputed = () => digests.IsDisputed,
                 OnHandover = _roles.WriteHandover,
@@ -202,6 +207,8 @@ internal sealed class NodeServices : IAsyncDisposable
             Archiver = _archiving.Archiver,
             Usage = usage,
             Stall = stall,
+            Retirement = retirement,
+            RetiredPeers = new RetiredPeers(_logger),
             Digests = digests,
             Jobs = _jobs,
             DiskDelay = _storage.Delay,
@@ -261,7 +268,7 @@ internal sealed class NodeServices : IAsyncDisposable
         _jobs.Add([digests], _digestPoller.Responded);
         _jobs.Add([new VersionRaiser(broker, () => Loop.Status, () => VersionRaiser.AllowedBy(Peers.CommonVersion), _logger)]);
         _jobs.Add([new DelayedDeliveryJob(broker, () => Loop.Status, delays, budget, _logger)], delaySignal);
-        _founder = new Founder(cluster, self, state.RestoredTo, Loop, Peers, PeerClient, _logger);
+        _founder = new Founder(cluster, self, state.RestoredTo, Loop, Peers, PeerClient, retirement, _logger);
         _jobs.Add([_founder], _founder.Signal);
         _jobs.Add([Clocks], Clocks.Signal);
     }

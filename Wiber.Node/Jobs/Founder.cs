@@ -29,11 +29,13 @@ internal sealed class Founder : IJob, IAsyncDisposable
     private readonly ReplicaLoop _loop;
     private readonly PeerNetwork _network;
     private readonly PeerClient _peers;
+    private readonly Retirement _retirement;
     private readonly ILogger _logger;
     private readonly JobRequests _attempt = new();
 
     private string? _lastLine;
     private bool _hasChanged;
+    private volatile bool _isNameTaken;
     private long? _leaderSeenMs;
 
     public Founder(
@@ -43,6 +45,7 @@ internal sealed class Founder : IJob, IAsyncDisposable
         ReplicaLoop loop,
         PeerNetwork network,
         PeerClient peers,
+        Retirement retirement,
         ILogger logger)
     {
         _cluster = cluster;
@@ -51,6 +54,7 @@ internal sealed class Founder : IJob, IAsyncDisposable
         _loop = loop;
         _network = network;
         _peers = peers;
+        _retirement = retirement;
         _logger = logger;
     }
 
@@ -60,8 +64,25 @@ internal sealed class Founder : IJob, IAsyncDisposable
 
     public int IntervalMs { get; private set; }
 
+    /// <summary>A node whose name is taken presents itself as replaced, even with an empty disk, so that its peers report it.</summary>
+    public MembershipClaim? Claim
+    {
+        get
+        {
+            ReplicaStatus status = _loop.Status;
+            return _isNameTaken
+                ? new MembershipClaim(_cluster.Name, _self, status.MembershipIndex, WasAdmitted: true)
+                : MembershipClaim.Of(_cluster.Name, _self, new(status.MembershipIndex, status.Membership), status.IsMembershipCommitted);
+        }
+    }
+
+    /// <summary>A leader stays connected only to members, so this outweighs the word of any other node.</summary>
+    private bool HasLeader => _loop.Status.Leader is { } leader && (leader == _self || _network.IsConnected(leader));
+
     public IEnumerable<ProposalBatch> Run(long nowMs)
     {
+        UpdateRetirement();
+
         // The interval backs off until the decision changes.
         bool hasChanged = Interlocked.Exchange(ref _hasChanged, false);
         IntervalMs = hasChanged ? PollMsMin : Math.Clamp(IntervalMs * 3 / 2, PollMsMin, PollMsMax);
@@ -87,6 +108,29 @@ internal sealed class Founder : IJob, IAsyncDisposable
         _stop.Dispose();
     }
 
+    private void UpdateRetirement()
+    {
+        bool isFenced = _network.TakeFenced();
+        if (HasLeader)
+        {
+            _isNameTaken = false;
+            _retirement.End();
+        }
+        else if (isFenced)
+        {
+            Retire();
+        }
+    }
+
+    private void Retire()
+    {
+        if (!HasLeader && !_retirement.IsRetired)
+        {
+            _retirement.Begin();
+            _logger.LogWarning("[{Node}] RETIRED: {Verdict}, and no longer serves clients", _self, HealthVerdict.Retired.Describe());
+        }
+    }
+
     private async Task AttemptAsync()
     {
         try
@@ -103,12 +147,12 @@ internal sealed class Founder : IJob, IAsyncDisposable
     private bool HasPlace(long nowMs)
     {
         ReplicaStatus status = _loop.Status;
-        if (status.Leader is not null || _leaderSeenMs is null)
+        if (HasLeader || _leaderSeenMs is null)
         {
             _leaderSeenMs = nowMs;
         }
 
-        return status.Membership.Find(_self) is not null && nowMs - _leaderSeenMs < LeaderlessMsMax;
+        return !_retirement.IsRetired && status.Membership.Find(_self) is not null && nowMs - _leaderSeenMs < LeaderlessMsMax;
     }
 
     private async Task<Dictionary<string, PeerIdentity>> AskAllAsync()
@@ -134,16 +178,21 @@ internal sealed class Founder : IJob, IAsyncDisposable
     private async Task ActAsync(Dictionary<string, PeerIdentity> answers)
     {
         ReplicaStatus status = _loop.Status;
-        FoundingStep step = _rule.Decide(new PlacedMembership(status.MembershipIndex, status.Membership), answers);
+        FoundingStep step = _rule.Decide(
+            new PlacedMembership(status.MembershipIndex, status.Membership), answers, status.IsMembershipCommitted);
         switch (step)
         {
             case FoundingStep.Wait wait:
                 Log(wait.Reason);
                 break;
+            case FoundingStep.Retire retire:
+                Retire();
+                Log(retire.Reason);
+                break;
             case FoundingStep.Found found:
                 await FoundAsync(found.Membership);
                 break;
-            case FoundingStep.Join join:
+            case FoundingStep.Join join when !_isNameTaken:
                 await JoinAsync(join.Leader);
                 break;
         }
@@ -172,8 +221,16 @@ internal sealed class Founder : IJob, IAsyncDisposable
         try
         {
             var request = new JoinRequest(_cluster.Name, _self.Value, DiskText.Of(_self.Disk));
-            await _peers.JoinAsync(leader, request, _stop.Token);
-            Log($"{_self} lost its data and is rejoining the cluster");
+            if (await _peers.TryJoinAsync(leader, request, _stop.Token))
+            {
+                Log($"{_self} lost its data and is rejoining the cluster");
+                return;
+            }
+
+            // A retry would evict the member during its next restart.
+            _isNameTaken = true;
+            Retire();
+            Log($"another node is the member {_self}; to replace it, stop it, and restart this node with an empty data folder");
         }
         catch (PeerAnswerException exception)
         {

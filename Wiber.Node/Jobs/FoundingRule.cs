@@ -18,7 +18,8 @@ internal sealed class FoundingRule(ClusterConfig cluster, NodeId self, bool isRe
 {
     /// <param name="own">The membership that this node has in its log, and where.</param>
     /// <param name="answers">Who answered where cluster.toml names another node, by that node's name.</param>
-    public FoundingStep Decide(PlacedMembership own, IReadOnlyDictionary<string, PeerIdentity> answers)
+    /// <param name="isOwnCommitted">Whether this node knows that its membership is committed.</param>
+    public FoundingStep Decide(PlacedMembership own, IReadOnlyDictionary<string, PeerIdentity> answers, bool isOwnCommitted = false)
     {
         if (isRestored && own.Membership.IsUnknown)
         {
@@ -32,6 +33,7 @@ internal sealed class FoundingRule(ClusterConfig cluster, NodeId self, bool isRe
         PeerIdentity? newest = known.Where(each => each.Members.Count > 0)
             .OrderBy(each => each.LeaderPeerUrl is not null)
             .ThenBy(each => each.MembershipIndex)
+            .ThenBy(each => each.IsLeader)
             .LastOrDefault();
 
         // What is in this node's log alone may never have been committed: whoever follows a leader knows better, and to ask that
@@ -40,7 +42,7 @@ internal sealed class FoundingRule(ClusterConfig cluster, NodeId self, bool isRe
             && (own.Membership.IsUnknown || newest.LeaderPeerUrl is not null || newest.MembershipIndex > own.Index.Value);
         if (knowsBetter)
         {
-            return DecideByOthers(newest!, known);
+            return DecideByOthers(newest!, known, MembershipClaim.Of(cluster.Name, self, own, isOwnCommitted));
         }
 
         return own.Membership.Find(self) is not null ? FoundingStep.Settled.Instance
@@ -48,17 +50,28 @@ internal sealed class FoundingRule(ClusterConfig cluster, NodeId self, bool isRe
             : NotMember();
     }
 
-    private FoundingStep DecideByOthers(PeerIdentity newest, PeerIdentity[] known)
+    private FoundingStep DecideByOthers(PeerIdentity newest, PeerIdentity[] known, MembershipClaim? claim)
     {
+        // A node without a leader may predate a restore, and a follower that is catching up passes through old memberships.
+        bool isFinal = claim is not null && newest is { IsMembershipCommitted: true, LeaderPeerUrl: not null }
+            && (newest.IsLeader || newest.MembershipIndex >= claim.Index.Value);
         ClusterMember? member = newest.Members.FirstOrDefault(each => each.Id == self.Value);
         if (member is null)
         {
-            return NotMember();
+            return isFinal ? new FoundingStep.Retire(NotMember().Reason) : NotMember();
         }
 
         if (member.Disk == DiskText.Of(self.Disk))
         {
             return FoundingStep.Settled.Instance;
+        }
+
+        if (claim is { WasAdmitted: true })
+        {
+            return isFinal
+                ? new FoundingStep.Retire(
+                    $"{self} was replaced by a node with another data folder; stop this node, or empty its data folder to rejoin")
+                : new FoundingStep.Wait($"{newest.Node} lists {self} with another data folder; waiting for a leader to confirm that");
         }
 
         return known.FirstOrDefault(each => each.LeaderPeerUrl is not null)?.LeaderPeerUrl is { } leader
@@ -141,6 +154,10 @@ internal abstract record FoundingStep
     /// <summary>Others have to do something first.</summary>
     /// <param name="Reason">What it waits for, for the log.</param>
     public sealed record Wait(string Reason) : FoundingStep;
+
+    /// <summary>The node was removed or replaced, and must stop serving clients.</summary>
+    /// <param name="Reason">The cause and the remedy, for the log.</param>
+    public sealed record Retire(string Reason) : FoundingStep;
 
     /// <summary>It founds the group.</summary>
     /// <param name="Membership">The first members.</param>

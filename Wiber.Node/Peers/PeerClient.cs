@@ -36,7 +36,8 @@ internal sealed partial class PeerClient : IDisposable
     {
         _connector = connector;
         _secret = secret;
-        _http = new HttpClient(new IsolatedHttpHandler(isolation, connector.CreateHandler(IdleTimeout)))
+        _http = new HttpClient(
+            new MembershipClaimHandler(() => Claim(), new IsolatedHttpHandler(isolation, connector.CreateHandler(IdleTimeout))))
         {
             MaxResponseContentBufferSize = AnswerBytesMax,
             Timeout = AnswerTimeout,
@@ -44,6 +45,9 @@ internal sealed partial class PeerClient : IDisposable
         _http.DefaultRequestHeaders.Add(PeerProtocol.FromHeader, self.Value);
         address.WriteTo(_http.DefaultRequestHeaders);
     }
+
+    /// <summary>Returns the claim that this node sends with each request.</summary>
+    public Func<MembershipClaim?> Claim { get; init; } = () => null;
 
     /// <summary>Asks who is at an address.</summary>
     /// <exception cref="PeerAnswerException">Nobody answers there in time, or something that is no node of this kind.</exception>
@@ -55,6 +59,12 @@ internal sealed partial class PeerClient : IDisposable
         {
             using HttpResponseMessage response = await SendAsync(
                 HttpMethod.Get, new Uri(peer, PeerProtocol.IdentityPath), null, timeout.Token);
+            if (response.StatusCode == System.Net.HttpStatusCode.Gone)
+            {
+                // A node that rejects this one as retired sends its identity as the evidence.
+                response.StatusCode = System.Net.HttpStatusCode.OK;
+            }
+
             return await ReadAsync(response, PeerJsonContext.Default.PeerIdentity, timeout.Token);
         }
         catch (Exception exception) when (IsFailure(exception, cancellationToken))
@@ -86,8 +96,9 @@ internal sealed partial class PeerClient : IDisposable
     }
 
     /// <summary>Asks the leader to take this node in again under its name; returns when that is committed.</summary>
+    /// <returns>False if the name belongs to another node, so that a retry is pointless.</returns>
     /// <exception cref="PeerAnswerException">It was refused, or not confirmed in time.</exception>
-    public async Task JoinAsync(Uri leader, JoinRequest request, CancellationToken cancellationToken)
+    public async Task<bool> TryJoinAsync(Uri leader, JoinRequest request, CancellationToken cancellationToken)
     {
         try
         {
@@ -96,10 +107,12 @@ internal sealed partial class PeerClient : IDisposable
                 new Uri(leader, PeerProtocol.JoinPath),
                 JsonContent.Create(request, PeerJsonContext.Default.JoinRequest),
                 cancellationToken);
-            if (!response.IsSuccessStatusCode)
+            if (!response.IsSuccessStatusCode && response.StatusCode != System.Net.HttpStatusCode.Gone)
             {
                 throw new PeerAnswerException(await response.Content.ReadAsStringAsync(cancellationToken));
             }
+
+            return response.IsSuccessStatusCode;
         }
         catch (Exception exception) when (IsFailure(exception, cancellationToken))
         {

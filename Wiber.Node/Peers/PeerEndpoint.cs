@@ -139,7 +139,14 @@ internal sealed class PeerEndpoint(
             var events = new List<ReplicaEvent>(messages.Count);
             foreach (RaftMessage message in messages)
             {
-                if (!TryHandleLiveness(stream.Hello, message) && network.Traffic.MayReceive(from, message))
+                if (TryHandleLiveness(stream.Hello, message))
+                {
+                    if (HasRetired(stream))
+                    {
+                        return false;
+                    }
+                }
+                else if (network.Traffic.MayReceive(from, message))
                 {
                     events.Add(new ReplicaEvent.Received(from, message));
                 }
@@ -185,6 +192,18 @@ internal sealed class PeerEndpoint(
         }
 
         return false;
+    }
+
+    /// <summary>The claim of a stream is as old as the stream. Its sender reconnects with a new one, which the fence judges.</summary>
+    private bool HasRetired(PeerStream stream)
+    {
+        if (network.Members.Find(stream.Hello.From) is not null)
+        {
+            stream.WasMember = true;
+            return false;
+        }
+
+        return stream.WasMember ? loop.Status.Excludes(stream.Hello.From) : stream.Hello.Claim?.IsRefutedBy(loop.Status) == true;
     }
 
     /// <summary>Passes the evidence in a message to the link. Returns true if the message is not meant for the Raft core.</summary>
@@ -243,6 +262,9 @@ internal sealed record PeerHello(string Cluster, uint Group, NodeId From, NodeAd
     /// <summary>Whether this is the hello of a control stream. The request's path specifies that.</summary>
     public bool IsControl { get; init; }
 
+    /// <summary>The claim that arrived with the request, if any.</summary>
+    public MembershipClaim? Claim { get; init; }
+
     public void WriteTo(HttpRequestMessage request)
     {
         if (AcceptsControl)
@@ -286,6 +308,7 @@ internal sealed record PeerHello(string Cluster, uint Group, NodeId From, NodeAd
         {
             Version = saysVersion ? Math.Max(version, MessageVersion.First) : MessageVersion.First,
             AcceptsControl = headers.ContainsKey(PeerProtocol.ControlHeader),
+            Claim = MembershipClaim.Read(headers),
             SendsPings = headers.ContainsKey(PeerProtocol.PingsHeader),
         };
         return true;

@@ -33,6 +33,7 @@ internal sealed class PeerLink : IAsyncDisposable
     private Task _run = Task.CompletedTask;
     private volatile bool _isConnected;
     private volatile bool _isPresumedDown;
+    private int _fenced;
     private volatile PeerFrameWriter? _writer;
     private volatile ControlStream? _control;
     private volatile Attempt? _attempt;
@@ -147,6 +148,9 @@ internal sealed class PeerLink : IAsyncDisposable
             _control?.Ping();
         }
     }
+
+    /// <summary>Returns whether the peer's <see cref="PeerFence"/> has rejected a stream since the last call.</summary>
+    public bool TakeFenced() => Interlocked.Exchange(ref _fenced, 0) == 1;
 
     /// <summary>Records evidence that the peer receives this link's data.</summary>
     public void Confirm() => Volatile.Write(ref _confirmedAt, Stopwatch.GetTimestamp());
@@ -296,6 +300,11 @@ internal sealed class PeerLink : IAsyncDisposable
     private async Task<string> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
         using HttpResponseMessage response = await _http.SendAsync(request, cancellationToken);
+        if (response.StatusCode == System.Net.HttpStatusCode.Gone)
+        {
+            Volatile.Write(ref _fenced, 1);
+        }
+
         return $"{(int)response.StatusCode} {await response.Content.ReadAsStringAsync(cancellationToken)}";
     }
 

@@ -59,8 +59,12 @@ internal sealed class PeerNetwork : IAsyncDisposable
             handler.PlaintextStreamFilter = tls.RequireNamedNodeAsync;
         }
 
-        _http = new HttpMessageInvoker(new IsolatedHttpHandler(traffic.Isolation, handler), disposeHandler: true);
+        _http = new HttpMessageInvoker(
+            new MembershipClaimHandler(() => Claim(), new IsolatedHttpHandler(traffic.Isolation, handler)), disposeHandler: true);
     }
+
+    /// <summary>Returns the claim that this node sends with each request.</summary>
+    public Func<MembershipClaim?> Claim { get; init; } = () => null;
 
     /// <summary>What comes and goes, and whom this node is cut off from.</summary>
     public PeerTraffic Traffic { get; }
@@ -188,6 +192,9 @@ internal sealed class PeerNetwork : IAsyncDisposable
 
     /// <summary>The link to a node; null if it is neither a member nor has a stream to this node.</summary>
     public PeerLink? FindLink(NodeId peer) => _links.GetValueOrDefault(peer);
+
+    /// <summary>Returns whether any peer has rejected this node as removed or replaced since the last call.</summary>
+    public bool TakeFenced() => _links.Values.Aggregate(false, (any, link) => link.TakeFenced() || any);
 
     /// <summary>Whether data currently flows to a peer and back.</summary>
     public bool IsConnected(NodeId peer) => FindLink(peer) is { IsDelivering: true } && !Isolation.IsFrom(peer);

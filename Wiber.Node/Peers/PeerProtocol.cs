@@ -70,6 +70,9 @@ internal static class PeerProtocol
     /// <summary>Present on a stream whose sender accepts a <see cref="ControlStream"/>.</summary>
     public const string ControlHeader = "Wiber-Control-Stream";
 
+    /// <summary>The sender's <see cref="MembershipClaim"/>. Releases up to 0.3.0 do not send it.</summary>
+    public const string MembershipHeader = "Wiber-From-Membership";
+
     /// <summary>With it every request shows the cluster's secret, if there is one.</summary>
     public const string SecretHeader = "Wiber-Peer-Secret";
 }

@@ -26,6 +26,9 @@ internal sealed class PeerStream(PeerHello hello, PeerInput input, PeerConnectio
     /// <summary>The time since data last arrived.</summary>
     public TimeSpan Silence => TimeSpan.FromMilliseconds(Environment.TickCount64 - _receivedAtMs);
 
+    /// <summary>Whether this node has known the sender as a member while the stream was open.</summary>
+    public bool WasMember { get; set; }
+
     /// <summary>Whether the reader is to stop after its current read.</summary>
     public bool IsClosing
     {

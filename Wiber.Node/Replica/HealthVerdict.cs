@@ -5,6 +5,9 @@ internal enum HealthVerdict
 {
     Ok,
 
+    /// <summary>The node was removed from the cluster, or another node has replaced it.</summary>
+    Retired,
+
     /// <summary>A majority agrees on another state digest.</summary>
     Diverged,
 
@@ -47,6 +50,7 @@ internal static class HealthRules
     private static (string Code, string Text) Find(HealthVerdict verdict) => verdict switch
     {
         HealthVerdict.Ok => ("ok", "is healthy"),
+        HealthVerdict.Retired => ("retired", "was removed from the cluster or replaced"),
         HealthVerdict.Diverged => ("diverged", "has a state that differs from that of the majority"),
         HealthVerdict.DiskFull => ("disk_full", "cannot write because its disk is full"),
         HealthVerdict.DiskStalled => ("disk_stalled", "cannot write because its disk makes no progress"),

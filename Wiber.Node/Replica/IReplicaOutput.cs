@@ -88,6 +88,10 @@ internal sealed record ReplicaStatus(
     /// <inheritdoc cref="CatchUpTarget.IsKnown"/>
     public bool KnowsCommitIndex { get; init; }
 
+    /// <summary>Whether the newest membership is committed and lacks a node.</summary>
+    public bool Excludes(NodeId id) => MembershipIndex > LogIndex.Zero && IsMembershipCommitted
+        && !Membership.IsUnknown && Membership.Find(id) is null;
+
     /// <summary>Returns the node's health verdict, given the state that other threads own.</summary>
     public HealthVerdict JudgeHealth(NodeId self, LogIndex applied, bool lacksArchive) => ReplicaHealth != HealthVerdict.Ok ? ReplicaHealth
         : lacksArchive ? HealthVerdict.LacksArchive
@@ -147,6 +151,9 @@ internal sealed record ReplicaOptions
 
     /// <summary>Whether the node waits for free disk space. It must not block.</summary>
     public Func<bool> IsDiskFull { get; init; } = () => false;
+
+    /// <summary>Whether the node was removed or replaced. It must not block.</summary>
+    public Func<bool> IsRetired { get; init; } = () => false;
 
     /// <summary>Whether a majority has outvoted the node's state digest. It must not block.</summary>
     public Func<bool> IsDiverged { get; init; } = () => false;

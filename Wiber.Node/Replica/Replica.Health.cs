@@ -27,7 +27,8 @@ internal sealed partial class Replica
     /// <summary>If the cause of the leader's stall is shared, this node has also been stalled for a while.</summary>
     private bool AcceptsLeadership => Health.AcceptsLeadership() && _unappliedTicks < _options.UnhealthyTicks;
 
-    private HealthVerdict Health => _options.IsDiverged() ? HealthVerdict.Diverged
+    private HealthVerdict Health => _options.IsRetired() ? HealthVerdict.Retired
+        : _options.IsDiverged() ? HealthVerdict.Diverged
         : _options.IsDiskFull() ? HealthVerdict.DiskFull
         : _hangingDisk.Hangs || StateStoreHangs || _stalledTicks >= _options.UnhealthyTicks ? HealthVerdict.DiskStalled
         : IsBehindSnapshot ? HealthVerdict.AwaitsSnapshot

@@ -4,8 +4,8 @@ namespace Wiber.Node.Replica;
 
 /// <summary>
 /// Detects that this node has stopped receiving new messages: it has no leader, or it neither receives nor applies the entries that
-/// its leader has committed. Every protocol uses this one signal to send waiting readers to another node, so a diverged follower
-/// raises it too.
+/// its leader has committed. Every protocol uses this one signal to send waiting readers to another node, so a diverged or
+/// retired follower raises it too.
 /// </summary>
 /// <remarks>It counts checks instead of measuring time, so a process that was paused is not stalled when it resumes.</remarks>
 internal sealed class StallWatch : IAsyncDisposable
@@ -70,7 +70,8 @@ internal sealed class StallWatch : IAsyncDisposable
             bool isCurrent = status.Role == Role.Leader
                 || (status.Leader is not null && applied >= status.KnownCommitIndex);
             ReplicationMark mark = ReplicationMark.Of(status, applied);
-            _checksWithoutProgress = status is { ReplicaHealth: HealthVerdict.Diverged, Role: not Role.Leader } ? _checksMax
+            bool isUnusable = status is { ReplicaHealth: HealthVerdict.Diverged or HealthVerdict.Retired, Role: not Role.Leader };
+            _checksWithoutProgress = isUnusable ? _checksMax
                 : isCurrent || mark.HasAdvancedSince(_lastMark) ? 0
                 : status.IsBlockedByDisk ? _checksMax
                 : Math.Min(_checksWithoutProgress + failedChecks, _checksMax);

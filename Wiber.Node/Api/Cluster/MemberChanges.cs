@@ -33,7 +33,7 @@ internal sealed class MemberChanges(NodeContext node, PeerClient peers)
     {
         node.Leadership.Require(request);
         Uri peer = node.Addresses.At(address.Host, address.Port, address.PeerPort).Peers;
-        ulong disk = await AskDiskAsync(address.Id, peer, aborted);
+        (ulong disk, _) = await IdentifyAsync(address.Id, peer, aborted);
         var member = new Member(
             new NodeId(address.Id, disk),
             isLearner ? MemberRole.Learner : MemberRole.Joiner,
@@ -105,7 +105,7 @@ internal sealed class MemberChanges(NodeContext node, PeerClient peers)
 
     /// <summary>Takes a member in again that came back with another disk.</summary>
     /// <exception cref="ProblemException">Refused, or the outcome is not known.</exception>
-    public async Task ReplaceDiskAsync(HttpRequest request, NodeId id, CancellationToken aborted)
+    public async Task ReplaceDiskAsync(HttpRequest request, NodeId id, NodeAddress? announced, CancellationToken aborted)
     {
         node.Leadership.Require(request);
         Member member = node.Loop.Status.Membership.FindName(id.Value) ?? throw new ProblemException(MemberProblems.Unknown(id.Value));
@@ -115,7 +115,27 @@ internal sealed class MemberChanges(NodeContext node, PeerClient peers)
             return;
         }
 
-        await RequireThereAsync(id, node.Addresses.Of(id.Value, member), aborted);
+        // The announced address is recorded only after the checks, or a retired host would divert requests from the member.
+        IEnumerable<NodeAddress> known = node.Addresses.Of(id.Value, member);
+        (NodeAddress address, PeerIdentity applicant) =
+            await RequireThereAsync(id, announced is null ? known : known.Prepend(announced).DistinctBy(each => each.Peers), aborted);
+        if (MembershipClaim.ShowsAdmission(applicant) || await IsRunningAsync(member, aborted))
+        {
+            // An earlier request of the same node may have succeeded in the meantime.
+            if (node.Peers.Members.Find(id) is not null)
+            {
+                throw new ProblemException(MemberProblems.InProgress());
+            }
+
+            node.RetiredPeers.Note(id, address, Environment.TickCount64);
+            throw new ProblemException(MemberProblems.Replaced(id.Value));
+        }
+
+        if (announced is not null)
+        {
+            node.Addresses.NoteSaid(id.Value, announced);
+        }
+
         await ChangeAsync(request, new MembershipChange.ReplaceDisk(id), id.Value, aborted);
     }
 
@@ -126,22 +146,28 @@ internal sealed class MemberChanges(NodeContext node, PeerClient peers)
         && known with { Role = wanted.Role } == wanted
         && known.Role == MemberRole.Learner == (wanted.Role == MemberRole.Learner);
 
+    /// <summary>The link alone is not proof, because it outlives a host that has lost power.</summary>
+    private async Task<bool> IsRunningAsync(Member member, CancellationToken aborted) => node.Peers.IsConnected(member.Id)
+        && (await IdentifyAsync(member.Id.Value, node.Addresses.PeerUri(member), aborted)).Disk == member.Id.Disk;
+
     /// <exception cref="ProblemException">At none of the addresses answers this disk.</exception>
-    private async Task RequireThereAsync(NodeId id, IEnumerable<NodeAddress> addresses, CancellationToken aborted)
+    private async Task<(NodeAddress Address, PeerIdentity Identity)> RequireThereAsync(
+        NodeId id, IEnumerable<NodeAddress> addresses, CancellationToken aborted)
     {
         ProblemException? first = null;
-        foreach (Uri address in addresses.Select(each => each.Peers))
+        foreach (NodeAddress address in addresses)
         {
             try
             {
-                if (await AskDiskAsync(id.Value, address, aborted) == id.Disk)
+                (ulong disk, PeerIdentity identity) = await IdentifyAsync(id.Value, address.Peers, aborted);
+                if (disk == id.Disk)
                 {
-                    return;
+                    return (address, identity);
                 }
 
                 first ??= new ProblemException(
                     MemberProblems.WrongNode(
-                        $"the node at {address.Authority} has a different disk id than member {id}, "
+                        $"the node at {address.Peers.Authority} has a different disk id than member {id}, "
                         + "so its data folder was replaced or emptied"));
             }
             catch (ProblemException problem)
@@ -153,7 +179,7 @@ internal sealed class MemberChanges(NodeContext node, PeerClient peers)
         throw first!;
     }
 
-    private async Task<ulong> AskDiskAsync(string name, Uri peer, CancellationToken aborted)
+    private async Task<(ulong Disk, PeerIdentity Identity)> IdentifyAsync(string name, Uri peer, CancellationToken aborted)
     {
         PeerIdentity found;
         try
@@ -172,7 +198,7 @@ internal sealed class MemberChanges(NodeContext node, PeerClient peers)
                 + "check the host and the peer port"));
         }
 
-        return disk;
+        return (disk, found);
     }
 
     /// <summary>For a member that was taken in before; the status is a moment old.</summary>
@@ -298,6 +324,9 @@ internal static class MemberProblems
 
     public static Problem WrongNode(string detail) => Conflict(ProblemCode.WrongNode, detail);
 
+    public static Problem Replaced(string name) => new(
+        StatusCodes.Status410Gone, ProblemCode.AlreadyMember, $"another node is the member {name}; stop this node");
+
     public static Problem OnlyVoter(string name) => Conflict(
         ProblemCode.WouldLoseQuorum,
         $"{name} is the only voter, and a cluster without voters cannot store messages; add another node first");
@@ -337,12 +366,8 @@ internal sealed class JoinEndpoint(NodeContext node, MemberChanges changes)
                 $"the node's disk id, which identifies its data folder, must be 16 hexadecimal digits, not \"{request.Disk}\""));
         }
 
-        if (NodeAddress.TryRead(context.Request.Headers, node.Addresses.Scheme, out NodeAddress? address))
-        {
-            node.Addresses.NoteSaid(request.Node, address);
-        }
-
-        await changes.ReplaceDiskAsync(context.Request, new NodeId(request.Node, disk), context.RequestAborted);
+        _ = NodeAddress.TryRead(context.Request.Headers, node.Addresses.Scheme, out NodeAddress? address);
+        await changes.ReplaceDiskAsync(context.Request, new NodeId(request.Node, disk), address, context.RequestAborted);
         context.Response.StatusCode = StatusCodes.Status204NoContent;
     }
 

@@ -56,7 +56,12 @@ internal sealed class StatusEndpoint(NodeContext node)
         WriteCommitLatency(json, status);
         WriteIsolation(json);
         WritePeers(json, status);
-        WriteMembers(json, status);
+        WriteMembers(json, "members"u8, status.Membership.Members.Select(member => MemberDocument.Of(member, node.Addresses)));
+        if (node.RetiredPeers.List(status.Membership, Environment.TickCount64) is { Length: > 0 } retired)
+        {
+            WriteMembers(json, "retiredMembers"u8, retired);
+        }
+
         json.WriteString("version"u8, ProgramVersion.Text);
         json.WriteNumber("messageVersion"u8, node.Peers.CommonVersion);
         json.WriteNumber("clusterVersion"u8, node.Broker.ClusterVersion);
@@ -175,12 +180,12 @@ internal sealed class StatusEndpoint(NodeContext node)
         json.WriteEndArray();
     }
 
-    private void WriteMembers(Utf8JsonWriter json, ReplicaStatus status)
+    private static void WriteMembers(Utf8JsonWriter json, ReadOnlySpan<byte> name, IEnumerable<ClusterMember> members)
     {
-        json.WriteStartArray("members"u8);
-        foreach (Member member in status.Membership.Members)
+        json.WriteStartArray(name);
+        foreach (ClusterMember member in members)
         {
-            JsonSerializer.Serialize(json, MemberDocument.Of(member, node.Addresses), WiberJsonContext.Default.ClusterMember);
+            JsonSerializer.Serialize(json, member, WiberJsonContext.Default.ClusterMember);
         }
 
         json.WriteEndArray();

@@ -24,7 +24,7 @@ internal abstract class ClientSession : IDisposable
         Connection = connection;
         Node = node;
         Gate = gate;
-        _ended = CancellationTokenSource.CreateLinkedTokenSource(node.Stopping);
+        _ended = CancellationTokenSource.CreateLinkedTokenSource(node.Stopping, node.Retirement.Token);
         Ended = _ended.Token;
         Access = new SessionAccess(node.Tokens, howToShowToken, _ended.Cancel, connection.Client);
     }
@@ -50,6 +50,7 @@ internal abstract class ClientSession : IDisposable
     {
         try
         {
+            Ended.ThrowIfCancellationRequested();
             await AnswerAllAsync();
         }
         catch (Exception exception) when (exception is OperationCanceledException or IOException)

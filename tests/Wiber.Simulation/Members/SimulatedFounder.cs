@@ -61,7 +61,8 @@ internal sealed class SimulatedFounder(World world, SimulatedNode self, PeerCall
     private void Act(Dictionary<string, PeerIdentity> answers)
     {
         var rule = new FoundingRule(self.Config!, self.Id);
-        FoundingStep step = rule.Decide(new PlacedMembership(self.MembershipIndex, self.Membership), answers);
+        FoundingStep step = rule.Decide(
+            new PlacedMembership(self.MembershipIndex, self.Membership), answers, self.MembershipIndex <= self.Core.CommitIndex);
         string reason = step.ToString();
         _pauseUs = reason == _lastReason ? Math.Min(_pauseUs * 3 / 2, PollUsMax) : PollUsMin;
         _lastReason = reason;

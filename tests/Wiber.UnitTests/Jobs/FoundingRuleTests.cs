@@ -121,7 +121,8 @@ public sealed class FoundingRuleTests
     public void A_member_whose_return_was_never_committed_asks_again()
     {
         // Its log has the change that took it in, but the leader that had written it fell before a majority had it.
-        var own = new PlacedMembership(new LogIndex(45), MembershipOf(("n1", 1), ("n2", 2), ("n3", 3)));
+        var joiner = new Member(new NodeId("n3", 3), MemberRole.Joiner, "127.0.0.1", 1, 2);
+        var own = new PlacedMembership(new LogIndex(45), MembershipOf(("n1", 1), ("n2", 2)).With(joiner));
         PeerIdentity[] others =
         [
             Knowing("n1", index: 9, members: [("n1", 1), ("n2", 2), ("n3", 93)]) with { LeaderPeerUrl = Leader },
@@ -129,6 +130,26 @@ public sealed class FoundingRuleTests
         ];
 
         Assert.Equal(new FoundingStep.Join(Leader), Rule("n3").Decide(own, Answers(others)));
+    }
+
+    [Theory]
+    [InlineData("n3")]
+    [InlineData("n4")]
+    public void A_replaced_or_removed_member_never_asks_to_join_and_retires_only_on_final_evidence(string successor)
+    {
+        var own = new PlacedMembership(new LogIndex(5), MembershipOf(("n1", 1), ("n2", 2), ("n3", 3)));
+        PeerIdentity peer = Knowing("n1", index: 9, members: [("n1", 1), ("n2", 2), (successor, 93)]) with
+        {
+            LeaderPeerUrl = Leader,
+            IsMembershipCommitted = true,
+        };
+        FoundingStep Decide(PeerIdentity identity) => Rule("n3").Decide(own, Answers(identity));
+
+        Assert.IsType<FoundingStep.Retire>(Decide(peer));
+        Assert.IsType<FoundingStep.Retire>(Decide(peer with { MembershipIndex = 3, IsLeader = true }));
+        Assert.IsType<FoundingStep.Wait>(Decide(peer with { MembershipIndex = 3 }));
+        Assert.IsType<FoundingStep.Wait>(Decide(peer with { IsMembershipCommitted = false }));
+        Assert.IsType<FoundingStep.Wait>(Decide(peer with { LeaderPeerUrl = null }));
     }
 
     [Fact]

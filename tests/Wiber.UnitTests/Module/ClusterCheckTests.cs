@@ -32,6 +32,7 @@ public sealed class ClusterCheckTests
     [InlineData("diverged", "diverged", FindingSeverity.Error)]
     [InlineData("disk_full", "disk full", FindingSeverity.Error)]
     [InlineData("catching_up", "catching up", FindingSeverity.Warning)]
+    [InlineData("retired", "retired", FindingSeverity.Warning)]
     [InlineData("later_reason", "later reason", FindingSeverity.Warning)]
     public void An_unhealthy_node_is_reported_and_does_not_count_as_margin(string health, string reason, FindingSeverity severity)
     {
@@ -42,6 +43,15 @@ public sealed class ClusterCheckTests
 
         Assert.Equal(["Node", "Margin"], bad.Select(finding => finding.Check));
         Assert.Equal(("n3", $"the node is unhealthy: {reason}", severity), (bad[0].Target, bad[0].Message, bad[0].Severity));
+    }
+
+    [Fact]
+    public void A_retired_host_that_only_the_nodes_know_is_named_once()
+    {
+        var old = new ClusterMember { Id = "n2", Disk = "old", Role = "retired", Host = "b", Port = 9101, PeerPort = 10101 };
+        NodeAnswer[] nodes = [.. Three().Select(node => node with { Retired = [old, old with { Disk = node.MemberDisks }] })];
+
+        Assert.Equal("a retired n2 still runs at b:9101", Assert.Single(Bad(nodes)).Message);
     }
 
     [Theory]
@@ -435,6 +445,7 @@ public sealed class ClusterCheckTests
         Health = node.Health,
         LogWriteMs = node.LogWriteMs,
         FailingJobs = node.FailingJobs,
+        RetiredMembers = node.Retired,
         CommitLatency = node.Latency,
         CertificateExpiresAt = node.CertificateExpiresAt,
         Storage = node.Storage,
@@ -473,6 +484,8 @@ public sealed class ClusterCheckTests
         public string? Health { get; init; }
 
         public IReadOnlyList<string>? FailingJobs { get; init; }
+
+        public IReadOnlyList<ClusterMember>? Retired { get; init; }
 
         public CommitLatency? Latency { get; init; }
 

@@ -10,7 +10,8 @@ public sealed class PeerPortTests(SingleNode node) : IClassFixture<SingleNode>
     private static readonly string[] Paths =
     [
         PeerProtocol.StreamPath, PeerProtocol.IdentityPath, PeerProtocol.JoinPath, PeerProtocol.TimePath, PeerProtocol.ProducerIdsPath,
-        PeerProtocol.DiskPath,
+        PeerProtocol.DiskPath, PeerProtocol.ControlPath, PeerProtocol.ArchivePath, PeerProtocol.DigestsPath, PeerProtocol.KafkaPath,
+        PeerClient.TokensPath, PeerClient.TokenChangePath,
     ];
 
     [Theory]
@@ -34,10 +35,22 @@ public sealed class PeerPortTests(SingleNode node) : IClassFixture<SingleNode>
     public async Task The_host_names_that_nodes_use_are_accepted(string host) =>
         Assert.Equal(HttpStatusCode.OK, await SendAsync(PeerProtocol.IdentityPath, "Host", host));
 
+    [Fact]
+    public async Task Every_path_rejects_a_retired_member()
+    {
+        string claim = $"{node.Context.Cluster.Name} 0123456789abcdef 1 1";
+        foreach (string path in Paths)
+        {
+            Assert.Equal((path, HttpStatusCode.Gone), (path, await SendAsync(path, PeerProtocol.MembershipHeader, claim)));
+        }
+    }
+
     private async Task<HttpStatusCode> SendAsync(string path, string header, string value)
     {
         using var request = new HttpRequestMessage(
             path == PeerProtocol.IdentityPath ? HttpMethod.Get : HttpMethod.Post, new Uri(node.Context.Node.PeerUri, path));
+        request.Headers.Add(PeerProtocol.FromHeader, "n2");
+        request.Headers.Add(PeerProtocol.ToDiskHeader, DiskText.Of(node.Context.Self.Disk));
         request.Headers.TryAddWithoutValidation(header, value);
         using HttpResponseMessage response = await node.Http.SendAsync(request);
         return response.StatusCode;

@@ -1,0 +1,35 @@
+using Wiber.Node.Replica;
+
+namespace Wiber.Node.Peers;
+
+/// <summary>Rejects every peer request of a removed or replaced member with 410.</summary>
+internal sealed class PeerFence(
+    NodeAddresses addresses, ulong ownDisk, ReplicaLoop loop, PeerNetwork network, IdentityEndpoint identity, RetiredPeers retired)
+{
+    public Task HandleAsync(HttpContext context, RequestDelegate next)
+    {
+        HttpRequest request = context.Request;
+
+        // The status can lag behind the network's membership, which already has a node that was just added again.
+        if (MembershipClaim.Read(request.Headers) is not { } claim || claim.Cluster != addresses.Cluster
+            || !claim.IsRefutedBy(loop.Status) || network.Members.Find(claim.Id) is not null || IsStreamToOtherDisk(request))
+        {
+            return next(context);
+        }
+
+        if (NodeAddress.TryRead(request.Headers, addresses.Scheme, out NodeAddress? address))
+        {
+            retired.Note(claim.Id, address, Environment.TickCount64);
+        }
+
+        // The identity is the evidence from which the sender learns whether it was removed or replaced.
+        context.Response.StatusCode = StatusCodes.Status410Gone;
+        return request.Path.Value == PeerProtocol.IdentityPath
+            ? identity.HandleAsync(context)
+            : context.Response.WriteAsync($"{claim.Id} was removed from the cluster or replaced", context.RequestAborted);
+    }
+
+    /// <summary>Such a stream gets 403 later. Its sender must not believe this node, which may predate a restore.</summary>
+    private bool IsStreamToOtherDisk(HttpRequest request) => request.Path.Value is PeerProtocol.StreamPath or PeerProtocol.ControlPath
+        && request.Headers[PeerProtocol.ToDiskHeader] != DiskText.Of(ownDisk);
+}
