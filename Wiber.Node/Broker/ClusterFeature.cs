@@ -50,5 +50,8 @@ internal readonly record struct ClusterFeature(int Since)
 
     public static ClusterFeature ConditionalPublish => new(ClusterVersion.Conditions);
 
+    /// <summary>One command stores a token and revokes the file tokens that it replaces.</summary>
+    public static ClusterFeature TokenReplacement => new(ClusterVersion.Conditions);
+
     public bool IsIn(int clusterVersion) => clusterVersion >= Since;
 }

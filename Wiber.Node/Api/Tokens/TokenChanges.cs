@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Security.Cryptography;
 using Wiber.Client.Api;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Admission;
@@ -36,7 +35,7 @@ internal sealed class TokenChanges(NodeContext node)
     /// <exception cref="ProblemException">The name is invalid.</exception>
     public static TokenEntry NewUser(string name) => NewToken.FindNameProblem(name) is { } problem
         ? throw new ProblemException(Problem.InvalidArgument(problem))
-        : new TokenEntry(name, ApiRole.Monitor, RandomNumberGenerator.GetBytes(ApiToken.HashBytes))
+        : new TokenEntry(name, ApiRole.Monitor, PasswordChange.CreateHash())
         {
             Rights = new TokenRights([]),
         };
@@ -185,13 +184,18 @@ internal sealed class TokenChanges(NodeContext node)
                 return node.Broker.AppliedIndex;
             }
 
-            if (ofFile is not null && next.Rights.Equals(ofFile.Rights) && stored is not { Entry.IsScoped: true })
+            bool hasNewSecret = existing is not null && TokenState.HashOf(existing) != TokenState.HashOf(next);
+            bool isOverlay = ofFile is not null && !hasNewSecret;
+            if (isOverlay && next.Rights.Equals(ofFile!.Rights) && stored is not { Entry.IsScoped: true })
             {
-                // Only the password changes, so the file's rules stay in effect, even if they are edited later.
+                // Only the SCRAM keys change, so the file's rules stay in effect, even if they are edited later.
                 next = next with { Rights = TokenRights.Of(next.Role) };
             }
 
-            var command = new PutToken(next, IsOverlay: ofFile is not null, stored?.Version ?? LogIndex.Zero);
+            var command = new PutToken(next, isOverlay, stored?.Version ?? LogIndex.Zero)
+            {
+                FileHashes = hasNewSecret ? FindReplaced(name, nodes) : [],
+            };
             if (await ProposeAsync(command, caller, aborted) is { } index)
             {
                 return index;
@@ -199,6 +203,22 @@ internal sealed class TokenChanges(NodeContext node)
         }
 
         throw new ProblemException(Problem.Overloaded() with { Detail = $"token \"{name}\" is being changed by others; retry" });
+    }
+
+    /// <summary>Returns the hashes that would keep an old secret valid, because a node does not edit its token file.</summary>
+    private string[] FindReplaced(string name, NodeTokens[] nodes)
+    {
+        string[] hashes =
+        [
+            .. node.Broker.Tokens.Filter(nodes.SelectMany(each => each.File))
+                .Where(entry => entry.Name == name).Select(TokenState.HashOf).Distinct(),
+        ];
+        return hashes.Length == 0 || node.Broker.Supports(ClusterFeature.TokenReplacement)
+            ? hashes
+            : throw new ProblemException(TokenProblems.NotUpgraded() with
+            {
+                Detail = $"token \"{name}\" is in a token file, so its password cannot change until all nodes are upgraded",
+            });
     }
 
     /// <summary>Brings this node up to date, and returns the token files of the nodes that it is connected to.</summary>

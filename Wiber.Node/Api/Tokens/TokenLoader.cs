@@ -77,7 +77,7 @@ internal sealed class TokenLoader(MessageBroker broker, ReplicaLoop loop, ReadGa
         bool isFileOnly = broker.AppliedIndex > LogIndex.Zero && !broker.Supports(ClusterFeature.ReplicatedTokens);
         foreach (BrokerCommand command in broker.ReadUnappliedCommands(loop.Status.LastIndex))
         {
-            revoked.UnionWith((command as RevokeToken)?.FileHashes ?? []);
+            revoked.UnionWith((command as RevokeToken)?.FileHashes ?? (command as PutToken)?.FileHashes ?? []);
             isFileOnly &= command is not RaiseVersion raise || !ClusterFeature.ReplicatedTokens.IsIn(raise.Version);
         }
 

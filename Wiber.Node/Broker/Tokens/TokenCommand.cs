@@ -8,6 +8,9 @@ internal abstract record TokenCommand : BrokerCommand
 {
     private const int NameBytesMax = 128;
 
+    /// <summary>More than one for each member and for the client.</summary>
+    private const int HashesMax = 64;
+
     private protected sealed override int FieldBytes
     {
         get
@@ -26,6 +29,28 @@ internal abstract record TokenCommand : BrokerCommand
 
     private protected static bool IsName(string name) => FieldWriter.TextBytes(name) is > 0 and <= NameBytesMax;
 
+    private protected static bool AreHashes(IReadOnlyList<string> hashes) => hashes.Count <= HashesMax && hashes.All(RevokeToken.IsHash);
+
+    private protected static string[] ReadHashes(ref FieldReader reader)
+    {
+        var hashes = new string[reader.ReadCount(HashesMax, ApiToken.HashBytes)];
+        for (int i = 0; i < hashes.Length; i++)
+        {
+            hashes[i] = Convert.ToHexString(reader.ReadBytes());
+        }
+
+        return hashes;
+    }
+
+    private protected static void WriteHashes(ref FieldWriter writer, IReadOnlyList<string> hashes)
+    {
+        writer.Write(hashes.Count);
+        foreach (string hash in hashes)
+        {
+            writer.Write(Convert.FromHexString(hash));
+        }
+    }
+
     private protected abstract void Write(ref FieldWriter writer);
 
     private protected sealed override void WriteFields(Span<byte> target)
@@ -39,7 +64,7 @@ internal abstract record TokenCommand : BrokerCommand
 /// <summary>
 /// Creates or replaces a token, unless it has changed since the proposer read it.
 /// <code>
-/// entry (see TokenCodec), u8 is overlay, u64 expected version
+/// entry (see TokenCodec), u8 is overlay, u64 expected version; only if it revokes any: i32 count, bytes hash ...
 /// </code>
 /// </summary>
 /// <param name="Entry">The token.</param>
@@ -50,8 +75,11 @@ internal sealed record PutToken(TokenEntry Entry, bool IsOverlay, LogIndex Expec
     /// <summary>The limit for one token, which only rules can reach.</summary>
     public const int BytesMax = 256 * 1024;
 
-    public override bool IsValid =>
-        IsName(Entry.Name) && Enum.IsDefined(Entry.Role) && Entry.Hash.Length == ApiToken.HashBytes && FieldBytes <= BytesMax
+    /// <summary>The file tokens that it revokes. Requires <see cref="ClusterFeature.TokenReplacement"/>.</summary>
+    public IReadOnlyList<string> FileHashes { get; init; } = [];
+
+    public override bool IsValid => AreHashes(FileHashes)
+        && IsName(Entry.Name) && Enum.IsDefined(Entry.Role) && Entry.Hash.Length == ApiToken.HashBytes && FieldBytes <= BytesMax
         && Entry.Scram.DistinctBy(credential => credential.Mechanism).Count() == Entry.Scram.Count;
 
     private protected override BrokerCommandType Type => BrokerCommandType.PutToken;
@@ -63,7 +91,9 @@ internal sealed record PutToken(TokenEntry Entry, bool IsOverlay, LogIndex Expec
         {
             var reader = new FieldReader(fields);
             var command = new PutToken(TokenCodec.Read(ref reader), reader.ReadFlag(), reader.ReadIndex());
-            return reader.IsWhole && command.IsValid ? command : null;
+            bool revokes = !reader.IsWhole;
+            command = revokes ? command with { FileHashes = ReadHashes(ref reader) } : command;
+            return reader.IsWhole && (!revokes || command.FileHashes.Count > 0) && command.IsValid ? command : null;
         }
         catch (FormatException)
         {
@@ -76,6 +106,10 @@ internal sealed record PutToken(TokenEntry Entry, bool IsOverlay, LogIndex Expec
         TokenCodec.Write(ref writer, Entry);
         writer.Write(IsOverlay ? (byte)1 : (byte)0);
         writer.Write(ExpectedVersion);
+        if (FileHashes.Count > 0)
+        {
+            WriteHashes(ref writer, FileHashes);
+        }
     }
 }
 
@@ -89,10 +123,7 @@ internal sealed record PutToken(TokenEntry Entry, bool IsOverlay, LogIndex Expec
 /// <param name="FileHashes">The hashes that token files have for the name; see <see cref="TokenState.HashOf"/>.</param>
 internal sealed record RevokeToken(string Name, IReadOnlyList<string> FileHashes) : TokenCommand
 {
-    /// <summary>More than one for each member and for the client.</summary>
-    private const int HashesMax = 64;
-
-    public override bool IsValid => IsName(Name) && FileHashes.Count <= HashesMax && FileHashes.All(IsHash);
+    public override bool IsValid => IsName(Name) && AreHashes(FileHashes);
 
     private protected override BrokerCommandType Type => BrokerCommandType.RevokeToken;
 
@@ -102,24 +133,13 @@ internal sealed record RevokeToken(string Name, IReadOnlyList<string> FileHashes
     public static RevokeToken? Read(ReadOnlySpan<byte> fields)
     {
         var reader = new FieldReader(fields);
-        string name = reader.ReadText();
-        var hashes = new string[reader.ReadCount(HashesMax, ApiToken.HashBytes)];
-        for (int i = 0; i < hashes.Length; i++)
-        {
-            hashes[i] = Convert.ToHexString(reader.ReadBytes());
-        }
-
-        var command = new RevokeToken(name, hashes);
+        var command = new RevokeToken(reader.ReadText(), ReadHashes(ref reader));
         return reader.IsWhole && command.IsValid ? command : null;
     }
 
     private protected override void Write(ref FieldWriter writer)
     {
         writer.Write(Name);
-        writer.Write(FileHashes.Count);
-        foreach (string hash in FileHashes)
-        {
-            writer.Write(Convert.FromHexString(hash));
-        }
+        WriteHashes(ref writer, FileHashes);
     }
 }

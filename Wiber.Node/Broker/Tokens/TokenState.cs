@@ -68,9 +68,12 @@ internal sealed class TokenState(IReadOnlyList<StoredToken> tokens, IReadOnlyLis
         }
 
         StoredToken[] next = [.. tokens.Where(token => token != old), new StoredToken(command.Entry, command.IsOverlay, index)];
-        return next.Length > TokensMax || next.Sum(token => token.Bytes) > TokenBytesMax
+        (ApplyStatus status, TokenState cleared) = command.FileHashes.Count > 0
+            ? Revoke(new RevokeToken(command.Entry.Name, command.FileHashes))
+            : (ApplyStatus.TokenChanged, this);
+        return status != ApplyStatus.TokenChanged || next.Length > TokensMax || next.Sum(token => token.Bytes) > TokenBytesMax
             ? (ApplyStatus.TooManyTokens, this)
-            : (ApplyStatus.TokenChanged, new TokenState(next, revoked));
+            : (ApplyStatus.TokenChanged, new TokenState(next, cleared.Revoked));
     }
 
     private (ApplyStatus, TokenState) Revoke(RevokeToken command)

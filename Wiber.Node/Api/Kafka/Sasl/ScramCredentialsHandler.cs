@@ -153,7 +153,8 @@ internal sealed class ScramCredentialsHandler(TokenChanges tokens)
             TokenEntry token = existing ?? TokenChanges.NewUser(user);
             return deleted.Except(token.Scram.Select(credential => credential.Mechanism)).Any()
                 ? throw new KafkaException(KafkaError.ResourceNotFound, "the user has no credential for this mechanism")
-                : token with { Scram = [.. token.Scram.Where(credential => !changed.Contains(credential.Mechanism)), .. added] };
+                : added.Length > 0 ? PasswordChange.Apply(token, added)
+                : token with { Scram = [.. token.Scram.Where(credential => !deleted.Contains(credential.Mechanism))] };
         }
     }
 }

@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Http.Json;
 using System.Security.Cryptography;
 using System.Text;
 using Wiber.Client.Security;
@@ -79,6 +81,40 @@ public sealed class SaslTests(GuardedNode node) : IClassFixture<GuardedNode>
         Assert.False(await LogInAsync(Sha512, "ana", "pässword"));
     }
 
+    [Theory]
+    [InlineData("in-file")]
+    [InlineData("in-cluster")]
+    public async Task A_password_change_ends_the_old_secret_in_every_protocol(string name)
+    {
+        TokenRights rights = TokenRights.Of(ApiRole.Write);
+        string token = name == "in-file" ? await node.AddTokenAsync(name, ApiRole.Write, rights) : ApiToken.Create();
+        if (name == "in-cluster")
+        {
+            using HttpResponseMessage created = await node.Http.PostAsJsonAsync("/v1/tokens", new { name, role = "write", token });
+            created.EnsureSuccessStatusCode();
+        }
+
+        using KafkaWire open = await KafkaWire.ConnectAsync(node, token);
+
+        await SetPasswordAsync(name, Sha256, "first");
+
+        using var request = new HttpRequestMessage(HttpMethod.Get, "/v1/topics") { Headers = { Authorization = new("Bearer", token) } };
+        using HttpResponseMessage response = await node.Http.SendAsync(request);
+        Assert.Equal(HttpStatusCode.Unauthorized, response.StatusCode);
+        Assert.Null(await open.ReceiveAsync());
+        using KafkaWire plain = await ShakeHandsAsync("PLAIN", 1);
+        Assert.Null(await ExchangeAsync(plain, 1, $"\0{name}\0{token}"));
+        Assert.False(await LogInAsync(Sha512, name, token));
+        Assert.Equal(rights, node.Context.Broker.Tokens.Find(name)!.Entry.Rights);
+
+        await SetPasswordAsync(name, Sha512, "first");
+        Assert.True(await LogInAsync(Sha256, name, "first"));
+
+        await SetPasswordAsync(name, Sha512, "second");
+        Assert.False(await LogInAsync(Sha256, name, "first"));
+        Assert.True(await LogInAsync(Sha512, name, "second"));
+    }
+
     /// <summary>Returns the server's message, or null if the login failed.</summary>
     private static async Task<string?> ExchangeAsync(KafkaWire wire, short handshakeVersion, string message)
     {
@@ -92,6 +128,21 @@ public sealed class SaslTests(GuardedNode node) : IClassFixture<GuardedNode>
             SaslAuthenticateRequest.ApiKey, 2, new SaslAuthenticateRequest { AuthBytes = Encoding.UTF8.GetBytes(message) }.Write);
         Assert.Contains((KafkaError)response.ErrorCode, (KafkaError[])[KafkaError.None, KafkaError.SaslAuthenticationFailed]);
         return response.ErrorCode == 0 ? Encoding.UTF8.GetString(response.AuthBytes.Span) : null;
+    }
+
+    private async Task SetPasswordAsync(string name, string mechanism, string password)
+    {
+        (int number, HashAlgorithmName hash) = mechanism == Sha256 ? (1, HashAlgorithmName.SHA256) : (2, HashAlgorithmName.SHA512);
+        byte[] salt = new byte[16];
+        byte[] salted = Rfc2898DeriveBytes.Pbkdf2(password, salt, 4096, hash, 32 * number);
+        var request = new AlterUserScramCredentialsRequest
+        {
+            Upsertions = [new() { Name = name, Mechanism = (sbyte)number, Iterations = 4096, Salt = salt, SaltedPassword = salted }],
+        };
+        using KafkaWire admin = await KafkaWire.ConnectAsync(node, node.TokenOf(ApiRole.Admin));
+        AlterUserScramCredentialsResponse response =
+            await admin.CallAsync<AlterUserScramCredentialsResponse>(AlterUserScramCredentialsRequest.ApiKey, 0, request.Write);
+        Assert.Equal(0, response.Results[0].ErrorCode);
     }
 
     private async Task<KafkaWire> ShakeHandsAsync(string mechanism, short version)
