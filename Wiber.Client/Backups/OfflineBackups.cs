@@ -17,6 +17,9 @@ public sealed class OfflineBackups(ClusterConfig config, string? executablePath 
 {
     private static readonly TimeSpan ReportInterval = TimeSpan.FromMilliseconds(250);
 
+    /// <summary>Receives the warnings of a restore.</summary>
+    internal Action<string> Warn { get; init; } = _ => { };
+
     /// <summary>Verifies every checksum in a backup, and then restores it into a temporary directory, which it deletes.</summary>
     /// <param name="backup">The backup.</param>
     /// <param name="warn">
@@ -84,7 +87,8 @@ public sealed class OfflineBackups(ClusterConfig config, string? executablePath 
 
     /// <summary>
     /// Restores a backup into the data directory of the first node. When all nodes are then started, the others with empty
-    /// directories, they bootstrap a new cluster from it.
+    /// directories, they bootstrap a new cluster from it. If the cluster requires tokens and would not accept the default login as an
+    /// admin, a new admin token is saved as login.token next to cluster.toml.
     /// </summary>
     /// <param name="backup">The backup.</param>
     /// <param name="cancellationToken">The token to cancel the operation. The directory is left unchanged.</param>
@@ -104,7 +108,9 @@ public sealed class OfflineBackups(ClusterConfig config, string? executablePath 
         }
 
         NodeConfig first = config.Nodes[0];
-        await RunAsync(first, "--restore", backup, () => DescribeRestore(backup, first), cancellationToken).ConfigureAwait(false);
+        string warnings = await RunAsync(first, "--restore", backup, () => DescribeRestore(backup, first), cancellationToken)
+            .ConfigureAwait(false);
+        Array.ForEach(warnings.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries), Warn);
         return first;
     }
 
@@ -145,7 +151,7 @@ public sealed class OfflineBackups(ClusterConfig config, string? executablePath 
         file.Progress?.Invoke(report);
     }
 
-    private Task RunAsync(
+    private Task<string> RunAsync(
         NodeConfig node, string work, BackupFile file, Func<ProgressReport> describe, CancellationToken cancellationToken)
     {
         ProcessStartInfo start = NodeExecutable.StartOf(executablePath ?? NodeExecutable.Locate());
@@ -155,7 +161,8 @@ public sealed class OfflineBackups(ClusterConfig config, string? executablePath 
         return RunAsync(start, arguments, file, describe, cancellationToken);
     }
 
-    private static async Task RunAsync(
+    /// <summary>Runs the node executable, and returns its standard error.</summary>
+    private static async Task<string> RunAsync(
         ProcessStartInfo start, string[] arguments, BackupFile file, Func<ProgressReport> describe, CancellationToken cancellationToken)
     {
         start.RedirectStandardError = true;
@@ -191,6 +198,8 @@ public sealed class OfflineBackups(ClusterConfig config, string? executablePath 
         {
             throw new BackupException(said.Length > 0 ? said : $"{start.FileName} failed with exit code {process.ExitCode}");
         }
+
+        return said;
     }
 
     private static Process Start(ProcessStartInfo start)

@@ -25,6 +25,9 @@ public sealed class NodeInstallation(InstallRequest request, Action<string> tell
 
     internal string SystemConfigPath { get; init; } = ServiceManager.SystemConfigPath;
 
+    /// <summary>Receives the warnings of a restore; null to report them as progress.</summary>
+    internal Action<string>? Warn { get; init; }
+
     /// <summary>Gets the path of the cluster.toml that is written.</summary>
     public string ConfigPath => ToAbsolute(
         SpecifiedPath ?? (request is { AsService: true, ForUser: false } ? SystemConfigPath : ClusterConfig.DefaultFileName));
@@ -58,7 +61,8 @@ public sealed class NodeInstallation(InstallRequest request, Action<string> tell
         tell($"installed {node.Id} of cluster {config.Name} in {Path.GetDirectoryName(config.FilePath)}");
         if (request.BackupPath is { } backup)
         {
-            await new OfflineBackups(config).RestoreAsync(new BackupFile(backup), cancellationToken).ConfigureAwait(false);
+            await new OfflineBackups(config) { Warn = Warn ?? tell }
+                .RestoreAsync(new BackupFile(backup), cancellationToken).ConfigureAwait(false);
             tell($"restored {backup} into {node.DataDirectory}");
         }
 

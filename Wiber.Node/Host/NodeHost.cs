@@ -223,7 +223,7 @@ internal sealed class NodeHost : INodeLifetime
             }
             else
             {
-                BackupManifest restored = await work.RestoreAsync(_commandLine.RestorePath!, _stopping.Token);
+                BackupManifest restored = await work.RestoreAsync(_commandLine.RestorePath!, Console.Error.WriteLine, _stopping.Token);
                 Console.WriteLine(
                     $"{_node.DataDirectory}: restored from a backup of cluster {restored.Cluster} up to entry {restored.LastIndex}");
             }

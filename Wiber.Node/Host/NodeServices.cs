@@ -337,7 +337,7 @@ internal sealed class NodeServices : IAsyncDisposable
         Context.Disk.Update(Environment.TickCount64);
         _jobs.Start();
         Context.Stall.Start();
-        Context.Tokens?.Start(Context.OnFatal);
+        Context.Tokens?.Start(stop => RestoreLogin.ReplicateAsync(Context, stop), Context.OnFatal);
     }
 
     /// <summary>

@@ -3,7 +3,9 @@ using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Lookups;
+using Wiber.Node.Broker.Tokens;
 using Wiber.Node.Jobs;
+using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
 
@@ -15,6 +17,8 @@ namespace Wiber.Node.Host;
 /// <param name="loggers">Told what was found in the folder.</param>
 internal sealed class OfflineWork(ClusterConfig cluster, NodeConfig node, ILoggerFactory loggers)
 {
+    private const int ReadBytesMax = 4 * 1024 * 1024;
+
     /// <summary>
     /// Saves what a node has. Nobody can tell which of the last entries were committed, so all are taken: what was acknowledged
     /// is among them.
@@ -60,7 +64,7 @@ internal sealed class OfflineWork(ClusterConfig cluster, NodeConfig node, ILogge
     /// <summary>Makes the node's folder from a backup, see <see cref="Restoration"/>.</summary>
     /// <exception cref="BackupException">It is damaged or cannot be used here, or the folder holds data.</exception>
     /// <exception cref="StorageException">The disk failed or is full.</exception>
-    public Task<BackupManifest> RestoreAsync(string path, CancellationToken cancellationToken)
+    public async Task<BackupManifest> RestoreAsync(string path, Action<string> warn, CancellationToken cancellationToken)
     {
         NodeConfig founder = cluster.Nodes[0];
         if (node != founder)
@@ -71,7 +75,39 @@ internal sealed class OfflineWork(ClusterConfig cluster, NodeConfig node, ILogge
         }
 
         ulong disk = RandomNumber.Next();
-        return new Restoration(new BackupFile(path), Recovery.LogOptionsOf(cluster, node, disk), node.DataDirectory)
-            .RunAsync(cancellationToken);
+        var restoration = new Restoration(new BackupFile(path), Recovery.LogOptionsOf(cluster, node, disk), node.DataDirectory);
+        BackupManifest manifest = await restoration.RunAsync(cancellationToken);
+        if (cluster.Security.Tokens is not null)
+        {
+            new RestoredTokens(cluster, ReadTokens(new LogIndex(manifest.StateIndex)), new LogIndex(manifest.LastIndex)).Review(warn);
+        }
+
+        return manifest;
+    }
+
+    /// <summary>The state store of a backup is older than its log, which may have further token commands.</summary>
+    private TokenState ReadTokens(LogIndex applied)
+    {
+        using LogStore log = LogStore.Open(new PhysicalDisk(node.DataDirectory), Recovery.LogOptionsOf(cluster, node, 0));
+        using SqliteBrokerStore store = SqliteBrokerStore.Open(
+            Path.Combine(node.DataDirectory, StorageLayout.Broker),
+            new BrokerStoreIdentity(cluster.Name, node.Id),
+            log.LastIndex,
+            loggers.CreateLogger(node.Id));
+        TokenState tokens = store.Load().Tokens;
+        while (applied < log.LastIndex && log.Read(applied.Next, log.LastIndex, ReadBytesMax) is { Count: > 0 } entries)
+        {
+            foreach (LogEntry entry in entries.Where(entry => entry.Kind == EntryKind.Command))
+            {
+                if (BrokerCommand.TryDecode(entry.Body.Span, out BrokerCommand? command) && command is TokenCommand change)
+                {
+                    tokens = tokens.Apply(change, entry.Index).State;
+                }
+            }
+
+            applied = entries[^1].Index;
+        }
+
+        return tokens;
     }
 }

@@ -173,7 +173,7 @@ public sealed class RestoreWiberClusterCommand : ClusterCommand
         BackupFile file = new BackupFile(ResolvePath(Path)).WithProgress(ProgressOf("Restoring"));
         if (ShouldProcess($"cluster of {config.FilePath}", $"Restore from {file.Path}"))
         {
-            Await(token => new OfflineBackups(config).RestoreAsync(file, token));
+            Await(token => new OfflineBackups(config) { Warn = Warn }.RestoreAsync(file, token));
             WriteObject(new WiberBackup(Await(file.VerifyAsync)) { RestoreTested = true });
         }
     }

@@ -208,7 +208,7 @@ public sealed class InstallWiberNodeCommand : WiberCommand
             ForUser = User,
             BackupPath = string.IsNullOrEmpty(Restore) ? null : ResolvePath(Restore),
         };
-        var installation = new NodeInstallation(request, Detail);
+        var installation = new NodeInstallation(request, Detail) { Warn = Warn };
         if (ShouldProcess($"{request.BundlePath} as {installation.ConfigPath}", "Install"))
         {
             WriteObject(Await(installation.RunAsync));

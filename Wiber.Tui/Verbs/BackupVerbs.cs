@@ -118,8 +118,10 @@ internal static class BackupVerbs
         {
             ClusterConfig config = context.LoadConfig();
             var file = new BackupFile(Path.GetFullPath(context.Arguments.GetRequiredValue(source)));
+            var warnings = new List<string>();
             NodeConfig made = await WithProgressAsync(
-                context, file, shown => new OfflineBackups(config).RestoreAsync(shown, context.CancellationToken));
+                context, file, shown => new OfflineBackups(config) { Warn = warnings.Add }.RestoreAsync(shown, context.CancellationToken));
+            warnings.ForEach(warning => context.Error.WriteLine($"wiber: {warning}"));
             BackupManifest manifest = await file.ReadManifestAsync(context.CancellationToken);
             context.Output.WriteLine(context.IsJson
                 ? JsonLine.Of(new RestoreDocument(made.Id, made.DataDirectory, manifest))

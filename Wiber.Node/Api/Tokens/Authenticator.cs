@@ -32,13 +32,14 @@ internal sealed class Authenticator(
     /// <summary>The cluster's tokens as this node enforces them.</summary>
     public TokenState State => loader.State;
 
-    public void Start(Action<Exception> onFatal) => _run = Task.Run(async () =>
+    public void Start(Func<CancellationToken, Task> onLoaded, Action<Exception> onFatal) => _run = Task.Run(async () =>
     {
         try
         {
             var delay = TimeSpan.FromMilliseconds(Math.Max(RecoveryDelayMsMin, 2 * electionTimeoutMsMax));
             Task refreshing = RefreshAsync();
             await loader.RunAsync(delay, _stop.Token);
+            await onLoaded(_stop.Token);
             await refreshing;
         }
         catch (OperationCanceledException) when (_stop.IsCancellationRequested)

@@ -53,6 +53,7 @@ internal sealed class TokenChanges(NodeContext node)
         IEnumerable<TokenDescription> ofFiles =
             from each in nodes
             from entry in state.Filter(each.File)
+            where state.Find(entry.Name) is not { IsOverlay: false } stored || TokenState.HashOf(stored.Entry) != TokenState.HashOf(entry)
             group (each.Node, Entry: entry) by (entry.Name, entry.Role, TokenState.HashOf(entry)) into same
             select TokenDescription.Of(same.First().Entry, TokenDescription.InFile) with
             {
@@ -262,7 +263,7 @@ internal sealed class TokenChanges(NodeContext node)
     }
 
     /// <summary>Returns the index of the applied command, or null if the token has changed in the meantime.</summary>
-    private async Task<LogIndex?> ProposeAsync(TokenCommand command, Caller caller, CancellationToken aborted)
+    public async Task<LogIndex?> ProposeAsync(TokenCommand command, Caller caller, CancellationToken aborted)
     {
         try
         {

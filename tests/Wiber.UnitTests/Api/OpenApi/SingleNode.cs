@@ -46,6 +46,8 @@ public class SingleNode : IAsyncLifetime
     /// <summary>What the node's services have logged.</summary>
     internal RecordedLog Log { get; } = new();
 
+    internal List<string> RestoreWarnings { get; } = [];
+
     internal NodeContext Context => (_services ?? throw new InvalidOperationException("not started")).Context;
 
     internal OpenApiDocument Document => _document ?? throw new InvalidOperationException("not started");
@@ -107,7 +109,7 @@ public class SingleNode : IAsyncLifetime
         if (backup is not null)
         {
             await new OfflineWork(cluster, cluster.Nodes[0], NullLoggerFactory.Instance)
-                .RestoreAsync(backup, CancellationToken.None);
+                .RestoreAsync(backup, RestoreWarnings.Add, CancellationToken.None);
         }
 
         await StartAsync(cluster);
