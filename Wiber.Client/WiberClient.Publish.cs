@@ -32,8 +32,8 @@ public sealed partial class WiberClient
     /// publish all of <see cref="WiberApiException.Unacknowledged"/> in one call.
     /// </exception>
     /// <exception cref="ArgumentException">
-    /// A payload does not match its content type, a field is not valid Unicode, or the messages were first sent in different
-    /// requests.
+    /// A payload does not match its content type, a field is not valid Unicode, the messages were first sent in different
+    /// requests, or one of several messages has an <see cref="OutgoingMessage.ExpectedOffset"/>.
     /// </exception>
     public Task<IReadOnlyList<PublishAnswer>> PublishAsync(
         string topic,
@@ -58,13 +58,14 @@ public sealed partial class WiberClient
         bool isEncoded = _options.Kafka is null
             && Environment.TickCount64 >= Volatile.Read(ref _jsonOnlyUntil)
             && EncodedBody.TryEncode(topic, messages, batch);
+        long? expectedOffset = isEncoded ? null : FindExpectedOffset(messages);
         PublishBody body = isEncoded ? new PublishBody(batch.Frame(), BatchFrame.MediaType)
             : _options.Kafka is not null ? EncodedBody.Of(topic, messages)
             : PublishBody.Of(messages);
         IReadOnlyList<PublishAnswer> answers = await SendNumberedAsync(
             messages,
             partition,
-            identity => ToMessages(topic, acks, identity, body) with { Fallback = isEncoded ? UseJson : null },
+            identity => ToMessages(topic, acks, identity, body, expectedOffset) with { Fallback = isEncoded ? UseJson : null },
             answer => ReadAnswers(answer.Answer, topic, messages, isEncoded ? body : null),
             cancellationToken).ConfigureAwait(false);
         ReturnBatchWriter(batch);
@@ -78,10 +79,10 @@ public sealed partial class WiberClient
         }
     }
 
-    private ApiRequest ToMessages(string topic, Acks? acks, PublishIdentity identity, PublishBody body) => new()
+    private ApiRequest ToMessages(string topic, Acks? acks, PublishIdentity identity, PublishBody body, long? expectedOffset = null) => new()
     {
         Method = HttpMethod.Post,
-        PathAndQuery = $"{TopicPath(topic)}/messages{Query(acks, identity.Partition)}",
+        PathAndQuery = $"{TopicPath(topic)}/messages{Query(acks, identity.Partition, expectedOffset)}",
         Body = body.Bytes,
         ContentType = body.ContentType,
         Identity = identity,
@@ -226,7 +227,13 @@ public sealed partial class WiberClient
         }
     }
 
-    private static string Query(Acks? acks, int? partition)
+    private static long? FindExpectedOffset(IReadOnlyList<OutgoingMessage> messages) =>
+        messages.Count == 1 || messages.All(message => message.ExpectedOffset is null)
+            ? messages[0].ExpectedOffset
+            : throw new ArgumentException(
+                "a message with an expected offset cannot share a request with other messages; publish it alone", nameof(messages));
+
+    private static string Query(Acks? acks, int? partition, long? expectedOffset = null)
     {
         string acksPart = acks switch
         {
@@ -237,7 +244,8 @@ public sealed partial class WiberClient
             _ => throw new ArgumentOutOfRangeException(nameof(acks), acks, null),
         };
         string partitionPart = partition is null ? "" : string.Create(CultureInfo.InvariantCulture, $"partition={partition}");
-        string query = string.Join('&', new[] { acksPart, partitionPart }.Where(part => part.Length > 0));
+        string conditionPart = expectedOffset is null ? "" : string.Create(CultureInfo.InvariantCulture, $"expectedOffset={expectedOffset}");
+        string query = string.Join('&', new[] { acksPart, partitionPart, conditionPart }.Where(part => part.Length > 0));
         return query.Length == 0 ? "" : "?" + query;
     }
 

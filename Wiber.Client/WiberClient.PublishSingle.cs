@@ -61,7 +61,7 @@ public sealed partial class WiberClient
             return await SendNumberedAsync(
                 corrected,
                 partition,
-                identity => ToMessages(topic, acks, identity, body),
+                identity => ToMessages(topic, acks, identity, body, message.ExpectedOffset),
                 ReadSingle,
                 cancellationToken).ConfigureAwait(false);
         }
@@ -98,6 +98,7 @@ public sealed partial class WiberClient
         Uri node = _directory.Preferred;
         PublishWindow window = _window;
         if (message.FirstTry is not null
+            || message.ExpectedOffset is not null
             || acks is < Acks.Quorum or > Acks.None
             || cancellationToken.IsCancellationRequested
             || (_options.CorrectTimestamps && IsToCorrect(message))

@@ -70,6 +70,13 @@ public sealed partial class WiberClient
         TimestampOrder? order = null,
         CancellationToken cancellationToken = default)
     {
+        // An older bridge would ignore the parameter.
+        if (filter is { Current: true } && _options.Kafka is not null)
+        {
+            throw new WiberApiException(
+                WiberErrorCodes.NeedsWiber, null, "reading only current values requires a Wiber cluster; Kafka does not support it");
+        }
+
         (FetchStart start, int limit, int? bytesMax, TimeSpan waiting) = page;
         Dictionary<string, string> accept = bytesMax is null
             ? EncodedMessages

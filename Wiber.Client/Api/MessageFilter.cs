@@ -36,6 +36,12 @@ public sealed record MessageFilter
     /// <summary>Gets the exclusive upper bound of the message timestamp.</summary>
     public DateTimeOffset? Until { get; init; }
 
+    /// <summary>
+    /// Gets a value indicating whether to read only current values: the latest message of each key, unless it is a tombstone. The
+    /// topic must be compacted. With a key, the read is an index lookup.
+    /// </summary>
+    public bool Current { get; init; }
+
     /// <summary>As the end of a query, with <c>&amp;</c> in front of every part.</summary>
     internal string ToQuery() => string.Concat(
         Part("sender", Sender),
@@ -45,6 +51,7 @@ public sealed record MessageFilter
         Part("id", Id),
         string.Concat(Headers?.Select(each => Part("header", $"{each.Key}:{each.Value}")) ?? []),
         Part("text", Text),
+        Part("current", Current ? "true" : null),
         Part("until", Until is { } until ? TimestampConverter.ToText(until) : null));
 
     private static string Part(string name, string? value) => value is null ? "" : $"&{name}={Uri.EscapeDataString(value)}";

@@ -1,5 +1,7 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using System.Text.Unicode;
 using Wiber.Client.Messages;
 using Wiber.Client.Text;
@@ -9,6 +11,9 @@ namespace Wiber.Client.Api;
 /// <summary>Represents a message to publish.</summary>
 public sealed record OutgoingMessage
 {
+    /// <summary>The <see cref="ExpectedOffset"/> of a key that has no value, because it was never published or was deleted.</summary>
+    public const long NoValue = -1;
+
     private readonly ReadOnlyMemory<byte>? _keyBytes;
 
     /// <summary>
@@ -75,6 +80,16 @@ public sealed record OutgoingMessage
     public DateTimeOffset? DeliverAt { get; init; }
 
     /// <summary>
+    /// Gets the current offset that the key must have, or <see cref="NoValue"/>. Otherwise, the publish fails with
+    /// <see cref="WiberErrorCodes.ConditionFailed"/>. The topic must be compacted, and the message must be published alone and
+    /// without a delay. The default, null, publishes unconditionally.
+    /// </summary>
+    /// <remarks>Assigning a nullable value causes a warning, so that <c>current?.Offset</c> cannot drop the condition unnoticed.</remarks>
+    [DisallowNull]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public long? ExpectedOffset { get; init; }
+
+    /// <summary>
     /// Gets the identity of an earlier publish with an unknown outcome, which lets nodes deduplicate the resend, or null for a
     /// new message. The messages in <see cref="WiberApiException.Unacknowledged"/> carry it. It can be persisted and resent by
     /// another process.
@@ -133,15 +148,15 @@ public sealed record OutgoingMessage
 
     /// <summary>Returns the content to add to an encoded batch. It refers to this message's memory.</summary>
     /// <exception cref="ArgumentException">
-    /// The message has conflicting properties, such as <see cref="Key"/> and <see cref="KeyBytes"/>, or is delayed.
+    /// The message has conflicting properties, such as <see cref="Key"/> and <see cref="KeyBytes"/>, or is delayed or conditional.
     /// </exception>
     public MessageContent ToContent()
     {
         RequireOneOfEach();
-        if (IsDelayed)
+        if (IsDelayed || ExpectedOffset is not null)
         {
             throw new ArgumentException(
-                "a delayed message cannot be added to a binary message batch; publish it with PublishAsync");
+                $"a {(IsDelayed ? "delayed" : "conditional")} message cannot be added to a binary message batch; publish it with PublishAsync");
         }
 
         return new MessageContent

@@ -60,7 +60,7 @@ public sealed class WiberApiException : Exception
     /// <param name="isResend">Whether it was sent before, and what became of that is not known.</param>
     internal void NotePublish(IReadOnlyList<OutgoingMessage> messages, PublishIdentity identity, bool isResend)
     {
-        MayBeStored |= isResend;
+        MayBeStored |= isResend && Code != WiberErrorCodes.ConditionFailed;
         if (MayBeStored)
         {
             Unacknowledged = [.. messages.Select(message => message with { FirstTry = identity })];
@@ -140,6 +140,9 @@ public static class WiberErrorCodes
     /// topic's partitions have changed.
     /// </summary>
     public const string SequenceTooOld = "sequence_too_old";
+
+    /// <summary>The key does not have the <see cref="OutgoingMessage.ExpectedOffset"/>. No attempt has stored the message.</summary>
+    public const string ConditionFailed = "condition_failed";
 
     /// <summary>The node is overloaded.</summary>
     public const string Overloaded = "overloaded";

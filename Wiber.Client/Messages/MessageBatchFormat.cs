@@ -8,6 +8,7 @@ namespace Wiber.Client.Messages;
 /// 28 topic, ASCII
 ///    with flag 1, u16 partitions of the topic
 ///    with flag 4, i32 number from which on all before those of the batch are settled
+///    with flag 8, i64 expected offset; see BatchCondition
 ///    the messages
 /// </code>
 /// Flag 1 says that the leader chose the partition, out of as many as it then knew the topic to have. Version 2 has flag 2: the
@@ -33,6 +34,7 @@ internal static class MessageBatchFormat
     public const byte ChosenByLeader = 1;
     public const byte NumberedByRecord = 2;
     public const byte SkipsSettled = 4;
+    public const byte Conditional = 8;
     public const int PartitionCountBytes = sizeof(ushort);
 
     /// <summary>Bytes between the topic and the messages.</summary>
@@ -40,6 +42,8 @@ internal static class MessageBatchFormat
     {
         ChosenByLeader => PartitionCountBytes,
         NumberedByRecord | SkipsSettled => sizeof(int),
+        Conditional => sizeof(long),
+        Conditional | ChosenByLeader => PartitionCountBytes + sizeof(long),
         _ => 0,
     };
 

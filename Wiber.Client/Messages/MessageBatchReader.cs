@@ -78,6 +78,9 @@ public ref struct MessageBatchReader
     /// </summary>
     public Range CurrentRange { get; private set; }
 
+    /// <summary>See <see cref="BatchCondition"/>.</summary>
+    internal readonly long? ExpectedOffset => BatchCondition.Find(_body);
+
     internal readonly ReadOnlySpan<byte> CurrentBytes => _body[CurrentRange];
 
     /// <summary>
@@ -153,10 +156,10 @@ public ref struct MessageBatchReader
         }
 
         byte flags = body[MessageBatchFormat.FlagsOffset];
-        bool isChosenByLeader = flags == MessageBatchFormat.ChosenByLeader;
+        bool isChosenByLeader = (flags & ~MessageBatchFormat.Conditional) == MessageBatchFormat.ChosenByLeader;
         bool isNumbered = (flags & ~MessageBatchFormat.SkipsSettled) == MessageBatchFormat.NumberedByRecord
             && body[0] == MessageBatchFormat.SecondVersion;
-        if (!isChosenByLeader && !isNumbered && flags != 0)
+        if (!isChosenByLeader && !isNumbered && flags is not (0 or MessageBatchFormat.Conditional))
         {
             return MessageBatchError.UnsupportedFlags;
         }

@@ -28,6 +28,13 @@ public static class MessageBatchValidator
             return false;
         }
 
+        // Only a leader adds a condition.
+        if (batch.ExpectedOffset is not null)
+        {
+            problem = new MessageBatchProblem(MessageBatchError.UnsupportedFlags, MessageBatchProblem.WholeBatch);
+            return false;
+        }
+
         while (batch.MoveNext())
         {
             payloadBytesMax = Math.Max(payloadBytesMax, batch.Current.Payload.Length);

@@ -37,11 +37,11 @@ internal static class EncodedBody
     }
 
     /// <summary>
-    /// Adds a message to a batch. Returns false if it needs JSON: it is delayed, its time would be rounded differently, or it is
-    /// invalid, which nodes explain.
+    /// Adds a message to a batch. Returns false if it needs JSON: it is delayed or conditional, its time would be rounded
+    /// differently, or it is invalid, which nodes explain.
     /// </summary>
     public static bool TryAdd(MessageBatchWriter batch, OutgoingMessage message) =>
-        message is { Clock: null, IsDelayed: false }
+        message is { Clock: null, IsDelayed: false, ExpectedOffset: null }
         && message.FindContradiction() is null
         && !(message.Timestamp < DateTimeOffset.UnixEpoch)
         && TryReadPayload(message, out OutgoingMessage stored)
@@ -64,10 +64,11 @@ internal static class EncodedBody
         batch.Begin(topic);
         for (int i = 0; i < messages.Count; i++)
         {
-            if (messages[i].IsDelayed)
+            if (messages[i].IsDelayed || messages[i].ExpectedOffset is not null)
             {
+                string feature = messages[i].IsDelayed ? "delayed delivery" : "conditional publishing";
                 throw new WiberApiException(
-                    WiberErrorCodes.NeedsWiber, null, "delayed delivery requires a Wiber cluster; Kafka does not support it");
+                    WiberErrorCodes.NeedsWiber, null, $"{feature} requires a Wiber cluster; Kafka does not support it");
             }
 
             if (!TryReadPayload(messages[i], out OutgoingMessage message))

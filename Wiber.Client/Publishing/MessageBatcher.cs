@@ -201,6 +201,7 @@ public sealed class MessageBatcher<TState> : IAsyncDisposable
 
         bool Joins(Item next) => next.Flushed is null
             && next.Messages[0].FirstTry == request[0].Messages[0].FirstTry
+            && (next.Messages[0].ExpectedOffset ?? request[0].Messages[0].ExpectedOffset) is null
             && (TryJoin is null || TryJoin(request[0].State, next.State));
     }
 

@@ -15,7 +15,10 @@ public sealed partial class TopicReader(IMessageSource source, Action<string> re
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan CatchUpPatience = TimeSpan.FromSeconds(10);
 
-    /// <summary>Reads up to the end that the topic has when the call starts.</summary>
+    /// <summary>
+    /// Reads up to the end that the topic has when the call starts. A read of <see cref="MessageFilter.Current"/> values continues
+    /// until it has caught up, because a key that is overwritten meanwhile moves past that end.
+    /// </summary>
     /// <exception cref="WiberApiException">The topic does not exist, or no node responded in time.</exception>
     /// <exception cref="TimeoutException">The responding node is lagging and does not catch up.</exception>
     public async IAsyncEnumerable<Message> ReadAsync(
@@ -25,6 +28,7 @@ public sealed partial class TopicReader(IMessageSource source, Action<string> re
         TopicPosition end = latest.GetPosition();
         var position = new TopicPosition();
         FetchStart next = start;
+        bool catchesUp = source is ClusterSource { ReadsCurrentValues: true };
         await using PageReader pages = OpenPages(cancellationToken);
         long lastProgress = Environment.TickCount64;
         while (true)
@@ -40,7 +44,7 @@ public sealed partial class TopicReader(IMessageSource source, Action<string> re
             foreach (Message message in answer.Messages)
             {
                 // Another node may answer than before; none may lead back, and what came after the end is not asked for.
-                if (!position.HasPassed(message) && end.HasPassed(message))
+                if (!position.HasPassed(message) && (catchesUp || end.HasPassed(message)))
                 {
                     position.Pass(message);
                     yield return message;
@@ -49,7 +53,7 @@ public sealed partial class TopicReader(IMessageSource source, Action<string> re
 
             bool isBehind = answer is { Messages.Count: 0, Complete: not false };
             position.MoveTo(answered);
-            if (position.HasReached(end))
+            if (position.HasReached(end) && !(catchesUp && answer.Complete is false))
             {
                 yield break;
             }
@@ -225,6 +229,8 @@ public sealed class ClusterSource(
     TimestampOrder? order = null)
     : IMessageSource
 {
+    internal bool ReadsCurrentValues => filter is { Current: true };
+
     internal TimeSpan PageDuration => client.TransferDuration;
 
     public Task<FetchAnswer> FetchAsync(FetchStart start, int limit, CancellationToken cancellationToken) =>

@@ -256,9 +256,11 @@ internal sealed class FailoverSender(
     /// <summary>
     /// A rejection does not settle an earlier attempt without a response, unless the request was invalid then too. For a POST even
     /// that is unknown: the topic's size limit may have been lowered since, and the JSON fallback is larger than the binary body.
+    /// A failed condition does settle it, because all attempts with one sequence number have the same outcome.
     /// </summary>
     private static WiberApiException Refused(ApiRequest request, WiberApiException error, bool mayBeDone) =>
         request.IsWrite && mayBeDone && (request.Method == HttpMethod.Post || !error.IsOfRequestItself)
+        && error.Code != WiberErrorCodes.ConditionFailed
             ? new WiberApiException(
                 WiberErrorCodes.OutcomeUnknown,
                 error.Status,

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Numerics;
 using System.Text;
 using Wiber.Client;
 using Wiber.Client.Messages;
@@ -62,6 +63,11 @@ internal sealed partial class BatchApplier(AppliedState state)
             return Refuse(step, ApplyStatus.MissingKey, batch.Count);
         }
 
+        if (batch.ExpectedOffset is not null && !partition.HasKeyIndex)
+        {
+            return Refuse(step, ApplyStatus.NotCompacted, batch.Count);
+        }
+
         return batch.ProducerId == 0 ? Store(step, batch, summary) : ApplySequence(step, batch, summary);
     }
 
@@ -91,8 +97,9 @@ internal sealed partial class BatchApplier(AppliedState state)
 
             default:
                 ApplyOutcome outcome = Store(step, batch, summary);
+                int count = outcome.IsStored ? batch.Count : ProducedBatch.Conflict;
                 var produced = new ProducedBatch(
-                    batch.Sequence, step.Entry.Index, outcome.BaseOffset, batch.Count, outcome.StoredCount, summary.Fingerprint);
+                    batch.Sequence, step.Entry.Index, outcome.BaseOffset, count, outcome.StoredCount, summary.Fingerprint);
                 producer.Window.Add(produced);
                 state.Changes.Add(producer, produced);
                 return outcome;
@@ -131,6 +138,12 @@ internal sealed partial class BatchApplier(AppliedState state)
     private ApplyOutcome Store(ApplyStep step, MessageBatchReader batch, BatchSummary summary)
     {
         PartitionState partition = step.Partition;
+        if (batch.ExpectedOffset is { } expected && IsConflict(partition, batch, expected))
+        {
+            partition.NoteConflict();
+            return Refuse(step, ApplyStatus.ConditionFailed, batch.Count);
+        }
+
         long baseOffset = partition.EndOffset;
         int storedCount = batch.Count;
         MessageOutcome[]? messages = summary.HasIds ? FindDuplicates(partition, batch, baseOffset, out storedCount) : null;
@@ -156,6 +169,15 @@ internal sealed partial class BatchApplier(AppliedState state)
         }
 
         return ApplyOutcome.Stored(step.Entry, partition, batch.Count, baseOffset, storedCount, messages);
+    }
+
+    /// <summary>A known id takes precedence, because a retry would otherwise conflict with its own first attempt.</summary>
+    private bool IsConflict(PartitionState partition, MessageBatchReader batch, long expectedOffset)
+    {
+        batch.MoveNext();
+        MessageView message = batch.Current;
+        return !state.Keys.Matches(partition, message.Key, expectedOffset)
+            && (message.Id.IsEmpty || !TryFindId(partition.Topic, message.Id, out _));
     }
 
     /// <summary>Gives out offsets message by message; returns nothing if no message is a duplicate.</summary>
@@ -225,6 +247,11 @@ internal sealed partial class BatchApplier(AppliedState state)
     private ApplyOutcome AnswerRetry(ApplyStep step, MessageBatchReader batch, BatchSummary summary, ProducedBatch original)
     {
         int count = batch.Count;
+        if (original.Count == ProducedBatch.Conflict && original.Fingerprint == summary.Fingerprint)
+        {
+            return Refuse(step, ApplyStatus.ConditionFailed, count);
+        }
+
         if (original.Count != count || original.Fingerprint != summary.Fingerprint)
         {
             return Refuse(step, ApplyStatus.SequenceReused, count);
@@ -303,7 +330,7 @@ internal readonly record struct BatchSummary(MessageFields Fields, int PayloadBy
         MessageFields common = MessageFields.Key;
         int payloadBytesMax = 0;
         long timestampUsMax = 0;
-        uint fingerprint = uint.MaxValue;
+        uint fingerprint = batch.ExpectedOffset is { } expected ? BitOperations.Crc32C(0, unchecked((ulong)expected)) : uint.MaxValue;
         while (batch.MoveNext())
         {
             MessageView message = batch.Current;

@@ -15,11 +15,48 @@ internal sealed partial class MessageBroker
     public IReadOnlyList<CompactPartitions> PlanCompaction(Func<long, long> findExpired, LogIndex sealedThrough) =>
         CompactPartitions.Plan(_state.Topics, findExpired, sealedThrough);
 
-    /// <summary>Reads the latest message of a key through the key index. Returns null if the read must scan instead.</summary>
-    private TopicReadResult? TryReadLatest(TopicRead read, IReadOnlyList<PartitionState> partitions, LogPlace before)
+    private TopicReadResult ReadCurrent(TopicRead read, IReadOnlyList<PartitionState> partitions, TopicCursor from) =>
+        TryReadValue(read, partitions, message => message.Offset >= from[message.Partition])
+        ?? ScanCurrent(partitions, snapshot => ReadForward(read with { Snapshot = snapshot }, partitions, from));
+
+    private TopicReadResult ReadCurrent(TopicRead read, IReadOnlyList<PartitionState> partitions, LogPlace before) =>
+        TryReadValue(read, partitions, message => message.Place < before)
+        ?? ScanCurrent(partitions, snapshot => ReadBackward(read with { Snapshot = snapshot }, partitions, before));
+
+    private TopicReadResult ScanCurrent(IReadOnlyList<PartitionState> partitions, Func<CurrentValues, TopicReadResult> scan)
     {
-        if (read.MessagesMax != 1 || before != LogPlace.End || !read.Filter.IsKeyOnly
-            || !partitions.All(each => each.HasKeyIndex))
+        CurrentValues snapshot;
+        lock (_applyGate)
+        {
+            snapshot = new CurrentValues(partitions);
+        }
+
+        using (snapshot)
+        {
+            return snapshot.Limit(scan(snapshot));
+        }
+    }
+
+    /// <summary>Like <see cref="TryReadLatest"/>, but omits a tombstone, and applies the rest of the filter.</summary>
+    private TopicReadResult? TryReadValue(TopicRead read, IReadOnlyList<PartitionState> partitions, Func<StoredMessage, bool> isInRange)
+    {
+        if (TryReadLatest(read, partitions) is not { } result)
+        {
+            return null;
+        }
+
+        bool isMatch = result.Messages is [var latest]
+            && isInRange(latest)
+            && !latest.Open().IsPayloadNull
+            && read.Filter.MatchesTime(latest.Entry.Header.TimestampUs)
+            && read.Filter.Matches(latest.Open(), latest.Entry.Index, latest.Position);
+        return result with { Messages = isMatch ? result.Messages : [], Before = null, IsComplete = true };
+    }
+
+    /// <summary>Reads the latest message of a key through the key index. Returns null if the read must scan instead.</summary>
+    private TopicReadResult? TryReadLatest(TopicRead read, IReadOnlyList<PartitionState> partitions)
+    {
+        if (read.Filter.Key is null || !partitions.All(each => each.HasKeyIndex))
         {
             return null;
         }
@@ -48,7 +85,7 @@ internal sealed partial class MessageBroker
 
             // Compaction or retention may have removed the message since the lookup.
             var from = TopicCursor.At(partition.Partition, offset.Value);
-            if (_reader.Read(read with { Filter = MessageFilter.None }, [partition], from).Messages is not [var message]
+            if (_reader.Read(read with { Filter = MessageFilter.None, MessagesMax = 1 }, [partition], from).Messages is not [var message]
                 || message.Offset != offset)
             {
                 return null;

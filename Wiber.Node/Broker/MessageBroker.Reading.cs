@@ -104,9 +104,7 @@ internal sealed partial class MessageBroker
             return TopicReadResult.NotFound(status);
         }
 
-        TopicReadResult result = read.Filter.Id is { } id
-            ? _reader.ReadLastId(read, partitions, before, () => FindId(partitions[0].Topic, id))
-            : TryReadLatest(read, partitions, before) ?? _reader.ReadLast(read, partitions, before);
+        TopicReadResult result = read.Filter.Current ? ReadCurrent(read, partitions, before) : ReadBackward(read, partitions, before);
         return OfTopic(ReadCounters.Note(result), partitions[0].Topic);
     }
 
@@ -204,11 +202,20 @@ internal sealed partial class MessageBroker
             return TopicReadResult.NotFound(status);
         }
 
-        TopicReadResult result = read.Filter.Id is { } id
-            ? _reader.ReadId(read, partitions, from, () => FindId(partitions[0].Topic, id))
-            : _reader.Read(read, partitions, from);
+        TopicReadResult result = read.Filter.Current ? ReadCurrent(read, partitions, from) : ReadForward(read, partitions, from);
         return OfTopic(result, partitions[0].Topic);
     }
+
+    private TopicReadResult ReadForward(TopicRead read, IReadOnlyList<PartitionState> partitions, TopicCursor from) =>
+        read.Filter.Id is { } id
+            ? _reader.ReadId(read, partitions, from, () => FindId(partitions[0].Topic, id))
+            : _reader.Read(read, partitions, from);
+
+    private TopicReadResult ReadBackward(TopicRead read, IReadOnlyList<PartitionState> partitions, LogPlace before) =>
+        read.Filter.Id is { } id ? _reader.ReadLastId(read, partitions, before, () => FindId(partitions[0].Topic, id))
+        : read is { MessagesMax: 1, Filter.IsKeyOnly: true } && before == LogPlace.End && TryReadLatest(read, partitions) is { } latest
+            ? latest
+        : _reader.ReadLast(read, partitions, before);
 
     private ulong LastIndexOf(string topic) =>
         _state.Topics.Find(topic)?.Partitions.Max(partition => partition.Bounds.LastIndex.Value) ?? 0;

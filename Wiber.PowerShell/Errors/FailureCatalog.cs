@@ -57,6 +57,8 @@ internal static class FailureCatalog
             "The operation may or may not have been applied. Check before you repeat it. Messages with an -Id are deduplicated, so they "
             + "are safe to resend.",
             EndsPipeline: true),
+        [WiberErrorCodes.ConditionFailed] = new(
+            "ConditionFailed", ErrorCategory.InvalidOperation, "Get-WiberMessage -Key KEY -Current returns the value and its offset."),
         [WiberErrorCodes.SequenceTooOld] = new(
             "SequenceTooOld",
             ErrorCategory.InvalidOperation,

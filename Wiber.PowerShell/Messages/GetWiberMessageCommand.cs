@@ -49,7 +49,7 @@ public sealed class GetWiberMessageCommand : MessageReadCommand
     private static readonly string[] Search =
     [
         nameof(Last), nameof(From), nameof(Since), nameof(Until), nameof(Sender), nameof(Recipient), nameof(Key), nameof(Id),
-        nameof(Headers), nameof(Text),
+        nameof(Headers), nameof(Text), nameof(Current),
     ];
 
     internal override void Begin()
@@ -179,6 +179,10 @@ public abstract class MessageReadCommand : ClusterCommand
     [ValidateNotNullOrEmpty]
     public string? Text { get; set; }
 
+    /// <summary>Gets only current values: the latest message of each key, unless it is a tombstone. Requires a compacted topic.</summary>
+    [Parameter]
+    public SwitchParameter Current { get; set; }
+
     /// <summary>
     /// Specifies the read consistency. Local reads the state of the responding node, which is the leader if there is one. Leader reads the
     /// state of the leader. Linearizable includes everything acknowledged before the read, on any node. Applies only to a one-time read,
@@ -225,6 +229,7 @@ public abstract class MessageReadCommand : ClusterCommand
             Id = Id,
             Headers = MessageTemplate.ReadHeaders(Headers),
             Text = Text,
+            Current = Current,
             Until = (DateTimeOffset?)Until,
         };
         return new TopicReader(new ClusterSource(connection.Client, Topic, Partition, filter, Consistency, order), Warn);

@@ -52,8 +52,8 @@ internal sealed class MessageArguments
             var script = (ScriptBlock)_given[parameter]!;
             values[parameter] = Run(parameter, script, input);
 
-            // A missing payload is an error, which is reported later.
-            if (values[parameter] is null && parameter != MessageTemplate.PayloadParameter)
+            // A missing payload or expected offset is an error, which is reported later.
+            if (values[parameter] is null && parameter is not (MessageTemplate.PayloadParameter or ConditionArgument.Parameter))
             {
                 warnOnce(
                     $"-{parameter}",

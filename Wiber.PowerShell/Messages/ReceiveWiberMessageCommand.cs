@@ -371,6 +371,7 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
             nameof(Id),
             nameof(Headers),
             nameof(Text),
+            nameof(Current),
         ];
         if (narrowing.FirstOrDefault(MyInvocation.BoundParameters.ContainsKey) is { } name)
         {

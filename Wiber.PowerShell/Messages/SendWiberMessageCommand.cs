@@ -85,6 +85,7 @@ public sealed class SendWiberMessageCommand : ClusterCommand
         nameof(ContentType),
         nameof(Delay),
         nameof(At),
+        nameof(ExpectedOffset),
         nameof(Partition),
         nameof(Config),
     ];
@@ -185,6 +186,14 @@ public sealed class SendWiberMessageCommand : ClusterCommand
     [Parameter]
     [ArgumentCompleter(typeof(NoCompleter))]
     public object? At { get; set; }
+
+    /// <summary>
+    /// Stores the message only if this is the current offset of its key, or, for -1, if the key has no value. Otherwise, the error
+    /// ConditionFailed occurs. Specify a number, or a script block such as { $_.Offset }. Requires a compacted topic.
+    /// </summary>
+    [Parameter]
+    [ArgumentCompleter(typeof(NoCompleter))]
+    public object? ExpectedOffset { get; set; }
 
     /// <summary>Serializes every value as JSON, including strings and numbers. Objects are sent with their properties.</summary>
     [Parameter]
@@ -308,7 +317,7 @@ public sealed class SendWiberMessageCommand : ClusterCommand
         return !IsWanted() ? default : OrRefuse(() =>
         {
             RequireNews();
-            return (_template!.Make(Subject, given), FindLane(ReadPartition(given)));
+            return (ConditionArgument.AddTo(_template!.Make(Subject, given), given), FindLane(ReadPartition(given)));
         });
     }
 

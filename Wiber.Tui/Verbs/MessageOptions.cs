@@ -128,6 +128,11 @@ internal sealed class FilterOptions
 
     private readonly Option<DateTimeOffset?> _until = Time("--until", "Only messages before this time.");
 
+    private readonly Option<bool> _current = new("--current")
+    {
+        Description = "Only current values: the latest message of each key, unless it is a tombstone. Requires a compacted topic.",
+    };
+
     public FilterOptions()
     {
         Func<ArgumentResult, long> parse = NumberRule.Whole("--partition", 0);
@@ -139,7 +144,7 @@ internal sealed class FilterOptions
         };
     }
 
-    public IEnumerable<Option> All => [_partition, _sender, _recipient, _key, _keyBytes, _id, _headers, _text, _until];
+    public IEnumerable<Option> All => [_partition, _sender, _recipient, _key, _keyBytes, _id, _headers, _text, _until, _current];
 
     public void AddTo(Command verb)
     {
@@ -169,6 +174,7 @@ internal sealed class FilterOptions
         Headers = arguments.GetValue(_headers),
         Text = arguments.GetValue(_text),
         Until = arguments.GetValue(_until),
+        Current = arguments.GetValue(_current),
     };
 
     /// <summary>An option that is a time: RFC 3339, or how long ago, such as 90s or 2h.</summary>

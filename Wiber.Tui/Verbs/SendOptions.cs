@@ -78,6 +78,14 @@ internal sealed class SendOptions
         },
     };
 
+    public Option<long?> ExpectedOffset { get; } = new("--expected-offset")
+    {
+        Description = "Store the message only if this is the current offset of its key, or, for -1, if the key has no value. Otherwise, "
+            + "fail with condition_failed. Requires a compacted topic.",
+        HelpName = "N",
+        CustomParser = NumberRule.Whole("--expected-offset", OutgoingMessage.NoValue, long.MaxValue),
+    };
+
     public Option<bool> Ndjson { get; } = new("--ndjson")
     {
         Description = "Read standard input as one JSON message per line, or as a JSON array of messages. Each has a payload, and "
@@ -96,7 +104,7 @@ internal sealed class SendOptions
         verb.Arguments.Add(Topic);
         verb.Arguments.Add(Text);
         Option[] options =
-            [File, Null, Ndjson, Id, Key, KeyBytes, Sender, Recipient, ContentType, Headers, Delay, At, Partition, Acks];
+            [File, Null, Ndjson, Id, Key, KeyBytes, Sender, Recipient, ContentType, Headers, Delay, At, ExpectedOffset, Partition, Acks];
         foreach (Option option in options)
         {
             verb.Options.Add(option);
@@ -125,6 +133,11 @@ internal sealed class SendOptions
             if (!hasText && !hasFile && !isNull && result.GetResult(Id) is not null)
             {
                 result.AddError("--id identifies a single message; it requires TEXT, --file or --null");
+            }
+
+            if (!hasText && !hasFile && !isNull && result.GetResult(ExpectedOffset) is not null)
+            {
+                result.AddError("--expected-offset applies to a single message; it requires TEXT, --file or --null");
             }
 
             if (result.GetResult(Key) is not null && result.GetResult(KeyBytes) is not null)

@@ -47,6 +47,11 @@ internal static class SendVerb
     private static async Task<int> RunAsync(CommandContext context, SendOptions options)
     {
         OutgoingMessage template = options.Template(context.Arguments);
+        if (context.Arguments.GetValue(options.ExpectedOffset) is { } expectedOffset)
+        {
+            template = template with { ExpectedOffset = expectedOffset };
+        }
+
         string topic = context.Arguments.GetRequiredValue(options.Topic);
         var import = new MessageImport(topic)
         {

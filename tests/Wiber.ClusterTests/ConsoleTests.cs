@@ -62,6 +62,14 @@ public sealed class ConsoleTests : IAsyncLifetime
         string[] answers = Lines(await SucceedAsync("one\ntwo\nthree\n", "send", "chat", "--json"));
         Assert.Equal(["1", "2", "3"], answers.Select(line => Field(line, "offset")));
 
+        string[] create = ["send", "state", "old", "--key", "k", "--expected-offset", "-1"];
+        await SucceedAsync(null, "topics", "create", "state", "--compact");
+        await SucceedAsync(null, create);
+        await SucceedAsync(null, "send", "state", "new", "--key", "k", "--expected-offset", "0");
+        Assert.Equal(1, (await RunAsync(null, create)).ExitCode);
+        string current = await SucceedAsync(null, "history", "state", "--current", "--consistency", "linearizable", "--json");
+        Assert.Equal(["new"], Lines(current).Select(line => Field(line, "payload")));
+
         await SucceedAsync(null, "kill", leader);
         Assert.Equal(
             ["hello", "one", "two", "three"],

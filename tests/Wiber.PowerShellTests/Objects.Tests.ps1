@@ -15,6 +15,23 @@ AfterAll {
     Stop-ScenarioCluster $cluster
 }
 
+Describe 'An expected offset' {
+    It 'rejects only the conflicting messages of a pipeline, and is never dropped' {
+        New-WiberTopic conditions -Compact | Out-Null
+        'a', 'a', 'b' | Send-WiberMessage conditions -Key { $_ } -ExpectedOffset -1 -ErrorAction SilentlyContinue -ErrorVariable conflicts
+        $conflicts.Count | Should -Be 1
+        $conflicts[0].FullyQualifiedErrorId | Should -BeLike 'ConditionFailed,*'
+
+        $old = Get-WiberMessage conditions -Key a -Current
+        foreach ($invalid in $null, '', $false, 0.4, { $null }) {
+            { 'x' | Send-WiberMessage conditions -Key a -ExpectedOffset $invalid -ErrorAction Stop } | Should -Throw '*ExpectedOffset*'
+        }
+        $old | Send-WiberMessage conditions -Payload { 'new' } -ExpectedOffset { $_.Offset }
+
+        (Get-WiberMessage conditions -Current).Payload | Should -Be 'b', 'new'
+    }
+}
+
 Describe 'A script block' {
     BeforeAll {
         $orders = 1..60 | ForEach-Object { [pscustomobject]@{ Customer = "c$($_ % 7)"; Number = $_; Region = if ($_ % 2) { 'eu' } else { 'us' } } }

@@ -200,6 +200,9 @@ internal static class ProblemCode
     /// <summary>409: this producer used the sequence for other messages.</summary>
     public const string SequenceReused = "sequence_reused";
 
+    /// <summary>409: the key of a conditional message does not have the expected offset.</summary>
+    public const string ConditionFailed = "condition_failed";
+
     /// <summary>400: the body does not describe a node.</summary>
     public const string InvalidNode = "invalid_node";
 

@@ -24,7 +24,7 @@ namespace Wiber.Node.Api.Publishing;
 /// <c>Wiber-Producer</c> and <c>Wiber-Sequence</c> (unsigned 64-bit numbers) name a request, so that a retry of it is stored
 /// once. A message with <c>delayMs</c> or <c>deliverAt</c> waits for its time (<see cref="PlannedDelivery"/>): its answer says
 /// until when, and where. Errors: 307 not_leader, 400 invalid_topic, invalid_message, invalid_argument, 404 unknown_topic,
-/// unknown_partition, 409 sequence_too_old, sequence_reused, too_many_topics, too_many_delayed, 413 too_large, 415
+/// unknown_partition, 409 condition_failed, sequence_too_old, sequence_reused, too_many_topics, too_many_delayed, 413 too_large, 415
 /// unsupported_content_type, 503 no_leader, overloaded, 504 outcome_unknown.
 /// </remarks>
 internal sealed class PublishEndpoint(
@@ -34,25 +34,30 @@ internal sealed class PublishEndpoint(
     {
         HttpRequest request = context.Request;
         string name = Query.Topic(context);
-        Query.AllowOnly(request, "acks", "partition");
+        Query.AllowOnly(request, "acks", "partition", "expectedOffset");
         ProposalAcks? asked = ReadAcks(request);
         int? partition = Query.Partition(request);
+        long? expectedOffset = Query.Number(request, "expectedOffset", OutgoingMessage.NoValue, long.MaxValue);
         (ulong, ulong)? identity = ReadIdentity(request);
         await leadership.RequireAsync(request);
         using RequestBody body = await RequestBody.ReadAsync(request, limits.RequestBytes, context.RequestAborted);
         bool isEncoded = RequestContentType.Is(request.ContentType, BatchFrame.MediaType);
         bool isLines = !isEncoded && RequestContentType.IsLines(request.ContentType);
-        TopicDescription topic = await publisher.FindTopicAsync(name, Caller.Of(request));
+        TopicDescription topic = expectedOffset is null
+            ? await publisher.FindTopicAsync(name, Caller.Of(request))
+            : await publisher.FindConditionalTopicAsync(name, context.RequestAborted);
         RoutedBatch batch = publisher.Begin(topic, partition, identity);
         AnswerShape shape = ReadMessages(body.Span, isEncoded, isLines, batch);
-        if (batch.Count == 0)
+        if (batch.Count == 0 && expectedOffset is null)
         {
             await PublishAnswer.WriteEmptyAsync(context.Response, shape);
             return;
         }
 
-        PublishResult result = await publisher.StoreAsync(
-            Caller.Of(request), topic, batch, asked ?? AcksText.ForProposal(topic.Config.Acks), isAnsweredAtOnce: batch.Count == 1);
+        PublishResult result = expectedOffset is { } expected
+            ? await publisher.StoreConditionalAsync(Caller.Of(request), topic, batch, expected)
+            : await publisher.StoreAsync(
+                Caller.Of(request), topic, batch, asked ?? AcksText.ForProposal(topic.Config.Acks), isAnsweredAtOnce: batch.Count == 1);
         if (result.Status == ProposalStatus.Accepted)
         {
             context.Response.StatusCode = StatusCodes.Status202Accepted;

@@ -83,6 +83,9 @@ internal static class PublishProblems
     public static Problem MissingKey(string topic) => Problem.InvalidMessage(
         $"topic \"{topic}\" is compacted, so every message must have a key; nothing was stored");
 
+    public static Problem NotCompacted(string topic) => Problem.InvalidMessage(
+        $"an expected offset requires a compacted topic, but topic \"{topic}\" is not compacted; nothing was stored");
+
     /// <summary>No message can be delayed for now.</summary>
     public static Problem TooManyDelayed(int max) => new(
         StatusCodes.Status409Conflict,
@@ -124,6 +127,8 @@ internal static class PublishProblems
             "a payload exceeds the topic's size limit, so nothing was stored; "
             + "send a smaller message, or raise the topic's messageBytesMax"),
         ApplyStatus.TooManyAborted => TooManyAborted(),
+        ApplyStatus.ConditionFailed => ConditionFailed(outcome),
+        ApplyStatus.NotCompacted => NotCompacted(outcome.Topic),
         ApplyStatus.MissingKey => MissingKey(outcome.Topic),
         ApplyStatus.PartitionsChanged => Problem.NotReady(
             $"the partition count of topic \"{outcome.Topic}\" just changed, so nothing was stored; retry the request"),
@@ -134,6 +139,17 @@ internal static class PublishProblems
         ApplyStatus.UnknownPartition => Problem.UnknownPartition(outcome.Topic, outcome.Partition),
         _ => throw new InvariantException($"internal error: unexpected result of a message entry: {outcome.Status}"),
     };
+
+    /// <summary>Omits the actual offset: the caller may lack the right to read, and a retry with it would overwrite an unread value.</summary>
+    private static Problem ConditionFailed(ApplyOutcome outcome)
+    {
+        long? expected = outcome.OpenBatch().ExpectedOffset;
+        string conflict = expected == OutgoingMessage.NoValue ? "the key already has a value" : $"the key's current offset is not {expected}";
+        return new Problem(
+            StatusCodes.Status409Conflict,
+            ProblemCode.ConditionFailed,
+            $"{conflict} in {outcome.Topic}/{outcome.Partition}, so nothing was stored; read the current value before you retry");
+    }
 
     private static Problem PartlyStored(ApplyOutcome rejected, Problem cause) => new(
         StatusCodes.Status504GatewayTimeout,

@@ -20,7 +20,7 @@ namespace Wiber.Node.Api.Publishing;
 /// Brings messages into the log, whatever protocol they came by. A topic that does not exist is made first, if the cluster's
 /// configuration has that.
 /// </summary>
-internal sealed class Publisher(
+internal sealed partial class Publisher(
     MessageBroker broker, LiveSettings settings, AdmissionControl admission, LogProposer proposer, ReadGate gate, DelayedDelivery delays)
 {
     private readonly Func<long> _clusterTimeUs = () => delays.Now.TimeUs;

@@ -36,6 +36,7 @@ internal sealed class FetchEndpoint(NodeContext node, ReadGate gate, OrderedRead
         ulong? history = node.Broker.HistoryId;
         await StartQuery.RequireAsync(
             context, node.Broker, gate, (query.Topic, query.Partition), query.Start, query.Order?.Cursor);
+        FilterQuery.RequireApplicable(node.Broker, query.Topic, query.Filter);
         if (query.Order is { } order)
         {
             await _orderedFetch.HandleAsync(context, query, order, history);

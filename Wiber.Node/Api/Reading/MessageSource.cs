@@ -55,6 +55,7 @@ internal sealed class MessageSource(MessageBroker broker, NodeLimits limits, Top
 
     public void RequirePartition()
     {
+        FilterQuery.RequireApplicable(broker, read.Topic, read.Filter);
         if (read.Partition >= (broker.FindTopic(read.Topic)?.Partitions.Count ?? BrokerLimits.PartitionsPerTopic))
         {
             throw new ProblemException(Problem.UnknownPartition(read.Topic, read.Partition.Value));

@@ -175,7 +175,7 @@ internal readonly record struct StartOffset(StartKind Kind, long Value = 0, Topi
 internal static class FilterQuery
 {
     /// <summary>Names of the parameters.</summary>
-    public static readonly string[] Names = ["sender", "recipient", "key", "keyBase64", "id", "header", "text", "until"];
+    public static readonly string[] Names = ["sender", "recipient", "key", "keyBase64", "id", "header", "text", "until", "current"];
 
     private const int HeadersMax = 16;
     private const int TextBytesMax = 1024;
@@ -191,12 +191,32 @@ internal static class FilterQuery
             Sender = Query.Utf8(request, "sender", MessageBatchLimits.SenderBytesMax),
             Recipient = Query.Utf8(request, "recipient", MessageBatchLimits.RecipientBytesMax),
             Key = ReadKey(request),
+            Current = ReadCurrent(request),
             Id = Query.Utf8(request, "id", MessageBatchLimits.IdBytesMax),
             Headers = headers,
             Text = text is null ? null : new TextPattern(text),
             FromUs = fromUs ?? long.MinValue,
             UntilUs = Query.Time(request, "until") ?? long.MaxValue,
         };
+    }
+
+    /// <exception cref="ProblemException">The filter selects current values, and the topic is not compacted.</exception>
+    public static void RequireApplicable(MessageBroker broker, string topic, MessageFilter filter)
+    {
+        if (filter.Current && broker.FindTopic(topic) is { Config.Compaction: null })
+        {
+            throw new ProblemException(Problem.InvalidArgument(
+                $"topic \"{topic}\" is not compacted, so it has no current values; read the last message of a key instead"));
+        }
+    }
+
+    private static bool ReadCurrent(HttpRequest request)
+    {
+        // An ordered read resumes by reading its buffered messages again, so its filter must not depend on time.
+        bool isCurrent = Query.Choice(request, "current", "false", "true") == "true";
+        return isCurrent && Query.Text(request, "order") == "timestamp"
+            ? throw new ProblemException(Problem.InvalidArgument("current values cannot be read in timestamp order; use log order"))
+            : isCurrent;
     }
 
     private static byte[]? ReadKey(HttpRequest request)

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
+using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Partitions;
@@ -86,6 +87,19 @@ internal sealed class KeyIndex(IBrokerStore store, Dictionary<KeyHash, KeyPlace>
         Find(KeyHash.Of(partition.Topic, partition.Partition, key)) is { } found && partition.IsLatest(found.Offset)
             ? found.Offset
             : null;
+
+    /// <summary>
+    /// Whether a key's latest message has an offset, or the key has no value if that offset is <see cref="OutgoingMessage.NoValue"/>.
+    /// Nothing matches while an open transaction has written that message.
+    /// </summary>
+    public bool Matches(PartitionState partition, ReadOnlySpan<byte> key, long expectedOffset)
+    {
+        KeyHash hash = KeyHash.Of(partition.Topic, partition.Partition, key);
+        bool expectsNoValue = expectedOffset == OutgoingMessage.NoValue;
+        return (partition.FindHeld(hash, out bool isUndecided) ?? Find(hash)) is { } latest && partition.IsLatest(latest.Offset)
+            ? !isUndecided && (latest.Offset == expectedOffset || (expectsNoValue && latest.IsTombstone))
+            : expectsNoValue;
+    }
 
     private KeyPlace? Find(KeyHash key) =>
         _current.TryGetValue(key, out KeyPlace place) || (_writing is not null && _writing.TryGetValue(key, out place))

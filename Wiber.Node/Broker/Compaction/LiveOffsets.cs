@@ -82,6 +82,13 @@ internal sealed class LiveOffsets
 
     public bool IsLatest(long offset) => (BlockAt(Seek(offset), offset).Latest & LiveBlock.BitOf(offset)) != 0;
 
+    /// <summary>Whether a message is the latest of its key, and not a tombstone.</summary>
+    public bool IsCurrent(long offset)
+    {
+        LiveBlock block = BlockAt(Seek(offset), offset);
+        return (block.Latest & ~block.Tombstones & LiveBlock.BitOf(offset)) != 0;
+    }
+
     /// <summary>The first visible offset at or after one; null if there is none.</summary>
     public long? FindNext(long offset)
     {

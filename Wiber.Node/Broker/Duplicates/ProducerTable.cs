@@ -180,11 +180,15 @@ internal readonly record struct ProducerKey(int Topic, int Partition, ulong Prod
 /// <param name="Sequence">The producer's number of the batch.</param>
 /// <param name="Index">The log entry that holds it.</param>
 /// <param name="BaseOffset">The offset of its first message that was stored.</param>
-/// <param name="Count">Messages in it.</param>
+/// <param name="Count">Messages in it, or <see cref="Conflict"/>.</param>
 /// <param name="StoredCount">Those of them that were stored.</param>
 /// <param name="Fingerprint">See <see cref="BatchSummary"/>.</param>
 internal readonly record struct ProducedBatch(
-    ulong Sequence, LogIndex Index, long BaseOffset, int Count, int StoredCount, uint Fingerprint);
+    ulong Sequence, LogIndex Index, long BaseOffset, int Count, int StoredCount, uint Fingerprint)
+{
+    /// <summary>The count of a batch whose condition failed. A delayed copy of it must fail too, even if the condition holds by then.</summary>
+    public const int Conflict = 0;
+}
 
 /// <summary>How a sequence stands to the ones that a producer used.</summary>
 internal enum SequenceMatch

@@ -1,5 +1,6 @@
 using Wiber.Client.Messages;
 using Wiber.Client.Text;
+using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Broker.Reading;
@@ -23,6 +24,9 @@ internal sealed class MessageFilter
 
     /// <summary>Selects the messages that the reader is authorized to see.</summary>
     public Condition? IsVisible { get; init; }
+
+    /// <summary>Selects the latest message of each key unless it is a tombstone. <see cref="CurrentValues"/> decides this.</summary>
+    public bool Current { get; init; }
 
     public byte[]? Sender { get; init; }
 
@@ -58,7 +62,7 @@ internal sealed class MessageFilter
 
     private bool HasOtherThanKey =>
         Sender is not null || Recipient is not null || Id is not null || Headers.Count > 0 || Text is not null || HasTime
-        || IsVisible is not null;
+        || IsVisible is not null || Current;
 
     private bool HasTime => FromUs != long.MinValue || UntilUs != long.MaxValue;
 
@@ -140,7 +144,7 @@ internal sealed class MessageFilter
 internal readonly record struct HeaderCondition(byte[] Name, byte[] Value);
 
 /// <summary>Picks the messages of an entry that are wanted.</summary>
-internal sealed class EntryMatcher(MessageFilter filter, ReadBudget budget)
+internal sealed class EntryMatcher(MessageFilter filter, CurrentValues? snapshot, ReadBudget budget)
 {
     private LogEntry? _held;
 
@@ -179,6 +183,7 @@ internal sealed class EntryMatcher(MessageFilter filter, ReadBudget budget)
             bool isMatch = offset >= next
                 && messages.IsReadable(offset)
                 && marks.IsIn(batch.CurrentRange)
+                && (snapshot is null || snapshot.Contains(scanner.Cursor.Partition, offset))
                 && (filter.IsNone || filter.Matches(Parse(body[batch.CurrentRange]), entry.Index, batch.Position));
             if (isMatch && !take(ToMessage(entry, offset, batch)))
             {

@@ -10,7 +10,13 @@ internal sealed partial class PartitionState
     /// <summary>Without a newly sealed segment, a compaction must free at least this much.</summary>
     private const long SupersededBytesMin = 1024 * 1024;
 
+    /// <summary>Each conflict leaves a row until a compaction prunes the index, and conflicts alone add nothing else to compact.</summary>
+    private const int ConflictsPerCompaction = 4096;
+
     private volatile LiveOffsets? _live;
+
+    // Only a hint for planning, so it is not stored.
+    private long _conflicts;
 
     public bool IsCompacted => _live is not null;
 
@@ -31,12 +37,20 @@ internal sealed partial class PartitionState
     {
         lock (_gate)
         {
-            if (previous is { } old && _live!.Supersede(old) is { } block)
+            if (previous is { } old && SupersedeLive(old) is { } block)
             {
                 changes.Compaction.Note(Topic, Partition, block);
             }
 
             changes.Compaction.Note(Topic, Partition, _live!.Add(message));
+        }
+    }
+
+    public void NoteConflict()
+    {
+        lock (_gate)
+        {
+            _conflicts++;
         }
     }
 
@@ -67,9 +81,8 @@ internal sealed partial class PartitionState
         config.LagMs == 0 ? StableOffset : Math.Min(StableOffset, FindFirstUnexpired(findExpired(config.LagMs)));
 
     /// <summary>
-    /// Returns null unless more messages were sealed or have reached the maximum lag, most bytes are superseded, or tombstones
-    /// have
-    /// expired.
+    /// Returns null unless more messages were sealed or have reached the maximum lag, most bytes are superseded, tombstones
+    /// have expired, or many conditions have failed.
     /// </summary>
     public CompactionStep? PlanCompaction(
         CompactionConfig config, long? lagMsMax, Func<long, long> findExpired, LogIndex sealedThrough)
@@ -90,6 +103,7 @@ internal sealed partial class PartitionState
             long worthBytes = Math.Max(SupersededBytesMin, _live!.Bytes / 2);
             bool isDue = before > progress.CompactedBefore
                 || expireBefore > progress.ExpiredBefore
+                || _conflicts >= ConflictsPerCompaction
                 || (_live.SupersededBytes >= worthBytes && _live.Measure(0, before).SupersededBytes >= worthBytes);
             return isDue ? new CompactionStep(Topic, Partition, before, expireBefore) : null;
         }
@@ -124,6 +138,7 @@ internal sealed partial class PartitionState
 
             _row = _row with { Compaction = progress };
             PruneIndex(changes);
+            _conflicts = 0;
             return removed;
         }
     }

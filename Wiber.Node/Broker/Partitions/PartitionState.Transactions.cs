@@ -63,7 +63,7 @@ internal sealed partial class PartitionState
     {
         lock (_gate)
         {
-            if (_live!.Supersede(previous) is { } block)
+            if (SupersedeLive(previous) is { } block)
             {
                 changes.Compaction.Note(Topic, Partition, block);
             }
@@ -75,6 +75,23 @@ internal sealed partial class PartitionState
     {
         Enqueue(keys);
         changes.Note(keys);
+    }
+
+    /// <summary>A key's last message past the stable offset that was not aborted, or null. For the applying thread.</summary>
+    public KeyPlace? FindHeld(KeyHash key, out bool isUndecided)
+    {
+        KeyPlace? last = null;
+        foreach (HeldKeys keys in _heldKeys ?? Enumerable.Empty<HeldKeys>())
+        {
+            for (int i = 0; i < keys.Messages.Count; i++)
+            {
+                (KeyHash held, KeyPlace message) = keys.Messages[i];
+                last = held == key && !IsHole(message.Offset) ? message : last;
+            }
+        }
+
+        isUndecided = last is { } found && IsUndecided(found.Offset);
+        return last;
     }
 
     /// <summary>Commits or aborts the offsets that a transaction has written, and advances the stable offset.</summary>

@@ -109,13 +109,15 @@ internal sealed record StoredBatch(BatchPlace Place, ReadOnlyMemory<byte> Body, 
     public static StoredBatch Of(LogEntry entry, in MessageBatchReader batch, in PartitionEntry messages)
     {
         BatchPlace place = FindPlace(entry, batch, messages);
-        if (place.Stored.IsEmpty && place.Removed.IsEmpty)
+        bool isConditional = batch.ExpectedOffset is not null;
+        if (place.Stored.IsEmpty && place.Removed.IsEmpty && !isConditional)
         {
             return new StoredBatch(place, entry.Body, entry.Header.BodyChecksum);
         }
 
         // What was deleted must not leave the node, and a message that was not stored may be the retry of one that was.
-        ReadOnlyMemory<byte> copy = MessageBatchEraser.Copy(entry.Body.Span, place.IsReadable);
+        ReadOnlyMemory<byte> copy =
+            MessageBatchEraser.Copy(isConditional ? BatchCondition.Remove(entry.Body.Span) : entry.Body.Span, place.IsReadable);
         return new StoredBatch(place, copy, Crc32C.Compute(copy.Span));
     }
 

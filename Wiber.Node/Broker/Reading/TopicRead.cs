@@ -1,3 +1,4 @@
+using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Filters;
 using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Raft;
@@ -14,6 +15,9 @@ internal sealed record TopicRead
 
     /// <summary>Which messages.</summary>
     public MessageFilter Filter { get; init; } = MessageFilter.None;
+
+    /// <summary>Set by the broker while it scans for <see cref="MessageFilter.Current"/>.</summary>
+    public CurrentValues? Snapshot { get; init; }
 
     /// <summary>1 to <see cref="BrokerLimits.ReadMessagesMax"/>.</summary>
     public required int MessagesMax { get; init; }

@@ -16,6 +16,11 @@ internal sealed class PublishEndpoint(KafkaConnection kafka) : IDisposable
 
     public async Task HandleMessagesAsync(HttpContext context, string topic)
     {
+        if (context.Request.Query.ContainsKey("expectedOffset"))
+        {
+            throw BridgeProblem.NeedsWiber("conditional publishing requires a Wiber cluster; Kafka does not support it");
+        }
+
         int? partition = int.TryParse(context.Request.Query["partition"], CultureInfo.InvariantCulture, out int given) ? given : null;
         PublishIdentity identity = new(ReadHeader(context, WiberHeaders.Producer), ReadHeader(context, WiberHeaders.Sequence), partition);
         var kind = new ProducerKind(ReadAcks(context), IsGapless: false);

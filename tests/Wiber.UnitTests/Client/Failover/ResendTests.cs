@@ -56,6 +56,24 @@ public sealed class ResendTests : IAsyncLifetime
         Assert.Equal(partition is not null, first.Target.Contains("partition=2", StringComparison.Ordinal));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_conflict_settles_an_earlier_attempt_with_an_unknown_outcome(bool isResend)
+    {
+        using var client = new WiberClient([_node.Uri]);
+        int attempts = 0;
+        _node.Answer = (context, _) => Interlocked.Increment(ref attempts) == 1
+            ? FakeApiNode.ProblemAsync(context, 504, WiberErrorCodes.OutcomeUnknown)
+            : FakeApiNode.ProblemAsync(context, 409, WiberErrorCodes.ConditionFailed);
+        OutgoingMessage message = Hello with { ExpectedOffset = 3, FirstTry = isResend ? new PublishIdentity(7, 1) : null };
+
+        WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(() => client.PublishAsync("t", message));
+
+        Assert.Equal((WiberErrorCodes.ConditionFailed, false, 0), (error.Code, error.MayBeStored, error.Unacknowledged.Count));
+        Assert.All(_node.Requests, request => Assert.EndsWith("expectedOffset=3", request.Target, StringComparison.Ordinal));
+    }
+
     [Fact]
     public async Task A_message_that_is_simply_published_again_is_another_one()
     {
