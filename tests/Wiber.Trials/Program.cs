@@ -44,6 +44,7 @@ return args switch
     ["archive-restart", .. var rest] => await ArchiveRestartTrial.RunAsync(megabytes: Number(rest, 10_000)),
     ["partition-reads", .. var rest] => await PartitionReadsTrial.RunAsync(batchMessages: Math.Min(Number(rest, 10), 1_000)),
     ["compaction", .. var rest] => await CompactionTrial.RunAsync(keys: Number(rest, 10_000_000)),
+    ["counter", .. var rest] => await new CounterTrial().RunAsync(rounds: Number(rest, 20)),
     ["transfers", .. var rest] =>
         await TransfersTrial.RunAsync(seconds: Number([.. rest.Take(1)], 120), commitsHalfway: rest is [_, "--tear"]),
     ["transaction-cost", var before, var after, .. var rest] => await TransactionCostTrial.RunAsync(before, after, Number(rest, 5)),
@@ -123,6 +124,8 @@ static int Usage()
                                  of one, and 4 bytes read per byte delivered (Linux)
           compaction [KEYS]      KEYS (10,000,000) written twice to a compacted topic: memory and CPU time per message are
                                  within 1.5 times those of a tenth of the keys
+          counter [ROUNDS]       ROUNDS (20) times, eight writers increment one key 50 times each while the leader is killed:
+                                 the count is exact, and the conditional publishes and reads are linearizable
           transfers [SECONDS] [--tear]
                                  Kafka transactions under kills, pauses and partitions for SECONDS (120): no aborted read, no lost
                                  commit, no torn transaction. With --tear the client has a bug, which the checker must find

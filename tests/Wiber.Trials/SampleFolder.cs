@@ -24,11 +24,14 @@ internal static class SampleFolder
         await WorkerSampleData.FillAsync(cluster.Client);
         await TeamSampleData.FillAsync(cluster.Client);
         WriteTransactions(cluster, "archived");
+        await cluster.Client.CreateTopicAsync(new() { Topic = ConditionSampleData.Topic, CleanupPolicy = "compact" });
+        await ConditionSampleData.PublishAsync(cluster.Client, offset: 0);
 
         // The messages so far move into the archive, and those of Kafka stay in the log.
         await new SpaceReclaim(cluster.Client, _ => { }).RunAsync(TimeSpan.FromMinutes(1));
         await FillByKafkaAsync(cluster);
         WriteTransactions(cluster, "logged");
+        await ConditionSampleData.PublishAsync(cluster.Client, offset: 1);
         string backup = Path.Combine(Directory.CreateTempSubdirectory("wiber-sample-").FullName, "sample.wiberbackup");
         await cluster.Client.BackupAsync(new BackupFile(backup));
         await cluster.Node("n1").StopAsync();

@@ -58,7 +58,7 @@ internal sealed class LoadPlan
 
     /// <summary>The newest cluster version that all nodes support at a time.</summary>
     public int VersionAt(long nowUs) =>
-        FillsDisks || nowUs >= _archiveUs ? ClusterVersion.Archive : nowUs >= _kafkaUs ? ClusterVersion.Kafka : ClusterVersion.First;
+        FillsDisks || nowUs >= _archiveUs ? ClusterVersion.Newest : nowUs >= _kafkaUs ? ClusterVersion.Kafka : ClusterVersion.First;
 
     private static int Interval(Random random, int min, int max) => random.Next(2) == 0 ? 0 : random.Next(min, max);
 }

@@ -21,7 +21,7 @@ internal sealed class SimulatedClient
     private const int NearEnd = 30;
 
     /// <summary>Only these clients use it, because every message needs a key.</summary>
-    private const string CompactedTopic = "state";
+    public const string CompactedTopic = "state";
 
     private readonly World _world;
     private readonly int _number;

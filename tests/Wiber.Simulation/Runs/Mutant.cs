@@ -176,6 +176,12 @@ public enum Mutant
     /// <summary>The state store forgets how far partitions are compacted and their tombstones have expired.</summary>
     CompactionProgressNotStored,
 
+    /// <summary>The leader evaluates a condition against its applied state, and proposes a plain message if it holds.</summary>
+    ConditionCheckedBeforeLog,
+
+    /// <summary>The retry of a conditional publish gets a new sequence, so it conflicts with its own first attempt.</summary>
+    ConditionalRetryNotRecognized,
+
     /// <summary>The leader's scan for a queue omits a message.</summary>
     ScanSkipsJob,
 

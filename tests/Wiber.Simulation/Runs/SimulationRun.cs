@@ -33,6 +33,7 @@ public sealed class SimulationRun
     private const int FirstProducer = 100;
     private const int FirstTransactional = 200;
     private const int DelayedClient = 300;
+    private const int FirstConditional = 400;
 
     private readonly SimulationOptions _options;
     private readonly World _world;
@@ -47,6 +48,7 @@ public sealed class SimulationRun
     private readonly List<KafkaConsumer> _kafkaConsumers = [];
     private readonly List<QueueWorker> _workers = [];
     private readonly List<TransactionalClient> _transactional = [];
+    private readonly List<ConditionalWriter> _conditional = [];
     private readonly DelayedProducer? _delayed;
     private readonly FillingProducer? _filler;
     private readonly TopicKeeper? _keeper;
@@ -140,6 +142,11 @@ public sealed class SimulationRun
             _transactional.Add(new TransactionalClient(_world, FirstTransactional + number, _nodes));
         }
 
+        for (int number = 0; options.Seed % 7 == 0 && load.CompactedKeys > 0 && number < 2; number++)
+        {
+            _conditional.Add(new ConditionalWriter(_world, FirstConditional + number, _nodes, _model));
+        }
+
         _delayed = options.Seed % 3 == 2 ? new DelayedProducer(_world, DelayedClient, _nodes, _model.Topics) : null;
         _keeper = new TopicKeeper(_world, _nodes);
     }
@@ -217,6 +224,7 @@ public sealed class SimulationRun
         }
 
         CheckEqual(members!);
+        _conditional.ForEach(writer => writer.CheckConflicts());
         _world.Tally.Add("terms with a leader", _checker.Leaders);
         _world.Tally.Add("entries committed", (long)_checker.Committed.Value);
         _world.Tally.Add("changes of members", _checker.MembershipChanges);
@@ -236,6 +244,7 @@ public sealed class SimulationRun
         _kafkaConsumers.ForEach(consumer => consumer.Step());
         _workers.ForEach(worker => worker.Step());
         _transactional.ForEach(client => client.Step());
+        _conditional.ForEach(writer => writer.Step());
         _delayed?.Step();
         _filler?.Step();
         _keeper?.Step();

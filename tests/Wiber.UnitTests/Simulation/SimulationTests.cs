@@ -106,6 +106,15 @@ public sealed class SimulationTests
         i => SimulationRun.Run(new SimulationOptions(2 + (4 * i), Ticks: 300, Nodes: 3, mutant)).Failure?
             .Contains(failure, StringComparison.Ordinal) == true);
 
+    /// <summary>Every seventh seed has conditional writers if it has a compacted topic.</summary>
+    [Theory]
+    [InlineData(Mutant.ConditionCheckedBeforeLog, 7, "lost update")]
+    [InlineData(Mutant.ConditionalRetryNotRecognized, 7, "received a conflict")]
+    public void A_bug_in_conditional_publishing_is_found(Mutant mutant, int firstSeed, string failure) => Assert.Contains(
+        Enumerable.Range(0, 100),
+        i => SimulationRun.Run(new SimulationOptions(firstSeed + (7 * i), Ticks: 1_000, Nodes: 3, mutant)).Failure?
+            .Contains(failure, StringComparison.Ordinal) == true);
+
     /// <summary>Every third seed has transactions.</summary>
     [Theory]
     [InlineData(Mutant.AbortsNotStored, 1)]

@@ -15,6 +15,7 @@ namespace Wiber.Simulation.Checks.Models;
 internal sealed class MessageModel(ModelTopics topics, TransactionModel transactions)
 {
     private readonly HashSet<ulong> _stored = [];
+    private readonly HashSet<LogIndex> _conflicts = [];
 
     /// <summary>Whether a message was ever stored anywhere.</summary>
     public bool WasStored(ulong number) => _stored.Contains(number);
@@ -48,6 +49,11 @@ internal sealed class MessageModel(ModelTopics topics, TransactionModel transact
             }
 
             return ApplyNumbers(entry.Index, topic, partition, batch, numbers);
+        }
+
+        if (batch.ExpectedOffset is not null && partition.Keys is null)
+        {
+            return new Expectation(ApplyStatus.NotCompacted, topic);
         }
 
         return batch.ProducerId == 0
@@ -101,6 +107,11 @@ internal sealed class MessageModel(ModelTopics topics, TransactionModel transact
         });
     }
 
+    private static bool IsConflict(ModelPartition partition, MessageBatchReader batch) =>
+        batch.ExpectedOffset is { } expected
+        && batch.MoveNext()
+        && !partition.Keys!.Matches(Encoding.UTF8.GetString(batch.Current.Key), expected);
+
     private Expectation ApplySequence(LogIndex index, ModelTopic topic, ModelPartition partition, MessageBatchReader batch)
     {
         ModelProducer producer = partition.Producer(batch.ProducerId);
@@ -109,10 +120,16 @@ internal sealed class MessageModel(ModelTopics topics, TransactionModel transact
             return new Expectation(ApplyStatus.SequenceTooOld, topic);
         }
 
-        switch (producer.Find(batch.Sequence, out _, out long baseOffset))
+        switch (producer.Find(batch.Sequence, out LogIndex first, out long baseOffset))
         {
             case SequenceMatch.TooOld:
                 return new Expectation(ApplyStatus.SequenceTooOld, topic);
+            case SequenceMatch.Seen when _conflicts.Contains(first):
+                return new Expectation(ApplyStatus.ConditionFailed, topic);
+            case SequenceMatch.Unseen when IsConflict(partition, batch):
+                producer.Add(batch.Sequence, index, partition.EndOffset);
+                _conflicts.Add(index);
+                return new Expectation(ApplyStatus.ConditionFailed, topic);
             case SequenceMatch.Seen:
                 return FindAgain(topic, partition, baseOffset, batch);
             default:

@@ -18,6 +18,23 @@ internal sealed class ModelKeys(ModelPartition partition)
     /// <summary>The offset of a key's last committed, stable message as of an entry, even if it was removed; -1 if there is none.</summary>
     public long FindLatestAt(string key, LogIndex index) => FindLatestBefore(partition.StableAt(index)).GetValueOrDefault(key, -1);
 
+    /// <summary>Whether the message at an offset replaced the expected one, or a key without a value.</summary>
+    public bool Follows(long offset, long expectedOffset)
+    {
+        int previous = FindLatestBefore(offset).GetValueOrDefault(_messages[(int)offset].Key, -1);
+        return previous == expectedOffset
+            || (expectedOffset < 0 && (previous < partition.FirstOffset || partition.IsHole(previous) || _messages[previous].IsTombstone));
+    }
+
+    /// <summary>Whether the next message of a key may expect this offset.</summary>
+    public bool Matches(string key, long expectedOffset)
+    {
+        int last = FindLatestBefore(partition.EndOffset).GetValueOrDefault(key, -1);
+        bool isRetained = last >= partition.FirstOffset && !partition.IsHole(last);
+        return !partition.IsUndecided(last)
+            && (expectedOffset < 0 ? !isRetained || _messages[last].IsTombstone : isRetained && last == expectedOffset);
+    }
+
     public void Compact(LogIndex index, long compactBefore, long expireBefore)
     {
         Check.That(
