@@ -79,7 +79,8 @@ public sealed partial class WiberClient
         }
     }
 
-    private ApiRequest ToMessages(string topic, Acks? acks, PublishIdentity identity, PublishBody body, long? expectedOffset = null) => new()
+    private ApiRequest ToMessages(
+        string topic, Acks? acks, PublishIdentity identity, PublishBody body, long? expectedOffset = null) => new()
     {
         Method = HttpMethod.Post,
         PathAndQuery = $"{TopicPath(topic)}/messages{Query(acks, identity.Partition, expectedOffset)}",
@@ -244,7 +245,8 @@ public sealed partial class WiberClient
             _ => throw new ArgumentOutOfRangeException(nameof(acks), acks, null),
         };
         string partitionPart = partition is null ? "" : string.Create(CultureInfo.InvariantCulture, $"partition={partition}");
-        string conditionPart = expectedOffset is null ? "" : string.Create(CultureInfo.InvariantCulture, $"expectedOffset={expectedOffset}");
+        string conditionPart =
+            expectedOffset is null ? "" : string.Create(CultureInfo.InvariantCulture, $"expectedOffset={expectedOffset}");
         string query = string.Join('&', new[] { acksPart, partitionPart, conditionPart }.Where(part => part.Length > 0));
         return query.Length == 0 ? "" : "?" + query;
     }

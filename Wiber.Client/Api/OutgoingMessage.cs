@@ -156,7 +156,8 @@ public sealed record OutgoingMessage
         if (IsDelayed || ExpectedOffset is not null)
         {
             throw new ArgumentException(
-                $"a {(IsDelayed ? "delayed" : "conditional")} message cannot be added to a binary message batch; publish it with PublishAsync");
+                $"a {(IsDelayed ? "delayed" : "conditional")} message cannot be added to a binary message batch; "
+                    + "publish it with PublishAsync");
         }
 
         return new MessageContent

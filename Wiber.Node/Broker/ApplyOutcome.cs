@@ -262,7 +262,7 @@ internal enum ApplyStatus
     /// <summary>Compaction cannot be disabled, or enabled for a topic with messages. Nothing is changed.</summary>
     CompactionFixed = 28,
 
-    /// <summary>The key of a conditional message does not have the expected offset, or did not at the first attempt. Nothing is stored.</summary>
+    /// <summary>The key did not have the expected offset at the first attempt. Nothing is stored.</summary>
     ConditionFailed = 29,
 
     /// <summary>The topic of a conditional message is not compacted. Nothing is stored.</summary>

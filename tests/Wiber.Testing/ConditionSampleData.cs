@@ -3,7 +3,7 @@ using Wiber.Client.Api;
 
 namespace Wiber.Testing;
 
-/// <summary>The part of <see cref="SampleData"/> that requires cluster version 4: a conditional publish and a conflict for each key.</summary>
+/// <summary>The part of <see cref="SampleData"/> that requires cluster version 4: conditional publishes and conflicts.</summary>
 public static class ConditionSampleData
 {
     /// <summary>The compacted topic that holds this data.</summary>

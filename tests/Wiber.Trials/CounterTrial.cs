@@ -48,7 +48,8 @@ internal sealed class CounterTrial
             var checker = new LinearizabilityChecker<KeyOperation, KeyOperation>(new KeySpecification(offset));
             (offset, value) = await ReadAsync(cluster.Client);
             LinearizabilityResult<KeyOperation> result = checker.Check(_history);
-            Console.WriteLine($"{round,3}. killed {leader}: counter {value}, {_history.Count} operations, {result.Verdict} {result.Obstacle}");
+            Console.WriteLine(
+                $"{round,3}. killed {leader}: counter {value}, {_history.Count} operations, {result.Verdict} {result.Obstacle}");
             if (value != round * Writers * IncrementsPerRound || result.Verdict != LinearizabilityVerdict.Linearizable)
             {
                 return 1;
@@ -56,7 +57,7 @@ internal sealed class CounterTrial
         }
 
         await cluster.WaitForEqualHashesAsync();
-        Console.WriteLine($"counter {value} at offset {offset}; {_conflicts} conflicts; {_retriedSuccesses} successes confirmed by a retry");
+        Console.WriteLine($"counter {value} at offset {offset}; {_conflicts} conflicts; {_retriedSuccesses} retried successes");
         return offset == value - 1 ? 0 : 1;
     }
 
@@ -67,7 +68,8 @@ internal sealed class CounterTrial
         {
             (long offset, int value) = await ReadAsync(client);
             long invoked = Stopwatch.GetTimestamp();
-            long? stored = await PublishAsync(client, OutgoingMessage.Text($"{value + 1}") with { Key = Counter.Key, ExpectedOffset = offset });
+            long? stored = await PublishAsync(
+                client, OutgoingMessage.Text($"{value + 1}") with { Key = Counter.Key, ExpectedOffset = offset });
             _history.Enqueue(new KeyOperation(invoked, Stopwatch.GetTimestamp(), offset, stored));
             done += stored is null ? 0 : 1;
         }
@@ -84,7 +86,7 @@ internal sealed class CounterTrial
         return (offset, value);
     }
 
-    /// <summary>Returns null for a conflict. An unknown outcome fails the trial, because the client must settle it within the call.</summary>
+    /// <summary>Returns null for a conflict. An unknown outcome fails the trial.</summary>
     private async Task<long?> PublishAsync(WiberClient client, OutgoingMessage message)
     {
         try

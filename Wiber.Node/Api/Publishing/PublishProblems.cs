@@ -140,11 +140,12 @@ internal static class PublishProblems
         _ => throw new InvariantException($"internal error: unexpected result of a message entry: {outcome.Status}"),
     };
 
-    /// <summary>Omits the actual offset: the caller may lack the right to read, and a retry with it would overwrite an unread value.</summary>
+    /// <summary>Omits the actual offset: the caller may lack the right to read.</summary>
     private static Problem ConditionFailed(ApplyOutcome outcome)
     {
         long? expected = outcome.OpenBatch().ExpectedOffset;
-        string conflict = expected == OutgoingMessage.NoValue ? "the key already has a value" : $"the key's current offset is not {expected}";
+        string conflict =
+            expected == OutgoingMessage.NoValue ? "the key already has a value" : $"the key's current offset is not {expected}";
         return new Problem(
             StatusCodes.Status409Conflict,
             ProblemCode.ConditionFailed,

@@ -51,7 +51,8 @@ internal sealed partial class Publisher
         }
 
         EncodedBatch plain = batch.Seal(0);
-        EncodedBatch conditional = plain with { Proposal = Proposal.Of(EntryKind.Messages, BatchCondition.Add(plain.Body, expectedOffset)) };
+        EncodedBatch conditional =
+            plain with { Proposal = Proposal.Of(EntryKind.Messages, BatchCondition.Add(plain.Body, expectedOffset)) };
         PendingBatch[] parts = [new(AdmittedBatch.Admit(admission, caller, topic, conditional)) { IsAnsweredAtOnce = true }];
         return proposer.ProposeAsync(parts);
     }

@@ -186,7 +186,7 @@ internal readonly record struct ProducerKey(int Topic, int Partition, ulong Prod
 internal readonly record struct ProducedBatch(
     ulong Sequence, LogIndex Index, long BaseOffset, int Count, int StoredCount, uint Fingerprint)
 {
-    /// <summary>The count of a batch whose condition failed. A delayed copy of it must fail too, even if the condition holds by then.</summary>
+    /// <summary>The count of a batch whose condition failed. Its retries must fail even if the condition holds by then.</summary>
     public const int Conflict = 0;
 }
 
