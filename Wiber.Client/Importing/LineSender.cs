@@ -16,8 +16,10 @@ internal sealed class LineSender(
     ILineFormat format,
     Func<IReadOnlyList<PublishAnswer>, Task> acknowledged)
 {
+    private PublishTally _tally;
+
     /// <summary>The number of messages that were acknowledged so far.</summary>
-    public long AcknowledgedCount { get; private set; }
+    public long AcknowledgedCount => _tally.Acknowledged;
 
     /// <summary>Decides which chunks share a request.</summary>
     public ChunkJoiner Joiner { get; init; } = new(hasPartition: false);
@@ -79,7 +81,7 @@ internal sealed class LineSender(
         {
             try
             {
-                AcknowledgedCount += result.Error is null ? result.Answers.Count : throw Explain(result.Error, result.States);
+                _tally = result.Error is null ? _tally.Add(result.Answers) : throw Explain(result.Error, result.States);
                 await acknowledged(result.Answers).ConfigureAwait(false);
             }
             catch
@@ -137,6 +139,7 @@ internal sealed class LineSender(
         string stored = AcknowledgedCount switch
         {
             0 => "",
+            _ when _tally.Duplicates > 0 => $" (messages before it: {_tally.Breakdown})",
             1 => " (the message before it was stored)",
             _ => $" (the {AcknowledgedCount} messages before it were stored)",
         };

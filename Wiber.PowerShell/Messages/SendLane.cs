@@ -13,6 +13,7 @@ internal sealed class SendLane : IAsyncDisposable
     private readonly ConcurrentQueue<SendOutcome> _outcomes = new();
     private Exception? _refusal;
     private long _acknowledged;
+    private long _duplicates;
     private int _pending;
 
     /// <param name="cluster">The cluster, as -Config takes it.</param>
@@ -40,6 +41,8 @@ internal sealed class SendLane : IAsyncDisposable
     public MessageBatcher<object?> Batcher { get; }
 
     public long AcknowledgedCount => Interlocked.Read(ref _acknowledged);
+
+    public long DuplicateCount => Interlocked.Read(ref _duplicates);
 
     /// <summary>Counts a message that is about to be queued, and returns how many earlier ones have no result yet.</summary>
     public int NoteQueued() => Interlocked.Increment(ref _pending) - 1;
@@ -78,6 +81,7 @@ internal sealed class SendLane : IAsyncDisposable
 
         Interlocked.Add(ref _pending, -result.States.Count);
         Interlocked.Add(ref _acknowledged, result.Answers.Count);
+        Interlocked.Add(ref _duplicates, PublishTally.CountDuplicates(result.Answers));
         return ValueTask.CompletedTask;
     }
 }

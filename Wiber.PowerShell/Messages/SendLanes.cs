@@ -1,5 +1,6 @@
 using System.Management.Automation;
 using Wiber.Client.Api;
+using Wiber.Client.Publishing;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Errors;
 
@@ -25,7 +26,7 @@ internal sealed class SendLanes(Guid session, Acks? acks, CancellationToken canc
     public IReadOnlyCollection<SendLane> All => _lanes.Values;
 
     /// <summary>How many messages were acknowledged.</summary>
-    public long AcknowledgedCount => _lanes.Values.Sum(lane => lane.AcknowledgedCount);
+    public PublishTally Tally => new(All.Sum(lane => lane.AcknowledgedCount), All.Sum(lane => lane.DuplicateCount));
 
     /// <summary>A pipeline has too many places to send to.</summary>
     public static CommandException TooMany() => new(

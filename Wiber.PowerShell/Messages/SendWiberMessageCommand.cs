@@ -3,6 +3,7 @@ using System.Management.Automation;
 using System.Management.Automation.Runspaces;
 using System.Text;
 using Wiber.Client.Api;
+using Wiber.Client.Publishing;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Errors;
@@ -287,7 +288,16 @@ public sealed class SendWiberMessageCommand : ClusterCommand
             Deliver(lane);
         }
 
-        Detail($"{_lanes.AcknowledgedCount} messages acknowledged");
+        PublishTally tally = _lanes.Tally;
+        Detail(tally.ToString());
+
+        // With -Id, the user asked for deduplication.
+        if (tally.Duplicates > 0 && !_given.TryGet(nameof(Id), out _))
+        {
+            WriteWarning(
+                $"{tally}. A duplicate has the ID of an earlier message, even if its content differs. To store it anyway, add "
+                + "-Id { New-Guid }.");
+        }
     }
 
     internal override void DisposeConnections()
@@ -398,11 +408,10 @@ public sealed class SendWiberMessageCommand : ClusterCommand
         catch (WiberApiException error)
         {
             Deliver(lane);
-            long stored = _lanes!.AcknowledgedCount;
             throw new WiberApiException(
                 error.Code,
                 error.Status,
-                $"{error.Detail}; {stored} {(stored == 1 ? "message" : "messages")} acknowledged before this error, later input not sent",
+                $"{error.Detail}; {_lanes!.Tally} before this error, later input not sent",
                 error);
         }
     }

@@ -4,6 +4,7 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Importing;
 using Wiber.Client.Messages;
+using Wiber.Client.Publishing;
 using Wiber.Client.Text;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
@@ -93,10 +94,10 @@ internal static class SendVerb
 
         long start = Stopwatch.GetTimestamp();
         PublishAnswer? last = null;
-        long count = 0;
+        PublishTally tally = default;
         async Task AcknowledgedAsync(IReadOnlyList<PublishAnswer> answers)
         {
-            count += answers.Count;
+            tally = tally.Add(answers);
             last = answers[^1];
             if (context.IsJson)
             {
@@ -119,10 +120,11 @@ internal static class SendVerb
         }
         catch (OperationCanceledException)
         {
-            context.Error.WriteLine($"interrupted: {count} messages acknowledged");
+            context.Error.WriteLine($"interrupted: {tally}");
             throw;
         }
 
+        long count = tally.Acknowledged;
         if (count == 1 && !context.IsJson)
         {
             Print(context, last!);
@@ -133,9 +135,7 @@ internal static class SendVerb
             string where = last is null
                 ? ""
                 : $", the last one at {MessageLine.Of(last with { Id = null }, isForTerminal: true)}";
-            context.Error.WriteLine(
-                $"{count} messages acknowledged in {seconds:0.0} s "
-                + $"({count / seconds:0}/s){where}");
+            context.Error.WriteLine($"{tally} in {seconds:0.0} s ({count / seconds:0}/s){where}");
         }
 
         return ExitCode.Done;

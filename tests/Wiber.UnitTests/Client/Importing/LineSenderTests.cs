@@ -55,6 +55,22 @@ public sealed class LineSenderTests
     }
 
     [Fact]
+    public async Task An_error_does_not_count_duplicates_as_stored()
+    {
+        var publisher = new FakePublisher { FailAtBatch = 3, Error = new WiberApiException("overloaded", 503, "busy") };
+        var sender = new LineSender(
+            async (messages, token) =>
+                [.. (await publisher.PublishAsync(messages, token)).Select(each => each with { Duplicate = each.Offset < 12 })],
+            new PayloadLines(Template()),
+            _ => Task.CompletedTask);
+
+        MessageImportException error = await Assert.ThrowsAsync<MessageImportException>(
+            () => sender.SendAsync(Lines(50), TenLines, CancellationToken.None));
+
+        Assert.EndsWith("(messages before it: 8 stored, 12 skipped as duplicates)", error.Message);
+    }
+
+    [Fact]
     public async Task A_failed_batch_ends_the_import_while_the_input_is_idle()
     {
         var publisher = new FakePublisher { FailAtBatch = 1, Error = new WiberApiException("overloaded", 503, "no room") };
