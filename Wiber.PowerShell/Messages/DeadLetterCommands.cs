@@ -135,6 +135,8 @@ public sealed class RestoreWiberDeadLetterCommand : ClusterCommand
             return;
         }
 
+        // The ID remains, so that a repeated call is deduplicated.
+        letter = letter with { Message = MessageEdits.Apply(each) with { Id = each.Id } };
         SentBackLetter sent = Await(token => connection.Client.SendBackAsync(letter, token));
         if (!sent.IsRemoved)
         {

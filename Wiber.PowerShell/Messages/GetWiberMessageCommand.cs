@@ -142,6 +142,7 @@ public abstract class MessageReadCommand : ClusterCommand
     [NoScriptBlock]
     [ArgumentCompleter(typeof(SenderCompleter))]
     [ValidateNotNullOrEmpty]
+    [TextTransformation]
     public string? Sender { get; set; }
 
     /// <summary>Gets only messages for this recipient.</summary>
@@ -149,6 +150,7 @@ public abstract class MessageReadCommand : ClusterCommand
     [NoScriptBlock]
     [ArgumentCompleter(typeof(RecipientCompleter))]
     [ValidateNotNullOrEmpty]
+    [TextTransformation]
     public string? Recipient { get; set; }
 
     /// <summary>Gets only messages with this key, which can be a string or a byte array.</summary>
@@ -163,6 +165,7 @@ public abstract class MessageReadCommand : ClusterCommand
     [NoScriptBlock]
     [ArgumentCompleter(typeof(NoCompleter))]
     [ValidateNotNullOrEmpty]
+    [TextTransformation]
     public string? Id { get; set; }
 
     /// <summary>Gets only messages that have these headers.</summary>
@@ -177,6 +180,7 @@ public abstract class MessageReadCommand : ClusterCommand
     [NoScriptBlock]
     [ArgumentCompleter(typeof(NoCompleter))]
     [ValidateNotNullOrEmpty]
+    [TextTransformation]
     public string? Text { get; set; }
 
     /// <summary>Gets only current values: the latest message of each key, unless it is a tombstone. Requires a compacted topic.</summary>

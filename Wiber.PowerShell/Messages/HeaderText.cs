@@ -1,6 +1,8 @@
+using System.Collections;
 using System.Collections.ObjectModel;
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.PowerShell.Errors;
 
@@ -56,10 +58,29 @@ internal sealed class HeaderTable(IEnumerable<KeyValuePair<string, string>> head
 }
 
 /// <summary>The HeaderList property of a message.</summary>
-internal sealed class HeaderCollection(IReadOnlyList<MessageHeader> headers)
-    : ReadOnlyCollection<WiberHeader>([.. headers.Select(header => new WiberHeader(header))])
+internal sealed class HeaderCollection : ReadOnlyCollection<WiberHeader>
 {
-    private readonly IReadOnlyList<MessageHeader> _headers = headers;
+    private readonly IReadOnlyList<MessageHeader> _headers;
+
+    /// <param name="original">The message.</param>
+    /// <param name="table">Its Headers property, which a script may have changed; null if it was never read.</param>
+    public HeaderCollection(Message original, IDictionary? table)
+        : base([])
+    {
+        Original = original;
+        _headers = original.GetHeaders();
+        if (table is not null && table.Count + _headers.Count > 0)
+        {
+            _headers = MessageEdits.ApplyHeaders(original, HeaderArgument.ReadTable(table));
+        }
+
+        foreach (MessageHeader header in _headers)
+        {
+            Items.Add(new WiberHeader(header));
+        }
+    }
+
+    internal Message Original { get; }
 
     public override string ToString() => HeaderText.Write(_headers);
 }

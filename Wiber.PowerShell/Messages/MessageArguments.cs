@@ -29,6 +29,8 @@ internal sealed class MessageArguments
         }
     }
 
+    public static MessageArguments None { get; } = new(new Dictionary<string, object?>());
+
     /// <summary>The parameters that were given a script block.</summary>
     public IReadOnlyList<string> Scripts { get; }
 

@@ -14,9 +14,9 @@ public sealed class MessageRevival : PSTypeConverter
     /// <summary>The hidden property in which a message takes itself along.</summary>
     private const string StoredProperty = "Stored";
 
-    /// <summary>The message as the nodes gave it.</summary>
+    /// <summary>The message in the format of the HTTP API, with the script's changes.</summary>
     public static string GetStored(PSObject message) =>
-        JsonSerializer.Serialize(((WiberMessage)message.BaseObject).Stored, WiberJsonContext.Default.Message);
+        JsonSerializer.Serialize(MessageEdits.Apply((WiberMessage)message.BaseObject), WiberJsonContext.Default.Message);
 
     /// <inheritdoc/>
     public override bool CanConvertFrom(object sourceValue, Type destinationType) =>

@@ -69,6 +69,10 @@ internal sealed class MessageRow
     /// </summary>
     public object Payload => Find(PayloadName)?.Value ?? (Find(nameof(Message.Offset)) is null ? "" : DBNull.Value);
 
+    /// <summary>The received message that this object is, or from which Select-Object copied it; null if that is unknown.</summary>
+    public Message? Original => (_whole.BaseObject as WiberMessage)?.Stored
+        ?? (HasPayload ? Argument.Base(this[nameof(Message.HeaderList)]) as HeaderCollection : null)?.Original;
+
     /// <summary>True for an empty line of a table with payloads.</summary>
     public bool IsEmptyLine => HasPayload && _cells?.Count > 1 && Argument.Base(Payload) is ""
         && _cells.Values.All(cell => Argument.Base(cell.Value) is null or "");
@@ -93,6 +97,11 @@ internal sealed class MessageRow
     /// <summary>The properties of an object; null for what has none that matter: texts, numbers, lists.</summary>
     public static MessageRow? Of(object? input) =>
         Argument.Base(input) is null or string or ValueType or IEnumerable ? null : new MessageRow(PSObject.AsPSObject(input));
+
+    public bool Has(string name) => Find(name) is not null;
+
+    /// <summary>Returns the value of a property, even if it is empty.</summary>
+    public object? Value(string name) => Find(name)?.Value;
 
     /// <summary>The part that a name means with spaces and hyphens; null if it means none.</summary>
     private static string? FindPart(string written)

@@ -16,6 +16,19 @@ internal sealed class MessageTemplate(PayloadWriter payloads, Action<string, str
     /// <summary>The parameter of the payload, where that is not the object itself.</summary>
     public const string PayloadParameter = "InputObject";
 
+    private static readonly string[] ContentParameters =
+    [
+        PayloadParameter,
+        nameof(Message.Key),
+        nameof(Message.Sender),
+        nameof(Message.Recipient),
+        nameof(Message.Headers),
+        nameof(Message.ContentType),
+        nameof(Message.ClientTimestamp),
+        nameof(SendWiberMessageCommand.Delay),
+        nameof(SendWiberMessageCommand.At),
+    ];
+
     /// <summary>
     /// Makes a message: of a message a copy, of an object with a property Payload what its properties say, else of a payload.
     /// </summary>
@@ -32,17 +45,22 @@ internal sealed class MessageTemplate(PayloadWriter payloads, Action<string, str
             return null;
         }
 
+        OutgoingMessage parts = ReadParts(row, given);
+        Message? original = row?.Original;
+        bool isReplaced = given.TryGet(PayloadParameter, out object? payload);
+        payload = isReplaced ? payload : row?.Value(nameof(Message.Payload));
+        bool hasSamePayload = original is not null && MessageEdits.HasSamePayload(payload, original);
+        if (parts.Id is not null && !given.TryGet(nameof(Message.Id), out _) && IsChangedCopy(row!, parts, given, hasSamePayload))
+        {
+            // With the original's ID, the topic would discard it as a duplicate.
+            parts = parts with { Id = null };
+        }
+
         Message? stored = (Argument.Base(input) as WiberMessage)?.Stored;
-        OutgoingMessage parts = ReadParts(row, given) with
+        parts = parts with { Clock = parts.Timestamp == stored?.ClientTimestamp ? stored?.GetClock() : null };
+        if (isReplaced || (stored is not null && !hasSamePayload))
         {
-            Clock = given.TryGet(nameof(Message.ClientTimestamp), out _) ? null : stored?.GetClock(),
-        };
-        if (given.TryGet(PayloadParameter, out object? payload))
-        {
-            OutgoingMessage replaced = WithPayload(parts with { ContentType = null }, payload);
-            return given.TryGet(nameof(Message.ContentType), out _) || Fits(parts.ContentType, replaced)
-                ? replaced with { ContentType = parts.ContentType }
-                : replaced;
+            return ReplacePayload(parts, payload, keepsType: given.TryGet(nameof(Message.ContentType), out _));
         }
 
         if (stored is not null)
@@ -75,8 +93,29 @@ internal sealed class MessageTemplate(PayloadWriter payloads, Action<string, str
             RequireNoLostBytes(row, nameof(Message.Key), input);
         }
 
-        return WithPayload(parts, row.Payload);
+        // Export-Csv writes a Boolean as True or False, which is not JSON.
+        return WithPayload(
+            parts,
+            Argument.Base(row.Payload) is ("True" or "False") and string flag && PayloadForm.IsJson(parts.ContentType)
+                ? bool.Parse(flag)
+                : row.Payload);
     }
+
+    /// <summary>Sets a new payload. Unless <paramref name="keepsType"/> is true, the content type remains only if it fits.</summary>
+    public OutgoingMessage ReplacePayload(OutgoingMessage parts, object? payload, bool keepsType)
+    {
+        OutgoingMessage replaced = WithPayload(parts with { ContentType = null }, payload);
+        return keepsType || Fits(parts.ContentType, replaced) ? replaced with { ContentType = parts.ContentType } : replaced;
+    }
+
+    /// <summary>
+    /// Whether the row has the ID of a stored message from which it differs. An export has no original to compare with, so only the
+    /// parameters count.
+    /// </summary>
+    private static bool IsChangedCopy(MessageRow row, OutgoingMessage parts, MessageArguments given, bool hasSamePayload) =>
+        row.Original is { } original
+            ? ReadText(row[nameof(Message.Id)]) == original.Id && !(hasSamePayload && MessageEdits.HasSameParts(parts, original))
+            : row[nameof(Message.Offset)] is not null && ContentParameters.Any(name => given.TryGet(name, out _));
 
     /// <summary>Export-Csv writes a byte array as its type name, which must not be sent in place of the data.</summary>
     private static void RequireNoLostBytes(MessageRow row, string column, object? input)
@@ -109,7 +148,7 @@ internal sealed class MessageTemplate(PayloadWriter payloads, Action<string, str
         foreach (DictionaryEntry each in table)
         {
             string name = LanguagePrimitives.ConvertTo<string>(each.Key);
-            if (!headers.TryAdd(name, LanguagePrimitives.ConvertTo<string>(each.Value)))
+            if (!headers.TryAdd(name, TextTransformationAttribute.Read(each.Value)))
             {
                 throw CommandException.InvalidArgument(
                     $"header \"{name}\" is specified more than once", "Use unique names. The keys 1 and '1' are the same name.", table);
@@ -144,7 +183,8 @@ internal sealed class MessageTemplate(PayloadWriter payloads, Action<string, str
         }
     }
 
-    private OutgoingMessage ReadParts(MessageRow? row, MessageArguments given)
+    /// <summary>Reads every field except the payload.</summary>
+    public OutgoingMessage ReadParts(MessageRow? row, MessageArguments given)
     {
         object? Find(string name) => given.TryGet(name, out object? value) ? value : row?.HasPayload is true ? row[name] : null;
         var key = KeyArgument.Read(Find(nameof(Message.Key)));
@@ -166,12 +206,21 @@ internal sealed class MessageTemplate(PayloadWriter payloads, Action<string, str
             message,
             given.TryGet(nameof(Message.Headers), out object? headers)
                 ? headers
-                : ChooseHeaders(Find(nameof(Message.HeaderList)), row?[nameof(Message.Headers)]));
+                : ChooseHeaders(Find(nameof(Message.HeaderList)), row));
     }
 
     /// <summary>Prefers the list, which also has binary, null and repeated headers. In a CSV row, both are JSON.</summary>
-    private object? ChooseHeaders(object? list, object? table)
+    private object? ChooseHeaders(object? list, MessageRow? row)
     {
+        object? table = row?[nameof(Message.Headers)];
+
+        // A received list is read-only, so only the table can have been edited.
+        if (Argument.Base(list) is HeaderCollection received && row!.Has(nameof(Message.Headers)))
+        {
+            object? shown = Argument.Base(ReadTable(table));
+            return shown is IDictionary edited ? new HeaderCollection(received.Original, edited) : shown;
+        }
+
         if (Argument.Base(list) is not string cell)
         {
             return list ?? ReadTable(table);
@@ -219,7 +268,7 @@ internal sealed class MessageTemplate(PayloadWriter payloads, Action<string, str
         return DefaultMessageId.ForCopy(id, ReadText(row[nameof(Message.Topic)]), hybridTime, timestamp);
     }
 
-    private static string? ReadText(object? value) => value is null ? null : LanguagePrimitives.ConvertTo<string>(value);
+    private static string? ReadText(object? value) => value is null ? null : TextTransformationAttribute.Read(value);
 
     private static DateTimeOffset? ReadTime(object? value) => Argument.Unwrap(value) switch
     {
@@ -292,6 +341,12 @@ internal static class PayloadReader
         if (message.Encoding == "base64")
         {
             return message.GetBytes();
+        }
+
+        // As a string, false would be true in a condition.
+        if (PayloadForm.IsJson(message.ContentType) && message.Payload.ValueKind is JsonValueKind.True or JsonValueKind.False)
+        {
+            return message.Payload.GetBoolean();
         }
 
         return asJson && TryReadJson(message) is { } value ? value : message.GetText();

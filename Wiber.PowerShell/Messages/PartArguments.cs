@@ -15,7 +15,7 @@ internal readonly record struct KeyArgument(string? Text, byte[]? Bytes)
 {
     public static KeyArgument Read(object? value) => Argument.Base(value) is not { } plain ? default
         : PayloadWriter.FindBytes(plain) is { } bytes ? new KeyArgument(null, bytes)
-        : new KeyArgument(LanguagePrimitives.ConvertTo<string>(value), null);
+        : new KeyArgument(TextTransformationAttribute.Read(value), null);
 }
 
 /// <summary>
@@ -44,7 +44,7 @@ internal static class HeaderArgument
             : message with { HeaderList = headers };
     }
 
-    private static MessageHeader[] ReadTable(IDictionary table)
+    public static MessageHeader[] ReadTable(IDictionary table)
     {
         var names = new HashSet<string>(StringComparer.Ordinal);
         var headers = new List<MessageHeader>(table.Count);
@@ -75,7 +75,7 @@ internal static class HeaderArgument
     private static MessageHeader Make(string name, object? value) =>
         Argument.Base(value) is not { } plain ? MessageHeader.OfBytes(name, null)
         : PayloadWriter.FindBytes(plain) is { } bytes ? MessageHeader.OfBytes(name, bytes)
-        : new MessageHeader(name, LanguagePrimitives.ConvertTo<string>(value));
+        : new MessageHeader(name, TextTransformationAttribute.Read(value));
 
     private static CommandException Wrong(object? value) => CommandException.InvalidArgument(
         $"\"{value}\" is not a hashtable or list of headers",

@@ -111,7 +111,7 @@ internal sealed class PayloadWriter(bool asJson, int? depth, Action<string, stri
                 return text;
             case DateTime or DateTimeOffset or DateOnly or TimeOnly:
                 return ((IFormattable)plain).ToString("o", CultureInfo.InvariantCulture);
-            case PSObject or IEnumerable:
+            case PSObject or IEnumerable or bool or SwitchParameter:
                 return null;
             case IFormattable number:
                 return FindTyped(value, plain) ?? number.ToString(null, CultureInfo.InvariantCulture);

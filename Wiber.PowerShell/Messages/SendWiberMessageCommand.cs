@@ -16,14 +16,15 @@ namespace Wiber.PowerShell.Messages;
 /// By default, returns when all messages are on disk on a majority of nodes. Pipeline input is sent in order and in batches while the
 /// pipeline runs. A message that arrives alone is sent immediately.
 ///
-/// Strings are sent as text, byte arrays as binary data, and hashtables and custom objects as JSON. Other objects are sent as their string
-/// representation if they have one, such as the path of a file, and otherwise as JSON. -AsJson sends everything as JSON. [DBNull]::Value
-/// sends a null payload (a tombstone), which Kafka applications treat as a deletion of the key.
+/// Strings are sent as text, byte arrays as binary data, and Booleans, hashtables and custom objects as JSON. Other objects are sent as
+/// their string representation if they have one, such as the path of a file, and otherwise as JSON. -AsJson sends everything as JSON.
+/// [DBNull]::Value sends a null payload (a tombstone), which Kafka applications treat as a deletion of the key.
 ///
 /// If an object has a Payload property, its value is the payload, and the properties Key, Id, Sender, Recipient, ContentType, Headers,
 /// ClientTimestamp and Topic are applied to the message. This lets you send the rows of a CSV file, including messages that Export-Csv
 /// saved. A warning lists the properties that are not sent.
-/// A message received from another topic is copied with its ID, so copying it again creates no duplicate. A generated ID gets
+/// A received message is sent with the changes that the pipeline made to it. A changed or delayed copy gets a new ID. An unchanged
+/// copy keeps its ID, so copying it again stores nothing, and a warning counts the duplicates. A generated ID gets
 /// a suffix that makes it unique. The Config property selects the cluster only for objects from this module.
 ///
 /// To set a different key, ID, payload or other field for each message, pass a script block, in which $_ is the pipeline object.
@@ -97,7 +98,7 @@ public sealed class SendWiberMessageCommand : ClusterCommand
     private readonly Dictionary<(string Cluster, string Topic), bool> _isWanted = [];
     private readonly HashSet<string> _warned = [];
     private SendLanes? _lanes;
-    private MessageArguments _given = new(new Dictionary<string, object?>());
+    private MessageArguments _given = MessageArguments.None;
     private MessageTemplate? _template;
     private bool _isTopicGiven;
     private bool _isPayloadGiven;

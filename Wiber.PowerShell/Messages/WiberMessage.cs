@@ -10,6 +10,8 @@ public class WiberMessage
 {
     private const int PreviewCharsMax = 200;
 
+    private HeaderTable? _headers;
+
     internal WiberMessage(Message message, object? payload, string config)
     {
         Stored = message;
@@ -43,30 +45,18 @@ public class WiberMessage
 
     /// <summary>
     /// The payload: text as a string, JSON as it was written, or as objects if that was asked for, anything else as bytes; null
-    /// if it is null, and not just empty.
+    /// if it is null, and not just empty. JSON true and false are Booleans. Send-WiberMessage sends the current value.
     /// </summary>
-    public object? Payload { get; }
+    public object? Payload { get; set; }
 
     /// <summary>Media type of the payload; null means text.</summary>
     public string? ContentType => Stored.ContentType;
 
     /// <summary>Its headers. Of a name that it has several times, the last value that is text.</summary>
-    public IReadOnlyDictionary<string, string> Headers
-    {
-        get
-        {
-            // The table replaces the stored one, so that a script's changes to it are sent with a copy of the message.
-            if (Stored.Headers is { } headers and not HeaderTable)
-            {
-                Stored = Stored with { Headers = new HeaderTable(headers) };
-            }
-
-            return Stored.Headers ?? new HeaderTable([]);
-        }
-    }
+    public IReadOnlyDictionary<string, string> Headers => _headers ??= new HeaderTable(Stored.Headers?.AsEnumerable() ?? []);
 
     /// <summary>All its headers in their order, also where names repeat or values are null or bytes.</summary>
-    public IReadOnlyList<WiberHeader> HeaderList => new HeaderCollection(Stored.GetHeaders());
+    public IReadOnlyList<WiberHeader> HeaderList => new HeaderCollection(Stored, _headers);
 
     /// <summary>When the leader accepted it.</summary>
     public DateTimeOffset? Timestamp => Stored.Timestamp;
@@ -94,26 +84,29 @@ public class WiberMessage
     /// <summary>The cluster, as -Config takes it: its file, or the addresses of its nodes.</summary>
     public string Config { get; }
 
-    internal Message Stored { get; private set; }
+    internal Message Stored { get; }
 
     /// <summary>The beginning of the payload on one line, without what would disturb a terminal.</summary>
     public string Preview
     {
         get
         {
-            string text = Payload is byte[] bytes ? $"{bytes.Length} bytes" : Stored.IsPayloadNull ? "(null)" : GetText();
+            Message current = MessageEdits.ApplyPayload(this);
+            string text = current.IsPayloadNull ? "(null)"
+                : current.Encoding == "base64" ? $"{current.GetStoredPayload().Length} bytes"
+                : current.GetText();
             return TerminalText.Escape(text.Length > PreviewCharsMax ? text[..PreviewCharsMax] + "…" : text);
         }
     }
 
-    /// <summary>The payload's bytes.</summary>
+    /// <summary>The bytes of the stored payload.</summary>
     public byte[] GetBytes() => Stored.GetBytes();
 
-    /// <summary>The payload as text: text itself, JSON as it was written, anything else as its base64.</summary>
+    /// <summary>The stored payload as text: text itself, JSON as it was written, anything else as its base64.</summary>
     public string GetText() => Stored.GetText();
 
     /// <summary>The payload as text.</summary>
-    public override string ToString() => GetText();
+    public override string ToString() => MessageEdits.ApplyPayload(this).GetText();
 }
 
 /// <summary>A message that was received as a member of a consumer group.</summary>

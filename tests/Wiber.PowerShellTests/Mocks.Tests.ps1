@@ -61,6 +61,7 @@ Describe 'A mocked cmdlet' {
             DurationTransformationAttribute = '5', '500ms', '90s', '12h', '7d', '([timespan]::FromSeconds(1))'
             InstantTransformationAttribute = '90s', '2h', '7d', '2026-01-31T12:00:00Z', '([datetime]::Now)'
             FetchStartTransformationAttribute = 'Earliest', 'Latest', '42'
+            TextTransformationAttribute = '([datetime]::Now)'
             RateTransformationAttribute = '64000', '500kbit', '10mbit', '1gbit'
             NodeUriTransformationAttribute = '127.0.0.1', '127.0.0.1:9101', 'localhost:9101, http://127.0.0.1:9102'
             CredentialAttribute = '([pscredential]::new("ana", [securestring]::new()))'

@@ -127,7 +127,7 @@ Describe 'A script block' {
         $read = Receive-WiberMessage changed
         $read.Payload | Should -Be '{"Sum":1}'
         $read.ContentType | Should -Be 'application/json'
-        $read.Id, $read.Key, $read.Headers.a | Should -Be 'o1', 'k', 'b'
+        $read.Key, $read.Headers.a | Should -Be 'k', 'b'
     }
 
     It 'that fails for an object refuses that one and no other' {

@@ -1,0 +1,118 @@
+using System.Collections;
+using System.Management.Automation;
+using System.Text;
+using System.Text.Json;
+using Wiber.Client.Api;
+using Wiber.Client.Messages;
+using Wiber.PowerShell.Parameters;
+
+namespace Wiber.PowerShell.Messages;
+
+/// <summary>Finds the changes that a script made to a received message: in place, by assignment, or with Add-Member -Force.</summary>
+internal static class MessageEdits
+{
+    /// <summary>Returns the message as the script sees it. A changed message has no ID.</summary>
+    public static Message Apply(WiberMessage message)
+    {
+        Message stored = message.Stored;
+        OutgoingMessage parts = QuietTemplate().ReadParts(MessageRow.Of(message), MessageArguments.None);
+        Message edited = ApplyPayload(message);
+        return HasSameParts(parts, stored) ? edited : edited with
+        {
+            Id = null,
+            Key = parts.Key,
+            KeyBytes = parts.KeyBytes,
+            Sender = parts.Sender,
+            Recipient = parts.Recipient,
+            ClientTimestamp = parts.Timestamp,
+            Headers = parts.Headers ?? MessageHeader.ToTexts(parts.HeaderList ?? []),
+            HeaderList = parts.HeaderList,
+        };
+    }
+
+    /// <summary>Like <see cref="Apply"/>, but only for the payload.</summary>
+    public static Message ApplyPayload(WiberMessage message)
+    {
+        object? payload = PSObject.AsPSObject(message).Properties[nameof(message.Payload)].Value;
+        if (HasSamePayload(payload, message.Stored))
+        {
+            return message.Stored;
+        }
+
+        OutgoingMessage written = QuietTemplate().ReplacePayload(
+            new OutgoingMessage { Payload = default, ContentType = message.ContentType }, payload ?? DBNull.Value, keepsType: false);
+        ReadOnlySpan<byte> bytes = written.Payload.Span;
+        bool isJson = PayloadForm.IsJson(written.ContentType);
+        bool isBinary = !isJson && !PayloadForm.IsText(written.ContentType);
+        return message.Stored with
+        {
+            Id = null,
+            ContentType = written.ContentType,
+            IsPayloadNull = written.IsPayloadNull,
+            Encoding = isBinary ? "base64" : null,
+            Payload = isJson
+                ? JsonSerializer.Deserialize<JsonElement>(bytes)
+                : JsonSerializer.SerializeToElement(isBinary ? Convert.ToBase64String(bytes) : Encoding.UTF8.GetString(bytes)),
+        };
+    }
+
+    /// <summary>Applies the changes of a Headers table to the list, which also has binary, null and repeated headers.</summary>
+    public static IReadOnlyList<MessageHeader> ApplyHeaders(Message stored, IReadOnlyList<MessageHeader> table)
+    {
+        IReadOnlyList<MessageHeader> original = stored.GetHeaders();
+        IReadOnlyDictionary<string, string> texts = MessageHeader.ToTexts(original);
+        Dictionary<string, MessageHeader> shown = table.ToDictionary(header => header.Name);
+        List<MessageHeader> headers = [];
+        foreach (MessageHeader header in original)
+        {
+            string? text = texts.GetValueOrDefault(header.Name);
+            if (shown.TryGetValue(header.Name, out MessageHeader current))
+            {
+                headers.Add(text is not null && current.FindText() == text ? header : current);
+            }
+            else if (text is null)
+            {
+                headers.Add(header);
+            }
+        }
+
+        // A dead letter's own headers must stay last.
+        int own = headers.FindIndex(header => header.Name is DeadLetterHeaders.Id or DeadLetterHeaders.Reason);
+        headers.InsertRange(own < 0 ? headers.Count : own, table.ExceptBy(original.Select(each => each.Name), each => each.Name));
+        return headers;
+    }
+
+    /// <summary>Whether a value is the payload as it was received, with or without -AsJson.</summary>
+    public static bool HasSamePayload(object? value, Message stored) =>
+        AreEqual(value, PayloadReader.Read(stored, asJson: false)) || AreEqual(value, PayloadReader.Read(stored, asJson: true));
+
+    /// <summary>Compares everything except the payload and the ID.</summary>
+    public static bool HasSameParts(OutgoingMessage copy, Message stored)
+    {
+        IReadOnlyList<MessageHeader> original = stored.GetHeaders();
+        IReadOnlyList<MessageHeader> headers =
+            copy.HeaderList ?? [.. copy.Headers?.Select(each => new MessageHeader(each.Key, each.Value)) ?? []];
+        return copy is { Delay: null, DeliverAt: null }
+            && (copy.Key, copy.Sender, copy.Recipient, copy.ContentType, copy.Timestamp)
+                == (stored.Key, stored.Sender, stored.Recipient, stored.ContentType, stored.ClientTimestamp)
+            && AreEqual(copy.KeyBytes?.ToArray(), stored.KeyBytes?.ToArray())
+            && headers.Count == original.Count
+            && headers.Zip(original).All(pair => pair.First.Name == pair.Second.Name
+                && AreEqual(new WiberHeader(pair.First).Value, new WiberHeader(pair.Second).Value));
+    }
+
+    private static MessageTemplate QuietTemplate() => new(new PayloadWriter(asJson: false, null, (_, _) => { }), (_, _) => { });
+
+    private static bool AreEqual(object? value, object? received) => (Argument.Base(value), received) switch
+    {
+        (null or DBNull, _) => received is null,
+        ({ } plain, byte[] bytes) => PayloadWriter.FindBytes(plain)?.AsSpan().SequenceEqual(bytes) is true,
+        (PSCustomObject, PSObject other) => AreEqual(Flatten(PSObject.AsPSObject(value)), Flatten(other)),
+        (IDictionary table, IDictionary other) => AreEqual(table.Keys, other.Keys) && AreEqual(table.Values, other.Values),
+        (ICollection list and not IDictionary, ICollection other and not IDictionary) =>
+            list.Count == other.Count && list.Cast<object?>().Zip(other.Cast<object?>(), AreEqual).All(isEqual => isEqual),
+        ({ } plain, _) => plain.Equals(received),
+    };
+
+    private static object?[] Flatten(PSObject value) => [.. value.Properties.SelectMany(each => (object?[])[each.Name, each.Value])];
+}
