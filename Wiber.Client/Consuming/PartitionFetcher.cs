@@ -113,8 +113,10 @@ internal readonly record struct FetchedMessage(OwnedPartition Owner, Message Mes
     /// <summary>
     /// Whether a group is to have it; not if another one gave it up, and it was sent back to that: this one had it before.
     /// </summary>
-    public bool IsFor(string group) =>
-        Message.FindHeader(DeadLetterHeaders.SentBackTo) is not { } addressee
+    public static bool IsFor(Message message, string group) =>
+        message.FindHeader(DeadLetterHeaders.SentBackTo) is not { } addressee
         || addressee == group
-        || (Message.FindHeader(DeadLetterHeaders.SentBackTopic) is { } topic && topic != Message.Topic);
+        || (message.FindHeader(DeadLetterHeaders.SentBackTopic) is { } topic && topic != message.Topic);
+
+    public bool IsFor(string group) => IsFor(Message, group);
 }

@@ -153,6 +153,15 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
             return;
         }
 
+        if (ScriptSwitches.ReadOwn(this, ScriptSwitches.WhatIf) is null
+            && ScriptSwitches.FindCommands(ScriptBlock.Ast, ScriptSwitches.WhatIf, this).FirstOrDefault() is { } command)
+        {
+            throw CommandException.InvalidArgument(
+                $"the script block calls {command} with -WhatIf, but the handler would commit its messages; for a dry run, pipe "
+                + "Receive-WiberMessage -WhatIf into ForEach-Object",
+                "To register the handler anyway, add -WhatIf:$false to Register-WiberHandler.");
+        }
+
         var failures = new HandlerFailures();
         var idle = new PendingWarning(ConsumerRules.NoPartitionsWarning(Group, Topic));
         var options = new GroupConsumerOptions

@@ -32,7 +32,12 @@ namespace Wiber.PowerShell.Messages;
 /// rejected, the consumer stops. With -ManualCommit, messages are committed only when you call $_.Commit().
 ///
 /// ForEach-Object -Parallel requests messages before it has processed them. Use -ManualCommit with it, and call $_.Commit() as the last
-/// statement of its script block.
+/// statement of its script block. A foreach statement collects all messages first, so they are committed before its body runs. The
+/// cmdlet warns in both cases.
+///
+/// A dry run commits nothing: with -WhatIf on this cmdlet, on the calling function or on a later command of the pipeline, the cmdlet
+/// returns the messages after the committed offsets without joining the group or waiting. If you decline a confirmation, the cmdlet
+/// stops, and the current message is redelivered.
 /// </remarks>
 /// <example>
 /// <code>Receive-WiberMessage chat</code>
@@ -59,7 +64,12 @@ namespace Wiber.PowerShell.Messages;
 /// <code>Receive-WiberMessage orders -Queue packing -ManualCommit | ForEach-Object -Parallel { $_.Payload; $_.Commit() }</code>
 /// Processes the jobs of a queue in parallel, and acknowledges each one when it is done.
 /// </example>
-[Cmdlet(VerbsCommunications.Receive, "WiberMessage", DefaultParameterSetName = Alone)]
+[Cmdlet(
+    VerbsCommunications.Receive,
+    "WiberMessage",
+    SupportsShouldProcess = true,
+    ConfirmImpact = ConfirmImpact.Low,
+    DefaultParameterSetName = Alone)]
 [Alias("rcwm")]
 [OutputType(typeof(WiberMessage))]
 [OutputType(typeof(WiberGroupMessage), ParameterSetName = [InGroup, InQueue])]
@@ -79,6 +89,7 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
     // Leaving a queue releases its unacknowledged jobs, so with -ManualCommit the workers stay until the pipeline ends.
     private readonly List<GroupConsumer> _workers = [];
     private ParallelThrottle? _throttle;
+    private CommitGuard? _guard;
 
     /// <summary>Specifies the maximum number of messages to receive. Default: unlimited.</summary>
     [Parameter]
@@ -156,19 +167,32 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
 
     internal override void ProcessInput() => Guard(Topic, () =>
     {
-        if (Queue is not null)
-        {
-            RequireNoFilter();
-            ReceiveInQueue();
-        }
-        else if (Group is null)
+        if ((Queue ?? Group) is not { } name)
         {
             ReceiveAlone();
+            return;
         }
-        else
+
+        RequireNoFilter();
+        if (Queue is not null)
         {
-            RequireNoFilter();
-            ReceiveInGroup();
+            ConsumerRules.RequireQueueStart((FetchStart?)From ?? FetchStart.Earliest);
+        }
+
+        _guard ??= new CommitGuard(this);
+        if (_guard.IsWhatIf)
+        {
+            ShouldConsume();
+            Preview(name);
+        }
+        else if (_guard.FindWhatIfCommand() is { } command)
+        {
+            WriteWarning($"Nothing is committed, because {command} has -WhatIf.");
+            Preview(name);
+        }
+        else if (!(ManualCommit || AtMostOnce) || ShouldConsume())
+        {
+            Consume();
         }
     });
 
@@ -221,6 +245,39 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
             message => Show(message, connection));
     }
 
+    private bool ShouldConsume() =>
+        ShouldProcess($"topic {Topic} for {(Queue is null ? "group" : "queue")} {Queue ?? Group}, cluster of {Target}", "Commit messages");
+
+    private void Preview(string group)
+    {
+        ClusterConnection connection = ConnectToLeader();
+        var preview = new GroupPreview(connection.Client, group, Topic, Warn);
+        Action? commit = ManualCommit ? () => { } : null;
+        Write(
+            token => preview.ReadAsync((FetchStart?)From ?? FetchStart.Earliest, token),
+            message => new WiberGroupMessage(
+                message, PayloadReader.Read(message, AsJson), connection.ConfigOrAddresses, group, Member ?? "", commit));
+    }
+
+    private void Consume()
+    {
+        if (!ManualCommit && !AtMostOnce && _guard!.CollectsFirst)
+        {
+            WriteWarning(
+                "All messages are collected and committed before the loop processes the first one, so they are lost if it stops or "
+                + "fails. Pipe them directly instead: Receive-WiberMessage ... | ForEach-Object { ... }");
+        }
+
+        if (Queue is null)
+        {
+            ReceiveInGroup();
+        }
+        else
+        {
+            ReceiveInQueue();
+        }
+    }
+
     private GroupConsumer Join(ClusterConnection connection)
     {
         if (DownstreamCommands.RunInParallel(CommandRuntime) && !ManualCommit && !AtMostOnce)
@@ -250,7 +307,6 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
 
     private void ReceiveInQueue()
     {
-        ConsumerRules.RequireQueueStart((FetchStart?)From ?? FetchStart.Earliest);
         ClusterConnection connection = Connect();
         ParallelThrottle? throttle = _throttle ??= ParallelThrottle.Attach(CommandRuntime);
         GroupConsumer worker = Join(connection);
@@ -330,6 +386,7 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
         Action? markDone = null,
         ParallelThrottle? throttle = null)
     {
+        CommitGuard? guard = markDone is null || ManualCommit ? null : _guard;
         long count = 0;
         foreach (Message message in Enumerate(open))
         {
@@ -341,8 +398,17 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
             }
             catch (PipelineStoppedException) when (PipelineEnd.IsWanted(CommandRuntime))
             {
-                markDone?.Invoke();
+                if (guard?.Allows(message) != false)
+                {
+                    markDone?.Invoke();
+                }
+
                 throw;
+            }
+
+            if (guard?.Allows(message) == false)
+            {
+                break;
             }
 
             if (++count >= MaxMessages)

@@ -15,18 +15,16 @@ internal static class DownstreamCommands
     public static bool RunInParallel(ICommandRuntime runtime) => FindParallel(runtime) is not null;
 
     /// <summary>Returns the ForEach-Object -Parallel command that the output reaches, or null.</summary>
-    public static object? FindParallel(ICommandRuntime runtime)
+    public static object? FindParallel(ICommandRuntime runtime) =>
+        All(runtime).FirstOrDefault(command => command?.GetType().Name == "ForEachObjectCommand" && Read(command, "Parallel") is not null);
+
+    /// <summary>Returns the commands that the output reaches, in order.</summary>
+    public static IEnumerable<object?> All(ICommandRuntime runtime)
     {
         for (object? processor = Next(runtime); processor is not null; processor = Next(Read(processor, "CommandRuntime")))
         {
-            object? command = Read(processor, "Command");
-            if (command?.GetType().Name == "ForEachObjectCommand" && Read(command, "Parallel") is not null)
-            {
-                return command;
-            }
+            yield return Read(processor, "Command");
         }
-
-        return null;
     }
 
     private static object? Next(object? runtime) => Read(Read(runtime, "OutputPipe"), "DownstreamCmdlet");

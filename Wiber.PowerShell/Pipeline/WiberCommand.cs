@@ -16,6 +16,9 @@ public abstract class WiberCommand : PSCmdlet, IDisposable
 {
     private const int ProgressId = 7_201;
 
+    [ThreadStatic]
+    private static int _skipCount;
+
     private readonly CancellationTokenSource _stopping = new();
     private readonly PipelinePump _pump;
     private readonly ProgressPace _progressPace = new();
@@ -25,6 +28,9 @@ public abstract class WiberCommand : PSCmdlet, IDisposable
 
     /// <summary>Makes the cmdlet.</summary>
     protected WiberCommand() => _pump = new PipelinePump(_stopping.Cancel);
+
+    /// <summary>The number of actions that cmdlets on this thread have skipped because of -WhatIf or a declined confirmation.</summary>
+    internal static int SkipCount => _skipCount;
 
     /// <summary>Cancelled when the pipeline is stopped.</summary>
     internal CancellationToken StopToken => _stopping.Token;
@@ -116,7 +122,10 @@ public abstract class WiberCommand : PSCmdlet, IDisposable
     internal bool MayLoseData(string what, string question) =>
         MyInvocation.BoundParameters.ContainsKey("Confirm")
         || GetVariableValue("ConfirmPreference")?.ToString() == nameof(ConfirmImpact.None)
-        || ShouldContinue(what, question, ref _yesToAll, ref _noToAll);
+        || CountSkip(ShouldContinue(what, question, ref _yesToAll, ref _noToAll));
+
+    /// <summary>Also updates <see cref="SkipCount"/>, so that a consumer does not commit a message whose work was skipped.</summary>
+    internal new bool ShouldProcess(string target, string action) => CountSkip(base.ShouldProcess(target, action));
 
     /// <summary>Waits for work; meanwhile verbose and progress that it posts are written.</summary>
     internal T Await<T>(Func<CancellationToken, Task<T>> work) => _pump.Await(Task.Run(() => work(StopToken)));
@@ -189,6 +198,12 @@ public abstract class WiberCommand : PSCmdlet, IDisposable
 
     /// <summary>Returns text to append to the error message. PowerShell's default error view hides the recommended action.</summary>
     internal virtual string SuggestRemedy(Failure failure) => "";
+
+    private static bool CountSkip(bool proceeds)
+    {
+        _skipCount += proceeds ? 0 : 1;
+        return proceeds;
+    }
 
     private static string MessageOf(Exception error) => error switch
     {

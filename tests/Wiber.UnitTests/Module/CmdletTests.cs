@@ -57,7 +57,7 @@ public sealed class CmdletTests
     public void A_cmdlet_that_changes_something_can_be_asked_what_it_would_do(string name)
     {
         CmdletDescription cmdlet = Find(name);
-        bool changesNothing = cmdlet.Verb is "Get" or "Receive" or "Test" or "Wait" or "Show"
+        bool changesNothing = cmdlet.Verb is "Get" or "Test" or "Wait" or "Show"
             || cmdlet.Name is "Connect-WiberCluster" or "Disconnect-WiberCluster";
         Assert.NotEqual(changesNothing, cmdlet.SupportsShouldProcess);
     }

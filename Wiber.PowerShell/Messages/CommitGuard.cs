@@ -1,0 +1,92 @@
+using System.Management.Automation;
+using System.Management.Automation.Language;
+using System.Reflection;
+using Wiber.Client.Api;
+using Wiber.PowerShell.Pipeline;
+
+namespace Wiber.PowerShell.Messages;
+
+/// <summary>Recognizes a pipeline that takes a message without processing it, so that the consumer does not commit it.</summary>
+internal sealed class CommitGuard
+{
+    /// <summary>The user's last response to a command's confirmation prompt. Null on an engine with other internals.</summary>
+    private static readonly FieldInfo? Response = typeof(PSCmdlet).Assembly.GetType("System.Management.Automation.MshCommandRuntime")
+        ?.GetField("lastShouldProcessContinueStatus", BindingFlags.Instance | BindingFlags.NonPublic);
+
+    private readonly PSCmdlet _consumer;
+    private readonly PSCmdlet[] _downstream;
+    private readonly Ast? _loop;
+    private readonly Ast[] _scripts;
+    private readonly List<PSCmdlet> _prompting;
+    private readonly int _skipsAtStart = WiberCommand.SkipCount;
+    private readonly bool _asks;
+    private bool _yesToAll;
+    private bool _noToAll;
+
+    public CommitGuard(PSCmdlet consumer)
+    {
+        _consumer = consumer;
+        _downstream = [.. DownstreamCommands.All(consumer.CommandRuntime).OfType<PSCmdlet>()];
+        _loop = CallSite.FindLoop(consumer.MyInvocation);
+        _scripts =
+        [
+            .. _downstream.SelectMany(command => command.MyInvocation.BoundParameters.Values)
+                .SelectMany(value => value as ScriptBlock[] ?? (value is ScriptBlock block ? [block] : []))
+                .Select(block => block?.Ast).Append(_loop).OfType<Ast>(),
+        ];
+        _prompting = [.. _downstream];
+
+        // An earlier No to the calling function was about something else.
+        if (consumer.GetVariableValue("PSCmdlet") is PSCmdlet caller && ReadResponse(caller) != "No")
+        {
+            _prompting.Add(caller);
+        }
+
+        // The response to a prompt inside a script block is visible only for the cmdlets of this module.
+        _asks = ScriptSwitches.ReadOwn(consumer, ScriptSwitches.Confirm)
+            ?? (consumer.GetVariableValue("ConfirmPreference")?.ToString() == nameof(ConfirmImpact.Low)
+                || FindInScripts(ScriptSwitches.Confirm).Any(name => !name.Contains("-Wiber", StringComparison.OrdinalIgnoreCase)));
+    }
+
+    /// <summary>Whether -WhatIf or $WhatIfPreference applies to the consumer itself.</summary>
+    public bool IsWhatIf => ScriptSwitches.ReadOwn(_consumer, ScriptSwitches.WhatIf)
+        ?? LanguagePrimitives.IsTrue(_consumer.GetVariableValue("WhatIfPreference"));
+
+    /// <summary>Whether all messages are collected before a loop processes the first one.</summary>
+    public bool CollectsFirst => _downstream.Any(IsWorker)
+        ? _downstream.TakeWhile(each => !IsWorker(each)).Any(each => NameOf(each) is "Sort-Object" or "Group-Object")
+        : _loop is not null;
+
+    /// <summary>Returns a command that processes the messages with -WhatIf, unless the consumer has -WhatIf:$false.</summary>
+    public string? FindWhatIfCommand() => ScriptSwitches.ReadOwn(_consumer, ScriptSwitches.WhatIf) is false
+        ? null
+        : _downstream.Where(each => ScriptSwitches.ReadOwn(each, ScriptSwitches.WhatIf) is true).Select(NameOf)
+            .Concat(FindInScripts(ScriptSwitches.WhatIf)).FirstOrDefault();
+
+    /// <summary>Whether a message that the pipeline has just taken may be committed. Warns if it may not.</summary>
+    public bool Allows(Message message)
+    {
+        bool isSkipped = WiberCommand.SkipCount != _skipsAtStart || _prompting.Exists(each => ReadResponse(each) is "No" or "NoToAll");
+        if (!isSkipped && (!_asks || _consumer.ShouldContinue($"Commit {Describe()}?", "Confirm", ref _yesToAll, ref _noToAll)))
+        {
+            return true;
+        }
+
+        _consumer.WriteWarning(
+            $"Receiving stopped at {Describe()}, because an action was declined or ran with -WhatIf. To skip single messages, use "
+            + "-ManualCommit.");
+        return false;
+
+        string Describe() => $"message {message.Topic}[{message.Partition}]@{message.Offset}";
+    }
+
+    private static string? ReadResponse(PSCmdlet command) => Response?.GetValue(command.CommandRuntime)?.ToString();
+
+    private static string NameOf(PSCmdlet command) => command.MyInvocation.MyCommand.Name;
+
+    private static bool IsWorker(PSCmdlet command) =>
+        command is WiberCommand || (NameOf(command) == "ForEach-Object" && !command.MyInvocation.BoundParameters.ContainsKey("MemberName"));
+
+    private IEnumerable<string> FindInScripts(string name) =>
+        _scripts.SelectMany(script => ScriptSwitches.FindCommands(script, name, _consumer));
+}
