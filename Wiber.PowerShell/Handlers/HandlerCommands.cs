@@ -16,7 +16,8 @@ namespace Wiber.PowerShell.Handlers;
 /// <remarks>
 /// The script block runs once for each message, which is available as $_. It runs in a separate runspace, with this module imported and in
 /// the current directory. Use $using:name to access variables of the session, and $PSScriptRoot for the folder of the script that
-/// defines the block. Get-WiberHandler shows its recent output and warnings.
+/// defines the block. Get-WiberHandler shows its recent output and warnings. Every message starts with the same location and preference
+/// variables.
 ///
 /// A message succeeds if the script block completes without an error, or runs exit 0. It fails after an error, exit with another
 /// code, a non-zero exit code from a native command or from a script that is called last, or -TimeLimit. To accept a script's
@@ -27,7 +28,7 @@ namespace Wiber.PowerShell.Handlers;
 /// partition; only messages with the same key keep their order, and a failed message blocks only its key.
 ///
 /// A handler processes one message at a time, unless you specify -Parallel. It survives node failures, and runs until you call
-/// Unregister-WiberHandler or the session ends.
+/// Unregister-WiberHandler, remove or reload the module, or end the session.
 /// </remarks>
 /// <example>
 /// <code>Register-WiberHandler orders { $_.Payload | Add-Content orders.txt } -Group billing</code>
@@ -189,7 +190,8 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
             WriteWarning($"$using:{name} is null in the handler, because this session has no variable ${name}.");
         }
 
-        HandlerScript script = HandlerScript.Open(source, CurrentFolder, Token);
+        PSDriveInfo[] drives = [.. SessionState.Drive.GetAllForProvider("FileSystem")];
+        HandlerScript script = HandlerScript.Open(source, CurrentFolder, drives, Token);
         WiberClient client = connection.Reopen();
         HandlerRun run;
         try

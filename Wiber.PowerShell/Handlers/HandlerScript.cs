@@ -21,14 +21,14 @@ internal sealed class HandlerScript : IDisposable
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(2);
 
     private readonly Func<Runspace> _open;
-    private readonly ScriptBlock _block;
+    private readonly HandlerSource _source;
     private readonly List<Task> _abandoned = [];
     private readonly ConcurrentStack<ScriptRunner> _idle = new();
 
-    private HandlerScript(Func<Runspace> open, ScriptBlock block)
+    private HandlerScript(Func<Runspace> open, HandlerSource source)
     {
         _open = open;
-        _block = block;
+        _source = source;
     }
 
     /// <summary>The block's recent output.</summary>
@@ -40,12 +40,13 @@ internal sealed class HandlerScript : IDisposable
     /// <summary>Makes ready what a script block needs.</summary>
     /// <param name="source">The script block and its variables.</param>
     /// <param name="folder">Where the session is.</param>
+    /// <param name="drives">The session's file system drives, such as Pester's TestDrive.</param>
     /// <param name="token">What its cmdlets show the cluster; null for what the environment has.</param>
-    public static HandlerScript Open(HandlerSource source, string folder, SecureString? token)
+    public static HandlerScript Open(HandlerSource source, string folder, PSDriveInfo[] drives, SecureString? token)
     {
         var initial = InitialSessionState.CreateDefault2();
         initial.ImportPSModule([Path.Combine(Path.GetDirectoryName(typeof(HandlerScript).Assembly.Location)!, "Wiber.psd1")]);
-        return new HandlerScript(() => OpenRunspace(initial, source, folder, token), source.Block);
+        return new HandlerScript(() => OpenRunspace(initial, source, folder, drives, token), source);
     }
 
     /// <summary>Opens a runspace in advance, so that opening it does not count toward an attempt's time limit.</summary>
@@ -60,7 +61,7 @@ internal sealed class HandlerScript : IDisposable
     public async Task RunAsync(WiberMessage message, ClusterTarget cluster, CancellationToken cancellationToken)
     {
         ScriptRunner runner = TakeRunner();
-        var attempt = new ScriptAttempt(_block, message, cluster, Output, cancellationToken);
+        var attempt = new ScriptAttempt(_source.Block, message, cluster, Output, cancellationToken);
         runner.Start(attempt);
         Task<string?> running = attempt.Outcome;
         await ((Task)running).WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -103,7 +104,7 @@ internal sealed class HandlerScript : IDisposable
         return OpenRunner();
     }
 
-    private ScriptRunner OpenRunner() => new(_open(), Output, Warnings);
+    private ScriptRunner OpenRunner() => new(_open(), _source.Using, Output, Warnings);
 
     /// <summary>Leaves a stuck runspace behind. Its stop is pending, so the block ends as soon as the call returns.</summary>
     private Task AbandonAsync(ScriptRunner runner, Task running)
@@ -117,13 +118,26 @@ internal sealed class HandlerScript : IDisposable
         }
     }
 
-    private static Runspace OpenRunspace(InitialSessionState initial, HandlerSource source, string folder, SecureString? token)
+    private static void AddDrives(SessionStateProxy session, PSDriveInfo[] drives)
+    {
+        string[] existing = [.. session.Drive.GetAll().Select(drive => drive.Name)];
+        foreach (PSDriveInfo drive in drives.ExceptBy(existing, each => each.Name, StringComparer.OrdinalIgnoreCase)
+            .Where(each => Directory.Exists(each.Root)))
+        {
+            ProviderInfo provider = session.Provider.GetOne(drive.Provider.Name);
+            session.Drive.New(new PSDriveInfo(drive.Name, provider, drive.Root, drive.Description, credential: null), "global");
+        }
+    }
+
+    private static Runspace OpenRunspace(
+        InitialSessionState initial, HandlerSource source, string folder, PSDriveInfo[] drives, SecureString? token)
     {
         Runspace runspace = RunspaceFactory.CreateRunspace(initial);
 
         // By default each pipeline would have a new thread.
         runspace.ThreadOptions = PSThreadOptions.ReuseThread;
         runspace.Open();
+        AddDrives(runspace.SessionStateProxy, drives);
         runspace.SessionStateProxy.Path.SetLocation(WildcardPattern.Escape(folder));
         runspace.SessionStateProxy.SetVariable("ErrorActionPreference", ActionPreference.Stop);
         runspace.SessionStateProxy.SetVariable("PSNativeCommandUseErrorActionPreference", true);

@@ -1,7 +1,6 @@
-using System.Globalization;
 using System.Management.Automation;
 using System.Management.Automation.Language;
-using System.Text;
+using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell.Handlers;
 
@@ -17,11 +16,17 @@ internal sealed class HandlerSource
     public HandlerSource(ScriptBlock block, PSVariableIntrinsics session)
     {
         _session = session;
-        Block = Parser.ParseInput(AssignMessage(CaptureUsing(block)), block.File, out _, out _).GetScriptBlock();
+        Block = Parser.ParseInput(AssignMessage(block.ToString()), block.File, out _, out _).GetScriptBlock();
+        foreach (UsingExpressionAst expression in FindUsing(Block.Ast))
+        {
+            Capture(expression);
+        }
     }
 
     /// <summary>The rewritten block. Its caller must define <c>$wiberMessage</c>.</summary>
     public ScriptBlock Block { get; }
+
+    public UsingValues Using { get; } = [];
 
     /// <summary>The variables to define in the block's runspace.</summary>
     public IReadOnlyDictionary<string, object?> Variables => _variables;
@@ -48,89 +53,41 @@ internal sealed class HandlerSource
     private static bool IsInput(Ast ast) =>
         ast is VariableExpressionAst variable && variable.VariablePath.UserPath.Equals("input", StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>Whether an expression is in the script block of a command that runs it in yet another runspace.</summary>
-    private static bool RunsElsewhere(Ast expression, Ast handler)
+    /// <summary>Whether an expression is in an inner script block, which a command may run in yet another runspace.</summary>
+    private static bool IsNested(Ast ast) =>
+        ast.Parent is { } parent && (parent is ScriptBlockAst { Parent: not null } || IsNested(parent));
+
+    private static IEnumerable<UsingExpressionAst> FindUsing(Ast script) =>
+        script.FindAll(ast => ast is UsingExpressionAst, searchNestedScriptBlocks: true).Cast<UsingExpressionAst>();
+
+    private void Capture(UsingExpressionAst expression)
     {
-        for (Ast ast = expression; ast != handler; ast = ast.Parent)
+        VariablePath path = UsingExpressionAst.ExtractUsingVariable(expression).VariablePath;
+        object? value = _session.GetValue(path.UserPath);
+        Using.Capture(expression, value);
+        bool isNested = IsNested(expression);
+        if (isNested)
         {
-            if (ast is ScriptBlockExpressionAst
-                && (ast.Parent as CommandAst ?? ast.Parent.Parent) is CommandAst command
-                && IsRemoting(command))
-            {
-                return true;
-            }
+            CaptureUnderOwnName(path);
         }
 
-        return false;
-    }
-
-    /// <summary>Whether a command resolves <c>$using:</c> in its script block.</summary>
-    private static bool IsRemoting(CommandAst command) => command.GetCommandName()?.Split('\\')[^1].ToUpperInvariant() switch
-    {
-        "START-JOB" or "SAJB" or "START-THREADJOB" or "REGISTER-WIBERHANDLER" => true,
-        "FOREACH-OBJECT" or "FOREACH" or "%" => HasParameter(command, "Pa"),
-        "INVOKE-COMMAND" or "ICM" => HasRemoteTarget(command),
-        _ => false,
-    };
-
-    /// <summary>The target of <c>Invoke-Command</c> is a positional argument, or is splatted or named.</summary>
-    private static bool HasRemoteTarget(CommandAst command) =>
-        command.CommandElements.Zip(command.CommandElements.Skip(1)).Any(
-            pair => pair is (not CommandParameterAst { Argument: null }, not (ScriptBlockExpressionAst or CommandParameterAst)))
-        || command.CommandElements.Any(element => element is VariableExpressionAst { Splatted: true })
-        || HasParameter(command, "Comp", "Cn", "Con", "Cu", "Ho", "Se", "SSH", "Uri", "VM")
-
-        // Only remote calls have these switches. A positional target after one of them looks like its value.
-        || HasParameter(command, "Al", "As", "Disc", "En", "Hi", "InD", "Re", "Ru", "Us");
-
-    /// <summary>Compares prefixes, because PowerShell accepts abbreviated parameter names.</summary>
-    private static bool HasParameter(CommandAst command, params string[] prefixes) =>
-        command.CommandElements.OfType<CommandParameterAst>().Any(
-            parameter => prefixes.Any(prefix => parameter.ParameterName.StartsWith(prefix, StringComparison.OrdinalIgnoreCase)));
-
-    /// <summary>Returns the text of the block, in which <c>$using:name</c> reads a captured variable.</summary>
-    private string CaptureUsing(ScriptBlock block)
-    {
-        // The AST of a function includes its declaration.
-        ScriptBlockAst ast = block.Ast as ScriptBlockAst ?? Parser.ParseInput(block.ToString(), out _, out _);
-        string whole = ast.Extent.Text;
-        int start = ast.Extent.StartOffset;
-        var text = new StringBuilder();
-        int done = 0;
-        foreach (Ast each in ast.FindAll(found => found is UsingExpressionAst, searchNestedScriptBlocks: true)
-            .OrderBy(found => found.Extent.StartOffset))
-        {
-            // The expression can include members and indexes, as in $using:table.Name.
-            VariableExpressionAst variable = UsingExpressionAst.ExtractUsingVariable((UsingExpressionAst)each);
-            if (RunsElsewhere(each, ast))
-            {
-                CaptureUnderOwnName(variable.VariablePath);
-                continue;
-            }
-
-            text.Append(whole, done, variable.Extent.StartOffset - start - done);
-            string name = Capture(variable.VariablePath);
-            text.Append(variable.Splatted ? $"@{name}" : $"${{{name}}}");
-            done = variable.Extent.EndOffset - start;
-        }
-
-        text.Append(whole, done, whole.Length - done);
-        string written = text.ToString();
-        return ast.Parent is ScriptBlockExpressionAst && written is ['{', .. var inner, '}'] ? inner : written;
-    }
-
-    /// <returns>A generated name, which the block's own variables cannot hide.</returns>
-    private string Capture(VariablePath path)
-    {
-        string name = string.Create(CultureInfo.InvariantCulture, $"wiberUsing{_variables.Count}");
-        _variables[name] = _session.GetValue(path.UserPath);
-        if (path.IsVariable && _session.Get(path.UserPath) is null)
+        if (path.IsVariable && _session.Get(path.UserPath) is null && !(isNested && HasOwnVariable(path.UserPath)))
         {
             _undefined.Add(path.UserPath);
         }
 
-        return name;
+        // As in ForEach-Object -Parallel $using:work.
+        foreach (UsingExpressionAst inner in Argument.Base(value) is ScriptBlock block ? FindUsing(block.Ast) : [])
+        {
+            CaptureUnderOwnName(UsingExpressionAst.ExtractUsingVariable(inner).VariablePath);
+        }
     }
+
+    private bool HasOwnVariable(string name) => Block.Ast.Find(
+        ast => ast is VariableExpressionAst variable
+            && variable.VariablePath.UserPath.Equals(name, StringComparison.OrdinalIgnoreCase)
+            && !variable.Extent.Text.Contains("using:", StringComparison.OrdinalIgnoreCase),
+        searchNestedScriptBlocks: true) is not null;
 
     /// <summary>The nested command then finds the block's variable of that name, or else the session's.</summary>
     private void CaptureUnderOwnName(VariablePath path)

@@ -10,15 +10,17 @@ namespace Wiber.PowerShell.Handlers;
 /// attempts in quick succession share one. Any other outcome ends the pipeline, because PowerShell may be stopping it.
 /// </summary>
 /// <param name="runspace">The runspace, which the runner owns.</param>
+/// <param name="usingValues">The values of the script block's <c>$using:</c> expressions.</param>
 /// <param name="output">Receives the information and error streams.</param>
 /// <param name="warnings">Receives the warning stream.</param>
-internal sealed class ScriptRunner(Runspace runspace, HandlerLog output, HandlerLog warnings) : IDisposable
+internal sealed class ScriptRunner(Runspace runspace, UsingValues usingValues, HandlerLog output, HandlerLog warnings) : IDisposable
 {
     /// <summary>How long a pipeline waits for another attempt. PowerShell cannot stop it during the wait.</summary>
     private const int LingerMs = 20;
 
     private readonly object _gate = new();
     private ScriptAttempt? _next;
+    private RunspaceBaseline? _baseline;
     private bool _isRunning;
     private bool _isDisposed;
 
@@ -116,6 +118,7 @@ internal sealed class ScriptRunner(Runspace runspace, HandlerLog output, Handler
         using var shell = Shell.Create();
         shell.Runspace = runspace;
         shell.AddScript("$args[0].Invoke($ExecutionContext)").AddArgument((Action<EngineIntrinsics>)(engine => RunAttempts(shell, engine)));
+        shell.AddParameter(UsingValues.Parameter, usingValues);
         Forward(shell.Streams.Warning, warnings);
         Forward(shell.Streams.Information, output);
         Forward(shell.Streams.Error, output);
@@ -129,8 +132,10 @@ internal sealed class ScriptRunner(Runspace runspace, HandlerLog output, Handler
     private void RunAttempts(Shell shell, EngineIntrinsics engine)
     {
         using var children = new ChildProcesses(runspace);
+        _baseline ??= new RunspaceBaseline(engine.SessionState);
         do
         {
+            _baseline.Restore();
             LastReceived.Note(_current!.Message, runspace);
             if (!_current.Invoke(shell, engine, children))
             {
