@@ -80,6 +80,7 @@
         'Update-WiberCertificate'
         'Update-WiberConfiguration'
         'Wait-WiberCluster'
+        'Wait-WiberConsumerGroup'
     )
     FunctionsToExport    = @()
     VariablesToExport    = @()

@@ -35,9 +35,6 @@ internal static class Session
     /// <summary>Whether the last start or connect failed.</summary>
     public static bool HasFailed => State.FailedCmdlet is not null;
 
-    /// <summary>What this thread begins from now on means this cluster, whatever the session is connected to.</summary>
-    public static void Inherit(ClusterTarget cluster) => Inherited.Value = new Connection(cluster);
-
     /// <summary>Tells the session of this thread from others.</summary>
     public static Guid Id => Runspace.DefaultRunspace?.InstanceId ?? Guid.Empty;
 

@@ -53,7 +53,7 @@ internal sealed class ScriptAttempt(
     /// <returns>Whether it succeeded.</returns>
     public bool Invoke(System.Management.Automation.PowerShell shell, EngineIntrinsics engine, ChildProcesses children)
     {
-        Session.Inherit(cluster);
+        Session.Current = cluster;
         children.KeepExisting();
         using CancellationTokenRegistration stopping = cancellationToken.Register(() =>
         {

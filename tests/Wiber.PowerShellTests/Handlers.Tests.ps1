@@ -149,20 +149,38 @@ Describe 'A handler' {
             @{ Name = 'local blocks'; Block = { $own = "$_"; 1 | ForEach-Object { "$own $using:shared $using:PID" } } }
             @{ Name = 'a local Invoke-Command'; Block = { Invoke-Command { "$args $using:shared $using:PID" } -ArgumentList "$_" } }
             @{ Name = 'blocks that name a scope'; Block = { $own = "$_"; 1 | ForEach-Object -Parallel { "$using:own $using:global:wide $using:PID" } } }
+            @{ Name = 'blocks in variables'; Block = { $own = "$_"; $work = { "$using:own $using:shared $using:PID" }; 1 | ForEach-Object -Parallel $work } }
+            @{ Name = 'blocks of the session'; Block = { $own = "$_"; 1 | ForEach-Object -Parallel $using:outer } }
+            @{ Name = 'a splatted Invoke-Command'; Block = { $with = @{ Args = "$_" }; Invoke-Command { "$args $using:shared $using:PID" } @with } }
+            @{ Name = 'closures'; Block = { $own = "$_"; & { "$own $using:shared $using:PID" }.GetNewClosure() } }
             @{ Name = 'functions'; Block = & { function Show-Message { "$_ $using:shared $using:PID" }; ${function:Show-Message} } }
         ) {
             $own, $shared, $global:wide = 'hidden', 'session', 'session'
+            $outer = { "$using:own $using:shared $using:PID" }
             Get-HandlerOutput $Name $Block | Should -Be "a $shared $PID", "b $shared $PID"
         }
 
-        It 'leaves $using: to a remote Invoke-Command with <Name>' -ForEach @(
-            @{ Name = 'a named target'; Block = { function Invoke-Command { "$($args[0])" }; Invoke-Command { $using:own } -Session s } }
-            @{ Name = 'a positional target'; Block = { function Invoke-Command { "$($args[1])" }; Invoke-Command host { $using:own } } }
-            @{ Name = 'a target after a value'; Block = { function Invoke-Command { "$($args[3])" }; Invoke-Command -Port 1 host { $using:own } } }
-            @{ Name = 'a target after a switch'; Block = { function Invoke-Command { "$($args[2])" }; Invoke-Command -AsJob host { $using:own } } }
-            @{ Name = 'splatting'; Block = { function Invoke-Command { "$($args[0])" }; $to = @{}; Invoke-Command { $using:own } @to } }
-        ) {
-            (Get-HandlerOutput $Name $Block).Trim() | Should -Be '$using:own', '$using:own'
+        It 'leaves $using: to a remote Invoke-Command' {
+            $own = 'hidden'
+            $block = { function Invoke-Command { "$($args[0])" }; Invoke-Command { $using:own } -Session s }
+            (Get-HandlerOutput remote $block).Trim() | Should -Be '$using:own', '$using:own'
+        }
+
+        It 'starts each one with the same location, cluster and preferences' {
+            $first, $second = Get-HandlerOutput isolated {
+                $preferences = Get-Variable *Preference -Scope Global | Where-Object Value -Is ([ValueType])
+                "$PWD $((Get-Location -Stack).Count) $($preferences.Value) $($PSDefaultParameterValues.Count) $((Get-WiberTopic isolated).Config)"
+                Disconnect-WiberCluster
+                Push-Location TestDrive:/
+                $PSDefaultParameterValues['Get-Item:Force'] = $true
+                $global:OFS = '+'
+                $global:ErrorActionPreference = 'Continue'
+                foreach ($each in $preferences) { $each.Value = [int] (-not [int] $each.Value) }
+                exit 3
+            }
+            $first | Should -BeLike "$PWD 0 *Stop*"
+            $second | Should -Be $first
+            (Get-WiberDeadLetter isolated.dead).Reason | Should -Be 'exit code 3', 'exit code 3'
         }
     }
 

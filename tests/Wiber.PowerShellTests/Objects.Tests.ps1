@@ -296,6 +296,95 @@ Describe 'A message that was received' {
     }
 }
 
+Describe 'A changed message' {
+    BeforeAll {
+        $headers = [ordered]@{ token = 'secret'; raw = [byte[]] 255 }
+        Send-WiberMessage private '{ "card": { "pins": ["secret", 1.10] } }' -ContentType application/json -Id p1 -Headers $headers
+    }
+
+    It 'is sent as shown, with a new ID, after <_>' -ForEach @(
+        { $_.Payload.card.pins[0] = 'x'; $_.Headers['token'] = 'x' }
+        { $_.Payload.psobject.Properties.Remove('card'); $null = $_.Headers.Remove('token') }
+        { $_.Payload = '"x"'; $_.Headers.Clear() }
+        { $_ | Add-Member -Force -NotePropertyMembers @{ Payload = @{ a = 1 }; Headers = @{ b = 2 } } }
+    ) {
+        $live = Get-WiberMessage private -AsJson
+        $row = Get-WiberMessage private -AsJson | Select-Object *
+        $live, $row | ForEach-Object $_
+        $revived = [Management.Automation.PSSerializer]::Deserialize([Management.Automation.PSSerializer]::Serialize($live))
+        ($live, $row, $revived | Send-WiberMessage public -PassThru).Id | Should -Not -Contain p1
+        "$live $($live.Preview)" | Should -Not -Match secret
+        $copies = Get-WiberMessage public -Last 3
+        "$($copies.Payload) $($copies.HeaderList)" | Should -Not -Match secret
+        $copies.HeaderList.Name -eq 'raw' | Should -HaveCount 3
+    }
+
+    It 'is sent as shown by every cmdlet that takes a message' {
+        Invoke-WiberRequest asked secret -TimeoutSeconds 1 -ErrorAction Ignore
+        Register-WiberHandler asked { throw 'no' } -Queue asked -Attempts 1 | Wait-WiberConsumerGroup -ErrorAction Stop
+        Unregister-WiberHandler asked
+        $letter = Get-WiberDeadLetter asked.dead
+        $letter.Payload = 'x'
+        $calls = @{
+            'Send-WiberMessage' = { (Send-WiberMessage forwarded $letter -PassThru).Topic }
+            'Send-WiberReply' = { (Send-WiberReply $letter -To $letter -PassThru).Topic }
+            'Invoke-WiberRequest' = { Invoke-WiberRequest asked-again $letter -TimeoutSeconds 1 -ErrorAction Ignore; 'asked-again' }
+            'Restore-WiberDeadLetter' = { ($letter | Restore-WiberDeadLetter -PassThru).Topic }
+        }
+        foreach ($cmdlet in Get-Command -Module Wiber | Where-Object { $_.Parameters.InputObject.ParameterType.Name -in 'Object', 'WiberMessage[]' }) {
+            $calls.Keys | Should -Contain $cmdlet.Name
+            $topic = & $calls[$cmdlet.Name]
+            Wait-Until { (Get-WiberMessage $topic -Last 1 -ErrorAction Ignore).Payload -eq 'x' } -For "the message of $cmdlet"
+        }
+    }
+
+    It 'gets a new ID from every parameter that changes it' {
+        $changes = @{
+            InputObject = { '1' }; Key = 'k'; Sender = 's'; Recipient = 'r'; Headers = @{ a = 1 }; ClientTimestamp = '1h'
+            ContentType = 'text/plain'; Delay = '1h'; At = [datetime]::Now.AddHours(1)
+        }
+        $others = -split 'Topic PipelineObject Id AsJson Depth Partition ExpectedOffset Acks PassThru Config RequestTimeout Token WhatIf Confirm'
+        $message = Get-WiberMessage private
+        $exported = $message | ConvertTo-Csv | ConvertFrom-Csv
+        foreach ($name in (Get-Command Send-WiberMessage).Parameters.Keys) {
+            if ($name -notin $others -and $name -notin [Management.Automation.PSCmdlet]::CommonParameters) {
+                $changes.Keys | Should -Contain $name
+                $change = @{ $name = $changes[$name] }
+                ($message, $exported | Send-WiberMessage varied @change -PassThru).Id -notlike '*p1*' | Should -HaveCount 2 -Because $name
+            }
+        }
+    }
+
+    It 'differs from an unchanged copy, which keeps its bytes and is counted as a duplicate' {
+        $message = Get-WiberMessage private -AsJson
+        $copies = $message, ($message | Select-Object *), ($message | ConvertTo-Csv | ConvertFrom-Csv)
+        $copies[2].Payload = '"edited"'
+        Get-Warning { $copies | Send-WiberMessage verbatim } | Should -BeLike '3 messages acknowledged (1 stored, 2 skipped as duplicates)*'
+        (Get-WiberMessage verbatim).Payload | Should -BeExactly $message.GetText()
+        Get-Warning { $message | Send-WiberMessage verbatim -Payload { 1 } -Id { $_.Id } } | Should -BeNullOrEmpty
+        Get-WiberMessage verbatim | Should -HaveCount 1
+    }
+}
+
+Describe 'A value' {
+    It 'that is a Boolean comes back as one, also through a CSV file' {
+        $false, $true, 'False' | Send-WiberMessage flags
+        Get-WiberMessage flags | ConvertTo-Csv | ConvertFrom-Csv | Send-WiberMessage flags-copy
+        foreach ($read in (Get-WiberMessage flags), (Get-WiberMessage flags -AsJson), (Get-WiberMessage flags-copy)) {
+            ConvertTo-Json $read.Payload -Compress | Should -BeExactly '[false,true,"False"]'
+        }
+    }
+
+    It 'that is a time keeps its milliseconds in every field and filter' {
+        $times = [datetime] '2026-01-31T12:00:00.001', [datetime] '2026-01-31T12:00:00.002'
+        $times | Send-WiberMessage ticked -Id { $_ } -Key { $_ } -Sender { $_ } -Recipient { $_ } -Headers { @{ at = $_ } }
+        foreach ($name in 'Id', 'Key', 'Sender', 'Recipient', 'Text', 'Headers') {
+            $filter = @{ $name = $name -eq 'Headers' ? @{ at = $times[1] } : $times[1] }
+            (Get-WiberMessage ticked @filter).Offset | Should -Be 1 -Because $name
+        }
+    }
+}
+
 Describe 'A table of a file' {
     BeforeAll {
         $file = Join-Path $TestDrive 'rows.csv'

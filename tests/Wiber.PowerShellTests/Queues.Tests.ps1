@@ -69,3 +69,145 @@ Describe 'Register-WiberHandler' {
         $second[0].Message | Should -Match 'use -Queue'
     }
 }
+
+Describe 'A dry run' {
+    BeforeAll {
+        1..3 | Send-WiberMessage rehearsed
+    }
+
+    It 'shows the unfinished messages of a <_>, and commits none' -ForEach 'Group', 'Queue' {
+        $from = @{ Topic = 'rehearsed'; $_ = "dry-$_" }
+        $real = $false
+        $WarningPreference = 'Ignore'
+        function Invoke-Nightly { [CmdletBinding(SupportsShouldProcess)] param() Receive-WiberMessage @from }
+        function Invoke-Job { [CmdletBinding(SupportsShouldProcess)] param([Parameter(ValueFromPipeline)] $Job) process { $Job } }
+
+        Receive-WiberMessage @from | Send-WiberMessage unsent -WhatIf
+        Get-WiberConsumerGroup "dry-$_*" | Should -BeNullOrEmpty
+        (Receive-WiberMessage @from -MaxMessages 1).Payload | Should -Be 1
+        $runs = { Invoke-Nightly -WhatIf },
+            { Invoke-Nightly | Invoke-Job -WhatIf },
+            { Receive-WiberMessage @from -WhatIf -ManualCommit | ForEach-Object { $_; $_.Commit() } },
+            { Receive-WiberMessage @from | ForEach-Object { Invoke-Job $_ -WhatIf:(-not $real) } },
+            { foreach ($job in Receive-WiberMessage @from) { Invoke-Job $job -WhatIf } }
+        foreach ($run in $runs) {
+            (& $run).Payload | Should -Be 2, 3 -Because $run
+        }
+
+        { Register-WiberHandler @from { Invoke-Job -WhatIf } -ErrorAction Stop } | Should -Throw '*would commit*'
+        Receive-WiberMessage @from | ForEach-Object { if ($real) { Invoke-Job -WhatIf } else { Invoke-Job $_ -WhatIf:$false } } |
+            Should -HaveCount 2
+        Invoke-Nightly -WhatIf | Should -BeNullOrEmpty
+    }
+
+    It 'is recognized for every cmdlet that takes messages from the pipeline' {
+        $arguments = @{ 'Invoke-WiberRequest' = @{ Topic = 'unsent' } }
+        $cmdlets = Get-Command -Module Wiber -CommandType Cmdlet | Where-Object Noun -Match 'Message|Request|Reply|DeadLetter|Topic|Group'
+        foreach ($cmdlet in $cmdlets | Where-Object { $_.Parameters.WhatIf }) {
+            $required = $arguments[$cmdlet.Name] ?? @{}
+            { Receive-WiberMessage rehearsed -Queue walked -WarningAction Stop 3>$null | & $cmdlet @required -WhatIf } |
+                Should -Throw "*because $cmdlet has -WhatIf*"
+        }
+    }
+
+    It 'stops the consumer if only a called function reveals it' {
+        function Send-Copy { Send-WiberMessage unsent 1 -WhatIf }
+        Receive-WiberMessage rehearsed -Queue hidden -WarningVariable warnings 3>$null | ForEach-Object { Send-Copy }
+        $warnings | Should -BeLike 'Receiving stopped at*@0*'
+        Receive-WiberMessage rehearsed -Queue hidden | Should -HaveCount 3
+    }
+}
+
+Describe 'A declined confirmation' {
+    It 'leaves its message and the later ones unfinished' -Tag NotOnWine {
+        1..3 | Send-WiberMessage confirmed
+        $script = Join-Path $TestDrive 'confirm.ps1'
+        Set-Content $script "Import-Module '$(Get-ModulePath)'; Connect-WiberCluster -Config '$($cluster.Config)'", {
+            function Invoke-Job {
+                [CmdletBinding(SupportsShouldProcess)]
+                param([Parameter(ValueFromPipeline)] $Job)
+                process { $PSCmdlet.ShouldProcess($Job) }
+            }
+            function Invoke-All {
+                [CmdletBinding(SupportsShouldProcess, ConfirmImpact = 'High')]
+                param()
+                Receive-WiberMessage confirmed -Queue caller | ForEach-Object { $PSCmdlet.ShouldProcess($_) }
+            }
+
+            Receive-WiberMessage confirmed -Group sending | Send-WiberMessage unsent -Confirm
+            Receive-WiberMessage confirmed -Queue piped | Invoke-Job -Confirm
+            Invoke-All
+            Receive-WiberMessage confirmed -Queue nested | ForEach-Object { Invoke-Job $_ -Confirm }
+        }
+        $output = Invoke-PowerShell "& '$script'" -Response (-split 'n  y n  y n  y y n n')
+
+        @($output -match 'Receiving stopped') | Should -HaveCount 4 -Because "$output"
+        (Receive-WiberMessage confirmed -Group sending).Payload | Should -Be 1, 2, 3
+        'piped', 'caller', 'nested' | ForEach-Object { (Receive-WiberMessage confirmed -Queue $_).Payload | Should -Be 2, 3 -Because $_ }
+    }
+}
+
+Describe 'A loop over received messages' {
+    It 'causes a warning before anything is committed: <_>' -ForEach @(
+        { foreach ($job in Receive-WiberMessage looped -Queue looped) { } }
+        { foreach ($job in @(Receive-WiberMessage looped -Group looped | Where-Object Key).Payload) { } }
+        { $jobs = Receive-WiberMessage looped -Queue looped; if ($jobs) { foreach ($job in $jobs) { } } }
+        { (Receive-WiberMessage looped -Queue looped).ForEach{ } }
+        { (Receive-WiberMessage looped -Queue looped) | ForEach-Object { } }
+        { Receive-WiberMessage looped -Queue looped | Sort-Object Key | ForEach-Object { } }
+    ) {
+        $WarningPreference = 'Stop'
+        $loop = $_
+        { & $loop 3>$null } | Should -Throw '*| ForEach-Object*'
+        Get-WiberConsumerGroup looped* | Should -BeNullOrEmpty
+    }
+
+    It 'causes no warning if it is safe' {
+        $WarningPreference = 'Stop'
+        Send-WiberMessage streamed 1
+        foreach ($result in Receive-WiberMessage streamed -Queue streamed | ForEach-Object { 1 }) { }
+        foreach ($name in 'streamed') { Receive-WiberMessage streamed -Queue $name }
+        foreach ($job in Receive-WiberMessage streamed -Group manual -ManualCommit) { $job.Commit() }
+    }
+}
+
+Describe 'Wait-WiberConsumerGroup' {
+    It 'waits until the messages of a <_> are committed or dead-lettered' -ForEach 'Group', 'Queue' {
+        $name = "awaited-$_"
+        $consumers = @{ $_ = $name }
+        $release = [Threading.ManualResetEventSlim]::new()
+        $handler = Register-WiberHandler $name { $null = ($using:release).Wait(60000); 1 / $_.Offset } @consumers -Attempts 1
+        1..3 | Send-WiberMessage $name
+        { Wait-WiberConsumerGroup $name -Timeout 200ms -ErrorAction Stop } | Should -Throw '*3 messages are unfinished*' -ErrorId 'Timeout,*'
+
+        $release.Set()
+        ($handler | Wait-WiberConsumerGroup -Timeout 1m -PassThru).Lag | Should -Be 0
+        (Get-WiberHandler $name).Handled | Should -Be 2
+    }
+
+    It 'does not take a paused group without offsets for a finished one' {
+        Register-WiberHandler unstarted { } -Group unstarted | Out-Null
+        Suspend-WiberConsumerGroup unstarted
+        Send-WiberMessage unstarted 1
+        { Wait-WiberConsumerGroup unstarted -Timeout 0 -ErrorAction Stop } | Should -Throw '*the group is paused'
+    }
+
+    It 'shows progress while it waits for a group to exist' {
+        $waiting = Start-Pipeline $cluster.Config '(Wait-WiberConsumerGroup late -Timeout 1m -PassThru).Group'
+        Wait-Until { $waiting.Shell.Streams.Progress.ReadAll().Activity -contains 'Waiting for group late' } -For 'progress'
+        Send-WiberMessage late 1
+        Receive-WiberMessage late -Queue late | Out-Null
+        Wait-Until { $waiting.Output -contains 'late' } -For 'the group'
+        Stop-Pipeline $waiting | Out-Null
+    }
+}
+
+Describe 'Import-Module -Force' {
+    It 'names the handlers that it stops' {
+        $reload = "Import-Module '$(Get-ModulePath)' -Force"
+        $session = Start-Pipeline $cluster.Config "Register-WiberHandler reloaded { } -Queue reloaded; $reload; $reload"
+        Wait-Until { $session.Running.IsCompleted } -For 'the import' -Seconds 60
+        @($session.Shell.Streams.Warning.Message) -like '*stops the handlers*: reloaded.*' | Should -HaveCount 1
+        Stop-Pipeline $session | Out-Null
+    }
+}

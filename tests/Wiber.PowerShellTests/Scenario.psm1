@@ -69,10 +69,15 @@ function Read-FromNode {
 
 # Runs a script in a process of its own, as the one that runs the scenarios was started: by pwsh, or by dotnet where it is a tool of that.
 function Invoke-PowerShell {
-    param([string] $Script)
+    param([string] $Script, [string[]] $Response)
     $program = (Get-Process -Id $PID).Path
     $start = @(if ((Split-Path $program -LeafBase) -eq 'dotnet') { Join-Path $PSHOME 'pwsh.dll' })
-    & $program @start -NoProfile -Command $Script
+    if ($Response) {
+        $Response | & $program @start -NoProfile -Command $Script
+    }
+    else {
+        & $program @start -NoProfile -Command $Script
+    }
 }
 
 # Runs a pipeline in a session of its own, so that it can be stopped as Ctrl+C does.

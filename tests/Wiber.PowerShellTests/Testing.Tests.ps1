@@ -12,7 +12,8 @@ Describe 'The recipe of the manual' {
 
         # The same test again on the same cluster, for a program that sends too few messages.
         $lossy = $recipe.Substring($recipe.IndexOf('Describe')) -creplace 'orders', 'lossy' -replace '1\.\.200', '1..3' -replace '30s', '1s'
-        Set-Content $file $recipe, $lossy
+        $handlers = [regex]::Match($page, '(?s)```powershell\r?\n(Describe.*?)```').Groups[1].Value
+        Set-Content $file $recipe, $handlers, $lossy
 
         # Where Install-PSResource puts modules, they are found by name.
         $modules = Split-Path (Split-Path (Split-Path (Get-ModulePath)))
@@ -24,7 +25,7 @@ Describe 'The recipe of the manual' {
             `$result = Invoke-Pester '$file' -PassThru -Output Detailed
             "passed `$(`$result.PassedCount) failed `$(`$result.FailedCount): `$(`$result.Failed.ErrorRecord)"
 "@
-        $said[-1] | Should -Match '^passed 1 failed 1: only [0-3] lossy arrived' -Because ($said -join "`n")
+        $said[-1] | Should -Match '^passed 3 failed 1: only [0-3] lossy arrived' -Because ($said -join "`n")
     }
 }
 

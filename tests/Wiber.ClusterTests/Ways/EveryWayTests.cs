@@ -128,10 +128,10 @@ public sealed class EveryWayTests(WaySurroundings ways) : IClassFixture<WaySurro
         string printed = (await ways.RunConsoleAsync(null, "receive", "ids", "--json")).Output;
         JsonElement page = await ways.GetAsync(ways.Gateway, "/v1/topics/ids/messages?from=earliest");
         string served = string.Join('\n', page.GetProperty("messages").EnumerateArray());
-        foreach (string lines in (string[])[printed, served])
-        {
-            Assert.Equal(0, (await ways.RunConsoleAsync(lines, "send", "ids-copy", "--ndjson")).ExitCode);
-        }
+        Assert.Equal(0, (await ways.RunConsoleAsync(printed, "send", "ids-copy", "--ndjson")).ExitCode);
+        ProgramRun again = await ways.RunConsoleAsync(served, "send", "ids-copy", "--ndjson");
+        Assert.Equal(0, again.ExitCode);
+        Assert.Contains("2 messages acknowledged (0 stored, 2 skipped as duplicates)", again.Errors, StringComparison.Ordinal);
 
         await ways.Client.PublishAsync("ids-copy", [.. originals.Select(OutgoingMessage.Copy)]);
 
