@@ -15,23 +15,34 @@ public sealed class ModuleCleanup : IModuleAssemblyCleanup
     /// <summary>Called by PowerShell when the module is removed.</summary>
     public void OnRemove(PSModuleInfo psModuleInfo)
     {
+        Cmdlet? caller = FindCaller();
         if (HandlerList.Find(Session.Id) is { Count: > 0 } handlers)
         {
-            Warn(
+            caller?.WriteWarning(
                 "Removing or reloading the Wiber module stops the handlers of these topics: "
                 + $"{string.Join(", ", handlers.Select(each => each.Topic).Distinct())}. Run Register-WiberHandler again to resume.");
         }
 
         HandlerList.RemoveAll(Session.Id);
-        Session.Current = null;
+
+        // After Import-Module -Force the script continues, and must not switch to the default cluster.
+        if (caller?.GetType().Name != "ImportModuleCommand")
+        {
+            Session.Current = null;
+        }
+        else if (Session.Current?.ConfigPath is { } path && EphemeralClusters.Contains(path, Session.Id))
+        {
+            Session.Fail("Import-Module -Force deleted its ephemeral cluster", wanted: null);
+        }
+
         ConnectionPool.Clear();
         EphemeralClusters.RemoveAll(Session.Id);
     }
 
-    /// <summary>Writes through the running Import-Module or Remove-Module, so that its -WarningAction and redirections apply.</summary>
-    private static void Warn(string text)
+    /// <summary>Returns the running Import-Module or Remove-Module, whose -WarningAction and redirections apply to a warning.</summary>
+    private static Cmdlet? FindCaller()
     {
         string[] path = ["ExecutionContext", "CurrentCommandProcessor", "Command"];
-        (path.Aggregate((object?)Runspace.DefaultRunspace, DownstreamCommands.Read) as Cmdlet)?.WriteWarning(text);
+        return path.Aggregate((object?)Runspace.DefaultRunspace, DownstreamCommands.Read) as Cmdlet;
     }
 }

@@ -19,11 +19,12 @@ internal static class EphemeralClusters
 
     private static PosixSignalRegistration[] _ends = [];
 
-    public static bool Contains(string configPath)
+    public static bool Contains(string configPath, Guid? session = null)
     {
         lock (Sync)
         {
-            return Clusters.ContainsKey(configPath);
+            return Clusters.TryGetValue(configPath, out (ClusterConfig Config, Guid Session) found)
+                && (session is null || found.Session == session);
         }
     }
 

@@ -37,6 +37,11 @@ public sealed class StopWiberClusterCommand : ClusterCommand
 
     internal override void ProcessInput()
     {
+        if (Config is null)
+        {
+            Session.RequireNotDeleted();
+        }
+
         ClusterTarget target = Target;
         ClusterConnection connection = Connect();
         ClusterConfig config = Force ? connection.RequireConfig() : Await(connection.DiscoverAsync);
@@ -61,9 +66,9 @@ public sealed class StopWiberClusterCommand : ClusterCommand
                 Await(connection.Client.GetClusterStatusAsync), connection.ConfigOrAddresses));
         }
 
-        if (EphemeralClusters.Remove(config.FilePath) && Session.Current == target && !Session.HasFailed)
+        if (EphemeralClusters.Remove(config.FilePath) && Session.Current == target)
         {
-            Session.Current = null;
+            Session.ForgetDeleted();
         }
     }
 

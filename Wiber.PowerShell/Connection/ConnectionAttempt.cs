@@ -21,7 +21,7 @@ internal sealed class ConnectionAttempt(string cmdlet)
         }
         catch when (!_isSettled)
         {
-            Session.Fail(cmdlet, Wanted);
+            Session.Fail($"{cmdlet} failed", Wanted);
             throw;
         }
     }
@@ -38,7 +38,7 @@ internal sealed class ConnectionAttempt(string cmdlet)
         if (!_hasRun)
         {
             _hasRun = true;
-            Session.Fail(cmdlet, wanted: null);
+            Session.Fail($"{cmdlet} failed", wanted: null);
         }
     }
 }

@@ -23,7 +23,7 @@ internal static class Session
     private static readonly object NoRunspace = new();
 
     private static readonly Failure NotConnected = new(
-        "NotConnected", ErrorCategory.InvalidOperation, "Fix the earlier error, and start or connect again.", EndsPipeline: true);
+        "NotConnected", ErrorCategory.InvalidOperation, "Start a cluster or connect to one, or specify -Config.", EndsPipeline: true);
 
     /// <summary>The cluster that the session of this thread last connected to. Setting it clears a failure.</summary>
     public static ClusterTarget? Current
@@ -31,9 +31,6 @@ internal static class Session
         get => State.Target;
         set => State = new Connection(value);
     }
-
-    /// <summary>Whether the last start or connect failed.</summary>
-    public static bool HasFailed => State.FailedCmdlet is not null;
 
     /// <summary>Tells the session of this thread from others.</summary>
     public static Guid Id => Runspace.DefaultRunspace?.InstanceId ?? Guid.Empty;
@@ -51,7 +48,21 @@ internal static class Session
     }
 
     /// <summary>Records a failed start or connect. The rest of the script is meant for that cluster, and must reach no other.</summary>
-    public static void Fail(string cmdlet, ClusterTarget? wanted) => State = new Connection(Current, cmdlet, wanted);
+    public static void Fail(string problem, ClusterTarget? wanted) => State = new Connection(Current, problem, wanted);
+
+    /// <summary>Disconnects the session from its ephemeral cluster, which was deleted. A failure remains.</summary>
+    public static void ForgetDeleted() => State = State with { Target = null, WasDeleted = true };
+
+    /// <summary>Keeps a test's second clean-up from stopping the default cluster.</summary>
+    /// <exception cref="CommandException">The session's last cluster was deleted.</exception>
+    public static void RequireNotDeleted()
+    {
+        if (State.WasDeleted)
+        {
+            throw new CommandException(
+                NotConnected, "the ephemeral cluster of this session is already deleted; to stop another cluster, specify -Config");
+        }
+    }
 
     /// <summary>Returns the cluster of a cmdlet without -Config.</summary>
     /// <exception cref="CommandException">The session failed to connect to a different cluster.</exception>
@@ -59,9 +70,9 @@ internal static class Session
     {
         Connection state = State;
         ClusterTarget target = state.Target ?? FindConfigured(currentFolder);
-        return state.FailedCmdlet is null || state.Wanted?.ToString() == target.ToString() ? target : throw new CommandException(
+        return state.Problem is null || state.Wanted?.ToString() == target.ToString() ? target : throw new CommandException(
             NotConnected,
-            $"this session has no cluster, because {state.FailedCmdlet} failed; start or connect again, specify -Config, "
+            $"this session has no cluster, because {state.Problem}; specify -Config, connect with -Config or -Uri, "
             + "or run Disconnect-WiberCluster to use the default cluster");
     }
 
@@ -78,7 +89,10 @@ internal static class Session
         path => Path.Combine(folder, path));
 
     /// <param name="Target">The cluster; null after the session was disconnected.</param>
-    /// <param name="FailedCmdlet">The cmdlet that has since failed to connect, or null.</param>
-    /// <param name="Wanted">The cluster of that attempt, if it is known.</param>
-    private sealed record Connection(ClusterTarget? Target, string? FailedCmdlet = null, ClusterTarget? Wanted = null);
+    /// <param name="Problem">Why the session has since lost its cluster, or null.</param>
+    /// <param name="Wanted">The cluster of the failed attempt, if it is known.</param>
+    private sealed record Connection(ClusterTarget? Target, string? Problem = null, ClusterTarget? Wanted = null)
+    {
+        public bool WasDeleted { get; init; }
+    }
 }

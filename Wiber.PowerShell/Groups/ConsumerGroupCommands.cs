@@ -173,7 +173,7 @@ public sealed class ResetWiberConsumerGroupCommand : ClusterCommand
     [ArgumentCompleter(typeof(AgeCompleter))]
     public object? Since { get; set; }
 
-    /// <summary>Returns the updated group.</summary>
+    /// <summary>Returns the updated group, once for each topic.</summary>
     [Parameter]
     public SwitchParameter PassThru { get; set; }
 

@@ -322,7 +322,11 @@ public sealed class SendWiberMessageCommand : ClusterCommand
         base.Config = config is null ? null : LanguagePrimitives.ConvertTo<string>(config);
         if (string.IsNullOrEmpty(base.Config) && given.TryGet(nameof(Config), out _))
         {
-            throw CommandException.InvalidArgument("-Config is null or empty", "Specify a cluster, or omit -Config.", Subject);
+            // Ending the pipeline keeps an upstream consumer from committing the message.
+            throw new CommandException(
+                new Failure("InvalidArgument", ErrorCategory.InvalidArgument, "Specify a cluster, or omit -Config.", EndsPipeline: true),
+                "-Config is null or empty",
+                Subject);
         }
 
         return !IsWanted() ? default : OrRefuse(() =>

@@ -105,6 +105,18 @@ Describe 'A failed start or connect' {
         { Get-WiberTopic } | Should -Throw -ErrorId 'NotConnected,*'
     }
 
+    It 'has the same effect on a clean-up as an earlier <_>' -ForEach 'Stop-WiberCluster -Force', 'Import-Module $module -Force' {
+        $session = Start-Pipeline $cluster.Config @"
+            `$module = '$(Get-ModulePath)'
+            Start-WiberCluster -Ephemeral -Nodes 1 -Timeout 60 -ErrorAction Stop
+            $_
+            try { Stop-WiberCluster -WhatIf } catch { `$_.FullyQualifiedErrorId }
+"@
+        Wait-Until { $session.Running.IsCompleted } 'the clean-up' 180
+        "$($session.Output)" | Should -BeLike 'NotConnected,*'
+        $null = Stop-Pipeline $session
+    }
+
     It 'is not caused by <_>' -ForEach @(
         'Start-WiberCluster -Ephemeral -WhatIf', 'Connect-WiberCluster -PassThru | Select-Object -First 1'
         'Start-WiberCluster -Config $cluster.Config -Nodes 2 -ErrorAction Ignore'
