@@ -18,7 +18,9 @@ public sealed class BackupFile(string path)
     /// <summary>The media type of a backup response.</summary>
     public const string MediaType = "application/vnd.wiber.backup";
 
-    private const string Extension = ".wiberbackup";
+    internal const string Extension = ".wiberbackup";
+    internal const string StampFormat = "yyyyMMdd'T'HHmmss'Z'";
+
     private const int BufferBytes = 256 * 1024;
 
     /// <summary>Gets the path of the file.</summary>
@@ -36,7 +38,7 @@ public sealed class BackupFile(string path)
     /// <exception cref="IOException">The file already exists.</exception>
     public static BackupFile ForNew(string target, string cluster, DateTimeOffset now)
     {
-        string stamp = now.UtcDateTime.ToString("yyyyMMdd'T'HHmmss'Z'", CultureInfo.InvariantCulture);
+        string stamp = now.UtcDateTime.ToString(StampFormat, CultureInfo.InvariantCulture);
         if (System.IO.Path.EndsInDirectorySeparator(target))
         {
             Directory.CreateDirectory(target);

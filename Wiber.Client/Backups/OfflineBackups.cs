@@ -3,6 +3,7 @@ using System.Diagnostics;
 using Wiber.Client.Configuration;
 using Wiber.Client.Files;
 using Wiber.Client.Processes;
+using Wiber.Client.Services;
 using Wiber.Client.Text;
 
 namespace Wiber.Client.Backups;
@@ -151,14 +152,24 @@ public sealed class OfflineBackups(ClusterConfig config, string? executablePath 
         file.Progress?.Invoke(report);
     }
 
-    private Task<string> RunAsync(
+    private async Task<string> RunAsync(
         NodeConfig node, string work, BackupFile file, Func<ProgressReport> describe, CancellationToken cancellationToken)
     {
         ProcessStartInfo start = NodeExecutable.StartOf(executablePath ?? NodeExecutable.Locate());
         config.PassVariablesTo(start);
         start.WorkingDirectory = Path.GetDirectoryName(config.FilePath) ?? "";
         string[] arguments = ["--id", node.Id, "--config", config.FilePath, "--data-root", config.DataDirectory, work];
-        return RunAsync(start, arguments, file, describe, cancellationToken);
+        try
+        {
+            return await RunAsync(start, arguments, file, describe, cancellationToken).ConfigureAwait(false);
+        }
+        finally
+        {
+            if (ServiceManager.Find(config, node) is { } services)
+            {
+                await services.AssignDataAsync(node, CancellationToken.None).ConfigureAwait(false);
+            }
+        }
     }
 
     /// <summary>Runs the node executable, and returns its standard error.</summary>

@@ -55,10 +55,11 @@ public static class DurableFile
     public static void Rename(string from, string path, bool overwrite = false)
     {
         SharedFile.Move(from, path, overwrite);
-
-        // Some folders may be written and not read, and some network file systems know no sync of folders.
-        Sync(Path.GetDirectoryName(Path.GetFullPath(path))!, NotAllowed, NotSupported);
+        SyncFolderIfSupported(Path.GetDirectoryName(Path.GetFullPath(path))!);
     }
+
+    /// <summary>Some directories are writable but not readable, and some network file systems cannot sync directories.</summary>
+    internal static void SyncFolderIfSupported(string folder) => Sync(folder, NotAllowed, NotSupported);
 
     /// <summary>Flushes all data written to a file to stable storage, including the drive's cache.</summary>
     /// <exception cref="IOException">A disk error occurred. The flush must not be retried.</exception>

@@ -34,11 +34,6 @@ public static class SharedFile
     /// <exception cref="UnauthorizedAccessException">The caller lacks permission to delete the directory.</exception>
     public static void DeleteFolder(string path) => Try(() => Directory.Delete(path, recursive: true));
 
-    /// <summary>Renames a folder.</summary>
-    /// <exception cref="IOException">There is another one, or somebody keeps a file of it open.</exception>
-    /// <exception cref="UnauthorizedAccessException">It may not be renamed.</exception>
-    internal static void MoveFolder(string from, string to) => Try(() => Directory.Move(from, to));
-
     /// <summary>Opens a file for reading without preventing other processes from writing, renaming or deleting it.</summary>
     /// <exception cref="IOException">The file cannot be read.</exception>
     /// <exception cref="UnauthorizedAccessException">The caller lacks permission to read the file.</exception>

@@ -61,6 +61,16 @@ internal static class UnixFiles
         return 0;
     }
 
+    /// <summary>Returns the user ID of a file's owner, or null if the file is missing.</summary>
+    [SupportedOSPlatform("linux")]
+    public static uint? FindOwner(string path)
+    {
+        byte[] status = new byte[StatusBytes];
+        return statx(CurrentFolder, path, 0, OwnerMask, status) == 0
+            ? BinaryPrimitives.ReadUInt32LittleEndian(status.AsSpan(UserOffset))
+            : null;
+    }
+
     /// <summary>Gives a file the owner of another one, if this process may; on Linux only.</summary>
     [UnsupportedOSPlatform("windows")]
     public static void CopyOwner(string from, string to)

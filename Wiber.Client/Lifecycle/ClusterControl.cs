@@ -48,7 +48,7 @@ public sealed class ClusterControl(ClusterConfig config, NodeProcessOptions? opt
         {
             IEnumerable<ClusterNodeStatus> local =
                 from node in config.Nodes.Where(LocalCluster.IsLocal)
-                let process = new NodeProcess(config, node, options).GetState()
+                let process = new NodeProcess(config, node, options).GetVisibleState()
                 select new ClusterNodeStatus
                 {
                     Id = node.Id,
@@ -208,7 +208,7 @@ public sealed class ClusterControl(ClusterConfig config, NodeProcessOptions? opt
     private async Task<StartedNode> StartAsync(NodeConfig node, CancellationToken cancellationToken)
     {
         var process = new NodeProcess(config, node, options);
-        NodeRunState before = process.GetState().State;
+        NodeRunState before = process.GetVisibleState().State;
         try
         {
             await process.StartAsync(cancellationToken).ConfigureAwait(false);

@@ -7,9 +7,9 @@ using Wiber.Client.Processes;
 namespace Wiber.Client.Lifecycle;
 
 /// <summary>
-/// Controls a node wherever it runs, and reports only effects that it has confirmed. A process on this machine gets signals. Any
-/// other node is stopped and restarted over the API, which requires an admin token; the remaining operations need the node's
-/// host.
+/// Controls a node wherever it runs, and reports only effects that it has confirmed. A process on this machine gets signals, or
+/// is controlled through its service manager. Any other node is stopped and restarted over the API, which requires an admin token;
+/// the remaining operations need the node's host.
 /// </summary>
 /// <param name="config">The cluster configuration.</param>
 /// <param name="node">The node.</param>
@@ -31,10 +31,17 @@ public sealed class NodeControl(
 
     private NodePidFile? LocalProcess => NodePidFile.FindCurrent(node.DataDirectory);
 
-    private bool BelongsHere => config.Addresses is null && LocalCluster.IsLocal(node);
+    private bool BelongsHere => config.Addresses is null && (_process.FindServices() is not null || LocalCluster.IsLocal(node));
+
+    private bool ControlsService => _process.FindServices() is { MissingPrivileges: null };
+
+    /// <summary>On a node's host, the usual remedy for a rejected request is sudo, not a token.</summary>
+    private string ServiceRemedy => _process.FindServices() is { MissingPrivileges: { } problem } services
+        ? $"; it is the service {services.NameOf(node)}, and {problem}"
+        : "";
 
     /// <summary>Gets the state of the node's process on this machine, which is down if the node runs elsewhere.</summary>
-    public NodeProcessState GetLocalState() => LocalProcess is null ? default : _process.GetState();
+    public NodeProcessState GetLocalState() => _process.GetVisibleState();
 
     /// <inheritdoc cref="NodeProcess.StartAsync"/>
     /// <exception cref="NodeControlException">The node belongs on another host.</exception>
@@ -45,7 +52,8 @@ public sealed class NodeControl(
     /// <exception cref="NodeControlException">The node is still running, or its state is unknown.</exception>
     public async Task<NodeStopOutcome> StopAsync(CancellationToken cancellationToken = default)
     {
-        if (LocalProcess is not null)
+        // A service without a process may be about to restart.
+        if (LocalProcess is not null || ControlsService)
         {
             return await _process.StopAsync(cancellationToken).ConfigureAwait(false);
         }
@@ -114,6 +122,11 @@ public sealed class NodeControl(
     internal async Task<bool> UsesApiToRestartAsync(CancellationToken cancellationToken)
     {
         NodePidFile? local = LocalProcess;
+        if (local is null && ControlsService)
+        {
+            return false;
+        }
+
         if (local is null && !await IsRunningElsewhereAsync("restart", cancellationToken).ConfigureAwait(false))
         {
             return BelongsHere ? false : throw NeedsHost("start");
@@ -121,7 +134,7 @@ public sealed class NodeControl(
 
         // A process that was not started detached belongs to a service manager or a terminal. Replacing it would take it from
         // them.
-        if (local is not null && (config.Security.Tokens is null || IsDetached(local)))
+        if (local is not null && (config.Security.Tokens is null || local.IsDetached()))
         {
             return false;
         }
@@ -146,9 +159,6 @@ public sealed class NodeControl(
         return await FindStatusAsync(cancellationToken).ConfigureAwait(false) is { } status
             && status.Node == node.Id && status.UptimeMs <= elapsed.TotalMilliseconds;
     }
-
-    private static bool IsDetached(NodePidFile process) =>
-        ProcessControl.Current.CommandLineOf(process.Pid)?.Contains("--detached", StringComparison.Ordinal) == true;
 
     private async Task<bool> SignalAsync(
         string verb, Func<CancellationToken, Task<bool>> send, CancellationToken cancellationToken)
@@ -188,7 +198,7 @@ public sealed class NodeControl(
             string state = error.Code == WiberErrorCodes.Unreachable ? ", which may be running" : "";
             return ProvesDown(error)
                 ? false
-                : throw new NodeControlException($"cannot {verb} {node.Id}{state}: {error.LocalMessage}", error);
+                : throw new NodeControlException($"cannot {verb} {node.Id}{state}: {error.LocalMessage}{ServiceRemedy}", error);
         }
     }
 
@@ -227,7 +237,7 @@ public sealed class NodeControl(
         {
             string result =
                 error.Status is null && query.Length == 0 ? $"{node.Id} did not confirm the {verb}" : $"cannot {verb} {node.Id}";
-            throw new NodeControlException($"{result}: {error.LocalMessage}", error);
+            throw new NodeControlException($"{result}: {error.LocalMessage}{ServiceRemedy}", error);
         }
     }
 

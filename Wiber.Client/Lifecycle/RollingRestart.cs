@@ -85,10 +85,18 @@ public sealed class RollingRestart(
                 if (await ControlOf(node).UsesApiToRestartAsync(cancellationToken).ConfigureAwait(false))
                 {
                     tell($"{node.Id} will restart over the API, which does not update its program");
+                    continue;
+                }
+
+                var process = new NodeProcess(config, node, _options.Process);
+                process.RequireStartable();
+                if (process.FindServices() is not null)
+                {
+                    tell($"{node.Id} will restart as a service, which does not update its program; `wiber service upgrade` does");
                 }
             }
         }
-        catch (NodeControlException error)
+        catch (Exception error) when (error is NodeControlException or NodeStartException)
         {
             throw new RollingRestartException(
                 $"{error.Message}; nothing was restarted. To use ssh or a service manager, specify a restart command", error);

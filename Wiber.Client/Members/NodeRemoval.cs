@@ -1,6 +1,7 @@
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
+using Wiber.Client.Services;
 
 namespace Wiber.Client.Members;
 
@@ -56,6 +57,12 @@ public sealed class NodeRemoval(ClusterConfig config, WiberClientOptions options
         if (await new NodeProcess(config, node).StopAsync(cancellationToken).ConfigureAwait(false) != NodeStopOutcome.WasDown)
         {
             tell($"{id} stopped");
+        }
+
+        if (ServiceManager.Find(config, node) is { } services)
+        {
+            await services.UninstallAsync(node, cancellationToken).ConfigureAwait(false);
+            tell($"uninstalled the service of {id}");
         }
 
         ClusterConfigEditor.RemoveNode(config.FilePath, id);

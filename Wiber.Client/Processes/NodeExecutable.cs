@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using Wiber.Client.Files;
 using Wiber.Client.Security;
 
 namespace Wiber.Client.Processes;
@@ -54,20 +53,7 @@ public static class NodeExecutable
     public static void CopyTo(string path, string folder)
     {
         ArgumentNullException.ThrowIfNull(folder);
-        DaemonFiles.CreateFolder(Path.GetDirectoryName(folder)!);
-        string copy = $"{folder}.new";
-        Remove(copy);
-        DaemonFiles.Copy(path, copy);
-        Remove(folder);
-        SharedFile.MoveFolder(copy, folder);
-
-        static void Remove(string old)
-        {
-            if (Directory.Exists(old))
-            {
-                SharedFile.DeleteFolder(old);
-            }
-        }
+        StagedProgram.Create(path, folder).Commit();
     }
 
     /// <summary>
@@ -111,13 +97,20 @@ public static class ConsoleExecutable
 
     /// <summary>Creates the start information for the CLI. Append further arguments after the existing ones.</summary>
     /// <exception cref="FileNotFoundException">The CLI was not found in any location.</exception>
-    public static ProcessStartInfo CreateStart() => ProgramFile.StartOf(
-        Console.Find(ProgramFile.FindRunning())
-        ?? FindIn(InstallDirectories)
-        ?? throw new FileNotFoundException($"the CLI {Console.FileName} was not found next to the module or on the PATH; install "
-            + "it with: dotnet tool install --global Wiber", Console.FileName));
+    public static ProcessStartInfo CreateStart() =>
+        ProgramFile.StartOf(Console.Find(ProgramFile.FindRunning()) ?? FindIn(InstallDirectories) ?? throw NotFound());
+
+    /// <summary>Returns the executable itself, instead of a link to it.</summary>
+    /// <exception cref="FileNotFoundException">The CLI was not found in any location.</exception>
+    internal static string Locate() =>
+        Console.Find(ProgramFile.FindRunning()) ?? Console.FindBeside(FindIn(InstallDirectories)) ?? throw NotFound();
 
     /// <summary>The first console in these folders; null if there is none.</summary>
     internal static string? FindIn(IEnumerable<string> directories) =>
         directories.Select(directory => Path.Combine(directory, Console.FileName)).FirstOrDefault(File.Exists);
+
+    private static FileNotFoundException NotFound() => new(
+        $"the CLI {Console.FileName} was not found next to the module or on the PATH; install it with: "
+        + "dotnet tool install --global Wiber",
+        Console.FileName);
 }

@@ -109,6 +109,13 @@ public sealed record NodePidFile(int Pid, string StartToken, string Node, string
     /// <summary>Gets the base address that the node listens on, or null before it listens or from an older node.</summary>
     public string? Url { get; init; }
 
+    /// <summary>The version of the program, or null from release 0.3.0 or earlier.</summary>
+    [JsonInclude]
+    internal string? Version { get; init; }
+
+    /// <summary>Whether a command started the process, instead of a service manager or a terminal.</summary>
+    internal bool IsDetached() => ProcessControl.Current.CommandLineOf(Pid)?.Contains("--detached", StringComparison.Ordinal) == true;
+
     /// <summary>Determines whether the process that wrote the file is still running.</summary>
     public bool IsCurrent() => ProcessIdentity.IsAlive(Pid, StartToken);
 
@@ -208,6 +215,7 @@ public sealed record NodePidFile(int Pid, string StartToken, string Node, string
             json.WriteString("cluster"u8, Cluster);
             json.WriteString("dataDirectory"u8, DataDirectory);
             json.WriteString("url"u8, Url);
+            json.WriteString("version"u8, Version);
             json.WriteEndObject();
         }
 

@@ -2,13 +2,15 @@ using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using Wiber.Client.Configuration;
+using Wiber.Client.Lifecycle;
+using Wiber.Client.Services;
 
 namespace Wiber.Client.Processes;
 
 /// <summary>
 /// Controls the process of one local node: start, stop, kill, suspend, resume and state. It finds the process through the pid
 /// file, and verifies the process identity before every signal. Instances are stateless, so any number of them, in any process,
-/// can control the same node.
+/// can control the same node. A node that is installed as a service is started and stopped through its service manager.
 /// </summary>
 /// <param name="config">The cluster configuration.</param>
 /// <param name="node">The node.</param>
@@ -24,7 +26,12 @@ public sealed class NodeProcess(ClusterConfig config, NodeConfig node, NodeProce
     public NodeConfig Node { get; } = node;
 
     /// <summary>Gets the state of the process.</summary>
-    public NodeProcessState GetState() => Find() switch
+    public NodeProcessState GetState() => StateOf(Find());
+
+    /// <summary>Like <see cref="GetState"/>, but reports no process if the caller cannot read the data directory.</summary>
+    internal NodeProcessState GetVisibleState() => StateOf(NodePidFile.FindCurrent(Node.DataDirectory));
+
+    private static NodeProcessState StateOf(NodePidFile? file) => file switch
     {
         null => new NodeProcessState(NodeRunState.Down, null),
         { } process => new NodeProcessState(
@@ -38,15 +45,69 @@ public sealed class NodeProcess(ClusterConfig config, NodeConfig node, NodeProce
     /// <returns>The process ID.</returns>
     /// <exception cref="NodeStartException">The node failed to start. The message includes the node's error output.</exception>
     /// <exception cref="FileNotFoundException">The node executable was not found.</exception>
-    public async Task<int> StartAsync(CancellationToken cancellationToken = default) => Find() is { } running
-        ? running.Pid
-        : await new NodeStarter(config, Node, _options).StartAsync(cancellationToken).ConfigureAwait(false);
+    public async Task<int> StartAsync(CancellationToken cancellationToken = default)
+    {
+        ServiceManager? services = FindServices();
+        if ((services is null ? Find() : NodePidFile.FindCurrent(Node.DataDirectory)) is { } running)
+        {
+            return running.Pid;
+        }
+
+        RequireStartable();
+        var starter = new NodeStarter(config, Node, _options);
+        if (services is null)
+        {
+            return await starter.StartAsync(cancellationToken).ConfigureAwait(false);
+        }
+
+        try
+        {
+            await services.StartAsync(Node, starter.StartTimeout, cancellationToken).ConfigureAwait(false);
+        }
+        catch (SetupException error)
+        {
+            throw new NodeStartException(Node.Id, null, error.Message, "did not start", error);
+        }
+
+        return services.FindRecord(Node)?.FindProcess(Node)?.Pid
+            ?? throw new NodeStartException(Node.Id, null, LastWords.Of(Node.DataDirectory), "exited after starting");
+    }
 
     /// <summary>
     /// Stops the node gracefully, and kills it if it has not exited after <see cref="NodeProcessOptions.StopTimeout"/>.
     /// </summary>
     /// <exception cref="TimeoutException">The process did not exit even after it was killed.</exception>
+    /// <exception cref="NodeControlException">The node's service could not be stopped.</exception>
     public async Task<NodeStopOutcome> StopAsync(CancellationToken cancellationToken = default)
+    {
+        if (FindServices() is not { } services)
+        {
+            return await StopProcessAsync(cancellationToken).ConfigureAwait(false);
+        }
+
+        bool wasUp = services.FindRecord(Node)?.FindProcess(Node) is not null;
+        try
+        {
+            services.RequirePrivileges();
+            if (GetState().State == NodeRunState.Suspended)
+            {
+                await ResumeAsync(cancellationToken).ConfigureAwait(false);
+            }
+
+            await services.StopAsync(Node, cancellationToken).ConfigureAwait(false);
+        }
+        catch (SetupException error)
+        {
+            throw new NodeControlException($"cannot stop the service {services.NameOf(Node)}: {error.Message}", error);
+        }
+
+        // Release 0.3.0 could start a process outside the service.
+        NodeStopOutcome outcome = await StopProcessAsync(cancellationToken).ConfigureAwait(false);
+        return wasUp && outcome == NodeStopOutcome.WasDown ? NodeStopOutcome.Stopped : outcome;
+    }
+
+    /// <summary>Stops the process with signals, even if the node has a service.</summary>
+    internal async Task<NodeStopOutcome> StopProcessAsync(CancellationToken cancellationToken)
     {
         if (Find() is not { } process)
         {
@@ -86,8 +147,23 @@ public sealed class NodeProcess(ClusterConfig config, NodeConfig node, NodeProce
     /// <returns>The new process ID.</returns>
     public async Task<int> RestartAsync(CancellationToken cancellationToken = default)
     {
+        RequireStartable();
         await StopAsync(cancellationToken).ConfigureAwait(false);
         return await StartAsync(cancellationToken).ConfigureAwait(false);
+    }
+
+    internal ServiceManager? FindServices() => _options.Services ?? ServiceManager.Find(config, Node);
+
+    /// <exception cref="NodeStartException">The node has a manager that the caller cannot use.</exception>
+    internal void RequireStartable()
+    {
+        string? problem = FindServices() is { } services ? services.MissingPrivileges
+            : OperatingSystem.IsLinux() ? ForeignManager.FindConflict(Node.DataDirectory)
+            : null;
+        if (problem is not null)
+        {
+            throw new NodeStartException(Node.Id, null, "", $"was left unchanged: {problem}");
+        }
     }
 
     private NodePidFile? Find() => NodePidFile.TryReadCurrent(Node.DataDirectory);
@@ -127,6 +203,9 @@ public sealed record NodeProcessOptions
 
     /// <summary>Gets how long a node may take to stop gracefully before it is killed. The default is 10 seconds.</summary>
     public TimeSpan StopTimeout { get; init; } = TimeSpan.FromSeconds(10);
+
+    /// <summary>Replaces the service manager of this machine in tests.</summary>
+    internal ServiceManager? Services { get; init; }
 }
 
 /// <summary>Represents the state of a node's process at one moment.</summary>

@@ -152,7 +152,7 @@ internal sealed class NodeStarter(ClusterConfig config, NodeConfig node, NodePro
     }
 
     /// <summary>A node may check or convert its whole state store before it is up, and would start over after a kill.</summary>
-    private TimeSpan StartTimeout =>
+    public TimeSpan StartTimeout =>
         options.StartTimeout > TimeSpan.Zero && new FileInfo(Path.Combine(node.DataDirectory, "broker.db")) is { Exists: true } state
             ? options.StartTimeout + TimeSpan.FromSeconds(state.Length / StateBytesPerSecond)
             : options.StartTimeout;

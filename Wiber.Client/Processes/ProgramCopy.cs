@@ -185,7 +185,7 @@ internal static class DaemonFiles
         }
     }
 
-    /// <summary>Makes a folder in which every user may read.</summary>
+    /// <summary>Durably creates a directory and its parents. It ignores the umask, which could lock out a service account.</summary>
     public static void CreateFolder(string path)
     {
         if (Directory.Exists(path))
@@ -193,10 +193,17 @@ internal static class DaemonFiles
             return;
         }
 
+        string? parent = Path.GetDirectoryName(Path.GetFullPath(path));
+        if (parent is not null)
+        {
+            CreateFolder(parent);
+        }
+
         Directory.CreateDirectory(path);
         if (!OperatingSystem.IsWindows())
         {
             File.SetUnixFileMode(path, Usable);
+            DurableFile.SyncFolderIfSupported(parent!);
         }
     }
 }

@@ -1,3 +1,4 @@
+using System.Net;
 using System.Security.Cryptography;
 using System.Text;
 using Wiber.Client.Configuration;
@@ -8,7 +9,12 @@ namespace Wiber.Client.Services;
 /// <summary>Runs the nodes of one cluster as system services, which start with the machine and restart after a failure.</summary>
 public abstract class ServiceManager
 {
-    private const string Prefix = "wiber@";
+    internal const string Prefix = "wiber@";
+
+    /// <summary>The service manager itself waits indefinitely, for example while a node lacks its address or disk space.</summary>
+    private protected static readonly TimeSpan InstallTimeout = TimeSpan.FromMinutes(10);
+
+    private readonly string? _program;
 
     private protected ServiceManager(ClusterConfig config) => Config = config;
 
@@ -22,7 +28,27 @@ public abstract class ServiceManager
     /// <summary>The data directory for a first installation: the configured one, if services can use it.</summary>
     internal virtual string DataDirectory => Config.DataDirectory;
 
-    private protected ClusterConfig Config { get; }
+    internal ClusterConfig Config { get; }
+
+    /// <summary>The node executable that an installation copies.</summary>
+    internal string Program
+    {
+        get => _program ?? NodeExecutable.Locate();
+        init => _program = value;
+    }
+
+    /// <summary>Distinguishes the clusters of a machine in the names of services.</summary>
+    internal string ConfigHash
+    {
+        get
+        {
+            string path = OperatingSystem.IsWindows() ? Config.FilePath.ToUpperInvariant() : Config.FilePath;
+            return Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(path)), 0, 4).ToLowerInvariant();
+        }
+    }
+
+    /// <summary>Why the caller may not change services, with the remedy; null if it may.</summary>
+    internal abstract string? MissingPrivileges { get; }
 
     /// <summary>Returns the manager for this operating system.</summary>
     /// <param name="config">The cluster configuration.</param>
@@ -44,7 +70,8 @@ public abstract class ServiceManager
 
     /// <summary>Returns the nodes that belong to this machine.</summary>
     /// <exception cref="SetupException">There is none.</exception>
-    public IReadOnlyList<NodeConfig> FindLocalNodes() => Config.Nodes.Where(LocalCluster.IsLocal).ToArray() is { Length: > 0 } nodes
+    public IReadOnlyList<NodeConfig> FindLocalNodes() => Config.Nodes
+        .Where(node => FindRecord(node) is not null || LocalCluster.IsLocal(node)).ToArray() is { Length: > 0 } nodes
         ? nodes
         : throw SetupException.InvalidInput(
             $"no node in {Config.FilePath} has an address of this machine; specify the IDs of the nodes as arguments");
@@ -64,8 +91,73 @@ public abstract class ServiceManager
     /// <summary>Returns the state of the service as the operating system names it, or null if there is no service.</summary>
     public abstract Task<string?> FindStateAsync(NodeConfig node, CancellationToken cancellationToken);
 
+    /// <summary>Returns the manager of a node's service on this machine, or null if the node has none.</summary>
+    internal static ServiceManager? Find(ClusterConfig config, NodeConfig node)
+    {
+        bool[] scopes = config.Addresses is not null ? []
+            : OperatingSystem.IsLinux() ? [false, true]
+            : OperatingSystem.IsWindows() ? [false]
+            : [];
+        return scopes.Select(isForUser => Of(config, isForUser)).FirstOrDefault(services => services.FindRecord(node) is not null);
+    }
+
+    /// <summary>Like <see cref="Of"/>, but defaults to per-user units if the cluster's services are such units.</summary>
+    internal static ServiceManager Choose(ClusterConfig config, bool isForUser) =>
+        (isForUser ? null : config.Nodes.Select(node => Find(config, node)).FirstOrDefault(services => services is not null))
+        ?? Of(config, isForUser);
+
+    /// <summary>Returns the nodes of this machine; if requested, only those with a service, unless there are none.</summary>
+    internal IReadOnlyList<NodeConfig> FindNodes(bool prefersInstalled) =>
+        prefersInstalled && Config.Nodes.Where(node => FindRecord(node) is not null).ToArray() is { Length: > 0 } installed
+            ? installed
+            : FindLocalNodes();
+
+    /// <summary>Returns the install record of a node's service, or null if there is no service.</summary>
+    internal InstalledService? FindRecord(NodeConfig node) => Read(NameOf(node));
+
+    /// <summary>Returns a description of the failure if the service has failed, or is waiting to restart after one.</summary>
+    internal abstract Task<string?> FindFailureAsync(NodeConfig node, CancellationToken cancellationToken);
+
+    /// <summary>Starts an installed service, and completes when the node listens.</summary>
+    /// <exception cref="SetupException">The service did not start.</exception>
+    internal async Task StartAsync(NodeConfig node, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        RequirePrivileges();
+        await AssignDataAsync(node, cancellationToken).ConfigureAwait(false);
+        await WaitForStartAsync(node, token => LaunchAsync(node, token), timeout, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <exception cref="SetupException">The service did not stop.</exception>
+    internal abstract Task StopAsync(NodeConfig node, CancellationToken cancellationToken);
+
+    /// <summary>Gives the service's account the files that root has created in the directory of a stopped node.</summary>
+    internal virtual Task AssignDataAsync(NodeConfig node, CancellationToken cancellationToken) => Task.CompletedTask;
+
+    internal abstract IDailyJob OpenJob(string name);
+
     /// <exception cref="SetupException">The caller lacks the privileges, or the service could not reach its files.</exception>
     internal virtual void RequireInstallable(NodeConfig node)
+    {
+        RequireNoVariables();
+
+        // The service would wait for the address indefinitely.
+        if (IPAddress.TryParse(node.Listen ?? node.Host, out IPAddress? address) && !address.Equals(IPAddress.IPv6Any)
+            && PortState.IsTaken(address.ToString(), port: 0))
+        {
+            throw SetupException.InvalidInput(
+                $"{node.Id} listens on {address}, which is not an address of this machine; install it on its host, or set listen");
+        }
+    }
+
+    internal void RequirePrivileges()
+    {
+        if (MissingPrivileges is { } problem)
+        {
+            throw new SetupException(problem);
+        }
+    }
+
+    internal void RequireNoVariables()
     {
         if (Config.VariableNames is [var variable, ..])
         {
@@ -77,21 +169,42 @@ public abstract class ServiceManager
     /// <summary>Sets the owners and modes of the files that a bundle installed, where <see cref="InstallAsync"/> does not.</summary>
     internal virtual Task AssignBundleFilesAsync(NodeConfig node, CancellationToken cancellationToken) => Task.CompletedTask;
 
-    /// <summary>Returns the command line of an installed service, or null if there is no service of that name.</summary>
-    private protected abstract string? FindCommandLine(string service);
+    /// <summary>Returns the install record, or null if there is no service of that name.</summary>
+    private protected abstract InstalledService? Read(string service);
 
-    /// <summary>Returns the ways in which this or an earlier release writes a word of a command line.</summary>
-    private protected abstract IEnumerable<string> SpellingsOf(string word);
+    /// <summary>Has the operating system start the service, and waits for that without a timeout.</summary>
+    private protected abstract Task LaunchAsync(NodeConfig node, CancellationToken cancellationToken);
 
-    private protected static string DescribeCopy(string folder) => $"the service runs a copy of {NodeExecutable.Locate()} in {folder}";
+    private protected async Task WaitForStartAsync(
+        NodeConfig node, Func<CancellationToken, Task> start, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        deadline.CancelAfter(timeout);
+        try
+        {
+            await start(deadline.Token).WaitAsync(deadline.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            throw new SetupException(
+                $"{NameOf(node)} is still starting after {timeout.TotalSeconds:0} s; see {NodeFiles.ConsoleLog(node.DataDirectory)}");
+        }
+    }
+
+    /// <summary>A process that a command started, instead of the service manager, would keep the data directory locked.</summary>
+    private protected Task StopDetachedAsync(NodeConfig node, CancellationToken cancellationToken) =>
+        NodePidFile.FindCurrent(node.DataDirectory)?.IsDetached() == true
+            ? new NodeProcess(Config, node).StopProcessAsync(cancellationToken)
+            : Task.CompletedTask;
+
+    private protected string DescribeCopy(string folder) => $"the service runs a copy of {Program} in {folder}";
 
     /// <summary>The part of the service name after the @. Node IDs are unique only within a cluster.</summary>
     private protected string InstanceOf(NodeConfig node)
     {
         ArgumentNullException.ThrowIfNull(node);
-        string path = OperatingSystem.IsWindows() ? Config.FilePath.ToUpperInvariant() : Config.FilePath;
-        string qualified = $"{node.Id}-{Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(path)), 0, 4).ToLowerInvariant()}";
-        return FindCommandLine(Prefix + qualified) is null && (FindCommandLine(Prefix + node.Id) is not { } command || IsOwn(command))
+        string qualified = $"{node.Id}-{ConfigHash}";
+        return Read(Prefix + qualified) is null && (Read(Prefix + node.Id) is not { } service || IsOwn(service))
             ? node.Id
             : qualified;
     }
@@ -107,8 +220,9 @@ public abstract class ServiceManager
     }.OfType<string>();
 
     /// <summary>Either path is enough, because cluster.toml or the data may have been moved.</summary>
-    private bool IsOwn(string command) => SpellingsOf(Config.FilePath).Select(word => $" --config {word} ")
-        .Concat(SpellingsOf(Config.DataDirectory).Select(word => $" --data-root {word} "))
-        .Any(option => $"{command} ".Contains(
-            option, OperatingSystem.IsWindows() ? StringComparison.OrdinalIgnoreCase : StringComparison.Ordinal));
+    private bool IsOwn(InstalledService service)
+    {
+        StringComparer paths = OperatingSystem.IsWindows() ? StringComparer.OrdinalIgnoreCase : StringComparer.Ordinal;
+        return paths.Equals(service.ConfigPath, Config.FilePath) || paths.Equals(service.DataRoot, Config.DataDirectory);
+    }
 }

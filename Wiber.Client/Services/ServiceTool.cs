@@ -9,9 +9,15 @@ namespace Wiber.Client.Services;
 internal sealed record ServiceTool(int ExitCode, string Text)
 {
     /// <exception cref="SetupException">There is no such program.</exception>
-    public static async Task<ServiceTool> RunAsync(string program, IEnumerable<string> arguments, CancellationToken cancellationToken)
+    public static Task<ServiceTool> RunAsync(string program, string[] arguments, CancellationToken cancellationToken) =>
+        RunAsync(new ProcessStartInfo(program), arguments, cancellationToken);
+
+    /// <exception cref="SetupException">There is no such program.</exception>
+    private static async Task<ServiceTool> RunAsync(ProcessStartInfo start, string[] arguments, CancellationToken cancellationToken)
     {
-        var start = new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true, RedirectStandardError = true };
+        Array.ForEach(arguments, start.ArgumentList.Add);
+        start.RedirectStandardOutput = true;
+        start.RedirectStandardError = true;
         try
         {
             using Process process = Process.Start(start)!;
@@ -23,17 +29,21 @@ internal sealed record ServiceTool(int ExitCode, string Text)
         }
         catch (Win32Exception error)
         {
-            throw new SetupException($"cannot run {program}: {error.Message}", error);
+            throw new SetupException($"cannot run {start.FileName}: {error.Message}", error);
         }
     }
 
     /// <summary>Runs a tool that must succeed, and returns its output.</summary>
     /// <exception cref="SetupException">It failed.</exception>
-    public static async Task<string> SucceedAsync(string program, string[] arguments, CancellationToken cancellationToken)
+    public static Task<string> SucceedAsync(string program, string[] arguments, CancellationToken cancellationToken) =>
+        SucceedAsync(new ProcessStartInfo(program), arguments, cancellationToken);
+
+    /// <inheritdoc cref="SucceedAsync(string, string[], CancellationToken)"/>
+    public static async Task<string> SucceedAsync(ProcessStartInfo start, string[] arguments, CancellationToken cancellationToken)
     {
-        ServiceTool run = await RunAsync(program, arguments, cancellationToken).ConfigureAwait(false);
+        ServiceTool run = await RunAsync(start, arguments, cancellationToken).ConfigureAwait(false);
         return run.ExitCode == 0
             ? run.Text
-            : throw new SetupException($"{program} {string.Join(' ', arguments)} failed: {run.Text} (exit code {run.ExitCode})");
+            : throw new SetupException($"{start.FileName} {string.Join(' ', arguments)} failed: {run.Text} (exit code {run.ExitCode})");
     }
 }

@@ -1,35 +1,10 @@
 using System.Diagnostics;
 using System.Runtime.Versioning;
-using System.Text;
 using Wiber.Client.Configuration;
 using Wiber.Client.Files;
 using Wiber.Client.Processes;
 
 namespace Wiber.Client.Services;
-
-/// <summary>The directories that systemd services use.</summary>
-/// <param name="Folder">The directory of the units.</param>
-/// <param name="Programs">The directory in which each service has its copy of the node executable.</param>
-/// <param name="IsForUser">True for per-user units.</param>
-internal sealed record SystemdPlace(string Folder, string Programs, bool IsForUser)
-{
-    /// <summary>The prefix of the system's directories; empty except in tests.</summary>
-    public string Root { get; private init; } = "";
-
-    /// <summary>The directory of systemctl and the other tools; empty to search the PATH.</summary>
-    public string Tools { get; init; } = "";
-
-    public static SystemdPlace OfSystem(string root = "") =>
-        new($"{root}/etc/systemd/system", $"{root}/usr/local/libexec/wiber", IsForUser: false) { Root = root };
-
-    public static SystemdPlace OfUser() => new(
-        Path.Combine(FolderOf(Environment.SpecialFolder.ApplicationData), "systemd", "user"),
-        Path.Combine(FolderOf(Environment.SpecialFolder.LocalApplicationData), "wiber", "services"),
-        IsForUser: true);
-
-    private static string FolderOf(Environment.SpecialFolder folder) =>
-        Environment.GetFolderPath(folder, Environment.SpecialFolderOption.DoNotVerify);
-}
 
 /// <summary>Runs nodes as systemd units, such as <c>wiber@n1.service</c>.</summary>
 [UnsupportedOSPlatform("windows")]
@@ -49,70 +24,101 @@ internal sealed class SystemdServices(ClusterConfig config, SystemdPlace place) 
     internal override string DataDirectory =>
         place.IsForUser || IsInStateFolder ? Config.DataDirectory : Path.Combine(StateFolder, Config.Name);
 
+    internal override string? MissingPrivileges => place.IsForUser || Environment.IsPrivilegedProcess
+        ? null
+        : "changing system services requires root; run the command with sudo";
+
     /// <summary>What system units may write (StateDirectory=).</summary>
     private string StateFolder => $"{place.Root}/var/lib/wiber";
+
+    private bool IsForUser => place.IsForUser;
 
     private bool IsInStateFolder => $"{Config.DataDirectory}/".StartsWith($"{StateFolder}/", StringComparison.Ordinal);
 
     public override string Describe(NodeConfig node)
     {
         RequireReachable(node);
-        return $"# {PathOf(node)}\n# {DescribeCopy(ProgramsOf(node))}\n{UnitOf(node)}";
+        return $"# {Path.Combine(place.Folder, FileOf(node))}\n# {DescribeCopy(ProgramsOf(node))}\n{UnitOf(node)}";
     }
 
     public override async Task InstallAsync(NodeConfig node, CancellationToken cancellationToken)
     {
         RequireInstallable(node);
+        NodeExecutable.CopyTo(Program, ProgramsOf(node));
         if (!place.IsForUser)
         {
-            (string user, string group) = await FindOrCreateAccountAsync(cancellationToken).ConfigureAwait(false);
-            if (Directory.Exists(node.DataDirectory))
-            {
-                // After a restore, the data belongs to root.
-                await ChangeOwnerAsync([$"{user}:{group}", Config.DataDirectory], cancellationToken).ConfigureAwait(false);
-                await ChangeOwnerAsync(["-R", $"{user}:{group}", node.DataDirectory], cancellationToken).ConfigureAwait(false);
-            }
+            await FindOrCreateAccountAsync(cancellationToken).ConfigureAwait(false);
         }
 
-        NodeExecutable.CopyTo(NodeExecutable.Locate(), ProgramsOf(node));
-        Directory.CreateDirectory(place.Folder);
-        DurableFile.Replace(PathOf(node), Encoding.UTF8.GetBytes(UnitOf(node)));
-        await ControlAsync(cancellationToken, "daemon-reload").ConfigureAwait(false);
-        await ControlAsync(cancellationToken, "enable", NameOf(node)).ConfigureAwait(false);
-        await ControlAsync(cancellationToken, "restart", NameOf(node)).ConfigureAwait(false);
+        place.Write(FileOf(node), UnitOf(node));
+        await StopDetachedAsync(node, cancellationToken).ConfigureAwait(false);
+        await AssignDataAsync(node, [], cancellationToken).ConfigureAwait(false);
+        await place.EnableAsync(NameOf(node), cancellationToken).ConfigureAwait(false);
+        await WaitForStartAsync(node, token => LaunchAsync("restart", node, token), InstallTimeout, cancellationToken)
+            .ConfigureAwait(false);
     }
 
     public override async Task<bool> UninstallAsync(NodeConfig node, CancellationToken cancellationToken)
     {
-        (string unit, string programs) = (PathOf(node), ProgramsOf(node));
-        if (!File.Exists(unit))
+        if (FindRecord(node) is null)
         {
             return false;
         }
 
-        RequireRoot();
-        await ControlAsync(cancellationToken, "disable", "--now", NameOf(node)).ConfigureAwait(false);
-        File.Delete(unit);
-        if (Directory.Exists(programs))
+        RequirePrivileges();
+        string programs = ProgramsOf(node);
+        await place.RemoveAsync(NameOf(node), [FileOf(node)], cancellationToken).ConfigureAwait(false);
+        StagedProgram.Delete(programs);
+        if (!place.IsForUser && Directory.Exists(node.DataDirectory))
         {
-            Directory.Delete(programs, recursive: true);
+            // Root starts no node on the data of another account.
+            await ChangeOwnerAsync(["-R", "0", node.DataDirectory], cancellationToken).ConfigureAwait(false);
         }
 
-        await ControlAsync(cancellationToken, "daemon-reload").ConfigureAwait(false);
         return true;
     }
 
     public override async Task<string?> FindStateAsync(NodeConfig node, CancellationToken cancellationToken) =>
-        File.Exists(PathOf(node))
-            ? (await ServiceTool.RunAsync(Tool("systemctl"), InScope("is-active", NameOf(node)), cancellationToken)
-                .ConfigureAwait(false)).Text
-            : null;
+        FindRecord(node) is null
+            ? null
+            : (await place.TryControlAsync(cancellationToken, "is-active", NameOf(node)).ConfigureAwait(false)).Text;
+
+    internal override async Task<string?> FindFailureAsync(NodeConfig node, CancellationToken cancellationToken)
+    {
+        bool hasFailed = await FindStateAsync(node, cancellationToken).ConfigureAwait(false) switch
+        {
+            null or "active" or "inactive" => false,
+            "failed" => true,
+
+            // A unit in a crash loop is "activating".
+            _ => await place.ControlAsync(cancellationToken, "show", "--property=Result", "--value", NameOf(node))
+                .ConfigureAwait(false) != "success",
+        };
+        return hasFailed ? $"{NameOf(node)} has failed; see {place.DescribeJournal(NameOf(node))}" : null;
+    }
+
+    internal override Task StopAsync(NodeConfig node, CancellationToken cancellationToken) =>
+        place.ControlAsync(cancellationToken, "stop", NameOf(node));
+
+    internal override Task AssignDataAsync(NodeConfig node, CancellationToken cancellationToken) =>
+        AssignDataAsync(node, ["--from=0"], cancellationToken);
+
+    internal override IDailyJob OpenJob(string name) => new SystemdTimer(place, name);
 
     internal override void RequireInstallable(NodeConfig node)
     {
         base.RequireInstallable(node);
         RequireReachable(node);
-        RequireRoot();
+        if (Find(Config, node) is SystemdServices other && other.IsForUser != IsForUser && FindRecord(node) is null)
+        {
+            throw SetupException.InvalidInput(
+                $"{node.Id} already has a {(IsForUser ? "system" : "per-user")} service, {other.NameOf(node)}; uninstall it first");
+        }
+
+        if (MissingPrivileges is { } problem)
+        {
+            throw new SetupException(FindRecord(node) is null ? $"{problem}, or add --user for a per-user service" : problem);
+        }
     }
 
     internal override async Task AssignBundleFilesAsync(NodeConfig node, CancellationToken cancellationToken)
@@ -137,45 +143,66 @@ internal sealed class SystemdServices(ClusterConfig config, SystemdPlace place) 
             File.SetUnixFileMode(folder, CertificatesMode);
             await ChangeOwnerAsync([$"{user}:{group}", certificate], cancellationToken).ConfigureAwait(false);
         }
+
+        SyncOwners([.. secrets, Config.FilePath, Config.Tls.Authority, certificate, folder]);
     }
 
-    /// <summary>An instance of a manually installed template has no file of its own, only the link that enables it.</summary>
-    private protected override string? FindCommandLine(string service) =>
-        ((string[])[place.Folder, Path.Combine(place.Folder, "multi-user.target.wants")])
-            .Select(folder => new FileInfo(Path.Combine(folder, $"{service}.service")))
-            .Where(file => file.Exists && (file.ResolveLinkTarget(returnFinalTarget: true)?.Exists ?? true))
-            .Select(file => SystemdUnit.ReadCommandLine(file.FullName))
-            .FirstOrDefault();
+    private protected override InstalledService? Read(string service) => place.Read(service);
 
-    private protected override IEnumerable<string> SpellingsOf(string word) => [SystemdUnit.Quote(word), word];
+    private protected override Task LaunchAsync(NodeConfig node, CancellationToken cancellationToken) =>
+        LaunchAsync("start", node, cancellationToken);
+
+    /// <summary>Owners and modes are not durable until their inode is synced, which works alike for files and directories.</summary>
+    private static void SyncOwners(string[] paths) => Array.ForEach(paths, DurableFile.SyncFolderIfSupported);
+
+    private async Task LaunchAsync(string verb, NodeConfig node, CancellationToken cancellationToken)
+    {
+        if ((await place.TryControlAsync(cancellationToken, verb, NameOf(node)).ConfigureAwait(false)).ExitCode != 0)
+        {
+            // After a crash loop, systemd's rate limit rejects manual starts too.
+            await place.TryControlAsync(cancellationToken, "reset-failed", NameOf(node)).ConfigureAwait(false);
+            await place.ControlAsync(cancellationToken, verb, NameOf(node)).ConfigureAwait(false);
+        }
+    }
+
+    private async Task AssignDataAsync(NodeConfig node, string[] filter, CancellationToken cancellationToken)
+    {
+        // chown fails if a running node deletes a file meanwhile.
+        if (Environment.IsPrivilegedProcess && FindRecord(node) is { Account: { } account } service
+            && service.DataDirectoryOf(node) is var folder && Directory.Exists(folder) && service.FindProcess(node) is null)
+        {
+            (string user, string group) = await FindAccountAsync(account, cancellationToken).ConfigureAwait(false);
+            string owner = $"{user}:{group}";
+            if (folder.StartsWith($"{StateFolder}/", StringComparison.Ordinal))
+            {
+                await ChangeOwnerAsync([.. filter, owner, Path.GetDirectoryName(folder)!], cancellationToken).ConfigureAwait(false);
+            }
+
+            await ChangeOwnerAsync([.. filter, "-R", owner, folder], cancellationToken).ConfigureAwait(false);
+            SyncOwners([folder]);
+        }
+    }
 
     private async Task<(string User, string Group)> FindOrCreateAccountAsync(CancellationToken cancellationToken)
     {
-        if ((await ServiceTool.RunAsync(Tool("id"), ["-u", Account], cancellationToken).ConfigureAwait(false)).ExitCode != 0)
+        if ((await ServiceTool.RunAsync(place.Tool("id"), ["-u", Account], cancellationToken).ConfigureAwait(false)).ExitCode != 0)
         {
             await ServiceTool.SucceedAsync(
-                Tool("useradd"),
+                place.Tool("useradd"),
                 ["--system", "--user-group", "--home-dir", StateFolder, "--shell", "/usr/sbin/nologin", Account],
                 cancellationToken).ConfigureAwait(false);
         }
 
-        return (
-            await ServiceTool.SucceedAsync(Tool("id"), ["-u", Account], cancellationToken).ConfigureAwait(false),
-            await ServiceTool.SucceedAsync(Tool("id"), ["-g", Account], cancellationToken).ConfigureAwait(false));
+        return await FindAccountAsync(Account, cancellationToken).ConfigureAwait(false);
     }
+
+    private async Task<(string User, string Group)> FindAccountAsync(string name, CancellationToken cancellationToken) => (
+        await ServiceTool.SucceedAsync(place.Tool("id"), ["-u", name], cancellationToken).ConfigureAwait(false),
+        await ServiceTool.SucceedAsync(place.Tool("id"), ["-g", name], cancellationToken).ConfigureAwait(false));
 
     /// <summary>Never follows a link, which the service account could have planted.</summary>
     private Task<string> ChangeOwnerAsync(string[] arguments, CancellationToken cancellationToken) =>
-        ServiceTool.SucceedAsync(Tool("chown"), ["-h", .. arguments], cancellationToken);
-
-    private void RequireRoot()
-    {
-        if (!place.IsForUser && !Environment.IsPrivilegedProcess)
-        {
-            throw new SetupException(
-                "changing system services requires root; run the command with sudo, or add --user for a per-user service");
-        }
-    }
+        ServiceTool.SucceedAsync(place.Tool("chown"), ["-h", .. arguments], cancellationToken);
 
     /// <exception cref="SetupException">The unit's sandbox would hide a file that the node needs.</exception>
     private void RequireReachable(NodeConfig node)
@@ -202,12 +229,12 @@ internal sealed class SystemdServices(ClusterConfig config, SystemdPlace place) 
         }
     }
 
-    private string PathOf(NodeConfig node) => Path.Combine(place.Folder, $"{NameOf(node)}.service");
+    private string FileOf(NodeConfig node) => $"{NameOf(node)}.service";
 
     private string ProgramsOf(NodeConfig node) => Path.Combine(place.Programs, InstanceOf(node));
 
     private ProcessStartInfo StartOf(NodeConfig node) =>
-        NodeExecutable.StartOf(Path.Combine(ProgramsOf(node), Path.GetFileName(NodeExecutable.Locate())));
+        NodeExecutable.StartOf(Path.Combine(ProgramsOf(node), Path.GetFileName(Program)));
 
     private string UnitOf(NodeConfig node)
     {
@@ -217,11 +244,4 @@ internal sealed class SystemdServices(ClusterConfig config, SystemdPlace place) 
         string? writable = Config.Tls is null ? null : Path.GetDirectoryName(Config.CertificateFilesOf(node).Certificate);
         return SystemdUnit.Write([start.FileName, .. start.ArgumentList, .. ArgumentsOf(node)], place.IsForUser, writable);
     }
-
-    private string Tool(string name) => Path.Combine(place.Tools, name);
-
-    private string[] InScope(params string[] arguments) => place.IsForUser ? ["--user", .. arguments] : arguments;
-
-    private Task<string> ControlAsync(CancellationToken cancellationToken, params string[] arguments) =>
-        ServiceTool.SucceedAsync(Tool("systemctl"), InScope(arguments), cancellationToken);
 }

@@ -32,26 +32,39 @@ internal static class SystemdUnit
                 .Select(line => line.StartsWith("WantedBy=", StringComparison.Ordinal) ? "WantedBy=default.target\n" : line);
         }
 
+        string start = WriteStart(command, isForUser ? null : writable);
+        return "# Written by `wiber service install`.\n" + string.Join(
+            '\n', lines.Select(line => line.StartsWith($"{Command}=", StringComparison.Ordinal) ? start : line));
+    }
+
+    /// <summary>Returns the settings that run a command and let it write to a directory.</summary>
+    public static string WriteStart(IReadOnlyList<string> command, string? writable)
+    {
         // systemd rejects quotes, backslashes and control characters in the program's path, and does not unescape $$ there.
         bool needsShell = command[0].Any(letter => letter is '"' or '\'' or '\\' or '$' || char.IsControl(letter));
         string[] words = needsShell ? ["/bin/sh", "-c", "exec \"$0\" \"$@\"", .. command] : [.. command];
         string start = $"{Command}={string.Join(' ', words.Select(Quote))}";
-        if (writable is not null && !isForUser && !writable.Any(char.IsControl))
+        if (writable is not null && !writable.Any(char.IsControl))
         {
             // This setting expands specifiers, but not variables.
             start += $"\nReadWritePaths=\"-{Escape(writable)}\"";
         }
 
-        return "# Written by `wiber service install`.\n" + string.Join(
-            '\n', lines.Select(line => line.StartsWith($"{Command}=", StringComparison.Ordinal) ? start : line));
+        return start;
     }
 
-    /// <summary>Returns the command line of a unit.</summary>
-    public static string ReadCommandLine(string path) =>
-        File.ReadLines(path).LastOrDefault(line => line.StartsWith($"{Command}=", StringComparison.Ordinal)) ?? "";
+    /// <summary>Parses a unit, followed by its drop-ins.</summary>
+    public static InstalledService Read(string text, string instance)
+    {
+        string[] lines = text.Replace("\\\n", " ", StringComparison.Ordinal).Split('\n', StringSplitOptions.TrimEntries);
+        string? Find(string key) =>
+            lines.LastOrDefault(line => line.StartsWith($"{key}=", StringComparison.Ordinal))?[(key.Length + 1)..];
+        return new InstalledService(
+            Find("User") is { Length: > 0 } user ? user : null, CommandWords.SplitSystemd(Find(Command) ?? "", instance));
+    }
 
     /// <summary>Quotes a word of a command line for systemd.service(5).</summary>
-    public static string Quote(string word)
+    private static string Quote(string word)
     {
         string escaped = Escape(word).Replace("$", "$$", StringComparison.Ordinal);
         return escaped == word && !word.Any(letter => char.IsWhiteSpace(letter) || letter is '\'' or ';') ? word : $"\"{escaped}\"";

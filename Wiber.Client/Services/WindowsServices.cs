@@ -1,10 +1,9 @@
 using System.Diagnostics;
 using System.Runtime.Versioning;
 using System.Text.RegularExpressions;
-using Microsoft.Win32;
 using Wiber.Client.Configuration;
-using Wiber.Client.Files;
 using Wiber.Client.Processes;
+using Wiber.Client.Security;
 
 namespace Wiber.Client.Services;
 
@@ -16,6 +15,10 @@ internal sealed partial class WindowsServices(ClusterConfig config) : ServiceMan
     private const string Rights = "icacls.exe";
     private const string Stopped = "STOPPED";
     private const string Running = "RUNNING";
+
+    /// <summary>ERROR_SERVICE_NEVER_STARTED, the exit code of a service that has not run since the boot.</summary>
+    private const string NeverStarted = "1077";
+
     private const string Account = @"NT AUTHORITY\LocalService";
 
     /// <summary>The same account, whatever the language of the system calls it.</summary>
@@ -27,32 +30,40 @@ internal sealed partial class WindowsServices(ClusterConfig config) : ServiceMan
     private static readonly TimeSpan StatePoll = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan StopPatience = TimeSpan.FromSeconds(30);
 
+    internal override string? MissingPrivileges => Environment.IsPrivilegedProcess
+        ? null
+        : "changing services requires administrator rights; run the command in an elevated terminal";
+
     public override string Describe(NodeConfig node) => $"rem {DescribeCopy(ProgramsOf(node))}\n" + string.Concat(
         ListCommands(node, isNew: true).Append([Control, .. RestartsOf(node)]).Select(command => $"{CommandLineOf(command)}\n"));
 
     public override async Task InstallAsync(NodeConfig node, CancellationToken cancellationToken)
     {
         RequireInstallable(node);
+        var program = StagedProgram.Create(Program, ProgramsOf(node));
         bool isNew = await FindStateAsync(node, cancellationToken).ConfigureAwait(false) is null;
         if (!isNew)
         {
             await StopAsync(node, cancellationToken).ConfigureAwait(false);
         }
 
-        NodeExecutable.CopyTo(NodeExecutable.Locate(), ProgramsOf(node));
+        await StopDetachedAsync(node, cancellationToken).ConfigureAwait(false);
+        program.Commit();
         Directory.CreateDirectory(Config.DataDirectory);
+        if (Directory.Exists(node.DataDirectory))
+        {
+            WindowsAcl.RemoveAllUsers(node.DataDirectory);
+        }
+
         foreach (string[] command in ListCommands(node, isNew))
         {
             await ServiceTool.SucceedAsync(command[0], command[1..], cancellationToken).ConfigureAwait(false);
         }
 
-        if (await WaitWhileChangingAsync(node, cancellationToken).ConfigureAwait(false) != Running)
-        {
-            throw new SetupException($"{NameOf(node)} failed to start: {LastWords.Of(Path.Combine(Config.DataDirectory, node.Id))}");
-        }
-
+        await WaitForStartAsync(node, token => RequireRunningAsync(node, token), InstallTimeout, cancellationToken)
+            .ConfigureAwait(false);
         await ServiceTool.SucceedAsync(Control, RestartsOf(node), cancellationToken).ConfigureAwait(false);
-        Delete(ReleasedProgramsOf(node));
+        StagedProgram.Delete(ReleasedProgramsOf(node));
     }
 
     public override async Task<bool> UninstallAsync(NodeConfig node, CancellationToken cancellationToken)
@@ -62,11 +73,11 @@ internal sealed partial class WindowsServices(ClusterConfig config) : ServiceMan
             return false;
         }
 
-        RequireAdministrator();
+        RequirePrivileges();
         await StopAsync(node, cancellationToken).ConfigureAwait(false);
         string[] programs = [ProgramsOf(node), ReleasedProgramsOf(node)];
         await ServiceTool.SucceedAsync(Control, ["delete", NameOf(node)], cancellationToken).ConfigureAwait(false);
-        Array.ForEach(programs, Delete);
+        Array.ForEach(programs, StagedProgram.Delete);
         return true;
     }
 
@@ -77,42 +88,43 @@ internal sealed partial class WindowsServices(ClusterConfig config) : ServiceMan
         return query.ExitCode == 0 && State().Match(query.Text) is { Success: true } match ? match.Groups[1].Value : null;
     }
 
+    internal override async Task<string?> FindFailureAsync(NodeConfig node, CancellationToken cancellationToken)
+    {
+        ServiceTool query = await ServiceTool.RunAsync(Control, ["query", NameOf(node)], cancellationToken).ConfigureAwait(false);
+        return State().Match(query.Text).Groups[1].Value == Stopped
+            && ExitCode().Match(query.Text).Groups[1].Value is not ("" or "0" or NeverStarted)
+            ? $"{NameOf(node)} has failed: {LastWords.Of(node.DataDirectory)}"
+            : null;
+    }
+
     internal override void RequireInstallable(NodeConfig node)
     {
         base.RequireInstallable(node);
-        RequireAdministrator();
+        RequirePrivileges();
     }
 
-    /// <summary>From the registry, because sc.exe prints paths in the console's code page.</summary>
-    private protected override string? FindCommandLine(string service) =>
-        Registry.GetValue($@"HKEY_LOCAL_MACHINE\SYSTEM\CurrentControlSet\Services\{service}", "ImagePath", null) as string;
+    internal override IDailyJob OpenJob(string name) => new WindowsTask(name);
 
-    private protected override IEnumerable<string> SpellingsOf(string word) => [CommandLineOf([word])];
+    private protected override InstalledService? Read(string service) => WindowsServiceRegistry.Read(service);
 
-    private static void Delete(string folder)
+    private protected override async Task LaunchAsync(NodeConfig node, CancellationToken cancellationToken)
     {
-        if (Directory.Exists(folder))
+        if (await WaitWhileChangingAsync(node, cancellationToken).ConfigureAwait(false) != Running)
         {
-            SharedFile.DeleteFolder(folder);
+            await ServiceTool.SucceedAsync(Control, ["start", NameOf(node)], cancellationToken).ConfigureAwait(false);
         }
-    }
 
-    private static void RequireAdministrator()
-    {
-        if (!Environment.IsPrivilegedProcess)
-        {
-            throw new SetupException("changing services requires administrator rights; run the command in an elevated terminal");
-        }
+        await RequireRunningAsync(node, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>One text that a program takes apart into the same words: backslashes mean themselves, but not before a quotation mark.</summary>
-    private static string CommandLineOf(string[] command) => string.Join(' ', command.Select(word =>
+    internal static string CommandLineOf(string[] command) => string.Join(' ', command.Select(word =>
         word.Length > 0 && !word.Any(letter => char.IsWhiteSpace(letter) || letter == '"')
             ? word
-            : $"\"{BeforeQuote().Replace(word, "$1$1").Replace("\"", "\\\"", StringComparison.Ordinal)}\""));
+            : $"\"{CommandWords.BeforeQuote().Replace(word, "$1$1").Replace("\"", "\\\"", StringComparison.Ordinal)}\""));
 
-    [GeneratedRegex(@"(\\+)(?=""|$)")]
-    private static partial Regex BeforeQuote();
+    [GeneratedRegex(@":\s*(\d+)\s+\(0x")]
+    private static partial Regex ExitCode();
 
     [GeneratedRegex(@":\s*\d\s+([A-Z_]+)")]
     private static partial Regex State();
@@ -130,7 +142,7 @@ internal sealed partial class WindowsServices(ClusterConfig config) : ServiceMan
     {
         string name = NameOf(node);
         ProcessStartInfo start = NodeExecutable.StartOf(
-            Path.Combine(ProgramsOf(node), Path.GetFileName(NodeExecutable.Locate())));
+            Path.Combine(ProgramsOf(node), Path.GetFileName(Program)));
         string program = CommandLineOf([start.FileName, .. start.ArgumentList, .. ArgumentsOf(node), "--service"]);
         if (Config.DataDirectory.StartsWith($@"{Path.GetDirectoryName(SystemConfigPath)}\", StringComparison.OrdinalIgnoreCase))
         {
@@ -175,7 +187,23 @@ internal sealed partial class WindowsServices(ClusterConfig config) : ServiceMan
     private string[] RestartsOf(NodeConfig node) =>
         ["failure", NameOf(node), "reset=", "60", "actions=", "restart/1000/restart/1000/restart/10000"];
 
-    private async Task StopAsync(NodeConfig node, CancellationToken cancellationToken)
+    /// <summary>The service also runs while its node is waiting for its address.</summary>
+    private async Task RequireRunningAsync(NodeConfig node, CancellationToken cancellationToken)
+    {
+        while (await WaitWhileChangingAsync(node, cancellationToken).ConfigureAwait(false) == Running)
+        {
+            if (FindRecord(node)?.FindProcess(node)?.Url is not null)
+            {
+                return;
+            }
+
+            await Task.Delay(StatePoll, cancellationToken).ConfigureAwait(false);
+        }
+
+        throw new SetupException($"{NameOf(node)} failed to start: {LastWords.Of(node.DataDirectory)}");
+    }
+
+    internal override async Task StopAsync(NodeConfig node, CancellationToken cancellationToken)
     {
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         deadline.CancelAfter(StopPatience);

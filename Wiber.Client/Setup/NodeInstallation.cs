@@ -18,9 +18,6 @@ namespace Wiber.Client.Setup;
 /// <param name="tell">A callback that receives progress messages. It can run on any thread.</param>
 public sealed class NodeInstallation(InstallRequest request, Action<string> tell)
 {
-    private const UnixFileMode FolderMode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute
-        | UnixFileMode.GroupRead | UnixFileMode.GroupExecute | UnixFileMode.OtherRead | UnixFileMode.OtherExecute;
-
     internal Func<ClusterConfig, bool, ServiceManager> OpenServices { get; init; } = ServiceManager.Of;
 
     internal string SystemConfigPath { get; init; } = ServiceManager.SystemConfigPath;
@@ -56,8 +53,19 @@ public sealed class NodeInstallation(InstallRequest request, Action<string> tell
         _ = NodeExecutable.Locate();
         ServiceManager? services = await FindServicesAsync(config, node, cancellationToken).ConfigureAwait(false);
         services?.RequireInstallable(node);
+        var process = new NodeProcess(config, node);
+        if (services is null)
+        {
+            process.RequireStartable();
+        }
 
         WriteFiles(bundle, config);
+        if (services is not null)
+        {
+            // An installed service cannot read the new files until then, so a failed restore must not skip this.
+            await services.AssignBundleFilesAsync(node, cancellationToken).ConfigureAwait(false);
+        }
+
         tell($"installed {node.Id} of cluster {config.Name} in {Path.GetDirectoryName(config.FilePath)}");
         if (request.BackupPath is { } backup)
         {
@@ -66,7 +74,6 @@ public sealed class NodeInstallation(InstallRequest request, Action<string> tell
             tell($"restored {backup} into {node.DataDirectory}");
         }
 
-        var process = new NodeProcess(config, node);
         if (services is null)
         {
             int pid = await process.RestartAsync(cancellationToken).ConfigureAwait(false);
@@ -80,7 +87,6 @@ public sealed class NodeInstallation(InstallRequest request, Action<string> tell
             await process.StopAsync(cancellationToken).ConfigureAwait(false);
         }
 
-        await services.AssignBundleFilesAsync(node, cancellationToken).ConfigureAwait(false);
         await services.InstallAsync(node, cancellationToken).ConfigureAwait(false);
         tell($"{node.Id} started as the service {services.NameOf(node)}, with its data in {node.DataDirectory}");
         return new InstalledNode(node.Id, config.FilePath, node.DataDirectory, services.NameOf(node), process.GetState().Pid);
@@ -91,24 +97,8 @@ public sealed class NodeInstallation(InstallRequest request, Action<string> tell
         // cluster.toml goes last, so an interrupted first installation leaves no configuration without its files.
         foreach ((string path, string content, bool isSecret) in bundle.ListFiles(config).Append((config.FilePath, bundle.Config, false)))
         {
-            CreateFolder(Path.GetDirectoryName(path)!);
+            DaemonFiles.CreateFolder(Path.GetDirectoryName(path)!);
             DurableFile.Overwrite(path, Encoding.UTF8.GetBytes(content), isSecret);
-        }
-    }
-
-    /// <summary>Ignores the umask, which could lock out the service account. The secret files have their own modes.</summary>
-    private static void CreateFolder(string folder)
-    {
-        if (Directory.Exists(folder))
-        {
-            return;
-        }
-
-        CreateFolder(Path.GetDirectoryName(folder)!);
-        Directory.CreateDirectory(folder);
-        if (!OperatingSystem.IsWindows())
-        {
-            File.SetUnixFileMode(folder, FolderMode);
         }
     }
 

@@ -184,7 +184,11 @@ internal sealed class NodeHost : INodeLifetime
             return await WorkOfflineAsync();
         }
 
-        NodePidFile self = NodePidFile.OfThisProcess(_node.Id, _cluster.Name) with { DataDirectory = _node.DataDirectory };
+        NodePidFile self = NodePidFile.OfThisProcess(_node.Id, _cluster.Name) with
+        {
+            DataDirectory = _node.DataDirectory,
+            Version = ProgramVersion.Text,
+        };
         self.Write(_node.DataDirectory);
         try
         {

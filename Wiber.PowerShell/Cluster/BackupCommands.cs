@@ -66,15 +66,31 @@ public sealed class BackupWiberClusterCommand : ClusterCommand
     [NoScriptBlock]
     public string? From { get; set; }
 
+    /// <summary>
+    /// Specifies how many generated backups of this cluster remain in the directory after the backup. Default: all.
+    /// </summary>
+    [Parameter]
+    [ValidateRange(1, int.MaxValue)]
+    public int? Keep { get; set; }
+
     internal override void ProcessInput()
     {
+        if (Keep is not null)
+        {
+            BackupRotation.RequireApplicable(ResolvePath(Path), Salvage);
+        }
+
         if (From is not null && (!Salvage || Offline || Node is not null))
         {
             throw CommandException.InvalidArgument("-From requires -Salvage", "Specify -Salvage, without -Node and -Offline.");
         }
 
         ClusterConnection? connection = From is null ? Connect() : null;
-        string name = connection is null ? "salvaged" : connection.Config?.Name ?? "wiber";
+
+        // Rotation selects files by the cluster's name, so it cannot use a default.
+        string name = connection is null
+            ? "salvaged"
+            : connection.Config?.Name ?? (Keep is null ? "wiber" : Await(connection.DiscoverAsync).Name);
         BackupFile file = BackupFile.ForNew(ResolvePath(Path), name, DateTimeOffset.UtcNow)
             .WithProgress(ProgressOf("Backing up"));
         if (ShouldProcess(file.Path, $"Back up the cluster of {connection?.ConfigOrAddresses ?? From}"))
@@ -85,6 +101,11 @@ public sealed class BackupWiberClusterCommand : ClusterCommand
                 : Await(token => Salvage
                     ? connection.Client.SalvageAsync(file, Node, Consistency, token)
                     : connection.Client.BackupAsync(file, Node, Consistency, token)));
+            if (Keep is { } count)
+            {
+                BackupRotation.Apply(file, count);
+            }
+
             WriteObject(backup);
             if (backup.Lost.Count > 0)
             {

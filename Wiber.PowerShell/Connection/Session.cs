@@ -2,6 +2,7 @@ using System.Management.Automation;
 using System.Management.Automation.Runspaces;
 using System.Runtime.CompilerServices;
 using Wiber.Client.Configuration;
+using Wiber.Client.Services;
 using Wiber.PowerShell.Errors;
 
 namespace Wiber.PowerShell.Connection;
@@ -69,7 +70,10 @@ internal static class Session
     public static ClusterTarget ResolveDefault(string currentFolder)
     {
         Connection state = State;
-        ClusterTarget target = state.Target ?? FindConfigured(currentFolder);
+        ClusterTarget target = state.Target
+            ?? (InstalledService.FindDefaultConfig(currentFolder) is { } installed
+                ? ClusterTarget.Read(installed, path => path)
+                : FindConfigured(currentFolder));
         return state.Problem is null || state.Wanted?.ToString() == target.ToString() ? target : throw new CommandException(
             NotConnected,
             $"this session has no cluster, because {state.Problem}; specify -Config, connect with -Config or -Uri, "

@@ -3,6 +3,7 @@ using Wiber.Client.Configuration;
 using Wiber.Client.Services;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
+using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell.Setup;
 
@@ -21,12 +22,17 @@ public abstract class ServiceCommand : ClusterCommand
     [Parameter]
     public SwitchParameter User { get; set; }
 
+    /// <summary>Whether the default selection skips nodes without a service.</summary>
+    internal virtual bool PrefersInstalled => false;
+
     internal sealed override void ProcessInput()
     {
         ClusterConnection connection = Connect();
         ClusterConfig config = connection.RequireConfig();
-        ServiceManager services = ServiceManager.Of(config, User);
-        foreach (NodeConfig node in Id is null ? services.FindLocalNodes() : ClusterConnection.FindNodes(config, new NamePattern(Id)))
+        ServiceManager services = ServiceManager.Choose(config, User);
+        IEnumerable<NodeConfig> nodes =
+            Id is null ? services.FindNodes(PrefersInstalled) : ClusterConnection.FindNodes(config, new NamePattern(Id));
+        foreach (NodeConfig node in nodes)
         {
             Guard(node.Id, () => Process(services, node));
         }
@@ -34,14 +40,23 @@ public abstract class ServiceCommand : ClusterCommand
 
     internal abstract void Process(ServiceManager services, NodeConfig node);
 
-    internal void WriteService(ServiceManager services, NodeConfig node) => WriteObject(
-        new WiberService(node.Id, services.NameOf(node), Await(token => services.FindStateAsync(node, token)), Target.ToString()));
+    internal void WriteService(ServiceManager services, NodeConfig node)
+    {
+        InstalledService? installed = services.FindRecord(node);
+        string? state = Await(token => services.FindStateAsync(node, token));
+        WriteObject(new WiberService(node.Id, services.NameOf(node), state, Target.ToString())
+        {
+            Account = installed?.Account,
+            Program = installed?.Program,
+            Version = installed?.FindProcess(node)?.Version,
+        });
+    }
 }
 
 /// <summary>Installs nodes as system services, and starts them.</summary>
 /// <remarks>
 /// Each node becomes a systemd unit or a Windows service, such as wiber@n1, which restarts after a failure. The service runs its own copy
-/// of the node executable, so install it again after an update. Requires root or an elevated session, unless you specify -User.
+/// of the node executable, which Update-WiberService replaces. Requires root or an elevated session, unless you specify -User.
 /// </remarks>
 /// <example>
 /// <code>Install-WiberService -WhatIf</code>
@@ -73,6 +88,50 @@ public sealed class InstallWiberServiceCommand : ServiceCommand
     }
 }
 
+/// <summary>Upgrades the services of this machine to the installed version of Wiber.</summary>
+/// <remarks>
+/// Restarts one service at a time with the new executable, waits until its node is ready, and confirms the running version. After a
+/// failure, the remaining nodes are skipped. Requires root or an elevated session, but no token.
+/// </remarks>
+/// <example>
+/// <code>Update-WiberService -WhatIf</code>
+/// Shows which services would be upgraded.
+/// </example>
+/// <example>
+/// <code>Update-WiberService n1 -NodeTimeout 30m -WhatIf</code>
+/// Shows the upgrade of a node that may take 30 minutes to catch up.
+/// </example>
+[Cmdlet(VerbsData.Update, "WiberService", SupportsShouldProcess = true)]
+[OutputType(typeof(WiberService))]
+public sealed class UpdateWiberServiceCommand : ServiceCommand
+{
+    private string? _unfinished;
+
+    /// <summary>Specifies how long a node may take to become ready after it has started, in seconds or as a duration such as 2m.</summary>
+    [Parameter]
+    [DurationTransformation]
+    [ValidateDuration(1_000, 86_400_000)]
+    [ArgumentCompleter(typeof(WaitCompleter))]
+    public object NodeTimeout { get; set; } = ServiceUpgrade.TimeoutDefault;
+
+    internal override bool PrefersInstalled => true;
+
+    internal override void Process(ServiceManager services, NodeConfig node)
+    {
+        if (_unfinished is not null)
+        {
+            WriteWarning($"{node.Id} was skipped, because the upgrade of {_unfinished} failed");
+        }
+        else if (ShouldProcess($"service {services.NameOf(node)}", "Upgrade"))
+        {
+            _unfinished = node.Id;
+            Await(token => new ServiceUpgrade(services, node, Detail).RunAsync((TimeSpan)NodeTimeout, token));
+            _unfinished = null;
+            WriteService(services, node);
+        }
+    }
+}
+
 /// <summary>Stops and removes the system services of nodes.</summary>
 /// <remarks>The data is kept, and is available again after Start-WiberCluster.</remarks>
 /// <example>
@@ -96,7 +155,10 @@ public sealed class UninstallWiberServiceCommand : ServiceCommand
 }
 
 /// <summary>Gets the system services of nodes.</summary>
-/// <remarks>The state is the one that the service manager reports. For the state of the cluster, use Get-WiberNode.</remarks>
+/// <remarks>
+/// The state is the one that the service manager reports. A failed service also causes a warning. For the state of the cluster, use
+/// Get-WiberNode.
+/// </remarks>
 /// <example>
 /// <code>Get-WiberService</code>
 /// Shows the services of the nodes of this machine.
@@ -109,7 +171,14 @@ public sealed class UninstallWiberServiceCommand : ServiceCommand
 [OutputType(typeof(WiberService))]
 public sealed class GetWiberServiceCommand : ServiceCommand
 {
-    internal override void Process(ServiceManager services, NodeConfig node) => WriteService(services, node);
+    internal override void Process(ServiceManager services, NodeConfig node)
+    {
+        WriteService(services, node);
+        if (Await(token => services.FindFailureAsync(node, token)) is { } failure)
+        {
+            WriteWarning(failure);
+        }
+    }
 }
 
 /// <summary>Represents the system service of a node.</summary>
@@ -117,4 +186,14 @@ public sealed class GetWiberServiceCommand : ServiceCommand
 /// <param name="Service">The name of the service.</param>
 /// <param name="State">The state that the service manager reports, or null if the service is not installed.</param>
 /// <param name="Config">The configuration file.</param>
-public sealed record WiberService(string Id, string Service, string? State, string Config);
+public sealed record WiberService(string Id, string Service, string? State, string Config)
+{
+    /// <summary>Gets the account that runs the service, or null for a per-user service.</summary>
+    public string? Account { get; init; }
+
+    /// <summary>Gets the path of the executable that the service runs.</summary>
+    public string? Program { get; init; }
+
+    /// <summary>Gets the version of the running node, or null if it is unknown.</summary>
+    public string? Version { get; init; }
+}

@@ -8,6 +8,7 @@ using Wiber.Client.Lifecycle;
 using Wiber.Client.Members;
 using Wiber.Client.Processes;
 using Wiber.Client.Security;
+using Wiber.Client.Services;
 using Wiber.Tui.Formatting;
 using Wiber.Tui.Terminal;
 
@@ -159,7 +160,7 @@ internal sealed class CommandContext(
     /// <exception cref="ClusterConfigException">There is none, or it cannot be used.</exception>
     /// <exception cref="CommandException">The cluster was specified by addresses.</exception>
     public ClusterConfig LoadConfig() => LoadedConfig = Addresses is null
-        ? ClusterConfig.LoadWithEnvironment(ClusterConfig.Locate(ConfigPath))
+        ? ClusterConfig.LoadWithEnvironment(ClusterConfig.Locate(ConfigPath ?? InstalledService.FindDefaultConfig(".")))
         : throw new CommandException(
             ExitCode.Usage,
             "this command works with the cluster's files or processes, so node addresses are not enough; "

@@ -12,7 +12,7 @@ internal sealed class GlobalOptions
     public Option<string?> Config { get; } = new("--config", "-c")
     {
         Description = "The cluster configuration file, or node addresses such as https://a:9101,https://b:9101. "
-            + "Default: WIBER_CONFIG if set, otherwise cluster.toml in the current directory.",
+            + "Default: WIBER_CONFIG, then cluster.toml in the current directory, then that of this machine's services.",
         HelpName = "FILE",
         Recursive = true,
     };

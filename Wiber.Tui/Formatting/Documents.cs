@@ -178,7 +178,19 @@ internal sealed record NodeActionResult(string Id, string Outcome, int? Pid);
 /// <param name="Id">The node.</param>
 /// <param name="Service">What the system calls its service.</param>
 /// <param name="State">Its state in the system's word; <c>none</c> if there is none.</param>
-internal sealed record ServiceDocument(string Id, string Service, string State);
+internal sealed record ServiceDocument(string Id, string Service, string State)
+{
+    public string? Account { get; init; }
+
+    public string? Config { get; init; }
+
+    public string? Program { get; init; }
+
+    public string? Version { get; init; }
+}
+
+/// <summary>The output of <c>wiber backup schedule --json</c>.</summary>
+internal sealed record ScheduleDocument(string Id, string Outcome);
 
 /// <summary>The output of <c>wiber reclaim --json</c>.</summary>
 internal sealed record ReclaimDocument(long FreedBytes, IReadOnlyList<NodeReclaim> Nodes);
@@ -199,6 +211,7 @@ internal sealed record RestoreDocument(string Node, string DataDirectory, Backup
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, Converters = [typeof(TimestampConverter)])]
 [JsonSerializable(typeof(NodeActionResult))]
 [JsonSerializable(typeof(ServiceDocument))]
+[JsonSerializable(typeof(ScheduleDocument))]
 [JsonSerializable(typeof(MemberChangeResult))]
 [JsonSerializable(typeof(LogLineDocument))]
 [JsonSerializable(typeof(DiagnosticsDocument))]

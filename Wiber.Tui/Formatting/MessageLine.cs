@@ -91,6 +91,8 @@ internal static class JsonLine
 
     public static string Of(ServiceDocument service) => Write(service, Tui.ServiceDocument);
 
+    public static string Of(ScheduleDocument schedule) => Write(schedule, Tui.ScheduleDocument);
+
     public static string Of(DiagnosticsDocument archive) => Write(archive, Tui.DiagnosticsDocument);
 
     public static string Of(GatewayDocument gateway) => Write(gateway, Tui.GatewayDocument);

@@ -29,7 +29,7 @@ internal static class BackupVerbs
             {JsonNote}
 
             Examples:
-              wiber backup /backups/
+              wiber backup /backups/ --keep 14
               wiber backup before-upgrade.wiberbackup --node n2
               wiber backup rescue.wiberbackup --node n2 --offline      n2 is stopped
               wiber backup rescue.wiberbackup --salvage
@@ -55,19 +55,28 @@ internal static class BackupVerbs
         Option<string?> consistency = ConsistencyOption.Create();
         consistency.Description = "linearizable includes everything acknowledged so far. local saves the node's whole log, and "
             + "works without a quorum. Default: linearizable.";
+        Option<long?> keep = BackupScheduleVerb.CreateKeep(
+            "If FILE is a directory: after the backup, delete all but the newest N generated files of this cluster.");
         verb.Arguments.Add(target);
-        foreach (Option option in (Option[])[node, offline, consistency, salvage, from])
+        foreach (Option option in (Option[])[node, offline, consistency, salvage, from, keep])
         {
             verb.Options.Add(option);
         }
 
         verb.Subcommands.Add(CreateVerify(runner));
+        verb.Subcommands.Add(BackupScheduleVerb.Create(runner));
         runner.Bind(verb, async context =>
         {
             string path = context.Arguments.GetRequiredValue(target);
             string? id = context.Arguments.GetValue(node);
             bool isOffline = context.Arguments.GetValue(offline);
             bool isSalvage = context.Arguments.GetValue(salvage);
+            long? count = context.Arguments.GetValue(keep);
+            if (count is not null)
+            {
+                BackupRotation.RequireApplicable(path, isSalvage);
+            }
+
             if (context.Arguments.GetValue(from) is { } source)
             {
                 return isSalvage && !isOffline && id is null && source.Length > 0
@@ -84,7 +93,7 @@ internal static class BackupVerbs
                     ExitCode.Usage, "--offline requires --node, to select the node whose data directory is backed up"));
                 return isSalvage
                     ? await SalvageAsync(context, found.DataDirectory, file)
-                    : Print(context, await WithProgressAsync(
+                    : Finish(await WithProgressAsync(
                         context, file, shown => new OfflineBackups(config).BackupAsync(found, shown, context.CancellationToken)));
             }
 
@@ -92,9 +101,19 @@ internal static class BackupVerbs
             ReadConsistency wanted = context.Arguments.GetValue(consistency) is null
                 ? ReadConsistency.Linearizable
                 : ConsistencyOption.Read(context.Arguments, consistency);
-            return Print(context, await WithProgressAsync(context, file, shown => isSalvage
+            return Finish(await WithProgressAsync(context, file, shown => isSalvage
                 ? client.SalvageAsync(shown, id, wanted, context.CancellationToken)
                 : client.BackupAsync(shown, id, wanted, context.CancellationToken)));
+
+            int Finish(BackupSummary backup)
+            {
+                if (count is not null)
+                {
+                    BackupRotation.Apply(file, (int)count);
+                }
+
+                return Print(context, backup);
+            }
         });
         return verb;
     }

@@ -79,6 +79,9 @@ public sealed class ConsoleTests(WindowsBuild windows) : IClassFixture<WindowsBu
 
         AssertPrivate(Path.Combine(Data, "n1"));
 
+        await SucceedAsync(null, "restart", "n1");
+        Assert.Equal(["n1 wiber@n1 RUNNING"], LinesOf(await SucceedAsync(null, "service", "status", "n1")));
+
         await SucceedAsync(null, "service", "uninstall");
 
         Assert.Equal(["n1 wiber@n1 none", "n2 wiber@n2 none", "n3 wiber@n3 none"], LinesOf(await SucceedAsync(null, "service", "status")));

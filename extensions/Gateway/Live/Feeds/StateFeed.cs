@@ -67,7 +67,7 @@ internal sealed class StateFeed : ILiveFeed
     {
         Patient<NodeStatus> question = QuestionFor(node.Id, node.ClientUri);
         NodeStatus? status = await question.LookAsync(cancellationToken);
-        NodeProcessState process = new NodeProcess(_gateway.Cluster, node).GetState();
+        NodeProcessState process = new NodeProcess(_gateway.Cluster, node).GetVisibleState();
 
         // A node on another machine has no process here, but it answers.
         NodeRunState state = process.State == NodeRunState.Down && status is not null ? NodeRunState.Up : process.State;

@@ -34,7 +34,7 @@ internal sealed class FakeSystem : IDisposable
 
     public void Dispose() => Directory.Delete(Root, recursive: true);
 
-    private void WriteTool(string name, string body)
+    public void WriteTool(string name, string body)
     {
         string path = Path.Combine(Tools, name);
         File.WriteAllText(path, $"#!/bin/sh\necho \"$@\" >> \"$0.log\"\n{body}\n");

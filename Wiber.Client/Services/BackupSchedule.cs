@@ -1,0 +1,104 @@
+using System.Diagnostics;
+using System.Globalization;
+using System.Text;
+using Wiber.Client.Files;
+using Wiber.Client.Processes;
+using Wiber.Client.Security;
+
+namespace Wiber.Client.Services;
+
+/// <summary>The daily <c>wiber backup --keep</c> of one cluster on this machine.</summary>
+internal sealed class BackupSchedule(ServiceManager services)
+{
+    public const int KeepDefault = 14;
+    public const string TimeDefault = "03:00";
+
+    public string Name => $"wiber-backup-{services.Config.Name}-{services.ConfigHash}";
+
+    private IDailyJob Job => services.OpenJob(Name);
+
+    private string TokenPath => Path.Combine(Path.GetDirectoryName(services.Config.FilePath)!, $"{Name}.token");
+
+    /// <exception cref="SetupException">The text is not a time of day.</exception>
+    public static TimeOnly ParseTime(string text) =>
+        TimeOnly.TryParseExact(text, "H:mm", CultureInfo.InvariantCulture, DateTimeStyles.None, out TimeOnly time)
+            ? time
+            : throw SetupException.InvalidInput($"\"{text}\" is not a time of day; specify 00:00 to 23:59");
+
+    /// <summary>Creates or replaces the schedule, and takes the first backup.</summary>
+    /// <param name="folder">The absolute path of the directory for the backups.</param>
+    /// <param name="keep">The number of backups to keep.</param>
+    /// <param name="time">The local time of day.</param>
+    /// <param name="options">The caller's client options. The job uses the same token.</param>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
+    public async Task InstallAsync(
+        string folder, int keep, TimeOnly time, WiberClientOptions options, CancellationToken cancellationToken)
+    {
+        services.RequirePrivileges();
+        services.RequireNoVariables();
+        string program = ConsoleExecutable.Locate();
+        await RequireAccessAsync(options, cancellationToken).ConfigureAwait(false);
+        DaemonFiles.CreateFolder(folder);
+        StagedProgram.Create(program, Job.Programs).Commit();
+
+        // Without a token of its own, the job reads login.token at each run.
+        string? token = options.Token ?? ApiToken.FromEnvironment();
+        if (token is not null)
+        {
+            DurableFile.Overwrite(TokenPath, Encoding.UTF8.GetBytes(token), isSecret: true);
+        }
+
+        ProcessStartInfo start = ProgramFile.StartOf(Path.Combine(Job.Programs, Path.GetFileName(program)));
+        string[] login = token is null ? [] : ["--token-file", TokenPath];
+        string[] command =
+        [
+            start.FileName, .. start.ArgumentList, "backup", folder, "--keep", keep.ToString(CultureInfo.InvariantCulture),
+            "--config", services.Config.FilePath, .. login,
+        ];
+        await Job.InstallAsync(command, time, folder, cancellationToken).ConfigureAwait(false);
+        if (token is null)
+        {
+            File.Delete(TokenPath);
+        }
+    }
+
+    /// <summary>Removes the schedule, and keeps the backups. Returns false if there was none.</summary>
+    public async Task<bool> RemoveAsync(CancellationToken cancellationToken)
+    {
+        services.RequirePrivileges();
+        bool existed = await Job.RemoveAsync(cancellationToken).ConfigureAwait(false);
+        StagedProgram.Delete(Job.Programs);
+        File.Delete(TokenPath);
+        return existed;
+    }
+
+    /// <summary>Replaces the job's copy of the CLI, if it has one of the same kind.</summary>
+    public void UpdateProgram()
+    {
+        if (Directory.Exists(Job.Programs) && ConsoleExecutable.Locate() is var program
+            && File.Exists(Path.Combine(Job.Programs, Path.GetFileName(program))))
+        {
+            StagedProgram.Create(program, Job.Programs).Commit();
+        }
+    }
+
+    /// <summary>A wrong token must not replace a working schedule.</summary>
+    private async Task RequireAccessAsync(WiberClientOptions options, CancellationToken cancellationToken)
+    {
+        if (services.Config.Security.Tokens is null)
+        {
+            return;
+        }
+
+        using var client = new WiberClient(services.Config, options);
+        if (!client.HasToken)
+        {
+            throw SetupException.InvalidInput(
+                "a backup requires an admin token, and a node's host has none; run the command in the admin directory, or "
+                + "specify a token");
+        }
+
+        // Listing tokens requires the same rights as a backup.
+        await client.GetTokensAsync(cancellationToken).ConfigureAwait(false);
+    }
+}

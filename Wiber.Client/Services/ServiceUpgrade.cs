@@ -1,0 +1,97 @@
+using System.Diagnostics;
+using Wiber.Client.Api;
+using Wiber.Client.Configuration;
+using Wiber.Client.Processes;
+using Wiber.Client.Security;
+using Wiber.Client.Transport;
+
+namespace Wiber.Client.Services;
+
+/// <summary>
+/// Replaces the program of a node's service, and confirms the result. A host has no token, so the health comes from /readyz and
+/// the version from the pid file.
+/// </summary>
+/// <param name="services">The manager of the service.</param>
+/// <param name="node">The node.</param>
+/// <param name="report">Receives progress messages.</param>
+internal sealed class ServiceUpgrade(ServiceManager services, NodeConfig node, Action<string> report)
+{
+    public static readonly TimeSpan TimeoutDefault = TimeSpan.FromMinutes(5);
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(10);
+
+    private static readonly ApiRequest Readiness =
+        new() { Method = HttpMethod.Get, PathAndQuery = "/readyz", Timeout = RequestTimeout, AttemptTimeout = RequestTimeout };
+
+    private string Name => services.NameOf(node);
+
+    /// <param name="timeout">How long the node may take to become ready after it has started.</param>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
+    /// <returns>The version that the node runs.</returns>
+    /// <exception cref="SetupException">The node is not ready, or does not run the new program.</exception>
+    public async Task<string> RunAsync(TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        InstalledService installed = services.FindRecord(node) ?? throw SetupException.InvalidInput(
+            $"{node.Id} has no service on this machine; run the command on its host, or restart the node to load the new program");
+        services.RequireInstallable(node);
+        if (Path.GetFullPath(installed.DataDirectoryOf(node)) != node.DataDirectory)
+        {
+            throw SetupException.InvalidInput(
+                $"{Name} has its data in {installed.DataRoot}, but {services.Config.FilePath} specifies "
+                + $"{services.Config.DataDirectory}; correct the setting, or move the data and install the service again");
+        }
+
+        string program = services.Program;
+        string version = await ServiceTool.SucceedAsync(NodeExecutable.StartOf(program), ["--version"], cancellationToken)
+            .ConfigureAwait(false);
+        NodePidFile? before = installed.FindProcess(node);
+        if (Version.TryParse(before?.Version, out Version? running) && Version.TryParse(version, out Version? next) && next < running)
+        {
+            throw SetupException.InvalidInput(
+                $"{node.Id} runs {running}, but {program} is the older {next}; update Wiber on this machine, or install the "
+                + "service again to downgrade it");
+        }
+
+        using var exchange = new NodeExchange(RequestTimeout, TrustedAuthority.ClientOptionsOf(services.Config));
+        report($"restarting {Name} with version {version}");
+        await services.InstallAsync(node, cancellationToken).ConfigureAwait(false);
+        await WaitUntilReadyAsync(exchange, timeout, cancellationToken).ConfigureAwait(false);
+        NodePidFile? after = installed.FindProcess(node);
+        if (after is null || after.Version != version || after.StartToken == before?.StartToken)
+        {
+            throw new SetupException(
+                $"{node.Id} was not upgraded to {version}: it still runs {after?.Version ?? "an earlier release"}; check that "
+                + $"nothing overrides the program of {Name}, which is {services.FindRecord(node)?.Program}");
+        }
+
+        new BackupSchedule(services).UpdateProgram();
+        return version;
+    }
+
+    private async Task WaitUntilReadyAsync(NodeExchange exchange, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        long start = Stopwatch.GetTimestamp();
+        string? reported = null;
+        while ((await exchange.TryAsync(Readiness, node.ClientUri, cancellationToken).ConfigureAwait(false)).Error is { } error)
+        {
+            string? failure = error.Code == WiberErrorCodes.Unreachable
+                ? await services.FindFailureAsync(node, cancellationToken).ConfigureAwait(false)
+                : null;
+            if (failure is not null || Stopwatch.GetElapsedTime(start) >= timeout)
+            {
+                throw new SetupException(
+                    $"{node.Id} is not ready after {Stopwatch.GetElapsedTime(start).TotalSeconds:0} s, so do not upgrade another "
+                    + $"node yet: {failure ?? error.Detail}");
+            }
+
+            if (error.Detail != reported)
+            {
+                reported = error.Detail;
+                report($"waiting for {node.Id}: {reported}");
+            }
+
+            await Task.Delay(PollInterval, cancellationToken).ConfigureAwait(false);
+        }
+    }
+}
