@@ -1,10 +1,12 @@
 using System.Buffers.Binary;
+using System.ComponentModel;
 using System.Numerics;
 using System.Runtime.InteropServices;
 
 namespace Wiber.Client;
 
 /// <summary>Computes CRC-32C (Castagnoli, RFC 3720 appendix B.4), the checksum of every Wiber record, batch and file.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class Crc32C
 {
     /// <summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
@@ -300,6 +301,7 @@ public sealed record Message
 /// Copies a JSON payload verbatim. Reencoding it would fail on an unpaired surrogate such as <c>"\ud800"</c>, which JSON allows
 /// but UTF-8 cannot represent.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PayloadConverter : JsonConverter<JsonElement>
 {
     public override JsonElement Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using System.Text.Json;
@@ -294,6 +295,7 @@ public sealed record BatchPublishAnswer
 }
 
 /// <summary>Determines how a payload is represented in JSON, based on its content type.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class PayloadForm
 {
     /// <summary>

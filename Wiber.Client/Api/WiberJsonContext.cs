@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Text.Json.Serialization;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Logs;
@@ -58,6 +59,7 @@ namespace Wiber.Client.Api;
 [JsonSerializable(typeof(LogChunk))]
 [JsonSerializable(typeof(ReclaimResponse))]
 [JsonSerializable(typeof(Problem))]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class WiberJsonContext : JsonSerializerContext
 {
     /// <summary>More than any answer has around a payload.</summary>

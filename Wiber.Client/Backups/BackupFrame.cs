@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.ComponentModel;
 
 namespace Wiber.Client.Backups;
 
@@ -7,6 +8,7 @@ namespace Wiber.Client.Backups;
 /// <param name="Position">The position of the content; see <see cref="BackupFrameKind"/>.</param>
 /// <param name="Body">The content, which is valid until the next frame is read.</param>
 /// <param name="FilePosition">The file offset of the body.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct BackupFrame(
     BackupFrameKind Kind, ulong Position, Memory<byte> Body, long FilePosition);
 
@@ -24,6 +26,7 @@ public readonly record struct BackupFrame(
 /// <param name="BodyBytes">The length of the body.</param>
 /// <param name="BodyChecksum">The checksum of the body.</param>
 /// <param name="Chain">The checksum of the previous header.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct BackupFrameHeader(
     BackupFrameKind Kind, ulong Position, int BodyBytes, uint BodyChecksum, uint Chain)
 {
@@ -105,6 +108,7 @@ public readonly record struct BackupFrameHeader(
 }
 
 /// <summary>Specifies the content of a backup frame. Frames appear in this order.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum BackupFrameKind
 {
     /// <summary>The first frame, which describes the backup.</summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Text.Json.Serialization;
 
 namespace Wiber.Client.Backups;
@@ -72,4 +73,5 @@ public sealed record BackupManifest
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
 [JsonSerializable(typeof(BackupManifest))]
 [JsonSerializable(typeof(BackupSummary))]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class BackupJsonContext : JsonSerializerContext;

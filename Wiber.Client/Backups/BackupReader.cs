@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Text.Json;
 
 namespace Wiber.Client.Backups;
@@ -8,6 +9,7 @@ namespace Wiber.Client.Backups;
 /// </summary>
 /// <param name="source">The stream, positioned at the start of the backup. The caller keeps ownership.</param>
 /// <param name="name">The name to use in error messages.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class BackupReader(Stream source, string name)
 {
     private readonly byte[] _header = new byte[BackupFrameHeader.Bytes];

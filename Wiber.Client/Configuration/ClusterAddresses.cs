@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using Wiber.Client.Api;
@@ -7,6 +8,7 @@ using Wiber.Client.Transport;
 namespace Wiber.Client.Configuration;
 
 /// <summary>Works with a cluster that is specified by node addresses instead of a cluster.toml.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ClusterAddresses
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(200);

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Text;
 using Wiber.Client.Files;
 using Wiber.Client.Text;
@@ -9,6 +10,7 @@ namespace Wiber.Client.Configuration;
 /// Adds and removes nodes in the text of a cluster.toml. Comments, blank lines, line endings and all other content are
 /// preserved byte for byte.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ClusterConfigEditor
 {
     /// <summary>Appends a <c>[[node]]</c> table after the last one.</summary>
@@ -172,6 +174,7 @@ public static class ClusterConfigEditor
 }
 
 /// <summary>Represents an applied edit of a cluster.toml that can be undone.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ClusterConfigEdit
 {
     private readonly string _path;
@@ -204,6 +207,7 @@ public sealed class ClusterConfigEdit
 }
 
 /// <summary>Locates settings in a cluster.toml, to report errors that appear only when a setting is used.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ClusterConfigLines
 {
     /// <summary>

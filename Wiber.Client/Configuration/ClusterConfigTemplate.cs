@@ -1,9 +1,11 @@
+using System.ComponentModel;
 using System.Globalization;
 using System.Text;
 
 namespace Wiber.Client.Configuration;
 
 /// <summary>Generates a commented starter cluster.toml for nodes on the local machine.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ClusterConfigTemplate
 {
     /// <summary>The default client port of the first node.</summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Globalization;
 using System.IO.Compression;
 using System.Runtime.InteropServices;
@@ -17,6 +18,7 @@ namespace Wiber.Client.Diagnostics;
 /// <param name="config">The cluster configuration, or null to omit the settings and logs.</param>
 /// <param name="logLines">The number of lines to include from the end of each log.</param>
 /// <param name="program">The name and version of the calling program.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class DiagnosticArchive(WiberClient client, ClusterConfig? config, long logLines, string program)
 {
     /// <summary>Returns a file name that contains the current time.</summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Wiber.Client.Configuration;
@@ -10,6 +11,7 @@ namespace Wiber.Client.Diagnostics;
 /// <param name="config">The cluster configuration.</param>
 /// <param name="client">A client of the cluster, to recognize nodes that run from another directory.</param>
 /// <param name="advice">The commands to suggest as remedies.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class HostCheck(ClusterConfig config, WiberClient client, IClusterAdvice advice)
 {
     /// <summary>Runs all checks. To measure the disks, it writes small temporary files to the data directories.</summary>

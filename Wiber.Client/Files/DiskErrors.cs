@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Wiber.Client.Files;
 
 /// <summary>Classifies disk errors.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class DiskErrors
 {
     private const int NoSpaceUnix = 28;

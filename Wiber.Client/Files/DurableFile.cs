@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
 using Wiber.Client.Security;
@@ -8,6 +9,7 @@ namespace Wiber.Client.Files;
 /// Writes files atomically and durably. A reader sees either the old or the new contents, even after a power failure, and the
 /// new contents are on disk when a method returns.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class DurableFile
 {
     /// <summary>EACCES.</summary>

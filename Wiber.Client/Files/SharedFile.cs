@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Diagnostics;
 
 namespace Wiber.Client.Files;
@@ -6,6 +7,7 @@ namespace Wiber.Client.Files;
 /// Reads, renames and deletes files that other processes might have open. Unix allows this. On Windows the methods retry
 /// briefly, because readers, virus scanners and indexers release files quickly.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class SharedFile
 {
     private const int SharingViolation = unchecked((int)0x80070020);

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Security.Cryptography;
 
 namespace Wiber.Client.Files;
@@ -7,6 +8,7 @@ namespace Wiber.Client.Files;
 /// and a symbolic link keeps its own when its target changes. Create the instance before the file is first loaded.
 /// </summary>
 /// <param name="path">The file. Links in the path are resolved again at every check.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class WatchedFile(string path)
 {
     /// <summary>More than any watched file may hold, and a bound on the work if the path leads to something else.</summary>

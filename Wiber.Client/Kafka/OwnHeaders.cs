@@ -1,9 +1,12 @@
+using System.ComponentModel;
+
 namespace Wiber.Client.Kafka;
 
 /// <summary>
 /// Defines the Kafka record headers that carry Wiber message fields, both in a Kafka cluster and when Kafka clients read from
 /// Wiber nodes.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class OwnHeaders
 {
     /// <summary>The ID that the sender assigned.</summary>

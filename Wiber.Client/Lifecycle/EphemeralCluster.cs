@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Diagnostics;
 using System.Globalization;
 using Wiber.Client.Configuration;
@@ -10,6 +11,7 @@ namespace Wiber.Client.Lifecycle;
 /// Creates disposable clusters for experiments and tests, in a temporary directory on free loopback ports. A watchdog process
 /// kills the nodes and deletes the directory when the creating process exits, even if it is killed.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class EphemeralCluster
 {
     /// <summary>

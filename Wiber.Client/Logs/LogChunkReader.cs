@@ -1,9 +1,11 @@
+using System.ComponentModel;
 using System.Globalization;
 using Wiber.Client.Files;
 
 namespace Wiber.Client.Logs;
 
 /// <summary>Represents consecutive lines of a node's log.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record LogChunk
 {
     /// <summary>Gets the lines as they are in the file, without line breaks.</summary>
@@ -18,6 +20,7 @@ public sealed record LogChunk
 /// first line, which identifies the file after it was renamed, and a byte position.
 /// </summary>
 /// <param name="path">The path of the current file. Older files have the suffixes .1, .2 and so on.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LogChunkReader(string path)
 {
     private const int ChunkBytesMax = 64 * 1024;

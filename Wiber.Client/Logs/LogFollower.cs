@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
@@ -11,6 +12,7 @@ namespace Wiber.Client.Logs;
 /// </summary>
 /// <param name="path">The path of the file.</param>
 /// <param name="isRaw">True to return lines unchanged; false to format JSON lines as readable text.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LogFollower(string path, bool isRaw = false)
 {
     private const int HeadBytes = 256;

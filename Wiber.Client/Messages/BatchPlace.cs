@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 
 namespace Wiber.Client.Messages;
@@ -16,6 +17,7 @@ namespace Wiber.Client.Messages;
 /// All other flags are zero. A message that was not stored is a duplicate and has no offset. The others, including removed
 /// ones, have consecutive offsets from the base offset.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record BatchPlace
 {
     /// <summary>The first byte of the frame, which distinguishes it from a batch frame.</summary>
@@ -166,6 +168,7 @@ public sealed record BatchPlace
 /// <summary>
 /// Provides operations on a bitmap of positions in a batch. Position 0 is the least significant bit of the first byte.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class PositionBits
 {
     private const int BitsPerByte = 8;

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Wiber.Client.Messages;
 
 /// <summary>
@@ -143,6 +145,7 @@ public enum MessageBatchError
 /// <summary>Represents an error in a batch and its location.</summary>
 /// <param name="Error">The error.</param>
 /// <param name="Position">The zero-based position of the message, or -1 if the error concerns the whole batch.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct MessageBatchProblem(MessageBatchError Error, int Position)
 {
     /// <summary>The position of an error that concerns the whole batch.</summary>

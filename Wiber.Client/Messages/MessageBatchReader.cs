@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.ComponentModel;
 using System.Text;
 using System.Text.Unicode;
 
@@ -13,6 +14,7 @@ namespace Wiber.Client.Messages;
 /// if (batch.Error != MessageBatchError.None) ...
 /// </code>
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public ref struct MessageBatchReader
 {
     private readonly ReadOnlySpan<byte> _body;

@@ -1,8 +1,10 @@
 using System.Buffers.Binary;
+using System.ComponentModel;
 
 namespace Wiber.Client.Messages;
 
 /// <summary>Fully validates an untrusted batch: structure, limits, UTF-8 and control characters.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class MessageBatchValidator
 {
     /// <summary>
@@ -62,6 +64,7 @@ public static class MessageBatchValidator
 }
 
 /// <summary>Removes messages from an encoded batch without changing the positions of the others.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class MessageBatchEraser
 {
     /// <summary>

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.ComponentModel;
 using System.Text.Unicode;
 
 namespace Wiber.Client.Messages;
@@ -125,6 +126,7 @@ internal static class MessageRules
 /// Validates topic names. A valid name is safe in a URL and a log line and, except for the colons in names such as
 /// <c>dm:a:b</c>, as a file name.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class TopicName
 {
     /// <summary>The naming rule, for use in error messages.</summary>

@@ -1,8 +1,10 @@
 using System.Buffers.Binary;
+using System.ComponentModel;
 
 namespace Wiber.Client.Messages;
 
 /// <summary>Records in a batch the partition that a node chose on the client's behalf.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class PartitionChoice
 {
     /// <summary>The number of bytes by which the batch grows.</summary>

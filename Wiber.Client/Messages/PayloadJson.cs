@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.ComponentModel;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Unicode;
@@ -10,6 +11,7 @@ namespace Wiber.Client.Messages;
 /// Writes a payload in the API's JSON representation: text as a string, JSON as is, and anything else as base64, regardless of
 /// its content type. A null payload is written as empty, with a flag.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class PayloadJson
 {
     /// <summary>

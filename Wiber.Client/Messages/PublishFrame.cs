@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Buffers.Binary;
+using System.ComponentModel;
 using System.Text;
 using Wiber.Client.Api;
 
@@ -18,6 +19,7 @@ namespace Wiber.Client.Messages;
 /// </code>
 /// The client chooses the request numbers. Responses carry them back and can arrive in any order.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class PublishFrame
 {
     /// <summary>The path of the upgrade request.</summary>
@@ -155,12 +157,14 @@ public static class PublishFrame
 /// <param name="Acks">The acknowledgement level, or null to use the topic's setting.</param>
 /// <param name="HasPartition">Whether the client chose the batch's partition. If false, the node chooses.</param>
 /// <param name="LeaderWaitMs">How long a node without a leader may wait for one.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct PublishFrameRequest(uint Number, Acks? Acks, bool HasPartition, int LeaderWaitMs);
 
 /// <summary>Represents the header common to all responses.</summary>
 /// <param name="Number">The request number.</param>
 /// <param name="Status">The HTTP status code.</param>
 /// <param name="RetryAfterSeconds">The delay before a retry, or 0 for none.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct PublishFrameAnswer(uint Number, int Status, int RetryAfterSeconds);
 
 /// <summary>Represents the position of a published message.</summary>
@@ -170,4 +174,5 @@ public readonly record struct PublishFrameAnswer(uint Number, int Status, int Re
 /// The time at which the leader accepted the message, in microseconds since the Unix epoch, or null if it is unknown.
 /// </param>
 /// <param name="IsDuplicate">Whether the message already existed.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct PublishFramePlace(int Partition, long? Offset, long? TimestampUs, bool IsDuplicate);

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.ComponentModel;
 using System.Text.Unicode;
 
 namespace Wiber.Client.Messages;
@@ -76,6 +77,7 @@ internal static class WideMessage
 /// <param name="ProducerId">The unique producer ID.</param>
 /// <param name="Epoch">The producer epoch, which increases when a producer restarts under the same ID.</param>
 /// <param name="First">The sequence number of the first message in the batch.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct RecordNumbers(long ProducerId, short Epoch, int First)
 {
     private const int EpochShift = 32;

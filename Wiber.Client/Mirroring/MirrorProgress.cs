@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Globalization;
 using Wiber.Client.Text;
 
@@ -5,6 +6,7 @@ namespace Wiber.Client.Mirroring;
 
 /// <summary>Describes how far a mirror is, and how long it will take.</summary>
 /// <param name="mirror">The mirror, which is about to start copying.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class MirrorProgress(ClusterMirror mirror)
 {
     private readonly long _start = Environment.TickCount64;

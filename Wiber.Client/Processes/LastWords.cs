@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Text;
 using Wiber.Client.Files;
 using Wiber.Client.Logs;
@@ -5,6 +6,7 @@ using Wiber.Client.Logs;
 namespace Wiber.Client.Processes;
 
 /// <summary>Determines from a node's log files why it exited.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class LastWords
 {
     private const int LinesMax = 50;

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Net;
 using System.Net.NetworkInformation;
 using System.Net.Sockets;
@@ -6,6 +7,7 @@ using Wiber.Client.Configuration;
 namespace Wiber.Client.Processes;
 
 /// <summary>Determines which nodes of a cluster run on this machine.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class LocalCluster
 {
     /// <summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Diagnostics;
 using Wiber.Client.Security;
 
@@ -7,6 +8,7 @@ namespace Wiber.Client.Processes;
 /// Locates the node executable: at the path in WIBER_NODE, otherwise near the running program, otherwise next to the installed
 /// CLI.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class NodeExecutable
 {
     /// <summary>The environment variable that specifies the path of the node executable.</summary>
@@ -84,6 +86,7 @@ public static class NodeExecutable
 }
 
 /// <summary>Locates the <c>wiber</c> CLI: near the running program, otherwise on the PATH.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ConsoleExecutable
 {
     private static readonly ProgramFile Console = new("wiber", "Wiber.Tui");

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Wiber.Client.Files;
@@ -5,6 +6,7 @@ using Wiber.Client.Files;
 namespace Wiber.Client.Processes;
 
 /// <summary>Provides the paths of the files in a node's data directory that other programs use.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class NodeFiles
 {
     /// <summary>Returns the path of the pid file. See <see cref="NodePidFile"/>.</summary>
@@ -47,6 +49,7 @@ public static class NodeFiles
 /// Represents the exclusive lock on <c>node.lock</c> that allows only one process per data directory. The operating system
 /// releases it when the process exits for any reason; the file remains.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class NodeLock : IDisposable
 {
     private readonly FileStream _file;
@@ -98,6 +101,7 @@ public sealed class NodeLock : IDisposable
 /// <param name="StartToken">The <see cref="ProcessIdentity.StartToken"/> of the process.</param>
 /// <param name="Node">The node ID.</param>
 /// <param name="Cluster">The cluster name.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record NodePidFile(int Pid, string StartToken, string Node, string Cluster)
 {
     // Twice the longest path of Linux, and what stands around it.

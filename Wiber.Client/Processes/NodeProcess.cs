@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
@@ -15,6 +16,7 @@ namespace Wiber.Client.Processes;
 /// <param name="config">The cluster configuration.</param>
 /// <param name="node">The node.</param>
 /// <param name="options">The process options, or null to use the defaults.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class NodeProcess(ClusterConfig config, NodeConfig node, NodeProcessOptions? options = null)
 {
     /// <summary>How long the system may take to act on a signal that a process cannot refuse.</summary>
@@ -227,6 +229,7 @@ public enum NodeRunState
 }
 
 /// <summary>Checks whether a local port is in use.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class PortState
 {
     /// <summary>Determines whether a port is in use, or cannot be bound for another reason.</summary>

@@ -240,6 +240,7 @@ public sealed class NodeStartException : Exception
 }
 
 /// <summary>Defines the output with which a node started with <c>--detached</c> signals its launcher.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class DetachedNode
 {
     /// <summary>

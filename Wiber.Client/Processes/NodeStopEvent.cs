@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Runtime.Versioning;
 
 namespace Wiber.Client.Processes;
@@ -7,6 +8,7 @@ namespace Wiber.Client.Processes;
 /// SIGTERM. The node registers for it at startup, and the stopping process sets it.
 /// </summary>
 [SupportedOSPlatform("windows")]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class NodeStopEvent : IDisposable
 {
     private readonly EventWaitHandle _handle;

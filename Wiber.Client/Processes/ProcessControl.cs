@@ -29,6 +29,7 @@ internal abstract class ProcessControl
 }
 
 /// <summary>Identifies a process uniquely. A process ID alone is not enough, because IDs are reused.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ProcessIdentity
 {
     /// <summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Security.Cryptography;
 using System.Text;
 using Wiber.Client.Text;
@@ -8,6 +9,7 @@ namespace Wiber.Client.Security;
 /// Creates and reads API tokens: <c>wiber_</c> followed by 256 random bits in base64url. Only their SHA-256 hashes are stored.
 /// A slow salted hash is unnecessary, because 256 random bits cannot be guessed.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ApiToken
 {
     /// <summary>The environment variable that contains the client's token.</summary>
@@ -90,6 +92,7 @@ public enum ApiRole
 }
 
 /// <summary>Represents the permissions of an accepted token until it is revoked.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class Grant
 {
     // Never disposed of: it has no timer, and whoever is cut off by it may look at it any time later.
@@ -125,6 +128,7 @@ public sealed class Grant
 /// <param name="Name">The name of the token, for display and logs.</param>
 /// <param name="Role">The role.</param>
 /// <param name="Hash">The SHA-256 hash of the token.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record TokenEntry(string Name, ApiRole Role, ReadOnlyMemory<byte> Hash)
 {
     private static readonly Dictionary<ApiRole, TokenRights> RoleRights =

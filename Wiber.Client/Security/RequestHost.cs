@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Globalization;
 using System.Net;
 using Wiber.Client.Configuration;
@@ -8,6 +9,7 @@ namespace Wiber.Client.Security;
 /// Validates the Host header to prevent DNS rebinding, in which a web page points its own host name at this machine to gain the
 /// server's origin. It applies when nothing else distinguishes such a page from the user.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class RequestHost
 {
     private const string Local = "localhost";

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
@@ -5,6 +6,7 @@ using System.Text;
 namespace Wiber.Client.Security;
 
 /// <summary>Specifies a SCRAM mechanism. The values are Kafka's.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum ScramMechanism
 {
     /// <summary>SCRAM-SHA-256.</summary>
@@ -15,6 +17,7 @@ public enum ScramMechanism
 }
 
 /// <summary>Represents the keys that verify a SCRAM login (RFC 5802). They do not suffice to log in.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ScramCredential
 {
     /// <summary>The minimum number of iterations, which is also the number used for tokens.</summary>

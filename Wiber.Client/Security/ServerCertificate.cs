@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography;
@@ -7,6 +8,7 @@ using Wiber.Client.Configuration;
 namespace Wiber.Client.Security;
 
 /// <summary>Represents a certificate with its private key and intermediate certificates.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ServerCertificate : IDisposable
 {
     private ServerCertificate(X509Certificate2 certificate, X509Certificate2Collection between)
@@ -109,6 +111,7 @@ public sealed class ServerCertificate : IDisposable
 /// <summary>
 /// Represents the certificate authorities (CAs) that a cluster trusts. No others are trusted, including those of the system.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TrustedAuthority
 {
     /// <summary>The supported TLS versions.</summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Globalization;
 using Wiber.Client.Files;
 
@@ -7,6 +8,7 @@ namespace Wiber.Client.Security;
 /// Provides the API tokens from a token file, which is checked for changes every second. Clients whose token is removed or
 /// expires are disconnected. An unusable file is reported and leaves the tokens unchanged.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TokenStore : IAsyncDisposable
 {
     private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(1);

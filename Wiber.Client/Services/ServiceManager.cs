@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Net;
 using System.Security.Cryptography;
 using System.Text;
@@ -7,6 +8,7 @@ using Wiber.Client.Processes;
 namespace Wiber.Client.Services;
 
 /// <summary>Runs the nodes of one cluster as system services, which start with the machine and restart after a failure.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract class ServiceManager
 {
     internal const string Prefix = "wiber@";

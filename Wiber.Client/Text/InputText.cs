@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Text;
 using Wiber.Client.Files;
 
@@ -24,6 +25,7 @@ public sealed class TextEncodingException(int line, string detail, Exception? in
 /// Decodes user-written text: UTF-8 with or without a byte order mark (BOM), and UTF-16, which Windows PowerShell writes.
 /// Legacy code pages are rejected, because they cannot be identified.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class InputText
 {
     private const int MarkBytesMax = 4;

@@ -1,9 +1,11 @@
+using System.ComponentModel;
 using System.Globalization;
 using System.Text.RegularExpressions;
 
 namespace Wiber.Client.Text;
 
 /// <summary>Parses timestamps.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static partial class Instant
 {
     private const int SecondsEnd = 19;

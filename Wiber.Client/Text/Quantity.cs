@@ -1,8 +1,10 @@
+using System.ComponentModel;
 using System.Globalization;
 
 namespace Wiber.Client.Text;
 
 /// <summary>Parses and formats durations, sizes and rates, such as <c>7d</c>, <c>512K</c> and <c>10mbit</c>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class Quantity
 {
     private static readonly (string Unit, long Value)[] Times =

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Text;
 
 namespace Wiber.Client.Text;
@@ -6,6 +7,7 @@ namespace Wiber.Client.Text;
 /// Makes <see cref="Console"/> output lossless. On Windows, .NET otherwise converts it to the console code page, even for files
 /// and pipes, and replaces unsupported characters with question marks.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class StandardText
 {
     /// <summary>

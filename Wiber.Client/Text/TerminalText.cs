@@ -1,9 +1,11 @@
+using System.ComponentModel;
 using System.Globalization;
 using System.Text;
 
 namespace Wiber.Client.Text;
 
 /// <summary>Sanitizes untrusted text for display in a terminal.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class TerminalText
 {
     /// <summary>

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.ComponentModel;
 
 namespace Wiber.Client.Text;
 
@@ -6,6 +7,7 @@ namespace Wiber.Client.Text;
 /// Searches UTF-8 data for a string, ignoring the case of A to Z. It skips to candidate positions and never backtracks (Knuth,
 /// Morris and Pratt, 1977), so it runs in linear time on any payload.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TextPattern
 {
     private readonly byte[] _folded;

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.ComponentModel;
 using System.Text;
 using System.Text.Unicode;
 using Wiber.Client.Files;
@@ -10,6 +11,7 @@ namespace Wiber.Client.Toml;
 /// Documents are at most <see cref="SizeBytesMax"/> bytes and nest at most <see cref="DepthMax"/> levels.
 /// </summary>
 [Obsolete(Obsoletion.Message, DiagnosticId = Obsoletion.Id)]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class TomlDocument
 {
     /// <summary>The maximum size of a document in UTF-8 bytes.</summary>

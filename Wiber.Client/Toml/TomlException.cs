@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Wiber.Client.Toml;
 
 /// <summary>
@@ -5,6 +7,7 @@ namespace Wiber.Client.Toml;
 /// ]detail</c>.
 /// </summary>
 [Obsolete(Obsoletion.Message, DiagnosticId = Obsoletion.Id)]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TomlException : Exception
 {
     /// <summary>Initializes a new instance that describes an error at a position in a document.</summary>

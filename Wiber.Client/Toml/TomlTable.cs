@@ -1,4 +1,5 @@
 using System.Collections;
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 
 namespace Wiber.Client.Toml;
@@ -8,10 +9,12 @@ namespace Wiber.Client.Toml;
 /// <param name="KeyPosition">The position at which the key first appears.</param>
 /// <param name="Value">The value.</param>
 [Obsolete(Obsoletion.Message, DiagnosticId = Obsoletion.Id)]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record TomlEntry(string Key, TomlPosition KeyPosition, TomlValue Value);
 
 /// <summary>Represents a table. Keys are kept in document order with their positions, and are compared ordinally.</summary>
 [Obsolete(Obsoletion.Message, DiagnosticId = Obsoletion.Id)]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TomlTable : TomlValue
 {
     private readonly List<TomlEntry> _entries = [];
@@ -41,6 +44,7 @@ public sealed class TomlTable : TomlValue
 
 /// <summary>Represents an array, or an array of tables (<c>[[name]]</c>), in document order.</summary>
 [Obsolete(Obsoletion.Message, DiagnosticId = Obsoletion.Id)]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TomlArray : TomlValue, IReadOnlyList<TomlValue>
 {
     private readonly List<TomlValue> _values = [];

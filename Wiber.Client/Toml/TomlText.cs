@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Globalization;
 using System.Text;
 
@@ -5,6 +6,7 @@ namespace Wiber.Client.Toml;
 
 /// <summary>Formats keys and strings as TOML.</summary>
 [Obsolete(Obsoletion.Message, DiagnosticId = Obsoletion.Id)]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class TomlText
 {
     /// <summary>Formats a key part, quoting it only if necessary.</summary>

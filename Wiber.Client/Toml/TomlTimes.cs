@@ -1,7 +1,10 @@
+using System.ComponentModel;
+
 namespace Wiber.Client.Toml;
 
 /// <summary>Represents a date and time with an offset from UTC.</summary>
 [Obsolete(Obsoletion.Message, DiagnosticId = Obsoletion.Id)]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TomlOffsetDateTime : TomlValue
 {
     internal TomlOffsetDateTime(TomlPosition position, DateTime local, TimeSpan offset)
@@ -26,6 +29,7 @@ public sealed class TomlOffsetDateTime : TomlValue
 
 /// <summary>Represents a date and time without an offset, of kind Unspecified, truncated to 100 ns.</summary>
 [Obsolete(Obsoletion.Message, DiagnosticId = Obsoletion.Id)]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TomlLocalDateTime : TomlValue
 {
     internal TomlLocalDateTime(TomlPosition position, DateTime value)
@@ -40,6 +44,7 @@ public sealed class TomlLocalDateTime : TomlValue
 
 /// <summary>Represents a date without a time.</summary>
 [Obsolete(Obsoletion.Message, DiagnosticId = Obsoletion.Id)]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TomlLocalDate : TomlValue
 {
     internal TomlLocalDate(TomlPosition position, DateOnly value)
@@ -54,6 +59,7 @@ public sealed class TomlLocalDate : TomlValue
 
 /// <summary>Represents a time of day without a date, truncated to 100 ns.</summary>
 [Obsolete(Obsoletion.Message, DiagnosticId = Obsoletion.Id)]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TomlLocalTime : TomlValue
 {
     internal TomlLocalTime(TomlPosition position, TimeOnly value)

@@ -1,13 +1,17 @@
+using System.ComponentModel;
+
 namespace Wiber.Client.Toml;
 
 /// <summary>Represents a position in a TOML document.</summary>
 /// <param name="Line">The one-based line number.</param>
 /// <param name="Column">The one-based column, in Unicode code points.</param>
 [Obsolete(Obsoletion.Message, DiagnosticId = Obsoletion.Id)]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct TomlPosition(int Line, int Column);
 
 /// <summary>Represents a TOML value and its start position.</summary>
 [Obsolete(Obsoletion.Message, DiagnosticId = Obsoletion.Id)]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract class TomlValue
 {
     private protected TomlValue(TomlPosition position) => Position = position;
@@ -23,6 +27,7 @@ public abstract class TomlValue
 
 /// <summary>Represents a string with its escape sequences resolved. Multi-line strings use LF line endings.</summary>
 [Obsolete(Obsoletion.Message, DiagnosticId = Obsoletion.Id)]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TomlString : TomlValue
 {
     internal TomlString(TomlPosition position, string value)
@@ -37,6 +42,7 @@ public sealed class TomlString : TomlValue
 
 /// <summary>Represents a 64-bit signed integer.</summary>
 [Obsolete(Obsoletion.Message, DiagnosticId = Obsoletion.Id)]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TomlInteger : TomlValue
 {
     internal TomlInteger(TomlPosition position, long value)
@@ -51,6 +57,7 @@ public sealed class TomlInteger : TomlValue
 
 /// <summary>Represents a 64-bit IEEE 754 number, including infinities and NaN.</summary>
 [Obsolete(Obsoletion.Message, DiagnosticId = Obsoletion.Id)]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TomlFloat : TomlValue
 {
     internal TomlFloat(TomlPosition position, double value)
@@ -65,6 +72,7 @@ public sealed class TomlFloat : TomlValue
 
 /// <summary>Represents <c>true</c> or <c>false</c>.</summary>
 [Obsolete(Obsoletion.Message, DiagnosticId = Obsoletion.Id)]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TomlBoolean : TomlValue
 {
     internal TomlBoolean(TomlPosition position, bool value)

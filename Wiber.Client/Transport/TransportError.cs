@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Wiber.Client.Transport;
 
 /// <summary>
@@ -5,6 +7,7 @@ namespace Wiber.Client.Transport;
 /// <see cref="HttpClient"/> propagates the raw socket error if a node resets a connection while it opens. Every exception other
 /// than the caller's cancellation therefore counts as a failed attempt.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class TransportError
 {
     /// <summary>Determines whether an exception represents a failed attempt that can be retried.</summary>
