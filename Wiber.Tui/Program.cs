@@ -1,4 +1,3 @@
-using Wiber.Client.Processes;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Handlers;
 using Wiber.Tui.Terminal;
@@ -10,6 +9,5 @@ if (!StandardDescriptor.IsGiven(StandardDescriptor.Input)
     ProgramStarter.RestartWithEmptyInput();
 }
 
-OpenFileLimit.Raise();
 using var interrupt = new Interrupt();
 return await WiberCommandLine.RunAsync(args, CommandStreams.OfProcess(), interrupt.Token);

@@ -63,7 +63,7 @@ internal sealed class MachineCheck(ClusterConfig config, IReadOnlyList<NodeConfi
         int kinds = config.Nodes.Any(node => node.KafkaPort is not null) ? 2 : 1;
         long needed = ((long)kinds * config.Limits.ConnectionsMax) + OtherFiles;
         string remedy = $"Run ulimit -n {needed} (LimitNOFILE= in a systemd unit), or lower [limits] connections_max";
-        if (OpenFileLimit.Of() is { } own)
+        if (OpenFileLimit.Raise() is { } own)
         {
             yield return own >= needed
                 ? ClusterFinding.Ok("Open files", Machine, $"the limit is {own} per process")

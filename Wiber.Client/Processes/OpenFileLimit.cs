@@ -41,7 +41,8 @@ public static class OpenFileLimit
     }
 
     /// <summary>Raises this process's soft limit to its hard limit. CoreCLR does that at startup, but Native AOT does not.</summary>
-    internal static void Raise()
+    /// <returns>The resulting limit.</returns>
+    internal static long? Raise()
     {
         if (ReadOwn() is { } own)
         {
@@ -50,6 +51,8 @@ public static class OpenFileLimit
             // After a failure the lower limit applies, which the node and doctor report.
             _ = setrlimit(Resource, own with { Soft = Math.Max(own.Soft, highest) });
         }
+
+        return Of();
     }
 
     private static Limits? ReadOwn() => !OperatingSystem.IsWindows() && getrlimit(Resource, out Limits limits) == 0 ? limits : null;

@@ -92,7 +92,7 @@ internal static class GatewayLimits
     /// Open connections, each of which may take one more to a node: with few files (ulimit -n) a quarter of them, for a process that
     /// cannot open one ends.
     /// </summary>
-    public static long ConnectionsMax { get; } = Math.Min(1_024, (OpenFileLimit.Of() ?? long.MaxValue) / 4);
+    public static long ConnectionsMax { get; } = Math.Min(1_024, (OpenFileLimit.Raise() ?? long.MaxValue) / 4);
 
     /// <summary>Open WebSockets.</summary>
     public const int SocketsMax = 256;
