@@ -12,11 +12,18 @@ internal sealed class SettingsReader(IConfiguration section)
 {
     private readonly List<string> _keys = [];
 
-    public string? ReadText(string key)
+    /// <summary>Reads a setting for which an empty value differs from none.</summary>
+    public string? ReadExact(string key)
     {
         _keys.Add(key);
-        return section[key];
+        IConfigurationSection setting = section.GetSection(key);
+        return setting.GetChildren().Any()
+            ? throw new InvalidOperationException($"{setting.Path} is a list or a section, but must be a single value")
+            : setting.Value;
     }
+
+    /// <summary>An empty value is a placeholder, which must not hide a default such as WIBER_TOKEN.</summary>
+    public string? ReadText(string key) => ReadExact(key) is { Length: > 0 } text ? text : null;
 
     public bool? ReadBoolean(string key) => Read<bool>(key, "true or false", text => bool.TryParse(text, out bool value) ? value : null);
 
@@ -50,7 +57,7 @@ internal sealed class SettingsReader(IConfiguration section)
     }
 
     private T? Read<T>(string key, string expected, Func<string, T?> parse)
-        where T : struct => ReadText(key) is { Length: > 0 } text
+        where T : struct => ReadText(key) is { } text
         ? parse(text) ?? throw new InvalidOperationException($"{section.GetSection(key).Path} is \"{text}\", but must be {expected}")
         : null;
 }

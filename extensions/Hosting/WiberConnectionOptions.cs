@@ -46,10 +46,10 @@ public sealed class WiberConnectionOptions
     internal void Bind(IConfiguration section)
     {
         var settings = new SettingsReader(section);
-        ConnectionString = settings.ReadText(nameof(ConnectionString)) ?? ConnectionString;
+        ConnectionString = settings.ReadExact(nameof(ConnectionString)) ?? ConnectionString;
         Token = settings.ReadText(nameof(Token)) ?? Token;
         CertificateAuthority = settings.ReadText(nameof(CertificateAuthority)) ?? CertificateAuthority;
-        Proxy = settings.ReadText(nameof(Proxy)) ?? Proxy;
+        Proxy = settings.ReadExact(nameof(Proxy)) ?? Proxy;
         CallTimeout = settings.ReadTime(nameof(CallTimeout)) ?? CallTimeout;
         AttemptTimeout = settings.ReadTime(nameof(AttemptTimeout)) ?? AttemptTimeout;
         ConnectTimeout = settings.ReadTime(nameof(ConnectTimeout)) ?? ConnectTimeout;

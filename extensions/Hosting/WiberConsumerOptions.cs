@@ -69,7 +69,7 @@ public sealed record WiberConsumerOptions
             Attempts = settings.ReadInteger(nameof(Attempts)) ?? defaults.Attempts,
             FirstPause = settings.ReadTime(nameof(FirstPause)) ?? defaults.FirstPause,
             LongestPause = settings.ReadTime(nameof(LongestPause)) ?? defaults.LongestPause,
-            DeadLetterTopic = settings.ReadText(nameof(DeadLetterTopic)) is { Length: > 0 } topic ? topic : null,
+            DeadLetterTopic = settings.ReadText(nameof(DeadLetterTopic)),
             Start = settings.ReadStart(nameof(Start)) ?? defaults.Start,
             SessionTimeout = settings.ReadTime(nameof(SessionTimeout)) ?? defaults.SessionTimeout,
             TimeLimit = settings.ReadTime(nameof(TimeLimit)),

@@ -25,6 +25,7 @@ public sealed class OptionsBindingTests
     [InlineData("Tokn", "secret", "Wiber:Tokn is not a setting")]
     [InlineData("CallTimeout", "10", "Wiber:CallTimeout is \"10\", but must be a time")]
     [InlineData("CallTimeout", "-00:00:01", "must be a time")]
+    [InlineData("ConnectionString:0", "a", "must be a single value")]
     [InlineData("WaitsForCluster", "yes", "must be true or false")]
     public async Task An_invalid_setting_fails_the_start(string key, string value, string expected)
     {
@@ -56,6 +57,7 @@ public sealed class OptionsBindingTests
     private static void AssertBound<T>(T defaults, Func<IConfiguration, T> bind)
     {
         Assert.Equal(defaults, bind(SectionOf("Subsection:Key", "ignored")));
+        Assert.Equal(defaults, bind(SectionOf("Token", "")));
         foreach (PropertyInfo property in typeof(T).GetProperties().Where(each => !each.PropertyType.IsAssignableTo(typeof(Delegate))))
         {
             object value = property.GetValue(defaults) switch
