@@ -17,7 +17,7 @@ internal sealed class BackupSchedule(ServiceManager services)
 
     private IDailyJob Job => services.OpenJob(Name);
 
-    private string TokenPath => Path.Combine(Path.GetDirectoryName(services.Config.FilePath)!, $"{Name}.token");
+    private string TokenPath => $"{Job.Programs}.token";
 
     /// <exception cref="SetupException">The text is not a time of day.</exception>
     public static TimeOnly ParseTime(string text) =>
@@ -34,6 +34,11 @@ internal sealed class BackupSchedule(ServiceManager services)
     public async Task InstallAsync(
         string folder, int keep, TimeOnly time, WiberClientOptions options, CancellationToken cancellationToken)
     {
+        if (folder.Any(char.IsControl) || File.Exists(folder))
+        {
+            throw SetupException.InvalidInput($"cannot write backups to {folder}; specify a directory without control characters");
+        }
+
         services.RequirePrivileges();
         services.RequireNoVariables();
         string program = ConsoleExecutable.Locate();
@@ -41,8 +46,8 @@ internal sealed class BackupSchedule(ServiceManager services)
         DaemonFiles.CreateFolder(folder);
         StagedProgram.Create(program, Job.Programs).Commit();
 
-        // Without a token of its own, the job reads login.token at each run.
-        string? token = options.Token ?? ApiToken.FromEnvironment();
+        // The job is privileged, so it must not read a secret through a path that another user controls.
+        string? token = options.Token ?? ApiToken.FromEnvironment() ?? ClientLogin.Find(services.Config);
         if (token is not null)
         {
             DurableFile.Overwrite(TokenPath, Encoding.UTF8.GetBytes(token), isSecret: true);
@@ -56,10 +61,6 @@ internal sealed class BackupSchedule(ServiceManager services)
             "--config", services.Config.FilePath, .. login,
         ];
         await Job.InstallAsync(command, time, folder, cancellationToken).ConfigureAwait(false);
-        if (token is null)
-        {
-            File.Delete(TokenPath);
-        }
     }
 
     /// <summary>Removes the schedule, and keeps the backups. Returns false if there was none.</summary>
@@ -68,7 +69,11 @@ internal sealed class BackupSchedule(ServiceManager services)
         services.RequirePrivileges();
         bool existed = await Job.RemoveAsync(cancellationToken).ConfigureAwait(false);
         StagedProgram.Delete(Job.Programs);
-        File.Delete(TokenPath);
+        if (File.Exists(TokenPath))
+        {
+            File.Delete(TokenPath);
+        }
+
         return existed;
     }
 

@@ -4,7 +4,7 @@ namespace Wiber.Client.Services;
 internal interface IDailyJob
 {
     /// <summary>The directory for the job's copy of its program.</summary>
-    string Programs { get; }
+    public string Programs { get; }
 
     /// <summary>Creates or replaces the job, and runs its command once.</summary>
     /// <param name="command">The program and its arguments.</param>
@@ -12,8 +12,8 @@ internal interface IDailyJob
     /// <param name="writable">The directory that the command writes to.</param>
     /// <param name="cancellationToken">The token to cancel the operation.</param>
     /// <exception cref="SetupException">The job could not be created, or the command failed.</exception>
-    Task InstallAsync(string[] command, TimeOnly time, string writable, CancellationToken cancellationToken);
+    public Task InstallAsync(string[] command, TimeOnly time, string writable, CancellationToken cancellationToken);
 
     /// <summary>Removes the job, and returns false if there was none.</summary>
-    Task<bool> RemoveAsync(CancellationToken cancellationToken);
+    public Task<bool> RemoveAsync(CancellationToken cancellationToken);
 }

@@ -54,6 +54,7 @@ internal sealed class ServiceUpgrade(ServiceManager services, NodeConfig node, A
         }
 
         using var exchange = new NodeExchange(RequestTimeout, TrustedAuthority.ClientOptionsOf(services.Config));
+        new BackupSchedule(services).UpdateProgram();
         report($"restarting {Name} with version {version}");
         await services.InstallAsync(node, cancellationToken).ConfigureAwait(false);
         await WaitUntilReadyAsync(exchange, timeout, cancellationToken).ConfigureAwait(false);
@@ -65,7 +66,6 @@ internal sealed class ServiceUpgrade(ServiceManager services, NodeConfig node, A
                 + $"nothing overrides the program of {Name}, which is {services.FindRecord(node)?.Program}");
         }
 
-        new BackupSchedule(services).UpdateProgram();
         return version;
     }
 

@@ -50,6 +50,12 @@ internal sealed class SystemdServices(ClusterConfig config, SystemdPlace place) 
             await FindOrCreateAccountAsync(cancellationToken).ConfigureAwait(false);
         }
 
+        if (await FindStateAsync(node, cancellationToken).ConfigureAwait(false) == "activating")
+        {
+            // The processes of a crash loop would keep the owner of the data from being corrected.
+            await StopAsync(node, cancellationToken).ConfigureAwait(false);
+        }
+
         place.Write(FileOf(node), UnitOf(node));
         await StopDetachedAsync(node, cancellationToken).ConfigureAwait(false);
         await AssignDataAsync(node, [], cancellationToken).ConfigureAwait(false);

@@ -25,7 +25,8 @@ internal sealed class SystemdTimer(SystemdPlace place, string name) : IDailyJob
         place.Write(Service, $"""
             [Unit]
             Wants=network-online.target
-            After=network-online.target remote-fs.target
+            After=network-online.target
+            RequiresMountsFor="{SystemdUnit.Escape(writable)}"
             StartLimitIntervalSec=12h
             StartLimitBurst=10
 

@@ -70,7 +70,8 @@ internal static class SystemdUnit
         return escaped == word && !word.Any(letter => char.IsWhiteSpace(letter) || letter is '\'' or ';') ? word : $"\"{escaped}\"";
     }
 
-    private static string Escape(string word) => string.Concat(word.Select(letter => letter switch
+    /// <summary>Escapes a path for use between quotation marks.</summary>
+    public static string Escape(string word) => string.Concat(word.Select(letter => letter switch
     {
         '\\' or '"' => $"\\{letter}",
         '%' => "%%",

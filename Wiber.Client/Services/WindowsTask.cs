@@ -52,6 +52,7 @@ internal sealed class WindowsTask(string name) : IDailyJob
             <DisallowStartIfOnBatteries>false</DisallowStartIfOnBatteries>
             <StopIfGoingOnBatteries>false</StopIfGoingOnBatteries>
             <StartWhenAvailable>true</StartWhenAvailable>
+            <RestartOnFailure><Interval>PT5M</Interval><Count>9</Count></RestartOnFailure>
           </Settings>
           <Actions Context="System">
             <Exec>

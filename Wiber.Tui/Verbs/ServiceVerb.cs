@@ -71,7 +71,8 @@ internal static class ServiceVerb
     {
         var verb = new Verb("upgrade", "Upgrade the services of this machine to the installed version of Wiber.", $$"""
             Restarts one service at a time with the new executable, waits until its node is ready, and confirms the running
-            version. Stops with exit code 1 at the first node that fails. No token is needed.
+            version. Stops with exit code 1 at the first node that fails. No token is needed. The other nodes must be a
+            majority, which only the second example checks. To upgrade a stopped cluster, use `wiber service install`.
             {{JsonNote}}
 
             Examples:
