@@ -79,7 +79,8 @@ internal sealed class OfflineWork(ClusterConfig cluster, NodeConfig node, ILogge
         BackupManifest manifest = await restoration.RunAsync(cancellationToken);
         if (cluster.Security.Tokens is not null)
         {
-            new RestoredTokens(cluster, ReadTokens(new LogIndex(manifest.StateIndex)), new LogIndex(manifest.LastIndex)).Review(warn);
+            new RestoredTokens(cluster, () => ReadTokens(new LogIndex(manifest.StateIndex)), new LogIndex(manifest.LastIndex))
+                .Review(warn);
         }
 
         return manifest;

@@ -10,26 +10,36 @@ namespace Wiber.Node.Host;
 
 /// <summary>Reports the tokens that a restore makes valid, and creates a login if the operator's is not among them.</summary>
 /// <param name="cluster">The new cluster, which requires tokens.</param>
-/// <param name="state">The tokens at the end of the backup.</param>
+/// <param name="readState">Reads the tokens at the end of the backup.</param>
 /// <param name="restoredTo">The last entry of the backup.</param>
-internal sealed class RestoredTokens(ClusterConfig cluster, TokenState state, LogIndex restoredTo)
+internal sealed class RestoredTokens(ClusterConfig cluster, Func<TokenState> readState, LogIndex restoredTo)
 {
     private readonly string _tokenFile = cluster.Security.Tokens!;
 
     /// <summary>The data is already restored, so an unusable file causes only a warning.</summary>
     public void Review(Action<string> warn)
     {
-        TokenEntry[] valid = FindValid([]);
+        TokenEntry[] valid = [];
         string? login;
         try
         {
-            valid = FindValid(File.Exists(_tokenFile) ? TokenFile.Read(_tokenFile) : []);
+            TokenState state = readState();
+
+            // If the token file is unusable, the warning still names the tokens of the backup.
+            valid = FindValid(state, []);
+            valid = FindValid(state, File.Exists(_tokenFile) ? TokenFile.Read(_tokenFile) : []);
             var admins = new TokenTable([.. valid.Where(token => token.Rights.IsUnrestricted)]);
-            login = admins.Find(ApiToken.FromEnvironment() ?? ClientLogin.Find(cluster)) is null ? CreateLogin() : null;
+            login = admins.Find(ApiToken.FromEnvironment() ?? ClientLogin.Find(cluster)) is not null ? null
+                : admins.Find(ClientLogin.Find(cluster)) is not null ? $"the admin login is in {ClientLogin.PathOf(cluster)}"
+                : CreateLogin();
+            if (login is not null && ApiToken.FromEnvironment() is not null)
+            {
+                login += $"; {ApiToken.Variable} or {ApiToken.FileVariable} overrides that file, so unset it";
+            }
         }
-        catch (Exception error) when (error is SecurityFileException or IOException or UnauthorizedAccessException)
+        catch (Exception error) when (ExitCode.Of(error) is not null)
         {
-            login = $"cannot provide an admin login: {error.Message}; "
+            login = $"cannot check the tokens or provide an admin login: {error.Message}; "
                 + "if yours is rejected, run on this machine: wiber token create rescue --role admin --in-file";
         }
 
@@ -46,8 +56,11 @@ internal sealed class RestoredTokens(ClusterConfig cluster, TokenState state, Lo
         }
     }
 
-    private TokenEntry[] FindValid(IReadOnlyList<TokenEntry> file) =>
-        [.. state.Merge(file).Where(token => !(token.ExpiresAt <= DateTimeOffset.UtcNow)).OrderBy(token => token.Name, StringComparer.Ordinal)];
+    private static TokenEntry[] FindValid(TokenState state, IReadOnlyList<TokenEntry> file) =>
+    [
+        .. state.Merge(file).Where(token => !(token.ExpiresAt <= DateTimeOffset.UtcNow))
+            .OrderBy(token => token.Name, StringComparer.Ordinal),
+    ];
 
     private string CreateLogin()
     {

@@ -146,9 +146,18 @@ internal sealed class MemberChanges(NodeContext node, PeerClient peers)
         && known with { Role = wanted.Role } == wanted
         && known.Role == MemberRole.Learner == (wanted.Role == MemberRole.Learner);
 
-    /// <summary>The link alone is not proof, because it outlives a host that has lost power.</summary>
-    private async Task<bool> IsRunningAsync(Member member, CancellationToken aborted) => node.Peers.IsConnected(member.Id)
-        && (await IdentifyAsync(member.Id.Value, node.Addresses.PeerUri(member), aborted)).Disk == member.Id.Disk;
+    /// <summary>The link alone is not proof: it outlives a host that has lost power, and it is down during a reconnect.</summary>
+    private async Task<bool> IsRunningAsync(Member member, CancellationToken aborted)
+    {
+        try
+        {
+            return (await IdentifyAsync(member.Id.Value, node.Addresses.PeerUri(member), aborted)).Disk == member.Id.Disk;
+        }
+        catch (ProblemException) when (!node.Peers.IsConnected(member.Id))
+        {
+            return false;
+        }
+    }
 
     /// <exception cref="ProblemException">At none of the addresses answers this disk.</exception>
     private async Task<(NodeAddress Address, PeerIdentity Identity)> RequireThereAsync(
