@@ -69,6 +69,10 @@ internal static class SampleCommands
             },
             false,
             new LogIndex(9)),
+        new PutToken(new TokenEntry("ana", ApiRole.Read, new byte[ApiToken.HashBytes]), false, LogIndex.Zero)
+        {
+            FileHashes = [new string('B', 2 * ApiToken.HashBytes)],
+        },
         new RevokeToken("shop", [new string('A', 2 * ApiToken.HashBytes)]),
         new InitTransactions("teller", Producer, 60_000),
         new AddToTransaction("teller", Producer, [Partition]),
