@@ -197,6 +197,8 @@ public sealed record OutgoingMessage
         Key is not null && KeyBytes is not null ? "set either Key or KeyBytes, not both"
         : Headers is not null && HeaderList is not null ? "set either Headers or HeaderList, not both"
         : Delay is not null && DeliverAt is not null ? "set either Delay or DeliverAt, not both"
+        : IsCopy && Id is not null && ExpectedOffset is not null
+            ? "a copy has its original's ID, so it would be a duplicate regardless of ExpectedOffset; set Id to null, or IsCopy to false"
         : IsPayloadNull && !Payload.IsEmpty ? "Payload must be empty if IsPayloadNull is true"
         : null;
 

@@ -17,7 +17,7 @@ public sealed partial class TopicReader(IMessageSource source, Action<string> re
 
     /// <summary>
     /// Reads up to the end that the topic has when the call starts. A read of <see cref="MessageFilter.Current"/> values continues
-    /// until it has caught up, because a key that is overwritten meanwhile moves past that end.
+    /// until it has caught up, because a key that is overwritten meanwhile moves past that end. It returns each key once.
     /// </summary>
     /// <exception cref="WiberApiException">The topic does not exist, or no node responded in time.</exception>
     /// <exception cref="TimeoutException">The responding node is lagging and does not catch up.</exception>
@@ -28,7 +28,7 @@ public sealed partial class TopicReader(IMessageSource source, Action<string> re
         TopicPosition end = latest.GetPosition();
         var position = new TopicPosition();
         FetchStart next = start;
-        bool catchesUp = source is ClusterSource { ReadsCurrentValues: true };
+        SeenKeys? keys = source is ClusterSource { ReadsCurrentValues: true } ? new() : null;
         await using PageReader pages = OpenPages(cancellationToken);
         long lastProgress = Environment.TickCount64;
         while (true)
@@ -44,7 +44,7 @@ public sealed partial class TopicReader(IMessageSource source, Action<string> re
             foreach (Message message in answer.Messages)
             {
                 // Another node may answer than before; none may lead back, and what came after the end is not asked for.
-                if (!position.HasPassed(message) && (catchesUp || end.HasPassed(message)))
+                if (!position.HasPassed(message) && (keys?.Add(message) ?? end.HasPassed(message)))
                 {
                     position.Pass(message);
                     yield return message;
@@ -53,7 +53,7 @@ public sealed partial class TopicReader(IMessageSource source, Action<string> re
 
             bool isBehind = answer is { Messages.Count: 0, Complete: not false };
             position.MoveTo(answered);
-            if (position.HasReached(end) && !(catchesUp && answer.Complete is false))
+            if (position.HasReached(end) && (keys is null || answer.Complete is not false))
             {
                 yield break;
             }

@@ -138,7 +138,7 @@ internal sealed partial class BatchApplier(AppliedState state)
     private ApplyOutcome Store(ApplyStep step, MessageBatchReader batch, BatchSummary summary)
     {
         PartitionState partition = step.Partition;
-        if (batch.ExpectedOffset is { } expected && IsConflict(partition, batch, expected))
+        if (batch.ExpectedOffset is { } expected && IsConflict(step, batch, expected))
         {
             partition.NoteConflict();
             return Refuse(step, ApplyStatus.ConditionFailed, batch.Count);
@@ -172,12 +172,22 @@ internal sealed partial class BatchApplier(AppliedState state)
     }
 
     /// <summary>A known id takes precedence, because a retry would otherwise conflict with its own first attempt.</summary>
-    private bool IsConflict(PartitionState partition, MessageBatchReader batch, long expectedOffset)
+    private bool IsConflict(ApplyStep step, MessageBatchReader batch, long expectedOffset)
     {
         batch.MoveNext();
         MessageView message = batch.Current;
-        return !state.Keys.Matches(partition, message.Key, expectedOffset)
-            && (message.Id.IsEmpty || !TryFindId(partition.Topic, message.Id, out _));
+        bool matches = state.Keys.Matches(step.Partition, message.Key, expectedOffset);
+        if (matches && expectedOffset < 0 && batch.ChosenOutOf > 0 && step.Topic.PartitionsAddedAt > step.Topic.Partitions[0].CreatedAt
+            && state.Keys.FindLatest(step.Partition, message.Key) is null)
+        {
+            // The key may have its value in the partition that it was assigned to before partitions were added.
+            foreach (PartitionState other in step.Topic.Partitions)
+            {
+                matches &= state.Keys.Matches(other, message.Key, expectedOffset);
+            }
+        }
+
+        return !matches && (message.Id.IsEmpty || !TryFindId(step.Topic.Number, message.Id, out _));
     }
 
     /// <summary>Gives out offsets message by message; returns nothing if no message is a duplicate.</summary>

@@ -21,7 +21,7 @@ internal static class ConditionArgument
         // PowerShell's own conversion turns $null, '' and $false into offset 0, and rounds fractions.
         string text = LanguagePrimitives.ConvertTo<string>(value);
         return long.TryParse(text, NumberStyles.Integer, CultureInfo.InvariantCulture, out long offset) && offset >= OutgoingMessage.NoValue
-            ? message with { ExpectedOffset = offset }
+            ? message with { ExpectedOffset = offset, IsCopy = message is { IsCopy: true, Id: null } }
             : throw CommandException.InvalidArgument(
                 $"-{Parameter} must be an offset or -1, not {(string.IsNullOrEmpty(text) ? "null or empty" : text)}",
                 "If the key may have no value, specify -ExpectedOffset ($current.Offset ?? -1).",

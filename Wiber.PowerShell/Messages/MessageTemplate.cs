@@ -27,6 +27,7 @@ internal sealed class MessageTemplate(PayloadWriter payloads, Action<string, str
         nameof(Message.ClientTimestamp),
         nameof(SendWiberMessageCommand.Delay),
         nameof(SendWiberMessageCommand.At),
+        ConditionArgument.Parameter,
     ];
 
     /// <summary>
@@ -114,7 +115,8 @@ internal sealed class MessageTemplate(PayloadWriter payloads, Action<string, str
     /// </summary>
     private static bool IsChangedCopy(MessageRow row, OutgoingMessage parts, MessageArguments given, bool hasSamePayload) =>
         row.Original is { } original
-            ? ReadText(row[nameof(Message.Id)]) == original.Id && !(hasSamePayload && MessageEdits.HasSameParts(parts, original))
+            ? ReadText(row[nameof(Message.Id)]) == original.Id
+                && (given.TryGet(ConditionArgument.Parameter, out _) || !(hasSamePayload && MessageEdits.HasSameParts(parts, original)))
             : row[nameof(Message.Offset)] is not null && ContentParameters.Any(name => given.TryGet(name, out _));
 
     /// <summary>Export-Csv writes a byte array as its type name, which must not be sent in place of the data.</summary>

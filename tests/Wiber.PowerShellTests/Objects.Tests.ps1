@@ -26,7 +26,9 @@ Describe 'An expected offset' {
         foreach ($invalid in $null, '', $false, 0.4, { $null }) {
             { 'x' | Send-WiberMessage conditions -Key a -ExpectedOffset $invalid -ErrorAction Stop } | Should -Throw '*ExpectedOffset*'
         }
-        $old | Send-WiberMessage conditions -Payload { 'new' } -ExpectedOffset { $_.Offset }
+        $old | Send-WiberMessage conditions -ExpectedOffset { $_.Offset }
+        { $old | Send-WiberMessage conditions -ExpectedOffset { $_.Offset } -ErrorAction Stop } | Should -Throw -ErrorId 'ConditionFailed,*'
+        Get-WiberMessage conditions -Key a -Current | Send-WiberMessage conditions -Payload { 'new' } -ExpectedOffset { $_.Offset }
 
         (Get-WiberMessage conditions -Current).Payload | Should -Be 'b', 'new'
     }

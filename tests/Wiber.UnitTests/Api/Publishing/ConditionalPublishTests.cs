@@ -46,6 +46,7 @@ public sealed class ConditionalPublishTests(SingleNode node) : IClassFixture<Sin
         await AssertRejectedAsync("expectedOffset", () => _client.PublishAsync(_topic, Create with { ExpectedOffset = -2 }));
         await Assert.ThrowsAsync<ArgumentException>(() => _client.PublishAsync(_topic, [.. Enumerable.Repeat(Plain, 100), Create]));
         await Assert.ThrowsAsync<ArgumentException>(() => _client.PublishBatchAsync(_topic, 0, [Create]));
+        await Assert.ThrowsAsync<ArgumentException>(() => _client.PublishAsync(_topic, Create with { IsCopy = true, Id = "inherited" }));
         Assert.Equal(WiberErrorCodes.NeedsWiber, Assert.Throws<WiberApiException>(() => EncodedBody.Of(_topic, [Create])).Code);
         using var two = new StringContent("""[{"key":"a","payload":""},{"key":"key","payload":""}]""");
         using HttpResponseMessage response =
@@ -53,6 +54,18 @@ public sealed class ConditionalPublishTests(SingleNode node) : IClassFixture<Sin
 
         Assert.Equal(HttpStatusCode.BadRequest, response.StatusCode);
         Assert.Equal(1, (await _client.GetTopicAsync(_topic)).MessageCount);
+    }
+
+    [Fact]
+    public async Task A_key_cannot_be_created_again_in_an_added_partition()
+    {
+        await _client.PublishAsync(_topic, Create);
+        await _client.AlterTopicAsync(_topic, new TopicSettings { Partitions = 16 });
+
+        await AssertRejectedAsync("condition_failed", () => _client.PublishAsync(_topic, Create));
+        await _client.PublishAsync(_topic, Plain with { ExpectedOffset = 0, Payload = default, IsPayloadNull = true }, partition: 0);
+
+        Assert.NotEqual(0, (await _client.PublishAsync(_topic, Create)).Partition);
     }
 
     [Fact]
@@ -92,7 +105,7 @@ public sealed class ConditionalPublishTests(SingleNode node) : IClassFixture<Sin
     }
 
     [Fact]
-    public async Task A_read_of_current_values_follows_keys_that_move_past_its_first_end()
+    public async Task A_read_of_current_values_returns_each_key_once_while_all_are_overwritten()
     {
         OutgoingMessage[] all = [.. Enumerable.Range(0, 2_500).Select(key => Plain with { Key = $"{key}" })];
         await _client.PublishAsync(_topic, all);
@@ -101,7 +114,8 @@ public sealed class ConditionalPublishTests(SingleNode node) : IClassFixture<Sin
 
         await foreach (Message message in reader.ReadAsync(FetchStart.Earliest, CancellationToken.None))
         {
-            if (keys.Add(message.Key) && keys.Count == 1)
+            Assert.True(keys.Add(message.Key));
+            if (keys.Count == 1)
             {
                 await _client.PublishAsync(_topic, all);
             }
