@@ -38,12 +38,15 @@ public sealed class WaitWiberConsumerGroupCommand : ClusterCommand
 
     /// <summary>Specifies the names of the groups or queues.</summary>
     [Parameter(Mandatory = true, Position = 0, ValueFromPipeline = true, ValueFromPipelineByPropertyName = true)]
-    [Alias("Name")]
+    [Alias("Name", "Queue")]
     [ArgumentCompleter(typeof(GroupCompleter))]
     [ValidateNotNullOrEmpty]
     public string[] Group { get; set; } = [];
 
-    /// <summary>Specifies how long to wait for each group, in seconds or as a duration such as 500ms or 2m.</summary>
+    /// <summary>
+    /// Specifies how long to wait for each group, in seconds or as a duration such as 500ms or 2m. The last check always completes, which
+    /// takes up to -RequestTimeout if the cluster is down.
+    /// </summary>
     [Parameter]
     [DurationTransformation]
     [ValidateDuration(0, 86_400_000)]

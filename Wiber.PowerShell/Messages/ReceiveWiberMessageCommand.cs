@@ -36,8 +36,8 @@ namespace Wiber.PowerShell.Messages;
 /// cmdlet warns in both cases.
 ///
 /// A dry run commits nothing: with -WhatIf on this cmdlet, on the calling function or on a later command of the pipeline, the cmdlet
-/// returns the messages after the committed offsets without joining the group or waiting. If you decline a confirmation, the cmdlet
-/// stops, and the current message is redelivered.
+/// returns the messages after the committed offsets without joining the group or waiting. In a queue, these can include jobs that
+/// finished out of order. If you decline a confirmation, the cmdlet stops, and the current message is redelivered.
 /// </remarks>
 /// <example>
 /// <code>Receive-WiberMessage chat</code>

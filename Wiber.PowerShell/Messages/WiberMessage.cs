@@ -99,14 +99,14 @@ public class WiberMessage
         }
     }
 
-    /// <summary>The bytes of the stored payload.</summary>
-    public byte[] GetBytes() => Stored.GetBytes();
+    /// <summary>The payload's bytes.</summary>
+    public byte[] GetBytes() => MessageEdits.ApplyPayload(this).GetBytes();
 
-    /// <summary>The stored payload as text: text itself, JSON as it was written, anything else as its base64.</summary>
-    public string GetText() => Stored.GetText();
+    /// <summary>The payload as text: text itself, JSON as it was written, anything else as its base64.</summary>
+    public string GetText() => MessageEdits.ApplyPayload(this).GetText();
 
     /// <summary>The payload as text.</summary>
-    public override string ToString() => MessageEdits.ApplyPayload(this).GetText();
+    public override string ToString() => GetText();
 }
 
 /// <summary>A message that was received as a member of a consumer group.</summary>

@@ -322,22 +322,27 @@ Describe 'A changed message' {
     }
 
     It 'is sent as shown by every cmdlet that takes a message' {
-        Invoke-WiberRequest asked secret -TimeoutSeconds 1 -ErrorAction Ignore
-        Register-WiberHandler asked { throw 'no' } -Queue asked -Attempts 1 | Wait-WiberConsumerGroup -ErrorAction Stop
+        New-WiberTopic replies | Out-Null
+        $address = @{ [Wiber.Client.Api.ReplyHeaders]::ReplyTo = 'replies'; [Wiber.Client.Api.ReplyHeaders]::CorrelationId = 1 }
+        Send-WiberMessage asked secret -Headers $address
+        Register-WiberHandler asked-again { Send-WiberReply 1 } -Queue replying | Out-Null
+        Register-WiberHandler asked { throw 'no' } -Queue asked -Attempts 1 | Wait-WiberConsumerGroup -Timeout 2m -ErrorAction Stop
         Unregister-WiberHandler asked
         $letter = Get-WiberDeadLetter asked.dead
         $letter.Payload = 'x'
         $calls = @{
             'Send-WiberMessage' = { (Send-WiberMessage forwarded $letter -PassThru).Topic }
             'Send-WiberReply' = { (Send-WiberReply $letter -To $letter -PassThru).Topic }
-            'Invoke-WiberRequest' = { Invoke-WiberRequest asked-again $letter -TimeoutSeconds 1 -ErrorAction Ignore; 'asked-again' }
+            'Invoke-WiberRequest' = { $null = Invoke-WiberRequest asked-again $letter -TimeoutSeconds 60; 'asked-again' }
             'Restore-WiberDeadLetter' = { ($letter | Restore-WiberDeadLetter -PassThru).Topic }
         }
         foreach ($cmdlet in Get-Command -Module Wiber | Where-Object { $_.Parameters.InputObject.ParameterType.Name -in 'Object', 'WiberMessage[]' }) {
             $calls.Keys | Should -Contain $cmdlet.Name
             $topic = & $calls[$cmdlet.Name]
-            Wait-Until { (Get-WiberMessage $topic -Last 1 -ErrorAction Ignore).Payload -eq 'x' } -For "the message of $cmdlet"
+            (Get-WiberMessage $topic -Last 1).Payload | Should -Be x -Because $cmdlet
         }
+
+        Unregister-WiberHandler asked-again
     }
 
     It 'gets a new ID from every parameter that changes it' {
