@@ -16,11 +16,7 @@ internal sealed class HandlerSource
     public HandlerSource(ScriptBlock block, PSVariableIntrinsics session)
     {
         _session = session;
-        Block = Parser.ParseInput(AssignMessage(block.ToString()), block.File, out _, out _).GetScriptBlock();
-        foreach (UsingExpressionAst expression in FindUsing(Block.Ast))
-        {
-            Capture(expression);
-        }
+        Block = Parser.ParseInput(CaptureUsing(AssignMessage(block.ToString())), block.File, out _, out _).GetScriptBlock();
     }
 
     /// <summary>The rewritten block. Its caller must define <c>$wiberMessage</c>.</summary>
@@ -60,34 +56,73 @@ internal sealed class HandlerSource
     private static IEnumerable<UsingExpressionAst> FindUsing(Ast script) =>
         script.FindAll(ast => ast is UsingExpressionAst, searchNestedScriptBlocks: true).Cast<UsingExpressionAst>();
 
-    private void Capture(UsingExpressionAst expression)
+    /// <summary>Whether an expression is in an argument of a command that can run it in another runspace.</summary>
+    private static bool IsInRemoting(Ast ast) =>
+        ast.Parent is { } parent && ((parent is CommandAst command && IsRemoting(command)) || IsInRemoting(parent));
+
+    private static bool IsRemoting(CommandAst command) => command.GetCommandName()?.Split('\\')[^1].ToUpperInvariant() switch
     {
-        VariablePath path = UsingExpressionAst.ExtractUsingVariable(expression).VariablePath;
-        object? value = _session.GetValue(path.UserPath);
-        Using.Capture(expression, value);
-        bool isNested = IsNested(expression);
-        if (isNested)
+        "START-JOB" or "SAJB" or "START-THREADJOB" or "REGISTER-WIBERHANDLER" or "INVOKE-COMMAND" or "ICM" => true,
+        "FOREACH-OBJECT" or "FOREACH" or "%" =>
+            command.CommandElements.Any(each => each.Extent.Text.StartsWith("-Pa", StringComparison.OrdinalIgnoreCase)),
+        _ => false,
+    };
+
+    private static bool CreatesModule(Ast ast) =>
+        ast is StringConstantExpressionAst name && name.Value.ToUpperInvariant() is "GETNEWCLOSURE" or "NEW-MODULE";
+
+    private static bool HasOwnVariable(Ast script, string name) => script.Find(
+        ast => ast is VariableExpressionAst variable
+            && variable.VariablePath.UserPath.Equals(name, StringComparison.OrdinalIgnoreCase)
+            && !variable.Extent.Text.Contains("using:", StringComparison.OrdinalIgnoreCase),
+        searchNestedScriptBlocks: true) is not null;
+
+    /// <summary>Replaces each <c>$using:name</c> with a captured variable, unless it may run elsewhere.</summary>
+    private string CaptureUsing(string text)
+    {
+        ScriptBlockAst script = Parser.ParseInput(text, out _, out _);
+
+        // In the scope of a module, such as a closure's, PowerShell throws when it looks for the table of values.
+        bool hasModule = script.Find(CreatesModule, searchNestedScriptBlocks: true) is not null;
+        foreach (UsingExpressionAst expression in FindUsing(script).OrderByDescending(each => each.Extent.StartOffset))
         {
-            CaptureUnderOwnName(path);
+            VariableExpressionAst variable = UsingExpressionAst.ExtractUsingVariable(expression);
+            VariablePath path = variable.VariablePath;
+            object? value = _session.GetValue(path.UserPath);
+            bool mayRunElsewhere = IsNested(expression) && (!hasModule || IsInRemoting(expression));
+            if (mayRunElsewhere)
+            {
+                Using.Capture(expression, value);
+                CaptureUnderOwnName(path);
+            }
+            else
+            {
+                // The block's own variables cannot hide a generated name.
+                string name = $"wiberUsing{_variables.Count}";
+                _variables[name] = value;
+                string reference = variable.Splatted ? $"@{name}" : $"${{{name}}}";
+                text = text.Remove(variable.Extent.StartOffset, variable.Extent.Text.Length).Insert(variable.Extent.StartOffset, reference);
+            }
+
+            if (path.IsVariable && _session.Get(path.UserPath) is null && !(mayRunElsewhere && HasOwnVariable(script, path.UserPath)))
+            {
+                _undefined.Add(path.UserPath);
+            }
+
+            CaptureForBlock(value);
         }
 
-        if (path.IsVariable && _session.Get(path.UserPath) is null && !(isNested && HasOwnVariable(path.UserPath)))
-        {
-            _undefined.Add(path.UserPath);
-        }
+        return text;
+    }
 
+    private void CaptureForBlock(object? value)
+    {
         // As in ForEach-Object -Parallel $using:work.
         foreach (UsingExpressionAst inner in Argument.Base(value) is ScriptBlock block ? FindUsing(block.Ast) : [])
         {
             CaptureUnderOwnName(UsingExpressionAst.ExtractUsingVariable(inner).VariablePath);
         }
     }
-
-    private bool HasOwnVariable(string name) => Block.Ast.Find(
-        ast => ast is VariableExpressionAst variable
-            && variable.VariablePath.UserPath.Equals(name, StringComparison.OrdinalIgnoreCase)
-            && !variable.Extent.Text.Contains("using:", StringComparison.OrdinalIgnoreCase),
-        searchNestedScriptBlocks: true) is not null;
 
     /// <summary>The nested command then finds the block's variable of that name, or else the session's.</summary>
     private void CaptureUnderOwnName(VariablePath path)

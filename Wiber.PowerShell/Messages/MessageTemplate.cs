@@ -217,7 +217,7 @@ internal sealed class MessageTemplate(PayloadWriter payloads, Action<string, str
         object? table = row?[nameof(Message.Headers)];
 
         // A received list is read-only, so only the table can have been edited.
-        if (Argument.Base(list) is HeaderCollection received && row!.Has(nameof(Message.Headers)))
+        if (Argument.Base(list) is HeaderCollection received && (table is not null || row!.Has(nameof(Message.Headers))))
         {
             object? shown = Argument.Base(ReadTable(table));
             return shown is IDictionary edited ? new HeaderCollection(received.Original, edited) : shown;
