@@ -126,7 +126,7 @@ internal static class MessageSpans
 
     private static OutgoingMessage AddContext(OutgoingMessage message, List<MessageHeader> context)
     {
-        // A copy and a resend must equal their original, and tracing must not decide whether or where a message is rejected.
+        // A copy and a resend must equal their original, an invalid message is rejected later, and the caller's headers win.
         bool staysUnchanged = context.Count == 0
             || message is not { IsCopy: false, FirstTry: null }
             || message.FindContradiction() is not null
