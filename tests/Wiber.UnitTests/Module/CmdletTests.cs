@@ -137,7 +137,7 @@ public sealed class CmdletTests
     public void A_doc_comment_becomes_paragraphs()
     {
         CmdletDescription receive = Find("Receive-WiberMessage");
-        Assert.Equal(5, receive.Description.Count);
+        Assert.Equal(6, receive.Description.Count);
         Assert.All(receive.Description, paragraph => Assert.DoesNotContain("\n", paragraph, StringComparison.Ordinal));
         Assert.Equal(["Alone", "Group", "Queue"], receive.ParameterSets);
         Assert.True(receive.Parameters.Single(each => each.Name == "Group").PlaceIn("Group")!.IsMandatory);
