@@ -14,6 +14,7 @@ namespace Wiber.ClusterTests;
 /// refused. Method: folders and backups that older builds made (<c>tests/Wiber.Trials -- sample</c>) are kept in Samples; a real
 /// node starts with each of them. <c>format-2</c> is of release 0.1.0, <c>version-2</c> of the cluster's version 2, and
 /// <c>0.2.0</c> of that release (commit 9e051f0). <c>version-3</c> has an archive, and <c>0.3.0</c> is of commit e7f775d.
+/// <c>version-4</c> has the formats that commit 2f88a8b introduced.
 /// </summary>
 public sealed class UpgradeTests
 {
@@ -73,6 +74,22 @@ public sealed class UpgradeTests
             ["ledger: archived, logged", "compact: new", "paused queue: first, last", "restricted token: read"],
             await TeamSampleData.ReadAsync(cluster.Client));
         Assert.Equal(("next year", "poison", 2), await WorkerSampleData.ReadAsync(cluster.Client));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Conditional_messages_and_conflicts_of_an_older_build_keep_their_outcomes(bool fromBackup)
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(nodes: 1, prepare: config =>
+            fromBackup ? RestoreAsync("version-4", config) : UnpackAsync("version-4", "folder.zip", config.Nodes[0].DataDirectory));
+
+        Assert.Empty(await SampleData.FindProblemsAsync(cluster.Client));
+        Assert.Equal("conflict, duplicate at 0", await ConditionSampleData.PublishAsync(cluster.Client, offset: 0));
+        Assert.Equal("conflict, duplicate at 1", await ConditionSampleData.PublishAsync(cluster.Client, offset: 1));
+        FetchAnswer current =
+            await cluster.Client.FetchAsync(ConditionSampleData.Topic, FetchStart.Earliest, filter: new() { Current = true });
+        Assert.Equal(["0", "1"], current.Messages.Select(message => message.Key));
     }
 
     [Theory]

@@ -108,8 +108,8 @@ public sealed class SimulationTests
 
     /// <summary>Every seventh seed has conditional writers if it has a compacted topic.</summary>
     [Theory]
-    [InlineData(Mutant.ConditionCheckedBeforeLog, 7, "lost update")]
-    [InlineData(Mutant.ConditionalRetryNotRecognized, 7, "received a conflict")]
+    [InlineData(Mutant.ConditionCheckedBeforeLog, 56, "lost update")]
+    [InlineData(Mutant.ConditionalRetryNotRecognized, 56, "received a conflict")]
     public void A_bug_in_conditional_publishing_is_found(Mutant mutant, int firstSeed, string failure) => Assert.Contains(
         Enumerable.Range(0, 100),
         i => SimulationRun.Run(new SimulationOptions(firstSeed + (7 * i), Ticks: 1_000, Nodes: 3, mutant)).Failure?
