@@ -105,10 +105,12 @@ public sealed class ConditionalPublishTests(SingleNode node) : IClassFixture<Sin
     }
 
     [Fact]
-    public async Task A_read_of_current_values_returns_each_key_once_while_all_are_overwritten()
+    public async Task A_read_of_current_values_returns_each_key_once_even_if_it_is_overwritten()
     {
-        OutgoingMessage[] all = [.. Enumerable.Range(0, 2_500).Select(key => Plain with { Key = $"{key}" })];
-        await _client.PublishAsync(_topic, all);
+        // The last keys are past the first page and the largest prefetched one.
+        OutgoingMessage[] all = [.. Enumerable.Range(0, 11_100).Select(key => Plain with { Key = $"{key}" })];
+        await _client.PublishAsync(_topic, all[..10_000]);
+        await _client.PublishAsync(_topic, all[10_000..]);
         var reader = new TopicReader(new ClusterSource(_client, _topic, filter: Current), _ => { });
         var keys = new HashSet<string?>();
 
@@ -117,7 +119,7 @@ public sealed class ConditionalPublishTests(SingleNode node) : IClassFixture<Sin
             Assert.True(keys.Add(message.Key));
             if (keys.Count == 1)
             {
-                await _client.PublishAsync(_topic, all);
+                await _client.PublishAsync(_topic, [all[0], all[^1]]);
             }
         }
 
