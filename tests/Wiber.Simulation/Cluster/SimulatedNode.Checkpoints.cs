@@ -7,6 +7,8 @@ internal sealed partial class SimulatedNode
 {
     private BrokerDelta? _delta;
 
+    public bool IsCheckpointed => StateOf(Broker).Changes.Count == 0;
+
     private void Freeze()
     {
         _delta = _broker!.TryFreeze();

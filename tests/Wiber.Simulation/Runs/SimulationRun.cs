@@ -219,6 +219,8 @@ public sealed class SimulationRun
 
         if (_options.Seed % 4 == 2)
         {
+            // A pending checkpoint would store the alteration, which the drill undoes with a restart.
+            WaitFor(() => (members = FindMembersAtRest())?.All(node => node.IsCheckpointed) == true, "all changes stored");
             new DigestDrill(_world, members!, WaitFor).Run();
             WaitFor(() => (members = FindMembersAtRest()) is not null, "all members at rest after the digest drill");
         }
