@@ -4,7 +4,7 @@ namespace Wiber.PowerShell.Help;
 
 /// <summary>
 /// Copies an assembly without the metadata that only compilers and debuggers read, to keep the module without programs under 1 MB.
-/// All types, members and code stay.
+/// All types, public members and code stay, and so do the names in stack traces, except those of generated JSON code.
 /// </summary>
 internal static class AssemblyStripper
 {
@@ -19,10 +19,19 @@ internal static class AssemblyStripper
             foreach (MethodDefinition method in type.Methods)
             {
                 RemoveAttributes([method, method.MethodReturnType, .. method.Parameters]);
-                if (!IsPublic(type) || method.IsPrivate || method.IsAssembly)
+                if (!IsPublic(type) || method.IsPrivate || method.IsAssembly || method.IsSetter)
                 {
                     RemoveParameterNames(method);
                 }
+            }
+
+            RemoveConstants(type);
+            ShortenNames(type);
+
+            // Code calls the accessors, and only the cmdlets pass internal types to PowerShell.
+            if (!IsPublic(type) && module.Name != typeof(ModuleCleanup).Module.Name)
+            {
+                type.Properties.Clear();
             }
         }
 
@@ -30,6 +39,33 @@ internal static class AssemblyStripper
     }
 
     private static bool IsPublic(TypeDefinition type) => type.IsPublic || (type.IsNestedPublic && IsPublic(type.DeclaringType));
+
+    /// <summary>The compiler has copied their values into the code.</summary>
+    private static void RemoveConstants(TypeDefinition type)
+    {
+        foreach (FieldDefinition field in type.Fields.Where(each => each.IsLiteral && !type.IsEnum).ToArray())
+        {
+            if (!IsPublic(type) || field.IsPrivate)
+            {
+                type.Fields.Remove(field);
+            }
+        }
+    }
+
+    /// <summary>Code refers to a member of a generic type by name, and to other private members by token.</summary>
+    private static void ShortenNames(TypeDefinition type)
+    {
+        bool isJsonContext = (type.DeclaringType ?? type).BaseType?.Name == "JsonSerializerContext";
+        IMemberDefinition[] members = type.HasGenericParameters ? [] :
+        [
+            .. type.Fields.Where(field => field.IsPrivate || type.Name[0] == '<'),
+            .. type.Methods.Where(method => isJsonContext && !method.IsSpecialName && (method.IsPrivate || method.Name[0] == '<')),
+        ];
+        foreach ((int index, IMemberDefinition member) in members.Index())
+        {
+            member.Name = $"_{index}";
+        }
+    }
 
     private static void RemoveParameterNames(MethodDefinition method)
     {
@@ -53,6 +89,7 @@ internal static class AssemblyStripper
     private static bool IsUnused(CustomAttribute attribute, ICustomAttributeProvider owner) => attribute.AttributeType.Name switch
     {
         "NullableAttribute" or "NullableContextAttribute" or "TupleElementNamesAttribute" or "DebuggerHiddenAttribute" => true,
+        "EditorBrowsableAttribute" or "IsReadOnlyAttribute" when owner is TypeDefinition or MethodDefinition => true,
         "EditorBrowsableAttribute" => true,
 
         // A stack trace needs it on a state machine to show the name of the async method.
