@@ -11,7 +11,10 @@ internal static class CorruptFolder
 
     /// <summary>These are prefixes, which also cover temporary files and those of SQLite.</summary>
     private static readonly string[] Files =
-        [StorageLayout.Members, StorageLayout.Restored, StorageLayout.Ages, StorageLayout.Broker, StorageLayout.Checkpoint];
+    [
+        StorageLayout.Members, StorageLayout.Restored, StorageLayout.Ages, StorageLayout.CommitMark, StorageLayout.Broker,
+        StorageLayout.Checkpoint,
+    ];
 
     /// <summary>
     /// Moves the data there, and replaces that of an earlier corruption. The vote goes first and the identity last: after a crash
