@@ -76,6 +76,6 @@ internal sealed class RestoredTokens(ClusterConfig cluster, Func<TokenState> rea
         DurableFile.Create(path, Encoding.ASCII.GetBytes(token + "\n"), isSecret: true);
         return $"tokens created after the backup are lost, so the new admin token {name} is in {path}"
             + (previous is null ? "" : $", and the previous login in {previous}")
-            + $"; use it if your login is rejected, and otherwise run `wiber token revoke {name}`";
+            + $"; use it if your login is rejected, and otherwise run `wiber token revoke {name}` and delete the file";
     }
 }
