@@ -21,7 +21,14 @@ public sealed class ConsoleTests(WindowsBuild windows) : IClassFixture<WindowsBu
 
     public Task InitializeAsync()
     {
-        Directory.CreateDirectory(Folder);
+        if (!OperatingSystem.IsWindows())
+        {
+            // Wine creates files with the umask, but adds the parent's rights to any ACL that a program sets, even to a protected one.
+            const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
+            Directory.CreateDirectory(Folder, OwnerOnly);
+            Directory.CreateDirectory(Data, OwnerOnly);
+        }
+
         new ClusterConfig(
             "windows",
             Path.Combine(Folder, ClusterConfig.DefaultFileName),
@@ -122,7 +129,7 @@ public sealed class ConsoleTests(WindowsBuild windows) : IClassFixture<WindowsBu
             "$($received.Count) $($received[0].Payload) $($received[-1].Payload)"
 
             # The time limit kills the child of a program too.
-            $null = Register-WiberHandler numbers { cmd.exe /c ping.exe -n 600 127.0.0.1 } -Group tree -From Earliest -TimeLimit 2s
+            $null = Register-WiberHandler numbers { & $env:ComSpec /c ping.exe -n 600 127.0.0.1 } -Group tree -From Earliest -TimeLimit 2s
             while (-not ($child = [Diagnostics.Process]::GetProcessesByName('ping'))) { Start-Sleep -Milliseconds 200 }
             $child[0].WaitForExit()
             Get-WiberHandler | Unregister-WiberHandler
