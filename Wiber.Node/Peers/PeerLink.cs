@@ -16,6 +16,9 @@ internal sealed class PeerLink : IAsyncDisposable
 {
     private const int MessagesMax = 4_096;
 
+    /// <summary>Long enough for a reboot. A peer that is silent for longer may have restarted on the other side of a partition.</summary>
+    private const int PresumedDownMs = 300_000;
+
     private static readonly TimeSpan RetryDelayMin = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan RetryDelayMax = TimeSpan.FromMilliseconds(500);
 
@@ -32,7 +35,7 @@ internal sealed class PeerLink : IAsyncDisposable
 
     private Task _run = Task.CompletedTask;
     private volatile bool _isConnected;
-    private volatile bool _isPresumedDown;
+    private long _presumedDownUntilMs;
     private int _fenced;
     private volatile PeerFrameWriter? _writer;
     private volatile ControlStream? _control;
@@ -70,7 +73,7 @@ internal sealed class PeerLink : IAsyncDisposable
     /// Whether the peer closed a working stream, and its host has been silent since. That is how a stopped node appears through a
     /// firewall that drops connections to closed ports. In a partition, the stream goes silent first.
     /// </summary>
-    public bool IsPresumedDown => _isPresumedDown;
+    public bool IsPresumedDown => Environment.TickCount64 < Volatile.Read(ref _presumedDownUntilMs);
 
     /// <summary>The version of what is said to the peer.</summary>
     public ushort Version
@@ -159,12 +162,13 @@ internal sealed class PeerLink : IAsyncDisposable
     public void Replace(string reason) => Abandon(isConnected: true, reason);
 
     /// <summary>The peer's stream has ended, this long after its last data.</summary>
-    public void NotePeerDisconnected(TimeSpan silence) => _isPresumedDown = silence < _options.Liveness.SilenceTimeout / 2;
+    public void NotePeerDisconnected(TimeSpan silence) => Volatile.Write(
+        ref _presumedDownUntilMs, silence < _options.Liveness.SilenceTimeout / 2 ? Environment.TickCount64 + PresumedDownMs : 0);
 
     /// <summary>The peer has opened a stream, so it is up: an attempt that still hangs leads to where it was before.</summary>
     public void NotePeerConnected(PeerHello hello)
     {
-        _isPresumedDown = false;
+        Volatile.Write(ref _presumedDownUntilMs, 0);
         Abandon(isConnected: false, "no response in time");
 
         // Any other peer reports in its first ping whether it receives this link's data.
@@ -240,7 +244,7 @@ internal sealed class PeerLink : IAsyncDisposable
                 && attempt.Age < _options.Liveness.GracePeriod)
             {
                 // This host refuses promptly, so its silence would mean a partition.
-                _isPresumedDown = false;
+                Volatile.Write(ref _presumedDownUntilMs, 0);
             }
 
             string reason = exception.InnerException?.Message ?? exception.Message;
