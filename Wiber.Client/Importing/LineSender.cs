@@ -36,6 +36,7 @@ internal sealed class LineSender(
         var batcher = new MessageBatcher<LineChunk>(PublishAsync, ReportOrStopReadingAsync, ChunkJoiner.Limits, cancellationToken)
         {
             TryJoin = Joiner.TryJoin,
+            HidesRetries = true,
         };
         try
         {

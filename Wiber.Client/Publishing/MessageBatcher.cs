@@ -71,6 +71,9 @@ public sealed class MessageBatcher<TState> : IAsyncDisposable
     /// </summary>
     internal Func<TState, TState, bool>? TryJoin { get; init; }
 
+    /// <summary>Gets whether the results pass through <see cref="PublishTally.HideRetries"/>.</summary>
+    internal bool HidesRetries { get; init; }
+
     /// <summary>Queues a message. Returns false if the queue is full or the batcher has ended.</summary>
     public bool TryAdd(OutgoingMessage message, TState state) => _queue.Writer.TryWrite(Item.Of(message, state));
 
@@ -220,7 +223,8 @@ public sealed class MessageBatcher<TState> : IAsyncDisposable
         {
             _stop.Token.ThrowIfCancellationRequested();
             long sentAt = Stopwatch.GetTimestamp();
-            result = new BatchResult<TState>(states, await _publish(messages, _stop.Token).ConfigureAwait(false), null);
+            IReadOnlyList<PublishAnswer> results = await _publish(messages, _stop.Token).ConfigureAwait(false);
+            result = new BatchResult<TState>(states, HidesRetries ? PublishTally.HideRetries(messages, results) : results, null);
             _sizer?.NoteTransfer(request.Sum(item => item.Size), Stopwatch.GetElapsedTime(sentAt));
         }
         catch (Exception error)

@@ -12,6 +12,12 @@ internal readonly record struct PublishTally(long Acknowledged, long Duplicates)
     public static int CountDuplicates(IReadOnlyList<PublishAnswer> results) =>
         results is PublishSummary ? 0 : results.Count(result => result.Duplicate);
 
+    /// <summary>A message without an ID can only be a duplicate of the client's own earlier attempt, so it counts as stored.</summary>
+    public static IReadOnlyList<PublishAnswer> HideRetries(IReadOnlyList<OutgoingMessage> messages, IReadOnlyList<PublishAnswer> results) =>
+        CountDuplicates(results) == 0
+            ? results
+            : results.Zip(messages, (result, message) => message.Id is null ? result with { Duplicate = false } : result).ToArray();
+
     public PublishTally Add(IReadOnlyList<PublishAnswer> results) =>
         new(Acknowledged + results.Count, Duplicates + CountDuplicates(results));
 

@@ -32,7 +32,10 @@ internal sealed class SendLane : IAsyncDisposable
             AllowSynchronousContinuations = true,
             RequestDuration = requestDuration,
         };
-        Batcher = new MessageBatcher<object?>(publish, Record, limits, cancellationToken);
+        Batcher = new MessageBatcher<object?>(publish, Record, limits, cancellationToken)
+        {
+            HidesRetries = true,
+        };
     }
 
     public string Cluster { get; }

@@ -296,8 +296,8 @@ public sealed class SendWiberMessageCommand : ClusterCommand
         if (tally.Duplicates > 0 && !_given.TryGet(nameof(Id), out _))
         {
             WriteWarning(
-                $"{tally}. A duplicate has the ID of an earlier message, even if its content differs. To store it anyway, add "
-                + "-Id { New-Guid }.");
+                $"{tally}. A duplicate has the ID of an earlier message, even if its content differs, or was resent after a failover. To "
+                + "store another copy, add -Id { New-Guid }.");
         }
     }
 

@@ -81,7 +81,7 @@ internal static class SendVerb
 
         IReadOnlyList<PublishAnswer> answers =
             await client.PublishAsync(topic, [single], import.Acks, import.Partition, context.CancellationToken);
-        Print(context, answers[0]);
+        Print(context, PublishTally.HideRetries([single], answers)[0]);
         return ExitCode.Done;
     }
 

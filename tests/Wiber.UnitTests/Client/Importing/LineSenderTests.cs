@@ -54,20 +54,22 @@ public sealed class LineSenderTests
         Assert.Equal(20, sender.AcknowledgedCount);
     }
 
-    [Fact]
-    public async Task An_error_does_not_count_duplicates_as_stored()
+    [Theory]
+    [InlineData("id", "(messages before it: 8 stored, 12 skipped as duplicates)")]
+    [InlineData(null, "(the 20 messages before it were stored)")]
+    public async Task Only_a_message_with_an_id_counts_as_a_duplicate(string? id, string expected)
     {
         var publisher = new FakePublisher { FailAtBatch = 3, Error = new WiberApiException("overloaded", 503, "busy") };
         var sender = new LineSender(
             async (messages, token) =>
                 [.. (await publisher.PublishAsync(messages, token)).Select(each => each with { Duplicate = each.Offset < 12 })],
-            new PayloadLines(Template()),
+            new PayloadLines(Template() with { Id = id }),
             _ => Task.CompletedTask);
 
         MessageImportException error = await Assert.ThrowsAsync<MessageImportException>(
             () => sender.SendAsync(Lines(50), TenLines, CancellationToken.None));
 
-        Assert.EndsWith("(messages before it: 8 stored, 12 skipped as duplicates)", error.Message);
+        Assert.EndsWith(expected, error.Message);
     }
 
     [Fact]
