@@ -38,9 +38,13 @@ internal static class MessageEdits
     /// <summary>Like <see cref="Apply"/>, but only for the payload.</summary>
     public static Message ApplyPayload(WiberMessage message)
     {
-        object? payload = HasInstanceMembers?.Invoke(null, [message, null]) is false
-            ? message.Payload
-            : PSObject.AsPSObject(message).Properties[nameof(message.Payload)].Value;
+        bool isPlain = HasInstanceMembers?.Invoke(null, [message, null]) is false;
+        if (isPlain && !message.MayBeEdited)
+        {
+            return message.Stored;
+        }
+
+        object? payload = isPlain ? message.Payload : PSObject.AsPSObject(message).Properties[nameof(message.Payload)].Value;
         if (HasSamePayload(payload, message.Stored))
         {
             return message.Stored;

@@ -11,11 +11,12 @@ public class WiberMessage
     private const int PreviewCharsMax = 200;
 
     private HeaderTable? _headers;
+    private object? _payload;
 
     internal WiberMessage(Message message, object? payload, string config)
     {
         Stored = message;
-        Payload = payload;
+        _payload = payload;
         Config = config;
     }
 
@@ -47,7 +48,16 @@ public class WiberMessage
     /// The payload: text as a string, JSON as it was written, or as objects if that was asked for, anything else as bytes; null
     /// if it is null, and not just empty. JSON true and false are Booleans. Send-WiberMessage sends the current value.
     /// </summary>
-    public object? Payload { get; set; }
+    public object? Payload
+    {
+        get
+        {
+            MayBeEdited |= _payload is not string;
+            return _payload;
+        }
+
+        set => (_payload, MayBeEdited) = (value, true);
+    }
 
     /// <summary>Media type of the payload; null means text.</summary>
     public string? ContentType => Stored.ContentType;
@@ -85,6 +95,9 @@ public class WiberMessage
     public string Config { get; }
 
     internal Message Stored { get; }
+
+    /// <summary>Whether the payload was assigned, or a script has had the chance to edit it in place.</summary>
+    internal bool MayBeEdited { get; private set; }
 
     /// <summary>The beginning of the payload on one line, without what would disturb a terminal.</summary>
     public string Preview
