@@ -8,6 +8,7 @@ using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Parameters;
+using Wiber.PowerShell.Pipeline;
 
 namespace Wiber.PowerShell.Cluster;
 
@@ -104,6 +105,11 @@ public sealed class StartWiberClusterCommand : ClusterCommand
         string description = Ephemeral ? $"ephemeral cluster of {Nodes ?? NodesDefault} nodes" : $"cluster of {target}";
         if (!ShouldProcess(description, "Start"))
         {
+            if (!ScriptSwitches.IsWhatIf(this))
+            {
+                Session.Fail("Start-WiberCluster was declined", target);
+            }
+
             return;
         }
 
@@ -151,7 +157,7 @@ public sealed class StartWiberClusterCommand : ClusterCommand
             }
         }
 
-        _attempt.Succeed(Target);
+        _attempt.Succeed(Target with { Token = Token?.Copy() ?? Target.Token });
         string leader = status.Leader is null ? "no leader is known yet" : $"{status.Leader} is the leader in term {status.Term}";
         Detail($"{leader}; the session is connected to {Target}");
         if (PassThru)

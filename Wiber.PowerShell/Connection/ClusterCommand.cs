@@ -47,7 +47,7 @@ public abstract class ClusterCommand : WiberCommand
     public object RequestTimeout { get; set; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// Specifies the API token, if the cluster requires one. Default: the token of Connect-WiberCluster, then $env:WIBER_TOKEN, then the
+    /// Specifies the API token, if the cluster requires one. Default: the token the session connected with, then $env:WIBER_TOKEN, then the
     /// file named by $env:WIBER_TOKEN_FILE.
     /// </summary>
     [Parameter]

@@ -161,7 +161,7 @@ internal sealed record ClusterTarget
     /// </summary>
     public ClusterConfig? Discovered { get; init; }
 
-    /// <summary>The token of Connect-WiberCluster. It is kept with its cluster, so that no other cluster receives it.</summary>
+    /// <summary>The session's token. It is kept with its cluster, so that no other cluster receives it.</summary>
     public SecureString? Token { get; init; }
 
     public static ClusterTarget OfConfig(string path) => new(Path.GetFullPath(path), []);

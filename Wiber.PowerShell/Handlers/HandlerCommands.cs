@@ -155,7 +155,7 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
         }
 
         if (ScriptSwitches.ReadOwn(this, ScriptSwitches.WhatIf) is null
-            && ScriptSwitches.FindCommands(ScriptBlock.Ast, ScriptSwitches.WhatIf, this).FirstOrDefault() is { } command)
+            && new ScriptSwitches(ScriptBlock.Ast, ScriptSwitches.WhatIf, this).FindCommands().FirstOrDefault() is { } command)
         {
             throw CommandException.InvalidArgument(
                 $"the script block calls {command} with -WhatIf, but the handler would commit its messages; for a dry run, pipe "

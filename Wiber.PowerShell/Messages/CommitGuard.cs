@@ -18,7 +18,8 @@ internal sealed class CommitGuard
     private readonly Ast? _loop;
     private readonly Ast[] _scripts;
     private readonly List<PSCmdlet> _prompting;
-    private readonly int _skipsAtStart = WiberCommand.SkipCount;
+    private readonly int _skipsAtStart;
+    private readonly bool _ignoresWhatIf;
     private readonly bool _asks;
     private bool _yesToAll;
     private bool _noToAll;
@@ -26,6 +27,8 @@ internal sealed class CommitGuard
     public CommitGuard(PSCmdlet consumer)
     {
         _consumer = consumer;
+        _ignoresWhatIf = ScriptSwitches.ReadOwn(consumer, ScriptSwitches.WhatIf) is false;
+        _skipsAtStart = SkipCount;
         _downstream = [.. DownstreamCommands.All(consumer.CommandRuntime).OfType<PSCmdlet>()];
         _loop = CallSite.FindLoop(consumer.MyInvocation);
         _scripts =
@@ -48,17 +51,15 @@ internal sealed class CommitGuard
                 || FindInScripts(ScriptSwitches.Confirm).Any(name => !name.Contains("-Wiber", StringComparison.OrdinalIgnoreCase)));
     }
 
-    /// <summary>Whether -WhatIf or $WhatIfPreference applies to the consumer itself.</summary>
-    public bool IsWhatIf => ScriptSwitches.ReadOwn(_consumer, ScriptSwitches.WhatIf)
-        ?? LanguagePrimitives.IsTrue(_consumer.GetVariableValue("WhatIfPreference"));
-
     /// <summary>Whether all messages are collected before a loop processes the first one.</summary>
     public bool CollectsFirst => _downstream.Any(IsWorker)
         ? _downstream.TakeWhile(each => !IsWorker(each)).Any(each => NameOf(each) is "Sort-Object" or "Group-Object")
         : _loop is not null;
 
+    private int SkipCount => _ignoresWhatIf ? WiberCommand.DeclineCount : WiberCommand.SkipCount;
+
     /// <summary>Returns a command that processes the messages with -WhatIf, unless the consumer has -WhatIf:$false.</summary>
-    public string? FindWhatIfCommand() => ScriptSwitches.ReadOwn(_consumer, ScriptSwitches.WhatIf) is false
+    public string? FindWhatIfCommand() => _ignoresWhatIf
         ? null
         : _downstream.Where(each => ScriptSwitches.ReadOwn(each, ScriptSwitches.WhatIf) is true).Select(NameOf)
             .Concat(FindInScripts(ScriptSwitches.WhatIf)).FirstOrDefault();
@@ -66,7 +67,7 @@ internal sealed class CommitGuard
     /// <summary>Whether a message that the pipeline has just taken may be committed. Warns if it may not.</summary>
     public bool Allows(Message message)
     {
-        bool isSkipped = WiberCommand.SkipCount != _skipsAtStart || _prompting.Exists(each => ReadResponse(each) is "No" or "NoToAll");
+        bool isSkipped = SkipCount != _skipsAtStart || _prompting.Exists(each => ReadResponse(each) is "No" or "NoToAll");
         if (!isSkipped && (!_asks || _consumer.ShouldContinue($"Commit {Describe()}?", "Confirm", ref _yesToAll, ref _noToAll)))
         {
             return true;
@@ -88,5 +89,5 @@ internal sealed class CommitGuard
         command is WiberCommand || (NameOf(command) == "ForEach-Object" && !command.MyInvocation.BoundParameters.ContainsKey("MemberName"));
 
     private IEnumerable<string> FindInScripts(string name) =>
-        _scripts.SelectMany(script => ScriptSwitches.FindCommands(script, name, _consumer));
+        _scripts.SelectMany(script => new ScriptSwitches(script, name, _consumer).FindCommands());
 }

@@ -180,14 +180,15 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
         }
 
         _guard ??= new CommitGuard(this);
-        if (_guard.IsWhatIf)
+        if (ScriptSwitches.IsWhatIf(this))
         {
             ShouldConsume();
             Preview(name);
         }
         else if (_guard.FindWhatIfCommand() is { } command)
         {
-            WriteWarning($"Nothing is committed, because {command} has -WhatIf.");
+            WriteWarning(
+                $"Nothing is committed, because {command} has -WhatIf. To commit anyway, add -WhatIf:$false to Receive-WiberMessage.");
             Preview(name);
         }
         else if (!(ManualCommit || AtMostOnce) || ShouldConsume())

@@ -7,7 +7,10 @@ namespace Wiber.PowerShell.Pipeline;
 /// <summary>
 /// Finds -WhatIf or -Confirm in the text of a script block. PowerShell does not report whether a command in it skipped its work.
 /// </summary>
-internal static class ScriptSwitches
+/// <param name="script">The script block.</param>
+/// <param name="name">The switch.</param>
+/// <param name="cmdlet">Provides the variables for a form such as <c>-WhatIf:$dryRun</c>.</param>
+internal sealed class ScriptSwitches(Ast script, string name, PSCmdlet cmdlet)
 {
     public const string WhatIf = "WhatIf";
     public const string Confirm = "Confirm";
@@ -16,36 +19,95 @@ internal static class ScriptSwitches
     public static bool? ReadOwn(PSCmdlet cmdlet, string name) =>
         cmdlet.MyInvocation.BoundParameters.TryGetValue(name, out object? value) ? LanguagePrimitives.IsTrue(value) : null;
 
-    /// <summary>
-    /// Returns the commands that have the switch in every call. If only some calls have it, a condition chooses between them.
-    /// </summary>
-    /// <param name="script">The script block.</param>
-    /// <param name="name">The switch.</param>
-    /// <param name="cmdlet">Provides the variables for a form such as <c>-WhatIf:$dryRun</c>.</param>
-    public static IEnumerable<string> FindCommands(Ast script, string name, PSCmdlet cmdlet) =>
-        script.FindAll(ast => ast is CommandAst, searchNestedScriptBlocks: true)
+    /// <summary>Whether -WhatIf or $WhatIfPreference applies to the cmdlet itself.</summary>
+    public static bool IsWhatIf(PSCmdlet cmdlet) =>
+        ReadOwn(cmdlet, WhatIf) ?? LanguagePrimitives.IsTrue(cmdlet.GetVariableValue("WhatIfPreference"));
+
+    /// <summary>Returns the commands that have the switch in every call that can run.</summary>
+    public IEnumerable<string> FindCommands() =>
+        script.FindAll(ast => ast is CommandAst && Runs(ast) is not false, searchNestedScriptBlocks: true)
             .Cast<CommandAst>()
             .GroupBy(call => call.CommandElements[0].Extent.Text, StringComparer.OrdinalIgnoreCase)
-            .Where(calls => calls.All(call => call.CommandElements.Any(element => Sets(element, name, cmdlet))))
+            .Where(calls => calls.All(call => call.CommandElements.Any(Sets)) && calls.Any(call => call.CommandElements.Any(Applies)))
             .Select(calls => calls.Key);
 
-    private static bool Sets(CommandElementAst element, string name, PSCmdlet cmdlet) => element switch
+    private static bool Matches(string text, string other) => text.Equals(other, StringComparison.OrdinalIgnoreCase);
+
+    /// <summary>A bare -WhatIf in a branch that may never run is not a dry run of the whole block.</summary>
+    private bool Applies(Ast element) =>
+        Sets(element) && (name == Confirm || element is not CommandParameterAst { Argument: null } || Runs(element) is true);
+
+    private bool Sets(Ast element) => element switch
     {
-        CommandParameterAst parameter => parameter.ParameterName.Equals(name, StringComparison.OrdinalIgnoreCase)
-            && (parameter.Argument is null || LanguagePrimitives.IsTrue(Evaluate(parameter.Argument, cmdlet))),
-        VariableExpressionAst { Splatted: true } splat =>
-            Evaluate(splat, cmdlet) is IDictionary table && LanguagePrimitives.IsTrue(table[name]),
+        CommandParameterAst parameter => (Matches(parameter.ParameterName, name) || IsAlias(parameter))
+            && (parameter.Argument is null || Test(parameter.Argument) is true),
+        VariableExpressionAst { Splatted: true } => Evaluate(element) is IDictionary table && LanguagePrimitives.IsTrue(table[name]),
         _ => false,
     };
 
-    /// <summary>Returns null for an expression that could have side effects.</summary>
-    private static object? Evaluate(Ast? expression, PSCmdlet cmdlet) => expression switch
+    /// <summary>Excludes programs, as in grep -wi and tar -cf.</summary>
+    private bool IsAlias(CommandParameterAst parameter) => Matches(parameter.ParameterName, name == WhatIf ? "wi" : "cf")
+        && (parameter.Parent as CommandAst)?.GetCommandName() is { } command
+        && cmdlet.InvokeCommand.GetCommand(command, CommandTypes.All) is not (null or ApplicationInfo);
+
+    /// <summary>Whether the branches around a node are taken, or null if that is not known in advance.</summary>
+    private bool? Runs(Ast node) => node == script ? true : Runs(node.Parent) & node.Parent switch
     {
-        VariableExpressionAst variable => cmdlet.GetVariableValue(variable.VariablePath.UserPath),
-        UsingExpressionAst captured => Evaluate(captured.SubExpression, cmdlet),
-        ParenExpressionAst inner => Evaluate(inner.Pipeline.GetPureExpression(), cmdlet),
-        UnaryExpressionAst { TokenKind: TokenKind.Not or TokenKind.Exclaim } negation when Evaluate(negation.Child, cmdlet) is { } value =>
-            !LanguagePrimitives.IsTrue(value),
+        IfStatementAst choice when node is StatementBlockAst => IsTaken(choice, node),
+        SwitchStatementAst or CatchClauseAst or TrapStatementAst => null,
+
+        // The reference assembly predates this type.
+        { } parent when parent.GetType().Name == "TernaryExpressionAst" => null,
+        _ => true,
+    };
+
+    private bool? IsTaken(IfStatementAst choice, Ast branch)
+    {
+        bool? isReached = true;
+        bool? isTaken = null;
+        bool isInAll = choice.ElseClause?.Find(Sets, searchNestedScriptBlocks: true) is not null;
+        foreach (Tuple<PipelineBaseAst, StatementBlockAst> clause in choice.Clauses)
+        {
+            bool? holds = Test(clause.Item1.GetPureExpression());
+            isTaken = clause.Item2 == branch ? isReached & holds : isTaken;
+            isReached &= !holds;
+            isInAll &= clause.Item2.Find(Sets, searchNestedScriptBlocks: true) is not null;
+        }
+
+        // If every branch has the switch, the choice does not matter.
+        return isInAll ? true : branch == choice.ElseClause ? isReached : isTaken;
+    }
+
+    private bool? Test(Ast? expression) => Evaluate(expression) is { } value ? LanguagePrimitives.IsTrue(value) : null;
+
+    /// <summary>Returns null for an expression that could have side effects, or differ between messages.</summary>
+    private object? Evaluate(Ast? expression) => expression switch
+    {
+        VariableExpressionAst { VariablePath.UserPath: var path } when !Varies(path) => cmdlet.GetVariableValue(path),
+        UsingExpressionAst captured => Evaluate(captured.SubExpression),
+        ParenExpressionAst inner => Evaluate(inner.Pipeline.GetPureExpression()),
+        UnaryExpressionAst { TokenKind: TokenKind.Not or TokenKind.Exclaim } negation => !Test(negation.Child),
+        MemberExpressionAst { Member: StringConstantExpressionAst member } access and not InvokeMemberExpressionAst
+            when Evaluate(access.Expression) is { } owner => ReadProperty(PSObject.AsPSObject(owner), member.Value),
         _ => null,
     };
+
+    /// <summary>The session's value of such a variable is left from an outer pipeline or an earlier run.</summary>
+    private bool Varies(string variable) => variable == "_" || Matches(variable, "PSItem") || script.Find(
+        ast => ((ast as AssignmentStatementAst)?.Left ?? (ast.Parent as ForEachStatementAst)?.Variable) is VariableExpressionAst target
+            && Matches(target.VariablePath.UserPath, variable),
+        searchNestedScriptBlocks: true) is not null;
+
+    private static object? ReadProperty(PSObject owner, string property)
+    {
+        try
+        {
+            return owner.BaseObject is IDictionary table ? table[property]
+                : owner.Properties[property] is { } found and not PSScriptProperty ? found.Value : null;
+        }
+        catch (GetValueException)
+        {
+            return null;
+        }
+    }
 }

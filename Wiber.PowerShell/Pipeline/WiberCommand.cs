@@ -19,6 +19,9 @@ public abstract class WiberCommand : PSCmdlet, IDisposable
     [ThreadStatic]
     private static int _skipCount;
 
+    [ThreadStatic]
+    private static int _declineCount;
+
     private readonly CancellationTokenSource _stopping = new();
     private readonly PipelinePump _pump;
     private readonly ProgressPace _progressPace = new();
@@ -31,6 +34,9 @@ public abstract class WiberCommand : PSCmdlet, IDisposable
 
     /// <summary>The number of actions that cmdlets on this thread have skipped because of -WhatIf or a declined confirmation.</summary>
     internal static int SkipCount => _skipCount;
+
+    /// <summary>The part of <see cref="SkipCount"/> that is due to declined confirmations.</summary>
+    internal static int DeclineCount => _declineCount;
 
     /// <summary>Cancelled when the pipeline is stopped.</summary>
     internal CancellationToken StopToken => _stopping.Token;
@@ -199,9 +205,10 @@ public abstract class WiberCommand : PSCmdlet, IDisposable
     /// <summary>Returns text to append to the error message. PowerShell's default error view hides the recommended action.</summary>
     internal virtual string SuggestRemedy(Failure failure) => "";
 
-    private static bool CountSkip(bool proceeds)
+    private bool CountSkip(bool proceeds)
     {
         _skipCount += proceeds ? 0 : 1;
+        _declineCount += proceeds || ScriptSwitches.IsWhatIf(this) ? 0 : 1;
         return proceeds;
     }
 

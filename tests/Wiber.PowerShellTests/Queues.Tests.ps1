@@ -100,6 +100,28 @@ Describe 'A dry run' {
         Invoke-Nightly -WhatIf | Should -BeNullOrEmpty
     }
 
+    It 'is <Expected> for <Block>' -ForEach @(
+        { Invoke-Job -wi }, { Invoke-Job -WhatIf:$on.IsPresent }, { Invoke-Job -WhatIf:$settings.Job.DryRun },
+        { if ($on) { Invoke-Job -WhatIf } else { Invoke-Job } }, { if ($off) { Invoke-Job } else { Invoke-Job -WhatIf } },
+        { if ($_.Key) { Invoke-Job -WhatIf:$on } }, { if ($_.Key) { Invoke-Job -WhatIf } else { Invoke-Job -WhatIf } } |
+            ForEach-Object { @{ Expected = 'assumed'; Block = $_ } }
+        { if ($off) { Invoke-Job -WhatIf } else { Get-Date } }, { if ($on) { } elseif ($on) { Invoke-Job -WhatIf } },
+        { if ($_.Key) { Invoke-Job -WhatIf } }, { $on = $_.Key; if ($on) { Invoke-Job -WhatIf } },
+        { try { } catch { Invoke-Job -WhatIf } }, { Invoke-Job -WhatIf:$off.IsPresent }, { return; grep -wi word } |
+            ForEach-Object { @{ Expected = 'not assumed'; Block = $_ } }
+    ) {
+        function Invoke-Job { [CmdletBinding(SupportsShouldProcess)] param() }
+        $on, $off, $settings = [switch] $true, [switch] $false, @{ Job = [pscustomobject] @{ DryRun = $true } }
+        $from = @{ Topic = 'rehearsed'; Group = "dry-$(New-Guid)" }
+        $null = Receive-WiberMessage @from 3>$null | ForEach-Object $Block
+        @(Receive-WiberMessage @from).Count | Should -Be ($Expected -eq 'assumed' ? 3 : 0)
+    }
+
+    It 'is turned off by -WhatIf:$false' {
+        Receive-WiberMessage rehearsed -Queue forced -WhatIf:$false | ForEach-Object { Send-WiberMessage unsent 1 -WhatIf }
+        Receive-WiberMessage rehearsed -Queue forced | Should -BeNullOrEmpty
+    }
+
     It 'is recognized for every cmdlet that takes messages from the pipeline' {
         $arguments = @{ 'Invoke-WiberRequest' = @{ Topic = 'unsent' } }
         $cmdlets = Get-Command -Module Wiber -CommandType Cmdlet | Where-Object Noun -Match 'Message|Request|Reply|DeadLetter|Topic|Group'
@@ -138,10 +160,14 @@ Describe 'A declined confirmation' {
             Receive-WiberMessage confirmed -Queue piped | Invoke-Job -Confirm
             Invoke-All
             Receive-WiberMessage confirmed -Queue nested | ForEach-Object { Invoke-Job $_ -Confirm }
+            Receive-WiberMessage confirmed -Queue real -WhatIf:$false | ForEach-Object { Send-WiberMessage unsent 1 -Confirm }
+            Start-WiberCluster -Ephemeral -Confirm
+            try { Get-WiberTopic } catch { "$_" }
         }
-        $output = Invoke-PowerShell "& '$script'" -Response (-split 'n  y n  y n  y y n n')
+        $output = Invoke-PowerShell "& '$script'" -Response (-split 'n  y n  y n  y y n n  n  n')
 
-        @($output -match 'Receiving stopped') | Should -HaveCount 4 -Because "$output"
+        @($output -match 'Receiving stopped') | Should -HaveCount 5 -Because "$output"
+        "$output" | Should -Match 'no cluster, because Start-WiberCluster was declined'
         (Receive-WiberMessage confirmed -Group sending).Payload | Should -Be 1, 2, 3
         'piped', 'caller', 'nested' | ForEach-Object { (Receive-WiberMessage confirmed -Queue $_).Payload | Should -Be 2, 3 -Because $_ }
     }

@@ -16,7 +16,13 @@ BeforeAll {
         $global:wiberSecret
     }
 
+    function Connect-WithoutToken {
+        $previous, $env:WIBER_TOKEN = $env:WIBER_TOKEN, (ConvertFrom-SecureString (Get-Secret wiber) -AsPlainText)
+        try { Connect-WiberCluster -Config $file } finally { $env:WIBER_TOKEN = $previous }
+    }
+
     Start-WiberCluster -Config $file -Token (Get-Secret wiber) -Timeout 60
+    Connect-WithoutToken
 }
 
 AfterAll {
@@ -52,7 +58,7 @@ Describe 'A token from a vault' {
         }
     }
 
-    It 'is kept by Connect-WiberCluster for that cluster only' {
+    It 'is kept by Connect-WiberCluster and Start-WiberCluster for that cluster only' {
         $uri = (Get-WiberNode -Token (Get-Secret wiber)).Uri
         try {
             foreach ($place in @{ Config = $file }, @{ Uri = $uri }) {
@@ -64,9 +70,11 @@ Describe 'A token from a vault' {
             $module = Get-ModulePath
             1 | ForEach-Object -Parallel { Import-Module $using:module; (Get-WiberTopic kept).Topic } | Should -Be kept
             { Get-WiberTopic -Config $file } | Should -Throw -ErrorId 'Unauthorized,*'
+            Start-WiberCluster -Config $file -Token (Get-Secret wiber) -Timeout 60
+            (Get-WiberTopic kept).Topic | Should -Be kept
         }
         finally {
-            Start-WiberCluster -Config $file -Token (Get-Secret wiber) -Timeout 60
+            Connect-WithoutToken
         }
 
         { Send-WiberMessage kept tea } | Should -Throw -ErrorId 'Unauthorized,*'
