@@ -60,6 +60,10 @@ public sealed class ClusterControl(ClusterConfig config, NodeProcessOptions? opt
         }
     }
 
+    /// <summary>Whether this machine runs services of a cluster that requires tokens, and the client has none.</summary>
+    internal bool IsHostWithoutToken(WiberClient client) => config.Security.Tokens is not null && !client.HasToken
+        && config.Nodes.Any(node => new NodeProcess(config, node, options).FindServices() is not null);
+
     /// <summary>Rechecks started nodes, and sets the error of any that has since exited.</summary>
     /// <param name="nodes">The result of <see cref="StartAsync(CancellationToken)"/>.</param>
     public IReadOnlyList<StartedNode> LookAgain(IReadOnlyList<StartedNode> nodes)

@@ -211,9 +211,10 @@ public sealed class StartWiberClusterCommand : ClusterCommand
 
     private ClusterStatus WaitForLeader(ClusterConnection connection, IReadOnlyList<StartedNode> nodes)
     {
-        if (nodes.Count < connection.Config!.Nodes.Count)
+        var control = new ClusterControl(connection.Config!);
+        if (nodes.Count < connection.Config!.Nodes.Count || control.IsHostWithoutToken(connection.Client))
         {
-            return Await(token => new ClusterControl(connection.Config).WaitOnHostAsync(connection.Client, (TimeSpan)Timeout, token));
+            return Await(token => control.WaitOnHostAsync(connection.Client, (TimeSpan)Timeout, token));
         }
 
         bool hasMajority = nodes.Count(node => node.Error is null) > nodes.Count / 2;

@@ -224,6 +224,12 @@ public sealed class RestartWiberNodeCommand : NodeCommand
     internal override ClusterStatus? Act(ClusterConnection connection, NodeControl control)
     {
         string id = control.Node.Id;
+        if (connection.Config is { } config && new ClusterControl(config).IsHostWithoutToken(connection.Client))
+        {
+            WriteWarning($"without a token, the cmdlet cannot wait for {id} to catch up");
+            return base.Act(connection, control);
+        }
+
         bool canCatchUp = CanCatchUp(Await(connection.Client.GetClusterStatusAsync), id);
         try
         {

@@ -76,10 +76,14 @@ internal static class UpVerb
         ClusterControl.ThrowIfOtherCluster(nodes);
         ReportBefore(context, nodes);
         using WiberClient client = context.Connect(config);
-        if (nodes.Count < config.Nodes.Count)
+        string[] others = [.. config.Nodes.Select(node => node.Id).Except(nodes.Select(node => node.Node.Id))];
+        if (others.Length > 0)
         {
-            IEnumerable<string> others = config.Nodes.Select(node => node.Id).Except(nodes.Select(node => node.Node.Id));
             context.Error.WriteLine($"on other hosts: {string.Join(", ", others)}");
+        }
+
+        if (others.Length > 0 || control.IsHostWithoutToken(client))
+        {
             Print(context, await control.WaitOnHostAsync(client, LeaderTimeout, context.CancellationToken));
             ThrowFailure(context, control.LookAgain(nodes));
             return ExitCode.Done;
