@@ -176,11 +176,16 @@ internal sealed partial class WindowsServices(ClusterConfig config) : ServiceMan
             yield return [Rights, Path.GetDirectoryName(certificate)!, "/grant", $"{AccountId}:(RX,WD)", "/Q"];
         }
 
-        yield return
-        [
-            Control, isNew ? "create" : "config", name, "binPath=", program, "start=", "auto", "obj=", Account,
-            "DisplayName=", $"Wiber node {node.Id} of {Config.Name}",
-        ];
+        // An upgrade keeps the account and the start type that an administrator has chosen.
+        if (isNew || CommandLineOf([.. FindRecord(node)?.Command ?? []]) != program)
+        {
+            yield return
+            [
+                Control, isNew ? "create" : "config", name, "binPath=", program, "start=", "auto", "obj=", Account,
+                "DisplayName=", $"Wiber node {node.Id} of {Config.Name}",
+            ];
+        }
+
         yield return [Control, "start", name];
     }
 
