@@ -212,6 +212,7 @@ internal sealed partial class WindowsServices(ClusterConfig config) : ServiceMan
     {
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         deadline.CancelAfter(StopPatience);
+        NodePidFile? process = FindRecord(node)?.FindProcess(node) is { } found && !found.IsDetached() ? found : null;
         try
         {
             if (await WaitWhileChangingAsync(node, deadline.Token).ConfigureAwait(false) == Running)
@@ -219,7 +220,8 @@ internal sealed partial class WindowsServices(ClusterConfig config) : ServiceMan
                 await ServiceTool.SucceedAsync(Control, ["stop", NameOf(node)], deadline.Token).ConfigureAwait(false);
             }
 
-            while (await WaitWhileChangingAsync(node, deadline.Token).ConfigureAwait(false) != Stopped)
+            // The process locks its program until it exits, which is after it has reported the stop.
+            while (await WaitWhileChangingAsync(node, deadline.Token).ConfigureAwait(false) != Stopped || process?.IsCurrent() == true)
             {
                 await Task.Delay(StatePoll, deadline.Token).ConfigureAwait(false);
             }
