@@ -12,11 +12,11 @@ namespace Wiber.Node.Host;
 /// <param name="configPath">The path of cluster.toml, for messages.</param>
 /// <param name="cluster">Its content.</param>
 /// <param name="node">This node.</param>
-/// <param name="isDetached">
+/// <param name="hasLauncher">
 /// Whether a command such as <c>wiber up</c> started the node and waits for it. That command shows standard error if the start
 /// times out, and it must fail at once for the nodes of other machines.
 /// </param>
-internal sealed class ListenAddresses(string configPath, ClusterConfig cluster, NodeConfig node, bool isDetached)
+internal sealed class ListenAddresses(string configPath, ClusterConfig cluster, NodeConfig node, bool hasLauncher)
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(500);
 
@@ -139,7 +139,7 @@ internal sealed class ListenAddresses(string configPath, ClusterConfig cluster, 
     {
         if (Literal is { } literal)
         {
-            bool isFinal = isDetached || literal.Equals(IPAddress.IPv6Any) || IsLocal(literal);
+            bool isFinal = hasLauncher || literal.Equals(IPAddress.IPv6Any) || IsLocal(literal);
             return isFinal ? ([literal], null) : ([], $"{literal} is not an address of this machine");
         }
 
@@ -160,7 +160,7 @@ internal sealed class ListenAddresses(string configPath, ClusterConfig cluster, 
         }
 
         return local.Length > 0 ? (local, null)
-            : isDetached ? (addresses, null)
+            : hasLauncher ? (addresses, null)
             : ([], $"{node.Host} resolves to {string.Join(", ", addresses.Select(each => each.ToString()).Order(StringComparer.Ordinal))}, "
                 + "which is not an address of this machine");
     }
@@ -176,7 +176,7 @@ internal sealed class ListenAddresses(string configPath, ClusterConfig cluster, 
             $"node[{position}].{key}",
             $"{problem}; the node waits until {condition}").Message;
         logger.LogWarning("[{Node}] {Message}", node.Id, message);
-        if (isDetached)
+        if (hasLauncher)
         {
             await Console.Error.WriteLineAsync(message);
         }

@@ -47,6 +47,9 @@ internal sealed record NodeCommandLine(string Id, string? ConfigPath, string? Da
     /// <summary>True for a process that the manager of services of Windows has started.</summary>
     public bool IsService { get; init; }
 
+    /// <summary>Whether a command such as <c>wiber up</c> waits for the start. A Windows service is detached too, but has none.</summary>
+    public bool HasLauncher => IsDetached && !IsService;
+
     /// <summary>How the node's log is written, if not as cluster.toml says.</summary>
     public LogFormat? LogFormat { get; init; }
 

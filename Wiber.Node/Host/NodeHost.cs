@@ -352,7 +352,7 @@ internal sealed class NodeHost : INodeLifetime
 
         var settings = new LiveSettings(_cluster, _node, LoadConfig);
         using IDisposable? reloads = SignalWatch.StartReloads(_commandLine.IsDetached, () => Reload(settings, logger));
-        var listen = new ListenAddresses(_configPath, _cluster, _node, _commandLine.IsDetached) { OnWaiting = _onUp };
+        var listen = new ListenAddresses(_configPath, _cluster, _node, _commandLine.HasLauncher) { OnWaiting = _onUp };
         if (await listen.WaitAsync(_end.Task, logger) is not { } addresses)
         {
             return ExitCode.Done;
@@ -503,7 +503,7 @@ internal sealed class NodeHost : INodeLifetime
             string message = $"{_configPath}: node {_node.Id} cannot listen on {_node.Listen ?? _node.Host}: {exception.Message}";
 
             // An address that was lost during recovery may return, so the service manager must restart the node.
-            throw exception.SocketErrorCode == SocketError.AddressNotAvailable && !_commandLine.IsDetached
+            throw exception.SocketErrorCode == SocketError.AddressNotAvailable && !_commandLine.HasLauncher
                 ? new IOException(message, exception)
                 : new StartException(message, exception);
         }

@@ -89,6 +89,17 @@ public sealed class ConsoleTests(WindowsBuild windows) : IClassFixture<WindowsBu
         await SucceedAsync(null, "restart", "n1");
         Assert.Equal(["n1 wiber@n1 RUNNING"], LinesOf(await SucceedAsync(null, "service", "status", "n1")));
 
+        // A service waits for an address that the machine lacks, and can be stopped meanwhile.
+        await SucceedAsync(null, "stop", "n3");
+        string config = Path.Combine(Folder, ClusterConfig.DefaultFileName);
+        File.AppendAllText(config, "listen = \"192.0.2.1\"\n[security]\nallow_plaintext = true\n");
+        await windows.RunAsync(Folder, "sc.exe", "start", "wiber@n3");
+        using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(2));
+        while (!File.ReadAllText(NodeFiles.ConsoleLog(Path.Combine(Data, "n3"))).Contains("the node waits", StringComparison.Ordinal))
+        {
+            await Task.Delay(200, deadline.Token);
+        }
+
         await SucceedAsync(null, "service", "uninstall");
 
         Assert.Equal(["n1 wiber@n1 none", "n2 wiber@n2 none", "n3 wiber@n3 none"], LinesOf(await SucceedAsync(null, "service", "status")));
