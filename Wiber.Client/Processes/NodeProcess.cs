@@ -52,7 +52,10 @@ public sealed class NodeProcess(ClusterConfig config, NodeConfig node, NodeProce
         ServiceManager? services = FindServices();
         if ((services is null ? Find() : NodePidFile.FindCurrent(Node.DataDirectory)) is { } running)
         {
-            return running.Pid;
+            return services is null || !running.IsDetached()
+                ? running.Pid
+                : throw new NodeStartException(
+                    Node.Id, null, "", $"runs outside its service {services.NameOf(Node)}; restart the node to correct that");
         }
 
         RequireStartable();

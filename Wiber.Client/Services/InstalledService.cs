@@ -14,6 +14,9 @@ internal sealed record InstalledService(string? Account, IReadOnlyList<string> C
     /// <summary>The executable, without the shell or the dotnet host that starts it.</summary>
     public string? Program => Command.TakeWhile(word => !word.StartsWith("--", StringComparison.Ordinal)).LastOrDefault();
 
+    /// <summary>Whether the service is an instance of a manually installed systemd template.</summary>
+    public bool IsManual { get; init; }
+
     public string? ConfigPath => FindOption("--config");
 
     public string? DataRoot => FindOption("--data-root");

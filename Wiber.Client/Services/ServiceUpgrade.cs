@@ -34,6 +34,13 @@ internal sealed class ServiceUpgrade(ServiceManager services, NodeConfig node, A
     {
         InstalledService installed = services.FindRecord(node) ?? throw SetupException.InvalidInput(
             $"{node.Id} has no service on this machine; run the command on its host, or restart the node to load the new program");
+        if (installed.IsManual)
+        {
+            throw SetupException.InvalidInput(
+                $"{Name} was installed manually, and a new unit would drop its settings; replace {installed.Program} and "
+                + $"restart the unit, or convert it with `wiber service install {node.Id}`");
+        }
+
         services.RequireInstallable(node);
         if (Path.GetFullPath(installed.DataDirectoryOf(node)) != node.DataDirectory)
         {

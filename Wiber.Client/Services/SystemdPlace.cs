@@ -47,7 +47,8 @@ internal sealed record SystemdPlace(string Folder, string Programs, bool IsForUs
             IEnumerable<string> dropIns = ((string[])[name[..instance], name])
                 .SelectMany(each => ListFiles(Path.Combine(Folder, $"{each}.service.d"), "*.conf"))
                 .OrderBy(path => Path.GetFileName(path), StringComparer.Ordinal);
-            return SystemdUnit.Read(string.Join('\n', dropIns.Prepend(unit).Select(path => File.ReadAllText(path))), name[instance..]);
+            string text = string.Join('\n', dropIns.Prepend(unit).Select(path => File.ReadAllText(path)));
+            return SystemdUnit.Read(text, name[instance..]) with { IsManual = Path.GetDirectoryName(unit) != Folder };
         }
         catch (Exception error) when (error is FileNotFoundException or DirectoryNotFoundException or UnauthorizedAccessException)
         {

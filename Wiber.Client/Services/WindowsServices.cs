@@ -60,9 +60,16 @@ internal sealed partial class WindowsServices(ClusterConfig config) : ServiceMan
             await ServiceTool.SucceedAsync(command[0], command[1..], cancellationToken).ConfigureAwait(false);
         }
 
-        await WaitForStartAsync(node, token => RequireRunningAsync(node, token), InstallTimeout, cancellationToken)
-            .ConfigureAwait(false);
-        await ServiceTool.SucceedAsync(Control, RestartsOf(node), cancellationToken).ConfigureAwait(false);
+        try
+        {
+            await WaitForStartAsync(node, token => RequireRunningAsync(node, token), InstallTimeout, cancellationToken)
+                .ConfigureAwait(false);
+        }
+        finally
+        {
+            await ServiceTool.SucceedAsync(Control, RestartsOf(node), CancellationToken.None).ConfigureAwait(false);
+        }
+
         StagedProgram.Delete(ReleasedProgramsOf(node));
     }
 

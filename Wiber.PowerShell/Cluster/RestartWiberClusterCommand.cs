@@ -18,7 +18,7 @@ namespace Wiber.PowerShell.Cluster;
 /// Restarts all nodes, and returns how long each took to catch up.
 /// </example>
 /// <example>
-/// <code>Restart-WiberCluster -Command 'ssh {host} systemctl restart wiber@{id}' -WhatIf</code>
+/// <code>Restart-WiberCluster -Command 'ssh {host} sudo systemctl restart wiber@{id}' -WhatIf</code>
 /// Shows what would be restarted through the service manager of each host.
 /// </example>
 [Cmdlet(VerbsLifecycle.Restart, "WiberCluster", SupportsShouldProcess = true, ConfirmImpact = ConfirmImpact.Medium)]

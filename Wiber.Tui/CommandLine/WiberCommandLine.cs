@@ -3,6 +3,7 @@ using System.CommandLine.Help;
 using System.CommandLine.Invocation;
 using System.CommandLine.Parsing;
 using Wiber.Client.Configuration;
+using Wiber.Client.Services;
 using Wiber.Client.Text;
 using Wiber.Tui.Terminal;
 using Wiber.Tui.Verbs;
@@ -69,7 +70,7 @@ internal static class WiberCommandLine
         {
             if (!ClusterAddresses.TryParse(Environment.GetEnvironmentVariable(ClusterConfig.PathVariable), out _))
             {
-                ClusterConfig.Locate();
+                ClusterConfig.Locate(InstalledService.FindDefaultConfig("."));
             }
 
             return true;

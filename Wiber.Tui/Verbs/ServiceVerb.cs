@@ -103,7 +103,7 @@ internal static class ServiceVerb
     {
         var verb = new Verb("uninstall", "Stop and remove the services of nodes.", $"""
             {NodesNote}
-            The data is kept, and is available again after `wiber up`.
+            The data is kept, and is available again after `wiber up`. A system service's data then belongs to root.
 
             Examples:
               sudo wiber service uninstall n1

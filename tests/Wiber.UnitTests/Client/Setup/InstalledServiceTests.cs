@@ -40,6 +40,7 @@ public sealed class InstalledServiceTests
         File.CreateSymbolicLink($"{links}/wiber@n1.service", $"{place.Folder}/wiber@.service");
         File.CreateSymbolicLink($"{links}/wiber@n3.service", $"{place.Folder}/deleted.service");
         Assert.Equal(configs[0], Select());
+        Assert.True(place.Read("wiber@n1")!.IsManual);
 
         place.Write("wiber@n2.service", $"ExecStart=/node --config {configs[0]}");
         Assert.Equal(configs[0], Select());
