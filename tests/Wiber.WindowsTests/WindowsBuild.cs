@@ -41,10 +41,14 @@ public sealed class WindowsBuild : IAsyncLifetime
         WindowsRun boot = await RunAsync("wineboot", ["--init"], null, _wine, Patience);
         Assert.True(boot.ExitCode == 0, $"wineboot: {boot.Output}{boot.Errors}");
 
-        // Wine 8 cannot map precompiled code out of a single-file program. Services get this variable only from the registry, at boot.
-        WindowsRun setting = await RunAsync(
-            _wine, "reg", "add", @"HKLM\System\CurrentControlSet\Control\Session Manager\Environment", "/v", "DOTNET_ReadyToRun", "/d", "0", "/f");
-        Assert.True(setting.ExitCode == 0, $"reg: {setting.Output}{setting.Errors}");
+        // Wine 8 cannot map precompiled code out of a single-file program. Services get these variables only from the registry, at boot.
+        foreach (string name in (string[])["DOTNET_ReadyToRun", "DOTNET_EnableWriteXorExecute"])
+        {
+            WindowsRun setting = await RunAsync(
+                _wine, "reg", "add", @"HKLM\System\CurrentControlSet\Control\Session Manager\Environment", "/v", name, "/d", "0", "/f");
+            Assert.True(setting.ExitCode == 0, $"reg: {setting.Output}{setting.Errors}");
+        }
+
         await RunAsync("wineserver", ["--wait"], null, _wine, Patience);
 
         // Windows goes on when the last program of a user has ended. Wine does not, and ends its services too.
