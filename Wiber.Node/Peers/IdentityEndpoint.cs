@@ -46,9 +46,11 @@ internal static class MemberDocument
         Id = member.Id.Value,
         Disk = DiskText.Of(member.Id.Disk),
         Role = RoleText.Of(member.Role),
-        Host = member.Host,
-        Port = member.Port,
-        PeerPort = member.PeerPort,
+
+        // The log keeps the address with which a member was added, even after it has moved.
+        Host = addresses.ClientUri(member).IdnHost,
+        Port = addresses.ClientUri(member).Port,
+        PeerPort = addresses.PeerUri(member).Port,
         Url = new Uri(addresses.ClientUri(member).GetLeftPart(UriPartial.Authority)),
     };
 }

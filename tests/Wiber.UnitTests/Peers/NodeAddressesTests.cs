@@ -21,6 +21,16 @@ public sealed class NodeAddressesTests
         new ClusterConfig("c", "cluster.toml", "data", new Wiber.Client.Configuration.RaftOptions(), _nodes), () => _nodes);
 
     [Fact]
+    public void A_moved_member_is_listed_with_its_new_address()
+    {
+        _addresses.NoteSaid("n2", _addresses.At("2001:db8::2", 9202, 10202));
+
+        var listed = MemberDocument.Of(Logged, _addresses);
+
+        Assert.Equal(("2001:db8::2", 9202, 10202), (listed.Host, listed.Port, listed.PeerPort));
+    }
+
+    [Fact]
     public void What_the_node_says_itself_is_newer_than_the_file_and_the_log()
     {
         Assert.Equal(["configured", "logged"], Hosts());
