@@ -130,7 +130,7 @@ public sealed record NodePidFile(int Pid, string StartToken, string Node, string
     /// <exception cref="IOException">The file exists but cannot be read.</exception>
     /// <exception cref="UnauthorizedAccessException">The caller lacks permission to read the file.</exception>
     public static NodePidFile? TryReadCurrent(string dataDirectory) =>
-        TryRead(dataDirectory) is { } file && file.IsCurrent()
+        TryRead(dataDirectory)?.WithLocalBootId(dataDirectory) is { } file && file.IsCurrent()
         && (file.DataDirectory is null || file.DataDirectory == dataDirectory || NodeLock.IsHeld(dataDirectory))
             ? file
             : null;
@@ -205,6 +205,16 @@ public sealed record NodePidFile(int Pid, string StartToken, string Node, string
 
     /// <summary>Deletes the file if it exists.</summary>
     public static void Delete(string dataDirectory) => SharedFile.Delete(NodeFiles.PidFile(dataDirectory));
+
+    /// <summary>
+    /// In a system container, a sandboxed service sees the kernel's boot ID, and other processes see the container's. The process ID,
+    /// its start time and the held lock then identify the node.
+    /// </summary>
+    private NodePidFile WithLocalBootId(string dataDirectory) =>
+        OperatingSystem.IsLinux() && ProcessIdentity.StartToken(Pid) is { } local && local != StartToken
+        && StartToken.EndsWith(local[local.LastIndexOf(':')..], StringComparison.Ordinal) && NodeLock.IsHeld(dataDirectory)
+            ? this with { StartToken = local }
+            : this;
 
     /// <summary>Without the serializer, which every start of a node would have to load for these few values.</summary>
     private byte[] ToJson()

@@ -19,6 +19,20 @@ public sealed class NodeFilesTests : IDisposable
 
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
+    [LinuxFact("only Linux has boot IDs")]
+    public void A_pid_file_with_another_boot_id_is_current_only_while_the_lock_is_held()
+    {
+        NodePidFile self = NodePidFile.OfThisProcess("n1", "wiber");
+        (self with { StartToken = $"other{self.StartToken}" }).Write(_directory);
+        Assert.Null(NodePidFile.TryReadCurrent(_directory));
+
+        using NodeLock? held = NodeLock.TryAcquire(_directory);
+        Assert.Equal(self, NodePidFile.TryReadCurrent(_directory));
+
+        (self with { StartToken = $"other{self.StartToken}0" }).Write(_directory);
+        Assert.Null(NodePidFile.TryReadCurrent(_directory));
+    }
+
     [Fact]
     public void A_pid_file_reads_back_and_is_current_while_its_process_runs()
     {
