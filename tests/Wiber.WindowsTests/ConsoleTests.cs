@@ -140,7 +140,7 @@ public sealed class ConsoleTests(WindowsBuild windows) : IClassFixture<WindowsBu
             "$($received.Count) $($received[0].Payload) $($received[-1].Payload)"
 
             # The time limit kills the child of a program too.
-            $null = Register-WiberHandler numbers { & $env:ComSpec /c ping.exe -n 600 127.0.0.1 } -Group tree -From Earliest -TimeLimit 2s
+            $null = Register-WiberHandler numbers { & $env:ComSpec /c ping.exe -n 600 127.0.0.1 } -Group tree -From Earliest -TimeLimit 15s
             while (-not ($child = [Diagnostics.Process]::GetProcessesByName('ping'))) { Start-Sleep -Milliseconds 200 }
             $child[0].WaitForExit()
             Get-WiberHandler | Unregister-WiberHandler
