@@ -26,6 +26,10 @@ public sealed class ClusterControl(ClusterConfig config, NodeProcessOptions? opt
                 + string.Join(", ", config.Nodes.Select(node => $"{node.Id} on {node.Host}")));
         }
 
+        // One machine can have the addresses of several nodes, each installed in its own folder.
+        NodeConfig[] installed = Array.FindAll(local, node => node.ClientUri.IsLoopback || !LocalCluster.IsInstalledElsewhere(node));
+        local = installed.Length > 0 ? installed : local;
+
         // Each start is awaited even if another one throws: nobody else knows of the process it is about to make.
         return await Task.WhenAll(local.Select(node => StartAsync(node, cancellationToken))).ConfigureAwait(false);
     }
@@ -120,6 +124,12 @@ public sealed class ClusterControl(ClusterConfig config, NodeProcessOptions? opt
         WiberClient client, string? leader, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(client);
+        if (config.Addresses is null && !config.Nodes.All(StaleConfig.HasData)
+            && await FindStatusToStopAsync(client, cancellationToken).ConfigureAwait(false) is { } status)
+        {
+            StaleConfig.RequireCurrentToStop(config, status);
+        }
+
         var results = new List<(StoppedNode? Stopped, NodeControlException? Error)>();
         foreach (IEnumerable<NodeConfig> group in OrderToStop(client, leader))
         {
@@ -139,7 +149,7 @@ public sealed class ClusterControl(ClusterConfig config, NodeProcessOptions? opt
         {
             try
             {
-                var control = new NodeControl(config, node, () => client, options);
+                var control = new NodeControl(config, node, () => client, options) { IsAddressChecked = true };
                 return (new StoppedNode(node, await control.StopAsync(cancellationToken).ConfigureAwait(false)), null);
             }
             catch (NodeControlException error)

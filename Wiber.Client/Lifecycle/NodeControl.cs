@@ -29,6 +29,9 @@ public sealed class NodeControl(
     /// <summary>Gets how long a node may take to respond again after a restart over the API. The default is 2 minutes.</summary>
     public TimeSpan RestartTimeout { get; init; } = TimeSpan.FromMinutes(2);
 
+    /// <summary>Whether the caller has already compared the node's address with the membership.</summary>
+    internal bool IsAddressChecked { get; init; }
+
     private NodePidFile? LocalProcess => NodePidFile.FindCurrent(node.DataDirectory);
 
     private bool BelongsHere => config.Addresses is null && (_process.FindServices() is not null || LocalCluster.IsLocal(node));
@@ -195,6 +198,12 @@ public sealed class NodeControl(
         }
         catch (WiberApiException error)
         {
+            if (!IsAddressChecked && config.Addresses is null && error.Code == WiberErrorCodes.Unreachable)
+            {
+                ClusterStatus? cluster = await ClusterControl.FindStatusToStopAsync(connect(), cancellationToken).ConfigureAwait(false);
+                StaleConfig.ThrowIfMoved(cluster?.Nodes.FirstOrDefault(each => each.Id == node.Id), $"{verb} {node.Id}");
+            }
+
             string state = error.Code == WiberErrorCodes.Unreachable ? ", which may be running" : "";
             return ProvesDown(error)
                 ? false
