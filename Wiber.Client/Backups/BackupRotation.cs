@@ -25,14 +25,16 @@ internal static class BackupRotation
 
     /// <param name="newest">The verified backup that was just written. It is kept even if the clock was set back.</param>
     /// <param name="keep">The number of backups to keep, including that one.</param>
-    public static void Apply(BackupFile newest, int keep)
+    /// <param name="report">Receives a message for each deleted file.</param>
+    public static void Apply(BackupFile newest, int keep, Action<string> report)
     {
         string name = Path.GetFileName(newest.Path);
         string prefix = name[..(name.LastIndexOf('-') + 1)];
         FileInfo[] files = new FileInfo(newest.Path).Directory!.GetFiles();
         IEnumerable<FileInfo> old = files
             .Where(file => file.Name != name && IsGenerated(file.Name, prefix, BackupFile.Extension))
-            .OrderByDescending(file => file.Name, StringComparer.Ordinal)
+            .OrderBy(file => file.Length == 0)
+            .ThenByDescending(file => file.Name, StringComparer.Ordinal)
             .Skip(keep - 1);
         IEnumerable<FileInfo> abandoned = files.Where(file =>
             IsGenerated(file.Name, prefix, BackupFile.Extension + BackupFile.TemporarySuffix)
@@ -40,6 +42,7 @@ internal static class BackupRotation
         foreach (FileInfo file in old.Concat(abandoned))
         {
             SharedFile.Delete(file.FullName);
+            report($"deleted {file.FullName}");
         }
     }
 

@@ -103,7 +103,7 @@ public sealed class BackupWiberClusterCommand : ClusterCommand
                     : connection.Client.BackupAsync(file, Node, Consistency, token)));
             if (Keep is { } count)
             {
-                BackupRotation.Apply(file, count);
+                BackupRotation.Apply(file, count, WriteVerbose);
             }
 
             WriteObject(backup);

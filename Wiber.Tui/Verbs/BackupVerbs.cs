@@ -109,7 +109,7 @@ internal static class BackupVerbs
             {
                 if (count is not null)
                 {
-                    BackupRotation.Apply(file, (int)count);
+                    BackupRotation.Apply(file, (int)count, context.Error.WriteLine);
                 }
 
                 return Print(context, backup);
@@ -125,6 +125,8 @@ internal static class BackupVerbs
             that node's machine. Then start all nodes, the others with empty data directories. They bootstrap a new cluster that
             continues after the last entry of the backup. The cluster name and nodes come from cluster.toml, not from the backup.
             The command fails if a node in cluster.toml already has data on this machine.
+            The backup's tokens become valid again, even those revoked since, and the command lists them. Tokens created after the
+            backup are lost. If this machine would have no admin login, a new one is saved as login.token next to cluster.toml.
             With --json: {"node", "dataDirectory", "manifest"}.
 
             Examples:

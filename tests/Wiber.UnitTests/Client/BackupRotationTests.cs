@@ -23,9 +23,24 @@ public sealed class BackupRotationTests : IDisposable
         Array.ForEach([.. kept, .. deleted], name => File.WriteAllText(PathOf(name), ""));
         File.SetLastWriteTimeUtc(PathOf(deleted[0]), DateTime.UtcNow.AddDays(-1));
 
-        BackupRotation.Apply(new BackupFile(PathOf(kept[0])), keep: 2);
+        BackupRotation.Apply(new BackupFile(PathOf(kept[0])), keep: 2, _ => { });
 
         Assert.Equal(kept, _folder.GetFiles().Select(file => file.Name).Order(StringComparer.Ordinal));
+    }
+
+    [Fact]
+    public void An_empty_file_displaces_no_backup_and_its_deletion_is_reported()
+    {
+        string newest = PathOf("shop-20260102T030000Z.wiberbackup");
+        string empty = PathOf("shop-20990101T030000Z.wiberbackup");
+        File.WriteAllText(PathOf("shop-20260101T030000Z.wiberbackup"), "data");
+        File.WriteAllText(newest, "data");
+        File.WriteAllText(empty, "");
+        var reported = new List<string>();
+
+        BackupRotation.Apply(new BackupFile(newest), keep: 2, reported.Add);
+
+        Assert.Equal($"deleted {empty}", Assert.Single(reported));
     }
 
     [Theory]
