@@ -70,7 +70,7 @@ public abstract class ServiceCommand : ClusterCommand
 [OutputType(typeof(WiberService), typeof(string))]
 public sealed class InstallWiberServiceCommand : ServiceCommand
 {
-    /// <summary>Returns the files and commands without writing or running them.</summary>
+    /// <summary>Returns the service definition without installing it.</summary>
     [Parameter]
     public SwitchParameter Print { get; set; }
 

@@ -100,7 +100,7 @@ internal static class MemberVerbs
         var verb = new Verb("remove", "Remove a node from the running cluster.", $"""
             Asks the leader to remove the node, stops its process if it runs on this machine, and removes it from cluster.toml. If
             the node is the leader, it transfers leadership first. Its files are not deleted. The command fails unless a majority of
-            the remaining nodes is up and has a complete archive.
+            the remaining nodes is up and has a complete archive. A node on another host keeps running until you stop it there.
             {ResultNote}
 
             Examples:

@@ -48,7 +48,7 @@ internal static class ServiceVerb
               sudo wiber service install n1
               wiber service install --user      # use loginctl enable-linger to keep it running after you log out
             """);
-        var print = new Option<bool>("--print") { Description = "Show the files and commands without writing or running them." };
+        var print = new Option<bool>("--print") { Description = "Show the service definition without installing it." };
         verb.Options.Add(print);
         Bind(runner, verb, async (context, services, nodes) =>
         {

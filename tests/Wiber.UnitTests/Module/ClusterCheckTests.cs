@@ -260,6 +260,7 @@ public sealed class ClusterCheckTests
     {
         NodeAnswer[] nodes = Three();
         nodes[1] = nodes[1] with { Role = "waiting" };
+        Assert.Contains(Bad(nodes), finding => finding.RecommendedAction?.Contains("predates", StringComparison.Ordinal) == true);
         Assert.Equal([("Node", "n2"), ("Margin", "test")], Bad(nodes).Select(finding => (finding.Check, finding.Target)));
     }
 
