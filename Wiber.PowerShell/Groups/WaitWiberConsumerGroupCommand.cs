@@ -14,7 +14,8 @@ namespace Wiber.PowerShell.Groups;
 /// <remarks>
 /// A message is finished when it is committed or dead-lettered. Running and retrying jobs are unfinished. A delayed message counts only
 /// after its delivery. The cmdlet shows its progress, continues through node failures, and waits for a group that does not exist yet. If
-/// the timeout expires, the error reports what is left.
+/// the timeout expires, the error reports what is left. The token must be able to read the group's topics, so the monitor role is not
+/// enough. If the token is limited to some of the topics, the cmdlet waits only for those.
 /// </remarks>
 /// <example>
 /// <code>

@@ -26,6 +26,7 @@ internal sealed class MessageRow
         nameof(Message.Headers),
         nameof(Message.HeaderList),
         nameof(Message.ClientTimestamp),
+        ConditionArgument.Parameter,
     };
 
     /// <summary>What a stored message says of where it is, and a job of where it ran. The copy has its own place.</summary>
@@ -72,6 +73,9 @@ internal sealed class MessageRow
     /// <summary>The received message that this object is, or from which Select-Object copied it; null if that is unknown.</summary>
     public Message? Original => (_whole.BaseObject as WiberMessage)?.Stored
         ?? (HasPayload ? Argument.Base(this[nameof(Message.HeaderList)]) as HeaderCollection : null)?.Original;
+
+    /// <summary>Whether this is a message after Select-Object * or an export, which repeats its payload and its headers.</summary>
+    public bool IsFullCopy => _cells is not null && Has(nameof(WiberMessage.HybridTime)) && Has(nameof(WiberMessage.ReplyBefore));
 
     /// <summary>True for an empty line of a table with payloads.</summary>
     public bool IsEmptyLine => HasPayload && _cells?.Count > 1 && Argument.Base(Payload) is ""

@@ -74,10 +74,28 @@ internal sealed class MessageTemplate(PayloadWriter payloads, Action<string, str
             };
         }
 
+        if (row is { IsFullCopy: true } && (row.HasPayload
+            ? hasSamePayload && row.Has("Value") && !MessageEdits.HasSamePayload(row.Value("Value"), original!)
+            : row.Has("Value") || row.Has(nameof(WiberMessage.Preview))))
+        {
+            throw CommandException.InvalidArgument(
+                "Value and Preview are copies of Payload; edit Payload, or exclude all three",
+                "Use -Payload { $_ } to send the whole object.",
+                input);
+        }
+
         if (row?.HasPayload is not true)
         {
             RequireColumns(row?.OnlyColumn, input);
             return WithPayload(parts, input);
+        }
+
+        if (row[ConditionArgument.Parameter] is not null && !given.TryGet(ConditionArgument.Parameter, out _))
+        {
+            throw CommandException.InvalidArgument(
+                "the ExpectedOffset property requires -ExpectedOffset { $_.ExpectedOffset }",
+                "Use -Payload { $_ } to send the whole object.",
+                input);
         }
 
         if (row.Rest.ToArray() is { Length: > 0 } rest)
@@ -223,18 +241,37 @@ internal sealed class MessageTemplate(PayloadWriter payloads, Action<string, str
             return shown is IDictionary edited ? new HeaderCollection(received.Original, edited) : shown;
         }
 
-        if (Argument.Base(list) is not string cell)
+        object? texts = Argument.Base(ReadTable(table));
+        string? cell = Argument.Base(list) as string;
+        list = cell is null ? list : HeaderText.ReadList(cell, texts);
+
+        // ReadList has compared the cells of a CSV row, in which an empty Headers cell selects the list.
+        if (list is not null && row is { IsFullCopy: true } && (cell is null || !row.Has(nameof(Message.Headers)))
+            && !MessageHeader.ToTexts(HeaderArgument.Read(list)).ToHashSet().SetEquals(MessageHeader.ToTexts(HeaderArgument.Read(texts))))
         {
-            return list ?? ReadTable(table);
+            throw CommandException.InvalidArgument(
+                "the columns Headers and HeaderList differ; exclude HeaderList, or add -Headers { $_.HeaderList }",
+                "To use only the Headers column, add Select-Object -ExcludeProperty HeaderList to the pipeline.",
+                list);
         }
 
-        object? texts = Argument.Base(ReadTable(table));
-        return HeaderText.ReadList(cell, texts) ?? texts;
+        return list ?? texts;
     }
 
-    /// <summary>Parses a table of headers that is given as JSON text.</summary>
+    /// <summary>Reads a table of headers that is given as JSON text, or as the output of ConvertFrom-Json.</summary>
     private object? ReadTable(object? value)
     {
+        if (Argument.Base(value) is PSCustomObject)
+        {
+            var table = new Dictionary<string, string>();
+            foreach (PSPropertyInfo each in PSObject.AsPSObject(value).Properties)
+            {
+                table.TryAdd(each.Name, TextTransformationAttribute.Read(each.Value));
+            }
+
+            return table;
+        }
+
         if (Argument.Base(value) is not string text)
         {
             return value;

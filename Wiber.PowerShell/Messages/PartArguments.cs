@@ -31,18 +31,20 @@ internal static class HeaderArgument
     /// '1'.</exception>
     public static OutgoingMessage AddTo(OutgoingMessage message, object? value)
     {
-        MessageHeader[] headers = Argument.Base(value) switch
-        {
-            null => [],
-            IDictionary table => ReadTable(table),
-            IEnumerable list and not string => [.. list.Cast<object?>().Select(each => ReadOne(each, value))],
-            _ => throw Wrong(value),
-        };
+        MessageHeader[] headers = Read(value);
         IReadOnlyDictionary<string, string> texts = MessageHeader.ToTexts(headers);
         return headers.Length == 0 ? message
             : texts.Count == headers.Length ? message with { Headers = texts }
             : message with { HeaderList = headers };
     }
+
+    public static MessageHeader[] Read(object? value) => Argument.Base(value) switch
+    {
+        null => [],
+        IDictionary table => ReadTable(table),
+        IEnumerable list and not string => [.. list.Cast<object?>().Select(each => ReadOne(each, value))],
+        _ => throw Wrong(value),
+    };
 
     public static MessageHeader[] ReadTable(IDictionary table)
     {

@@ -26,7 +26,8 @@ internal static class CallSite
     {
         ForEachStatementAst loop => loop.Condition == value ? loop : null,
         InvokeMemberExpressionAst call when IsForEach(call.Member.Extent.Text) => call,
-        PipelineAst pipeline when pipeline.PipelineElements.OfType<CommandAst>().Any(each => IsForEach(each.GetCommandName())) => pipeline,
+        PipelineAst pipeline when pipeline.PipelineElements.OfType<CommandAst>().Any(each => IsForEach(each.GetCommandName())
+            || each.CommandElements.Any(ast => (ast as CommandParameterAst)?.ParameterName.ToUpperInvariant() == "WHATIF")) => pipeline,
         AssignmentStatementAst assignment => FindNextReads(assignment).Select(FindLoopOver).FirstOrDefault(loop => loop is not null),
         PipelineAst or CommandExpressionAst or ParenExpressionAst or ArrayExpressionAst or SubExpressionAst or StatementBlockAst
             or MemberExpressionAst or ConvertExpressionAst => FindLoopOver(value.Parent),

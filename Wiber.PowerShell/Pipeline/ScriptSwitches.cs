@@ -42,8 +42,40 @@ internal sealed class ScriptSwitches(Ast script, string name, PSCmdlet cmdlet)
         CommandParameterAst parameter => (Matches(parameter.ParameterName, name) || IsAlias(parameter))
             && (parameter.Argument is null || Test(parameter.Argument) is true),
         VariableExpressionAst { Splatted: true } => Evaluate(element) is IDictionary table && LanguagePrimitives.IsTrue(table[name]),
+        StringConstantExpressionAst { Parent: CommandAst call } => call.CommandElements[0] == element && HasDefault(call),
         _ => false,
     };
+
+    private bool HasDefault(CommandAst call)
+    {
+        // Handlers and parallel runspaces do not inherit default parameter values.
+        if (cmdlet.GetVariableValue("PSDefaultParameterValues") is not IDictionary defaults
+            || cmdlet.MyInvocation.BoundParameters.ContainsKey(nameof(ScriptBlock))
+            || DownstreamCommands.RunInParallel(cmdlet.CommandRuntime)
+            || LanguagePrimitives.IsTrue(defaults["Disabled"])
+            || call.Extent.Text.Contains($"-{name}:", StringComparison.OrdinalIgnoreCase))
+        {
+            return false;
+        }
+
+        foreach (DictionaryEntry entry in defaults)
+        {
+            if (entry.Key.ToString()!.Split(':') is [var pattern, var parameter] && Matches(parameter, name)
+                && entry.Value is not ScriptBlock && LanguagePrimitives.IsTrue(entry.Value))
+            {
+                CommandInfo? command = cmdlet.InvokeCommand.GetCommand(call.GetCommandName(), CommandTypes.All);
+                command = (command as AliasInfo)?.ResolvedCommand ?? command;
+                if (command is not (null or ApplicationInfo)
+                    && new WildcardPattern(pattern, WildcardOptions.IgnoreCase).IsMatch(command.Name)
+                    && command.Parameters?.ContainsKey(name) is true)
+                {
+                    return true;
+                }
+            }
+        }
+
+        return false;
+    }
 
     /// <summary>Excludes programs, as in grep -wi and tar -cf.</summary>
     private bool IsAlias(CommandParameterAst parameter) => Matches(parameter.ParameterName, name == WhatIf ? "wi" : "cf")

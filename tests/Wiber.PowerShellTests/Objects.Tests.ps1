@@ -26,6 +26,9 @@ Describe 'An expected offset' {
         foreach ($invalid in $null, '', $false, 0.4, { $null }) {
             { 'x' | Send-WiberMessage conditions -Key a -ExpectedOffset $invalid -ErrorAction Stop } | Should -Throw '*ExpectedOffset*'
         }
+        $row = [pscustomobject]@{ Payload = 'row'; Key = 'a'; ExpectedOffset = 99 }
+        { $row | Send-WiberMessage conditions -ErrorAction Stop } | Should -Throw '*requires -ExpectedOffset*'
+        { $row | Send-WiberMessage conditions -ExpectedOffset { $_.ExpectedOffset } -ErrorAction Stop } | Should -Throw -ErrorId 'ConditionFailed,*'
         $old | Send-WiberMessage conditions -ExpectedOffset { $_.Offset }
         { $old | Send-WiberMessage conditions -ExpectedOffset { $_.Offset } -ErrorAction Stop } | Should -Throw -ErrorId 'ConditionFailed,*'
         Get-WiberMessage conditions -Key a -Current | Send-WiberMessage conditions -Payload { 'new' } -ExpectedOffset { $_.Offset }
@@ -319,6 +322,26 @@ Describe 'A changed message' {
         $copies = Get-WiberMessage public -Last 3
         "$($copies.Payload) $($copies.HeaderList)" | Should -Not -Match secret
         $copies.HeaderList.Name -eq 'raw' | Should -HaveCount 3
+    }
+
+    It 'is rejected if another property still has the original data: <_>' -ForEach @(
+        { $_ | Select-Object * -ExcludeProperty Headers }
+        { $_ | ConvertTo-Csv | ConvertFrom-Csv | Select-Object * -ExcludeProperty Headers }
+        { $_ | Select-Object * -ExcludeProperty Payload }
+        { $row = $_ | Select-Object *; $row.Value = 'x'; $row }
+    ) {
+        $row = Get-WiberMessage private | ForEach-Object $_
+        { $row | Send-WiberMessage leaked -ErrorAction Stop } | Should -Throw '*exclude*'
+    }
+
+    It 'does not get its original headers back from a JSON export' {
+        Send-WiberMessage dumped text -Headers @{ token = 'secret'; at = '2026-01-31T12:00:00Z' }
+        $row = Get-WiberMessage dumped | ConvertTo-Json -Depth 5 | ConvertFrom-Json
+        $row | Send-WiberMessage loaded -ErrorAction Stop
+        $row.Headers.token = 'x'
+        { $row | Send-WiberMessage loaded -ErrorAction Stop } | Should -Throw '*Headers and HeaderList differ*'
+        $row | Select-Object * -ExcludeProperty HeaderList, Id | Send-WiberMessage loaded
+        (Get-WiberMessage loaded).Headers.token | Should -Be 'secret', 'x'
     }
 
     It 'is sent as shown by every cmdlet that takes a message' {

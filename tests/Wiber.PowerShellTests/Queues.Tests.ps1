@@ -87,6 +87,8 @@ Describe 'A dry run' {
         (Receive-WiberMessage @from -MaxMessages 1).Payload | Should -Be 1
         $runs = { Invoke-Nightly -WhatIf },
             { Invoke-Nightly | Invoke-Job -WhatIf },
+            { (Receive-WiberMessage @from) | Invoke-Job -WhatIf },
+            { $jobs = Receive-WiberMessage @from; $jobs | Invoke-Job -WhatIf },
             { Receive-WiberMessage @from -WhatIf -ManualCommit | ForEach-Object { $_; $_.Commit() } },
             { Receive-WiberMessage @from | ForEach-Object { Invoke-Job $_ -WhatIf:(-not $real) } },
             { foreach ($job in Receive-WiberMessage @from) { Invoke-Job $job -WhatIf } }
@@ -115,6 +117,16 @@ Describe 'A dry run' {
         $from = @{ Topic = 'rehearsed'; Group = "dry-$(New-Guid)" }
         $null = Receive-WiberMessage @from 3>$null | ForEach-Object $Block
         @(Receive-WiberMessage @from).Count | Should -Be ($Expected -eq 'assumed' ? 3 : 0)
+    }
+
+    It 'leaves <Left> messages for <Block> with a default parameter value' -ForEach @(
+        @{ Left = 3; Block = { Set-Content TestDrive:/job 1 } }
+        @{ Left = 0; Block = { Set-Content TestDrive:/job 1 -WhatIf:$false; Get-Content TestDrive:/job } }
+    ) {
+        $PSDefaultParameterValues = @{ '*-Content:WhatIf' = $true }
+        $from = @{ Topic = 'rehearsed'; Group = "default-$Left" }
+        $null = Receive-WiberMessage @from 3>$null | ForEach-Object $Block
+        @(Receive-WiberMessage @from).Count | Should -Be $Left
     }
 
     It 'is turned off by -WhatIf:$false' {
