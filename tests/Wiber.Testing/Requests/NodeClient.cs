@@ -11,6 +11,7 @@ namespace Wiber.Testing.Requests;
 internal sealed class NodeClient(TestCluster cluster, NodeConfig node) : IDisposable
 {
     private Stream? _kafka;
+    private int _retirements;
 
     public HttpClient Http { get; } = cluster.CreateHttpClient(followsRedirects: false);
 
@@ -52,6 +53,21 @@ internal sealed class NodeClient(TestCluster cluster, NodeConfig node) : IDispos
             CloseKafka();
             throw;
         }
+    }
+
+    /// <summary>Returns whether a request has removed the node since the last call, and waits until it is a member again.</summary>
+    public async Task<bool> WasRetiredAsync()
+    {
+        int before = _retirements;
+        _retirements = cluster.LogLines(node.Id, "RETIRED").Count();
+        if (_retirements > before)
+        {
+            await TestCluster.WaitUntilAsync(
+                async () => (await cluster.GetStatusesAsync()).Any(status => status.Node == node.Id && status.Health != "retired"),
+                $"{node.Id} to be a member again");
+        }
+
+        return _retirements > before;
     }
 
     public void CloseKafka()

@@ -127,13 +127,16 @@ public sealed class RequestRun : IDisposable
             _report.Add(operation, exchange.Outcome, choices.IsMinimal);
             if (exchange.Outcome.IsFailure)
             {
-                _report.AddFailure(
-                    $"{operation.Api}: {exchange.Outcome.Detail}",
-                    $"{operation.Name} to {node.Node.Id}: {Excerpt.Of(exchange.Request)}\n  replay: dotnet run -c Release --project "
-                    + $"tests/Wiber.Trials -- requests --seed {_options.Seed} --first {number} --episodes 1");
-
-                // A node that stops closes its ports before its process ends.
+                // A node closes its connections before its log is written, and before its process ends.
                 await Task.Delay(StopDelay);
+                if (operation is not KafkaOperation || !await node.WasRetiredAsync())
+                {
+                    _report.AddFailure(
+                        $"{operation.Api}: {exchange.Outcome.Detail}",
+                        $"{operation.Name} to {node.Node.Id}: {Excerpt.Of(exchange.Request)}\n  replay: dotnet run -c Release --project "
+                        + $"tests/Wiber.Trials -- requests --seed {_options.Seed} --first {number} --episodes 1");
+                }
+
                 if (!_checks.CheckProcesses())
                 {
                     return;
