@@ -183,6 +183,19 @@ internal sealed partial class LogStore : IDisposable
     }
 
     /// <summary>
+    /// Returns how many of the batches to write after they did not fit together, or 0 to wait for space. A backlog may be larger than
+    /// all the space that the node can free, but the node can apply and release one part at a time.
+    /// </summary>
+    /// <remarks>
+    /// The failed write may have removed a snapshot that earlier batches need. A node that completes a majority admits small writes
+    /// without a limit, so the parts would exhaust its reserve.
+    /// </remarks>
+    public int CountForRetry(IReadOnlyList<PersistBatch> batches, DiskFullException error) =>
+        error.IsDenied && !_options.Space.CompletesMajority
+            ? batches.Take(batches.Count / 2).TakeWhile(batch => batch is { Chunks.Count: 0, Reset: null }).Count()
+            : 0;
+
+    /// <summary>
     /// Reads entries from one index to another, both included. May be called from any thread; sees only what is on the disk.
     /// Checks the checksums of what it returns.
     /// </summary>

@@ -393,7 +393,7 @@ internal sealed class StorageThread : IDisposable
 
                 return;
             }
-            catch (DiskFullException) when (!_isStopping)
+            catch (DiskFullException error) when (!_isStopping)
             {
                 if (!wasFull)
                 {
@@ -401,10 +401,36 @@ internal sealed class StorageThread : IDisposable
                     _onDiskFull(true);
                 }
 
-                WaitForRoom();
+                if (!TryPersistFirst(batches, _store.CountForRetry(batches, error)))
+                {
+                    WaitForRoom();
+                }
+
                 RemoveRequestedPrefix();
             }
         }
+    }
+
+    private bool TryPersistFirst(List<PersistBatch> batches, int count)
+    {
+        if (count == 0)
+        {
+            return false;
+        }
+
+        List<PersistBatch> first = batches[..count];
+        try
+        {
+            _store.Persist(first);
+        }
+        catch (DiskFullException error)
+        {
+            return TryPersistFirst(batches, _store.CountForRetry(first, error));
+        }
+
+        batches.RemoveRange(0, count);
+        _onDurable(first[^1].Sequence);
+        return true;
     }
 
     private void WaitForRoom()

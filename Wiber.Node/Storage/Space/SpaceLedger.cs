@@ -47,7 +47,7 @@ internal sealed class SpaceLedger(Func<Volume?> measure, Func<long?> reserveByte
     public bool MayFallBehind { private get; set; } = true;
 
     /// <summary>Whether the cluster can commit again if this node stores a small backlog.</summary>
-    public bool CompletesMajority { private get; set; }
+    public bool CompletesMajority { get; set; }
 
     public SpaceLevel Level => Measure()?.Level ?? SpaceLevel.Normal;
 

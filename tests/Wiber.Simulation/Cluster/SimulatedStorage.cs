@@ -68,7 +68,11 @@ internal sealed class SimulatedStorage(World world, SimulatedNode node, Simulate
     private void Work()
     {
         LosePowerSoon();
-        IsWaitingForSpace = _writing.Count > 0 && !TryWrite();
+        while (TryWrite(_writing.Count))
+        {
+        }
+
+        IsWaitingForSpace = _writing.Count > 0;
         if (IsWaitingForSpace)
         {
             RemovePrefix();
@@ -86,27 +90,33 @@ internal sealed class SimulatedStorage(World world, SimulatedNode node, Simulate
         }
     }
 
-    private bool TryWrite()
+    private bool TryWrite(int count)
     {
-        record.Begin(_writing);
+        if (count == 0)
+        {
+            return false;
+        }
+
+        List<PersistBatch> batches = _writing[..count];
+        record.Begin(batches);
         try
         {
-            store.Persist(_writing);
+            store.Persist(batches);
         }
-        catch (DiskFullException)
+        catch (DiskFullException error)
         {
             world.Tally.Add("writes that waited for room");
             record.GiveUp();
-            return false;
+            return TryWrite(store.CountForRetry(batches, error));
         }
 
         record.End();
         world.Tally.Add("writes");
-        world.Tally.Add("truncations", _writing.Count(batch => batch.TruncateFrom is not null));
-        world.Tally.Add("logs begun anew behind a snapshot", _writing.Count(batch => batch.Reset is not null));
-        ulong sequence = _writing[^1].Sequence;
+        world.Tally.Add("truncations", batches.Count(batch => batch.TruncateFrom is not null));
+        world.Tally.Add("logs begun anew behind a snapshot", batches.Count(batch => batch.Reset is not null));
+        ulong sequence = batches[^1].Sequence;
         world.Trace.Mix(sequence);
-        _writing.Clear();
+        _writing.RemoveRange(0, count);
         if (world.Mutant != Mutant.DurableReportLost || world.Random.Next(50) != 0)
         {
             node.Durable(sequence);

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
+using Wiber.Node.Storage.Space;
 using Wiber.Simulation.Storage;
 using static Wiber.UnitTests.Storage.StoreFixture;
 
@@ -22,10 +23,12 @@ public sealed class StorageThreadTests : IDisposable
     private readonly BlockingCollection<LogLink> _removed = [];
     private readonly ManualResetEventSlim _syncs = new(true);
     private readonly SemaphoreSlim _syncsBegun = new(0);
+    private long _volumeBytes = int.MaxValue;
 
     public StorageThreadTests()
     {
-        _store = LogStore.Open(_disk, Options with { SegmentBytes = 4096 });
+        var space = new SpaceLedger(() => new Volume(Volatile.Read(ref _volumeBytes) - _disk.UsedBytes, int.MaxValue), () => 2);
+        _store = LogStore.Open(_disk, Options with { SegmentBytes = 4096, Space = space });
         _store.Persist([InTerm(1)]);
     }
 
@@ -123,6 +126,29 @@ public sealed class StorageThreadTests : IDisposable
         Assert.Equal(2ul, Take(_durable));
         Assert.Empty(_failures);
         AssertHolds(_store, _log.Entries);
+    }
+
+    [Fact]
+    public void A_backlog_that_is_larger_than_the_disk_is_stored_in_parts()
+    {
+        const ulong Last = 60;
+        using StorageThread thread = Start(new StorageThreadOptions { DiskFullRetryMs = 5 });
+        Volatile.Write(ref _volumeBytes, _disk.UsedBytes + (4 * 4096));
+        HoldSyncs(thread);
+        for (ulong sequence = 2; sequence <= Last; sequence++)
+        {
+            Assert.True(Enqueue(thread, new PersistBatch(sequence, null, null, [_log.Append(1000)])));
+        }
+
+        ReleaseSyncs();
+        for (ulong durable = 0; durable < Last; durable = Take(_durable))
+        {
+            Assert.True(_store.LastIndex.Value >= durable);
+            thread.RequestRemovePrefix(new LogIndex(durable));
+        }
+
+        Assert.Equal([true, false], _diskFull);
+        Assert.Equal(_log.Last, _store.LastIndex);
     }
 
     [Fact]
