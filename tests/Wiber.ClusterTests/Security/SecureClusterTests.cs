@@ -292,8 +292,9 @@ public sealed class SecureClusterTests(SecureClusterFixture fixture) : IClassFix
         }
     }
 
-    private WiberClient ClientWith(string token) =>
-        new(_cluster.Config, new WiberClientOptions { CallTimeout = CallTimeout, Token = token });
+    private WiberClient ClientWith(string token) => new(
+        _cluster.Config,
+        new WiberClientOptions { CallTimeout = CallTimeout, ConnectTimeout = CallTimeout, StatusTimeout = CallTimeout, Token = token });
 
     private async Task<string> AskTextAsync(Uri address)
     {
