@@ -22,8 +22,11 @@ internal static class ClusterVersion
     /// <summary>The version that introduced conditional publishing, among other features.</summary>
     public const int Conditions = 4;
 
+    /// <summary>The version that introduced schedules, job control and quotas, among other features.</summary>
+    public const int Schedules = 5;
+
     /// <summary>The newest that this build knows.</summary>
-    public const int Newest = Conditions;
+    public const int Newest = Schedules;
 }
 
 /// <summary>

@@ -26,8 +26,11 @@ internal static class MessageVersion
     /// <summary>A node with this version supports <see cref="Broker.ClusterVersion.Conditions"/>.</summary>
     public const ushort Conditions = 5;
 
+    /// <summary>A node with this version supports <see cref="Broker.ClusterVersion.Schedules"/>.</summary>
+    public const ushort Schedules = 6;
+
     /// <summary>The newest that this build knows.</summary>
-    public const ushort Newest = Conditions;
+    public const ushort Newest = Schedules;
 
     /// <summary>What two nodes use of which one knows this.</summary>
     public static ushort With(ushort other) => Math.Min(other, Newest);
