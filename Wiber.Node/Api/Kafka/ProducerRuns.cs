@@ -43,7 +43,7 @@ internal sealed class ProducerRuns
         bool goesOn = _runs.TryGetValue((topic, partition), out Run last)
             && (last.Next.ProducerId, last.Next.Epoch) == (numbers.ProducerId, numbers.Epoch)
             && NumberRange.Distance(last.Next.First, numbers.First) < NumberRange.BehindMax;
-        bool isHeldUp = goesOn && (last.TopicNumber, last.Term) != (topicNumber, term);
+        bool isHeldUp = goesOn && ((last.TopicNumber, last.Term) != (topicNumber, term) || last.Opening is { Proposal.IsRefused: true });
         if (_runs.Count >= RunsMax)
         {
             _runs.Clear();
@@ -52,7 +52,7 @@ internal sealed class ProducerRuns
         int next = NumberRange.After(NumberRange.Of(numbers.First, count).Last);
         _runs[(topic, partition)] = new Run(numbers with { First = next }, isHeldUp ? NoTopic : topicNumber, term)
         {
-            MayBeTakenForFirst = !goesOn && numbers.First != 0,
+            IsOpening = !goesOn,
         };
         if (isHeldUp || topicNumber == NoTopic)
         {
@@ -84,29 +84,26 @@ internal sealed class ProducerRuns
     /// <param name="answered">Ends behind it.</param>
     public void NoteProposed(string topic, int partition, PendingProposal proposal, Task answered)
     {
-        if (_runs.TryGetValue((topic, partition), out Run last) && last.MayBeTakenForFirst)
+        if (_runs.TryGetValue((topic, partition), out Run last) && last.IsOpening)
         {
             _runs[(topic, partition)] = last with { Opening = (proposal, answered) };
         }
     }
 
     /// <summary>
-    /// Waits for the first batch that a connection brought for a partition, unless it has the number 0: a topic that does not know the producer
-    /// would take the one behind it as well, if the node had no room for the first.
+    /// Returns the batch that must complete before the next one is passed to <see cref="Follow"/>, or null. If the replica rejects
+    /// the first batch of a run, a partition that does not know the producer would accept the second as the first.
     /// </summary>
+    public (PendingProposal Proposal, Task Answered)? FindOpening(string topic, int partition) =>
+        _runs.GetValueOrDefault((topic, partition)).Opening;
+
+    /// <summary>Waits for the batch that <see cref="FindOpening"/> returns.</summary>
     public async ValueTask SettleAsync(string topic, int partition, CancellationToken cancellationToken)
     {
-        if (!_runs.TryGetValue((topic, partition), out Run last) || last.Opening is not var (proposal, answered))
+        if (FindOpening(topic, partition) is { } opening)
         {
-            return;
-        }
-
-        await answered.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        cancellationToken.ThrowIfCancellationRequested();
-        _runs[(topic, partition)] = last with { Opening = null };
-        if (proposal.IsRefused)
-        {
-            NoteRefused(topic, partition);
+            await opening.Answered.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            cancellationToken.ThrowIfCancellationRequested();
         }
     }
 
@@ -115,8 +112,8 @@ internal sealed class ProducerRuns
     /// <param name="Term">When it went there.</param>
     private readonly record struct Run(RecordNumbers Next, int TopicNumber, Term Term)
     {
-        /// <summary>Whether the last one is the first of a connection, and not of its producer.</summary>
-        public bool MayBeTakenForFirst { get; init; }
+        /// <summary>Whether the last batch is the first of its connection or epoch, or the first that was resent.</summary>
+        public bool IsOpening { get; init; }
 
         /// <summary>The last one and its answer, if what follows must wait for it.</summary>
         public (PendingProposal Proposal, Task Answered)? Opening { get; init; }

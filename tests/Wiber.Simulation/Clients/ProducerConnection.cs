@@ -10,7 +10,7 @@ namespace Wiber.Simulation.Clients;
 
 /// <summary>
 /// A connection to a node's port for Kafka clients: what is sent arrives in order, up to where the connection breaks. The node
-/// proposes each batch without waiting for those before.
+/// proposes each batch without waiting for those before, except for the first of a run.
 /// </summary>
 internal sealed class ProducerConnection(World world, Random random, SimulatedNode node)
 {
@@ -20,7 +20,7 @@ internal sealed class ProducerConnection(World world, Random random, SimulatedNo
     private readonly ProducerRuns _runs = new();
 
     // A node that was halted takes first what came first.
-    private readonly Queue<Action> _arriving = new();
+    private readonly Queue<((string Topic, int Partition) Target, Action Arrive)> _arriving = new();
     private long _arrivesUs;
     private bool _isCut;
 
@@ -46,8 +46,20 @@ internal sealed class ProducerConnection(World world, Random random, SimulatedNo
         }
 
         _arrivesUs = Math.Max(_arrivesUs, world.Events.NowUs + random.Next(TravelUsMax)) + 1;
-        _arriving.Enqueue(() => Arrive(attempt, target, numbers, count));
-        world.Events.After(_arrivesUs - world.Events.NowUs, () => node.Do(_life, () => _arriving.Dequeue()()));
+        _arriving.Enqueue((target, () => Arrive(attempt, target, numbers, count)));
+        world.Events.After(_arrivesUs - world.Events.NowUs, () => node.Do(_life, ReadNext));
+    }
+
+    private void ReadNext()
+    {
+        (string topic, int partition) = _arriving.Peek().Target;
+        if (_runs.FindOpening(topic, partition) is { Proposal.Task.IsCompleted: false })
+        {
+            world.Events.After(TravelUsMax, () => node.Do(_life, ReadNext));
+            return;
+        }
+
+        _arriving.Dequeue().Arrive();
     }
 
     private void Arrive(NumberedAttempt attempt, (string Topic, int Partition) target, RecordNumbers numbers, int count)
@@ -71,9 +83,17 @@ internal sealed class ProducerConnection(World world, Random random, SimulatedNo
             world.Tally.Add("batches that had to wait for one before them");
             Refuse(ProposalStatus.NotLeader);
         }
-        else if (!node.Offer(new Proposed(attempt.Propose(inTurn.Value))))
+        else
         {
-            Refuse(ProposalStatus.Overloaded);
+            PendingProposal proposal = attempt.Propose(inTurn.Value);
+            if (node.Offer(new Proposed(proposal)))
+            {
+                _runs.NoteProposed(target.Topic, target.Partition, proposal, Task.CompletedTask);
+            }
+            else
+            {
+                Refuse(ProposalStatus.Overloaded);
+            }
         }
 
         void Refuse(ProposalStatus status)

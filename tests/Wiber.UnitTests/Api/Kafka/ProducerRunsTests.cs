@@ -41,9 +41,9 @@ public sealed class ProducerRunsTests
     }
 
     [Theory]
-    [InlineData(15, true)]
-    [InlineData(0, false)]
-    public async Task What_follows_the_first_batch_of_a_connection_waits_for_its_end(int first, bool waits)
+    [InlineData(15)]
+    [InlineData(0)]
+    public async Task What_follows_the_first_batch_of_a_connection_waits_for_its_end(int first)
     {
         var proposal = new PendingProposal(Proposal.Of(EntryKind.NoOp, []));
         var answered = new TaskCompletionSource();
@@ -51,12 +51,12 @@ public sealed class ProducerRunsTests
         _runs.NoteProposed("t", 0, proposal, answered.Task);
 
         ValueTask settled = _runs.SettleAsync("t", 0, CancellationToken.None);
-        Assert.Equal(waits, !settled.IsCompleted);
+        Assert.False(settled.IsCompleted);
         proposal.End(new ProposalResult(ProposalStatus.Overloaded));
         answered.SetResult();
         await settled;
 
-        Assert.Equal(waits, !Send(first + 5, New));
+        Assert.False(Send(first + 5, New));
         Assert.True(Send(first, New));
         Assert.True(Send(first + 5, New));
     }
