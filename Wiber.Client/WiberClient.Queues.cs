@@ -71,14 +71,18 @@ public sealed partial class WiberClient
     private static WiberApiException NeedsUpgrade(WiberApiException error, string feature) => new(
         error.Code, error.Status, $"the leader runs an older release that does not support {feature}; upgrade all nodes", error);
 
-    private async Task<GroupAssignment> JoinQueueAsync(Func<Task<GroupAssignment>> send)
+    private void RequireQueues()
     {
         if (_options.Kafka is not null)
         {
             throw new WiberApiException(
                 WiberErrorCodes.NeedsWiber, null, "queue mode requires a Wiber cluster; with Apache Kafka, use a consumer group");
         }
+    }
 
+    private async Task<GroupAssignment> JoinQueueAsync(Func<Task<GroupAssignment>> send)
+    {
+        RequireQueues();
         try
         {
             return await send().ConfigureAwait(false);

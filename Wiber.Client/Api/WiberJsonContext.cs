@@ -49,6 +49,7 @@ namespace Wiber.Client.Api;
 [JsonSerializable(typeof(AttemptAnswer))]
 [JsonSerializable(typeof(LeaseRequest))]
 [JsonSerializable(typeof(LeaseResponse))]
+[JsonSerializable(typeof(JobPage))]
 [JsonSerializable(typeof(GroupReset))]
 [JsonSerializable(typeof(GroupDescription))]
 [JsonSerializable(typeof(GroupList))]

@@ -78,6 +78,13 @@ public sealed record AttemptAnswer
 
     /// <summary>Gets the location of the dead letter, or null if the message was not dead-lettered.</summary>
     public DeadLetterPlace? Dead { get; init; }
+
+    /// <summary>
+    /// Gets why the dead letter cannot be stored, or null. The message is kept, and the node tries again after the
+    /// backoff.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public string? DeadLetterError { get; init; }
 }
 
 /// <summary>Represents the location of a dead letter.</summary>

@@ -53,6 +53,23 @@ public sealed record QueueJobs
     /// Gets a value indicating whether the queue tracks as many unfinished jobs as it can, and reads no more until some finish.
     /// </summary>
     public bool Full { get; init; }
+
+    /// <summary>Gets the number of jobs that succeeded since the last reset.</summary>
+    public long Done { get; init; }
+
+    /// <summary>Gets the number of jobs that were cancelled, or whose messages were deleted or compacted away.</summary>
+    public long Cancelled { get; init; }
+
+    /// <summary>Gets the number of jobs whose messages retention removed before they finished.</summary>
+    public long Expired { get; init; }
+
+    /// <summary>Gets the limit of running jobs across all workers, or null if there is none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public int? MaxRunning { get; init; }
+
+    /// <summary>Gets a value indicating whether the last five or more attempts all failed.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool Failing { get; init; }
 }
 
 /// <summary>Represents the consumer groups of a cluster.</summary>
@@ -80,6 +97,10 @@ public sealed record GroupSummary
 
     /// <summary>Gets the number of partitions with a committed offset.</summary>
     public required int OffsetCount { get; init; }
+
+    /// <inheritdoc cref="QueueJobs.Failing"/>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool Failing { get; init; }
 
     /// <summary>Gets a value indicating whether the group is paused.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]

@@ -71,6 +71,13 @@ public sealed record GroupAssignment
     /// <summary>Gets a value indicating whether the group is paused.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool Paused { get; init; }
+
+    /// <summary>
+    /// Gets the cancelled jobs that a queue's member still holds, or null. Stop each one, then report it in
+    /// <see cref="LeaseRequest.Released"/>.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public IReadOnlyList<JobRange>? Cancelled { get; init; }
 }
 
 /// <summary>Represents a partition assigned to a member.</summary>

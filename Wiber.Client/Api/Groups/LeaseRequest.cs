@@ -68,6 +68,13 @@ public sealed record JobRange
     /// <summary>Gets the number of jobs, or null for one.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public int? Count { get; init; }
+
+    /// <summary>
+    /// Gets how long to postpone the jobs in milliseconds, up to 366 days. It is valid only in
+    /// <see cref="LeaseRequest.Released"/>.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public long? DelayMs { get; init; }
 }
 
 /// <summary>Reports that an attempt at a job failed.</summary>

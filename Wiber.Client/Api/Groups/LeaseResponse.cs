@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace Wiber.Client.Api.Groups;
 
 /// <summary>Represents the jobs that a queue leased to a worker, and the outcome of the results that the worker reported.</summary>
@@ -22,13 +24,20 @@ public sealed record LeaseResponse
     public required IReadOnlyList<int> Attempts { get; init; }
 
     /// <summary>
-    /// Gets a value indicating whether the only job was held by a worker that crashed. Report it in
+    /// Gets a value indicating whether the only job is suspected of crashing workers. Report it in
     /// <see cref="LeaseRequest.Started"/> before you run it; a crash after that counts as an attempt.
     /// </summary>
     public bool Alone { get; init; }
 
     /// <summary>Gets a value indicating whether the queue is paused.</summary>
     public bool Paused { get; init; }
+
+    /// <summary>
+    /// Gets a value indicating whether the queue limits its running jobs. Every leased job counts against the limit, so
+    /// lease only for free slots.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool Limited { get; init; }
 
     /// <summary>Gets the outcome of each reported failure, and the jobs that were dead-lettered because of crashes.</summary>
     public required IReadOnlyList<FailedJob> Failed { get; init; }
@@ -54,4 +63,8 @@ public sealed record FailedJob
 
     /// <summary>Gets the location of the dead letter, or null if the job was not dead-lettered.</summary>
     public DeadLetterPlace? Dead { get; init; }
+
+    /// <inheritdoc cref="AttemptAnswer.DeadLetterError"/>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public string? DeadLetterError { get; init; }
 }

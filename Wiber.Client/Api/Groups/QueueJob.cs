@@ -1,0 +1,62 @@
+namespace Wiber.Client.Api.Groups;
+
+/// <summary>Describes a job of a queue. The position of its message identifies it.</summary>
+public sealed class QueueJob
+{
+    /// <summary>Gets the queue name.</summary>
+    public required string Queue { get; init; }
+
+    public required string Topic { get; init; }
+
+    /// <summary>Gets the topic number, which changes if the topic is deleted and recreated.</summary>
+    public int TopicNumber { get; init; }
+
+    public int Partition { get; init; }
+
+    public long Offset { get; init; }
+
+    /// <summary>
+    /// Gets the state. An unfinished job is <c>waiting</c>, <c>running</c>, <c>cancelling</c>, <c>retrying</c> or
+    /// <c>postponed</c>. A job ends as <c>done</c>, <c>dead</c>, <c>cancelled</c> or <c>expired</c>. The state is <c>unknown</c>
+    /// if the queue will not run the message and has no record of its outcome.
+    /// </summary>
+    public required string State { get; init; }
+
+    /// <summary>Gets the ID that the producer assigned, or null.</summary>
+    public string? Id { get; init; }
+
+    /// <summary>Gets the message key as text, or null.</summary>
+    public string? Key { get; init; }
+
+    /// <summary>Gets the first 200 bytes of the payload as text, or null if the message was removed.</summary>
+    public string? Preview { get; init; }
+
+    /// <summary>Gets the number of attempts, including a running one. It is not recorded for a job that is done.</summary>
+    public int Attempts { get; init; }
+
+    /// <summary>Gets the member that holds the job, or else the one whose attempt failed last, or null.</summary>
+    public string? Worker { get; init; }
+
+    /// <summary>Gets when a waiting job was published, a running job was leased, or an unsuccessful job ended.</summary>
+    public DateTimeOffset? Since { get; init; }
+
+    /// <summary>Gets when a retrying or postponed job can run again.</summary>
+    public DateTimeOffset? NextRetry { get; init; }
+
+    /// <summary>Gets the reason for the last failure, or null.</summary>
+    public string? LastError { get; init; }
+
+    internal bool HasEnded => State is "done" or "dead" or "cancelled" or "expired" or "unknown";
+
+    /// <summary>Returns the job's position, which cancels, retries or awaits it.</summary>
+    public JobRange ToRange() => new() { Topic = Topic, TopicNumber = TopicNumber, Partition = Partition, Offset = Offset };
+}
+
+/// <summary>Represents a page of a queue's jobs.</summary>
+public sealed class JobPage
+{
+    public required IReadOnlyList<QueueJob> Jobs { get; init; }
+
+    /// <summary>Gets the cursor of the next page, or null after the last page. A page that has a cursor can be empty.</summary>
+    public string? Next { get; init; }
+}

@@ -1,0 +1,153 @@
+using System.Globalization;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
+using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
+
+namespace Wiber.Client;
+
+public sealed partial class WiberClient
+{
+    /// <summary>The maximum number of jobs in a page, and in one request about given jobs.</summary>
+    internal const int JobsPerRequest = 1_000;
+
+    private const int JobPollMsMax = 1_000;
+
+    /// <summary>Gets a page of a queue's jobs, ordered by topic, partition and offset.</summary>
+    /// <param name="queue">The queue name.</param>
+    /// <param name="state">
+    /// A <see cref="QueueJob.State"/>. Null selects the unfinished jobs, or jobs in any state if a key or ID is specified.
+    /// </param>
+    /// <param name="key">Selects the jobs with this key.</param>
+    /// <param name="id">Selects the jobs with this message ID.</param>
+    /// <param name="after">The <see cref="JobPage.Next"/> of the previous page.</param>
+    /// <param name="limit">The maximum number of jobs, 1 to 1,000.</param>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
+    /// <exception cref="WiberApiException">The request was rejected or timed out.</exception>
+    public Task<JobPage> GetJobsAsync(
+        string queue,
+        string? state = null,
+        string? key = null,
+        string? id = null,
+        string? after = null,
+        int limit = 100,
+        CancellationToken cancellationToken = default)
+    {
+        static string Pair(string name, string? value) => value is null ? "" : $"&{name}={Uri.EscapeDataString(value)}";
+
+        string query = limit.ToString(CultureInfo.InvariantCulture)
+            + Pair("state", state) + Pair("key", key) + Pair("id", id) + Pair("after", after);
+        return SendToQueueAsync(
+            HttpMethod.Get, queue, $"jobs?limit={query}", [], WiberJsonContext.Default.JobPage, cancellationToken);
+    }
+
+    /// <summary>
+    /// Cancels jobs, and returns their states afterward. A running job is <c>cancelling</c> until its worker has stopped it.
+    /// A job that has ended keeps its state.
+    /// </summary>
+    /// <exception cref="WiberApiException">The request was rejected or was not confirmed in time.</exception>
+    public Task<IReadOnlyList<QueueJob>> CancelJobsAsync(
+        string queue, IEnumerable<JobRange> jobs, CancellationToken cancellationToken = default) =>
+        SendJobsAsync(queue, "cancel", jobs, cancellationToken);
+
+    /// <summary>
+    /// Ends the wait of retrying and postponed jobs, sends dead jobs back, and returns the states afterward. A job that was sent
+    /// back has a new offset. Other jobs keep their state.
+    /// </summary>
+    /// <exception cref="WiberApiException">The request was rejected or was not confirmed in time.</exception>
+    public Task<IReadOnlyList<QueueJob>> RetryJobsAsync(
+        string queue, IEnumerable<JobRange> jobs, CancellationToken cancellationToken = default) =>
+        SendJobsAsync(queue, "retry", jobs, cancellationToken);
+
+    /// <summary>Waits until the jobs have ended, and returns them in the given order. The wait outlasts an outage.</summary>
+    /// <param name="queue">The queue name.</param>
+    /// <param name="jobs">The positions of the jobs' messages.</param>
+    /// <param name="progress">Receives the current state of all the jobs after each poll.</param>
+    /// <param name="cancellationToken">The token to cancel the wait. The jobs are not affected.</param>
+    /// <exception cref="WiberApiException">A request was rejected, or the first one timed out.</exception>
+    public async Task<IReadOnlyList<QueueJob>> WaitForJobsAsync(
+        string queue,
+        IEnumerable<JobRange> jobs,
+        IProgress<IReadOnlyList<QueueJob>>? progress = null,
+        CancellationToken cancellationToken = default)
+    {
+        QueueJob[] states = [.. await SendJobsAsync(queue, "status", jobs, cancellationToken).ConfigureAwait(false)];
+        for (int pollMs = 25; ; pollMs = Math.Min(2 * pollMs, JobPollMsMax))
+        {
+            progress?.Report(states.ToArray());
+            int[] open = [.. Enumerable.Range(0, states.Length).Where(i => !states[i].HasEnded)];
+            if (open.Length == 0)
+            {
+                return states;
+            }
+
+            // Many jobs are polled less often, which limits the load on the leader.
+            await Task.Delay(Math.Max(pollMs, open.Length / 10), cancellationToken).ConfigureAwait(false);
+            try
+            {
+                IReadOnlyList<QueueJob> polled = await SendJobsAsync(
+                    queue, "status", open.Select(i => states[i].ToRange()), cancellationToken).ConfigureAwait(false);
+                for (int i = 0; i < open.Length; i++)
+                {
+                    states[open[i]] = polled[i];
+                }
+            }
+            catch (WiberApiException error) when (error.IsTransient)
+            {
+                // The jobs outlast the outage too.
+            }
+        }
+    }
+
+    /// <summary>Limits the running jobs of a queue across all workers. Creates the queue if it does not exist.</summary>
+    /// <param name="queue">The queue name.</param>
+    /// <param name="maxRunning">The limit, or 0 to remove it.</param>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
+    /// <exception cref="WiberApiException">The request was rejected or was not confirmed in time.</exception>
+    public Task<GroupDescription> LimitQueueAsync(string queue, int maxRunning, CancellationToken cancellationToken = default) =>
+        SendToQueueAsync(
+            HttpMethod.Post,
+            queue,
+            "limit",
+            Encoding.UTF8.GetBytes("{\"maxRunning\":" + maxRunning.ToString(CultureInfo.InvariantCulture) + "}"),
+            WiberJsonContext.Default.GroupDescription,
+            cancellationToken);
+
+    /// <summary>Sends <c>status</c>, <c>cancel</c> or <c>retry</c> for any number of jobs, and returns one state per job.</summary>
+    internal async Task<IReadOnlyList<QueueJob>> SendJobsAsync(
+        string queue, string action, IEnumerable<JobRange> jobs, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(jobs);
+        var states = new List<QueueJob>();
+        IEnumerable<JobRange> singles = jobs.SelectMany(
+            range => Enumerable.Range(0, range.Count ?? 1), (range, i) => range with { Offset = range.Offset + i, Count = null });
+        foreach (JobRange[] chunk in singles.Chunk(JobsPerRequest))
+        {
+            byte[] body = Encoding.UTF8.GetBytes(
+                "{\"jobs\":" + JsonSerializer.Serialize(chunk, WiberJsonContext.Default.IReadOnlyListJobRange) + "}");
+            JobPage page = await SendToQueueAsync(
+                HttpMethod.Post, queue, $"jobs/{action}", body, WiberJsonContext.Default.JobPage, cancellationToken)
+                .ConfigureAwait(false);
+            states.AddRange(page.Jobs.Count == chunk.Length ? page.Jobs : throw NotOfThisApi(null));
+        }
+
+        return states;
+    }
+
+    private async Task<T> SendToQueueAsync<T>(
+        HttpMethod method, string queue, string path, byte[] body, JsonTypeInfo<T> type, CancellationToken cancellationToken)
+    {
+        RequireQueues();
+        try
+        {
+            return Read(
+                await _sender.SendAsync(Change(method, $"{GroupPath(queue)}/{path}", body), cancellationToken).ConfigureAwait(false),
+                type);
+        }
+        catch (WiberApiException error) when (error.Code == "unknown_path")
+        {
+            throw NeedsUpgrade(error, "managing jobs");
+        }
+    }
+}
