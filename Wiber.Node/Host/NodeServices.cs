@@ -114,7 +114,7 @@ internal sealed class NodeServices : IAsyncDisposable
             Claim = () => _founder!.Claim,
         };
         PeerClient = new PeerClient(self, address, isolation, Peers.Connector, security.PeerSecret) { Claim = Peers.Claim };
-        var retirement = new Retirement();
+        var retirement = new Retirement(Path.Combine(node.DataDirectory, StorageLayout.Retired));
         var output = new NodeOutput(log, _snapshots, Applier, Peers, _roles, _logger, onFatal);
         var synchronized = new SynchronizedClock(clockSource, new DriftLimit(cluster.Clock.DriftPpmMax));
         HybridClock clock = Recovery.CreateClock(log, synchronized.Read);

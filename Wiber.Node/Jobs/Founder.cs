@@ -82,6 +82,7 @@ internal sealed class Founder : IJob, IAsyncDisposable
     public IEnumerable<ProposalBatch> Run(long nowMs)
     {
         UpdateRetirement();
+        _retirement.Store();
 
         // The interval backs off until the decision changes.
         bool hasChanged = Interlocked.Exchange(ref _hasChanged, false);

@@ -6,8 +6,22 @@ namespace Wiber.Node.Jobs;
 /// </summary>
 internal sealed class Retirement
 {
+    private readonly string _markerPath;
+
     // Never disposed: sessions may still hold the token, and a source without a timer owns no resources.
     private volatile CancellationTokenSource _retired = new();
+    private bool _isStored;
+
+    /// <param name="markerPath">An empty file that keeps the verdict across restarts, when no member may be reachable.</param>
+    public Retirement(string markerPath)
+    {
+        _markerPath = markerPath;
+        _isStored = File.Exists(markerPath);
+        if (_isStored)
+        {
+            Begin();
+        }
+    }
 
     public bool IsRetired => _retired.IsCancellationRequested;
 
@@ -22,5 +36,22 @@ internal sealed class Retirement
         {
             _retired = new CancellationTokenSource();
         }
+    }
+
+    /// <summary>Creates or deletes the marker file if the verdict has changed. After an exception, the next call retries.</summary>
+    public void Store()
+    {
+        bool isRetired = IsRetired;
+        if (isRetired && !_isStored)
+        {
+            using FileStream marker = File.Create(_markerPath);
+            marker.Flush(flushToDisk: true);
+        }
+        else if (!isRetired && _isStored)
+        {
+            File.Delete(_markerPath);
+        }
+
+        _isStored = isRetired;
     }
 }

@@ -16,6 +16,7 @@ internal static class StorageLayout
     public const string Restored = "restored";
     public const string Ages = "ages";
     public const string CommitMark = "committed";
+    public const string Retired = "retired";
 
     /// <summary>The broker's lookups, an SQLite file.</summary>
     public const string Broker = "broker.db";

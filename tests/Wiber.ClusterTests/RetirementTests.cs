@@ -55,6 +55,21 @@ public sealed class RetirementTests
         }
     }
 
+    [Fact]
+    public async Task A_removed_node_stays_retired_after_a_restart_without_members()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(raft: StableLeader.Raft, profile: TestProfile.Local);
+        await cluster.Client.PublishAsync(Topic, OutgoingMessage.Text("before"));
+        await cluster.Client.RemoveNodeAsync("n3");
+        string marker = Path.Combine(cluster.Address("n3").DataDirectory, "retired");
+        await TestCluster.WaitUntilAsync(() => Task.FromResult(File.Exists(marker)), "n3 to store its retirement");
+
+        await Task.WhenAll(cluster.Node("n1").KillAsync(), cluster.Node("n2").KillAsync(), cluster.Node("n3").KillAsync());
+        await cluster.Node("n3").StartAsync();
+
+        await WaitForRetirementAsync(cluster);
+    }
+
     private static ClusterConfig ConfigureOtherHost(TestCluster cluster)
     {
         int[] ports = FreePorts.Pick(3);
