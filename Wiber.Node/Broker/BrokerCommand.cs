@@ -5,6 +5,7 @@ using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.Classic;
+using Wiber.Node.Broker.Groups.KafkaMembers;
 using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Retention.Legacy;
@@ -71,6 +72,7 @@ internal abstract record BrokerCommand
                 BrokerCommandType.CommitClassicOffsets => CommitClassicOffsets.Read(body[PrefixBytes..]),
                 BrokerCommandType.ForgetOffsets => ForgetOffsets.Read(body[PrefixBytes..]),
                 BrokerCommandType.ExpireGroup => ExpireGroup.Read(body[PrefixBytes..]),
+                BrokerCommandType.UpdateKafkaMember => UpdateKafkaMember.Read(body[PrefixBytes..]),
                 BrokerCommandType.JoinQueue => JoinGroup.Read(body[PrefixBytes..], isQueue: true),
                 BrokerCommandType.ExchangeJobs => ExchangeJobs.Read(body[PrefixBytes..]),
                 BrokerCommandType.PauseGroup => PauseGroup.Read(body[PrefixBytes..]),
@@ -110,6 +112,7 @@ internal enum BrokerCommandType : byte
     CommitClassicOffsets = 23,
     ForgetOffsets = 24,
     ExpireGroup = 25,
+    UpdateKafkaMember = 26,
     JoinQueue = 30,
     ExchangeJobs = 31,
     PauseGroup = 32,
@@ -148,7 +151,8 @@ internal sealed class CommandApplier(AppliedState state)
             DeleteTopic delete => _topics.Apply(entry, delete),
             DeleteMessage delete => _topics.Apply(entry, delete),
             GroupCommand group => ApplyOutcome.OfGroup(
-                entry, state.Groups.Apply(group, entry.Index, state.Changes.Groups, entry.Header.TimestampUs)),
+                entry,
+                state.Groups.Apply(group, entry.Index, state.Changes.Groups, entry.Header.TimestampUs, state.ClusterVersion)),
             TransactionCommand transaction => new TransactionApplier(state, entry).Apply(transaction),
             RaiseVersion raise => Apply(entry, raise),
             ReserveProducerIds => ApplyOutcome.OfCommand(entry, ApplyStatus.ProducerIdsReserved, ""),

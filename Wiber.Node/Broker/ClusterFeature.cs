@@ -13,6 +13,12 @@ internal readonly record struct ClusterFeature(int Since)
     /// <summary>The producers and groups of Kafka clients.</summary>
     public static ClusterFeature KafkaClients => new(ClusterVersion.Kafka);
 
+    /// <summary>Kafka's consumer protocol (KIP-848).</summary>
+    public static ClusterFeature KafkaMembers => new(ClusterVersion.Schedules);
+
+    /// <summary>A Kafka group without members and offsets remains until it expires.</summary>
+    public static ClusterFeature EmptyKafkaGroups => new(ClusterVersion.Schedules);
+
     public static ClusterFeature DelayedMessages => new(ClusterVersion.Kafka);
 
     /// <summary>Entries leave the log through the archive, and operators can reclaim disk space.</summary>

@@ -140,6 +140,11 @@ internal sealed partial class MessageBroker
     /// <summary>Whether applying may have to wait until what was applied is stored.</summary>
     public bool MayWait => _state.Changes.Count >= BrokerLimits.ChangesMax - BrokerLimits.ChangesPerCheckpoint;
 
+    /// <summary>A value that changes whenever a topic is created or deleted.</summary>
+    public (int, int) TopicNamesVersion => (_state.Topics.NextNumber, _state.Topics.Count);
+
+    public IEnumerable<string> ListTopicNames() => _state.Topics.ToArray().Select(topic => topic.Name);
+
     /// <summary>All topics, in the order in which they were made.</summary>
     public IReadOnlyList<TopicDescription> ListTopics() =>
         Array.ConvertAll(_state.Topics.ToArray(), static topic => topic.Describe());

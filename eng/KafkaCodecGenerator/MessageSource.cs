@@ -113,7 +113,8 @@ internal sealed class MessageSource
     {
         if (!field.IsArray)
         {
-            Line($"result.{field.Name} = {ReadItem(field, IsNullable(field) ? "Nullable" : "")};");
+            string guard = HasNullMarker(field) ? "reader.ReadSByte() < 0 ? null : " : "";
+            Line($"result.{field.Name} = {guard}{ReadItem(field, IsNullable(field) ? "Nullable" : "")};");
             return;
         }
 
@@ -131,6 +132,19 @@ internal sealed class MessageSource
 
     private void Write(SchemaField field)
     {
+        if (HasNullMarker(field))
+        {
+            Line($"writer.WriteSByte((sbyte)({field.Name} is null ? -1 : 1));");
+            WriteItem(field, $"{field.Name}?");
+            return;
+        }
+
+        if (!field.IsArray && !IsSimple(field) && field.Tag is null)
+        {
+            WriteItem(field, $"({field.Name} ?? new())");
+            return;
+        }
+
         string nullable = field.NullableVersions.Condition(field.Versions.Within(_schema.Versions));
         if (!field.IsArray)
         {
@@ -197,7 +211,7 @@ internal sealed class MessageSource
 
     private string ReadItem(SchemaField field, string nullable = "") => IsSimple(field)
         ? $"reader.Read{nullable}{Types[field.ItemType].Method}({(IsSized(field) ? _flexible : "")})"
-        : $"{ItemType(field)}.Read(ref reader, version)";
+        : $"{_schema.Name}.{ItemType(field)}.Read(ref reader, version)";
 
     private void WriteItem(SchemaField field, string value) => Line(
         field.Name == "ErrorCode" ? $"writer.WriteErrorCode({value});"
@@ -216,6 +230,10 @@ internal sealed class MessageSource
 
     private bool IsNullable(SchemaField field) =>
         field.NullableVersions.Within(_schema.Versions).Max >= 0 || (!field.IsArray && !IsSimple(field));
+
+    /// <summary>A nullable struct follows a byte that specifies whether it is present.</summary>
+    private bool HasNullMarker(SchemaField field) =>
+        !field.IsArray && !IsSimple(field) && field.NullableVersions.Within(_schema.Versions).Max >= 0;
 
     private static bool IsSimple(SchemaField field) => Types.ContainsKey(field.ItemType);
 

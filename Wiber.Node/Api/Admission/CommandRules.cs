@@ -8,6 +8,7 @@ using Wiber.Node.Broker;
 using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.Classic;
+using Wiber.Node.Broker.Groups.KafkaMembers;
 using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Tokens;
@@ -39,7 +40,7 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
         ResetOffsets or ForgetOffsets or DeleteGroup or PauseGroup =>
             new(caller, ClientAction.ManageGroup, ((GroupCommand)command).Group),
         JoinGroup or LeaveGroup or ReleasePartitions or CommitOffsets or ExchangeJobs
-            or CompleteRebalance or RemoveClassicMembers or ReplaceClassicMember or CommitClassicOffsets =>
+            or CompleteRebalance or RemoveClassicMembers or ReplaceClassicMember or CommitClassicOffsets or UpdateKafkaMember =>
             new(caller, ClientAction.Consume, ((GroupCommand)command).Group),
         TransactionCommand transaction => new(caller, ClientAction.Transact, transaction.Id),
         Reclaim or TokenCommand => new(caller, ClientAction.ManageCluster),

@@ -81,7 +81,7 @@ internal static class GroupProblems
             + "them, or use another group",
         GroupStatus.NotQueue => $"group \"{group}\" is not a queue; to lease jobs, join with \"queue\": true",
         GroupStatus.NotPausable =>
-            $"group \"{group}\" cannot be paused because it belongs to Kafka clients, which assign partitions themselves; "
+            $"group \"{group}\" cannot be paused because it belongs to Kafka clients; "
             + "pause or stop the clients instead",
         GroupStatus.OffsetOutOfRange => "an offset in the request is past the end of its partition",
         GroupStatus.UnknownPartition => "a partition in the request does not exist",

@@ -131,12 +131,15 @@ internal sealed class KafkaCluster(NodeContext node, ReadGate gate, KafkaEvictio
     }
 
     /// <summary>The name of the topic with an id; nothing if there is none, or not any more.</summary>
-    public string? FindTopic(Guid id)
+    public string? FindTopic(Guid id) => TopicNumber(id) is { } number ? node.Broker.FindTopicName(number) : null;
+
+    /// <summary>The inverse of <see cref="TopicId"/>, or null for an id of another form.</summary>
+    public static int? TopicNumber(Guid id)
     {
         Span<byte> bytes = stackalloc byte[16];
         id.TryWriteBytes(bytes, bigEndian: true, out _);
         int number = BinaryPrimitives.ReadInt32BigEndian(bytes[12..]);
-        return TopicId(number) == id ? node.Broker.FindTopicName(number) : null;
+        return TopicId(number) == id ? number : null;
     }
 
     /// <summary>Confirms that this node is the leader and is up to date, and returns the error for a topic id that it still lacks.</summary>

@@ -55,6 +55,7 @@ internal sealed class KafkaPort : IAsyncDisposable
             new GroupOffsetsAnswer(node.Broker, _coordinator, proposer),
             new GroupsAnswer(node.Broker.Groups, _coordinator, proposer, cluster.FindCoordinatorAsync));
         AddTransactions(router, node, new GroupOffsetsAnswer(node.Broker, _coordinator, proposer));
+        AddConsumerProtocol(router, node);
         Meters = [.. router.Apis.Select(api => api.Meter)];
         Connections = new ConnectionServer(node, client => new KafkaSession(client, node, gate, router, eviction, logger));
     }
@@ -125,6 +126,16 @@ internal sealed class KafkaPort : IAsyncDisposable
             ListTransactionsRequest.ApiKey, (0, 1), ClientAction.DescribeCluster, tools.ListAsync);
     }
 
+    private void AddConsumerProtocol(KafkaRouter router, NodeContext node)
+    {
+        var heartbeats = new ConsumerHeartbeatHandler(node, _coordinator);
+        var descriptions = new ConsumerDescribeHandler(node.Broker.Groups, _coordinator);
+        router.Add<ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse>(
+            ConsumerGroupHeartbeatRequest.ApiKey, (0, 1), ClientAction.Consume, heartbeats.HandleAsync);
+        router.Add<ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse>(
+            ConsumerGroupDescribeRequest.ApiKey, (0, 1), ClientAction.DescribeGroup, descriptions.HandleAsync);
+    }
+
     private static void AddMembership(KafkaRouter router, MembershipAnswer members)
     {
         router.Add<JoinGroupRequest, JoinGroupResponse>(JoinGroupRequest.ApiKey, (0, 9), ClientAction.Consume, members.JoinAsync);
@@ -136,9 +147,9 @@ internal sealed class KafkaPort : IAsyncDisposable
     private static void AddGroups(KafkaRouter router, GroupOffsetsAnswer offsets, GroupsAnswer groups)
     {
         router.Add<OffsetCommitRequest, OffsetCommitResponse>(
-            OffsetCommitRequest.ApiKey, (2, 8), ClientAction.Consume, offsets.CommitAsync);
+            OffsetCommitRequest.ApiKey, (2, 9), ClientAction.Consume, offsets.CommitAsync);
         router.Add<OffsetFetchRequest, OffsetFetchResponse>(
-            OffsetFetchRequest.ApiKey, (1, 8), ClientAction.DescribeGroup, offsets.FetchAsync);
+            OffsetFetchRequest.ApiKey, (1, 9), ClientAction.DescribeGroup, offsets.FetchAsync);
         router.Add<OffsetDeleteRequest, OffsetDeleteResponse>(
             OffsetDeleteRequest.ApiKey, (0, 0), ClientAction.ManageGroup, offsets.DeleteAsync);
         router.Add<FindCoordinatorRequest, FindCoordinatorResponse>(

@@ -6,6 +6,7 @@ using Wiber.Node.Api.Topics;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.Classic;
+using Wiber.Node.Broker.Groups.KafkaMembers;
 using Wiber.Node.Broker.Topics;
 
 namespace Wiber.Node.Api.Limits;
@@ -99,7 +100,7 @@ internal sealed class ClusterLimits(LimitOptions options, MessageBroker broker)
             CreateTopic create when broker.FindTopic(create.Name) is null => FindRefusal(create.Config.Partitions, newTopics: 1),
             AlterTopic alter when broker.FindTopic(alter.Name) is { } topic =>
                 FindRefusal(alter.Config.Partitions - topic.Partitions.Count, newTopics: 0),
-            JoinGroup or ResetOffsets or CommitOffsets or CompleteRebalance or CommitClassicOffsets
+            JoinGroup or ResetOffsets or CommitOffsets or CompleteRebalance or CommitClassicOffsets or UpdateKafkaMember
                 when IsNewGroup(((GroupCommand)command).Group) =>
                 broker.Groups.Count >= options.GroupsMax ? GroupProblems.TooManyGroups(options.GroupsMax) : null,
             _ => null,

@@ -26,9 +26,12 @@ internal static class GroupHash
 
     private static DigestHash Of(TopicPartition partition) => DigestHash.Of(partition.Topic, partition.Partition);
 
-    private static DigestHash Of(GroupMember member) =>
-        DigestHash.Of(member.SessionTimeoutMs, (long)member.JoinedAt.Value, member.AssignedGeneration)
+    private static DigestHash Of(GroupMember member)
+    {
+        DigestHash hash = DigestHash.Of(member.SessionTimeoutMs, (long)member.JoinedAt.Value, member.AssignedGeneration)
             .Add(member.Name).Add(member.Client).Add(string.Join(' ', member.Topics));
+        return member.Kafka is { } kafka ? hash.AddBytes(kafka.Encode()) : hash;
+    }
 
     private static DigestHash Of(Job job)
     {

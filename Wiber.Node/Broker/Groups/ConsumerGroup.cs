@@ -1,6 +1,7 @@
 using System.Text;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker.Groups.Classic;
+using Wiber.Node.Broker.Groups.KafkaMembers;
 using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Raft;
 
@@ -9,8 +10,8 @@ namespace Wiber.Node.Broker.Groups;
 /// <summary>
 /// What a group is: its members, whose each partition is, and where the group goes on. Changed through <see cref="GroupEdit"/>.
 /// <para>
-/// The members are either consumers of Wiber, among which the nodes divide partitions, or Kafka clients, which do that themselves: see
-/// <see cref="Classic"/>. Whoever comes into a group without members decides it.
+/// The members are Wiber consumers or KIP-848 consumers, to which the nodes assign partitions, or <see cref="Classic"/> Kafka
+/// clients, which assign them themselves. The first member of an empty group determines the kind.
 /// </para>
 /// </summary>
 internal sealed class ConsumerGroup(string name)
@@ -38,15 +39,23 @@ internal sealed class ConsumerGroup(string name)
     /// <summary>Whether consumers that resume from the committed offsets would repeat jobs that were acknowledged.</summary>
     public bool HasJobs => Queue is { Count: > 0 };
 
-    /// <summary>Whether Kafka clients cannot join. They assign partitions themselves, so they would ignore a pause.</summary>
+    /// <summary>
+    /// Whether classic Kafka clients cannot join. They assign partitions themselves, so they would ignore a pause.
+    /// </summary>
     public bool ExcludesKafka => _members.Count > 0 || HasJobs || IsPaused;
+
+    /// <summary>Whether the <see cref="Members"/> are KIP-848 consumers.</summary>
+    public bool HasKafkaMembers => _members.Count > 0 && _members.Values.First().Kafka is not null;
+
+    /// <summary>Whether the current or the last members are KIP-848 consumers.</summary>
+    public bool UsesConsumerProtocol => HasKafkaMembers || Classic is { IsVacated: true };
 
     public GroupMode Mode => new(IsPaused, Queue is not null, Queue?.DeadCount ?? 0);
 
     /// <summary>Whether there are members, of whichever kind.</summary>
     public bool IsActive => _members.Count > 0 || Classic is { Members.Count: > 0 };
 
-    /// <summary>The consumers of Wiber. In no particular order, as the rest.</summary>
+    /// <summary>The Wiber or KIP-848 consumers. In no particular order, as the rest.</summary>
     public IReadOnlyDictionary<string, GroupMember> Members => _members;
 
     public IReadOnlyDictionary<TopicPartition, PartitionOwnership> Ownerships => _ownerships;
@@ -65,6 +74,11 @@ internal sealed class ConsumerGroup(string name)
     public bool IsSubscribed(string topic) => _subscriberCounts.ContainsKey(topic);
 
     public GroupMember? FindMember(string member) => _members.GetValueOrDefault(member);
+
+    /// <summary>Finds a KIP-848 member by its instance id, or by its member id if no instance id is specified.</summary>
+    public GroupMember? FindKafkaMember(string id, string? instanceId = null) => _members.Values.FirstOrDefault(
+        member =>
+            string.IsNullOrEmpty(instanceId) ? member.Kafka?.Profile.Id == id : member.Kafka?.Profile.InstanceId == instanceId);
 
     public PartitionOwnership? FindOwnership(TopicPartition partition) =>
         _ownerships.TryGetValue(partition, out PartitionOwnership ownership) ? ownership : null;
@@ -149,7 +163,14 @@ internal sealed record GroupMember(
     int SessionTimeoutMs,
     IReadOnlyList<string> Topics,
     LogIndex JoinedAt,
-    long AssignedGeneration);
+    long AssignedGeneration)
+{
+    /// <summary>Null unless the member is a KIP-848 consumer.</summary>
+    public KafkaMember? Kafka { get; init; }
+
+    /// <summary>Whether the partitions of a KIP-848 consumer have changed since its epoch began.</summary>
+    public bool IsReconciling => Kafka is { Epoch: > 0 } && Kafka.Epoch != AssignedGeneration;
+}
 
 /// <summary>Where a group goes on in a partition.</summary>
 /// <param name="Offset">The first message that is not done.</param>

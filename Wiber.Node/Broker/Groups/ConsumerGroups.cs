@@ -1,4 +1,5 @@
 using Wiber.Node.Broker.Groups.Classic;
+using Wiber.Node.Broker.Groups.KafkaMembers;
 using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Partitions;
@@ -47,10 +48,12 @@ internal sealed class ConsumerGroups
     /// <param name="at">Its entry.</param>
     /// <param name="changes">Where to note what must be stored.</param>
     /// <param name="timestampUs">The entry's time.</param>
-    public GroupOutcome Apply(GroupCommand command, LogIndex at, GroupChanges changes, long timestampUs = 0)
+    /// <param name="clusterVersion">The cluster version of the entry.</param>
+    public GroupOutcome Apply(
+        GroupCommand command, LogIndex at, GroupChanges changes, long timestampUs = 0, int clusterVersion = ClusterVersion.First)
     {
         GroupOutcome? outcome = null;
-        ulong digest = Change(at, changes, applier => outcome = applier.Apply(command), timestampUs);
+        ulong digest = Change(at, changes, applier => outcome = applier.Apply(command), timestampUs, clusterVersion);
         return outcome! with { Digest = outcome.DigestWith(digest) };
     }
 
@@ -61,8 +64,8 @@ internal sealed class ConsumerGroups
 
     /// <summary>To be called when a topic is gone: its partitions and offsets are forgotten.</summary>
     /// <returns>A number made from everything that changed.</returns>
-    public ulong ApplyTopicDeletion(int topic, LogIndex at, GroupChanges changes) =>
-        Change(at, changes, applier => applier.ApplyTopicDeletion(topic));
+    public ulong ApplyTopicDeletion(int topic, LogIndex at, GroupChanges changes, int clusterVersion = ClusterVersion.First) =>
+        Change(at, changes, applier => applier.ApplyTopicDeletion(topic), clusterVersion: clusterVersion);
 
     /// <summary>Sets the offsets of a transaction that commits, and returns a digest of the changes.</summary>
     public ulong CommitStaged(CommitClassicOffsets command, LogIndex at, GroupChanges changes, long timestampUs) =>
@@ -70,6 +73,18 @@ internal sealed class ConsumerGroups
 
     /// <inheritdoc cref="StagedOffsets.FindProblem"/>
     public GroupStatus? FindStagingProblem(CommitClassicOffsets command) => Read(_ => StagedOffsets.FindProblem(_table, command));
+
+    /// <inheritdoc cref="KafkaReconciler.Preview"/>
+    public HeartbeatPreview Preview(UpdateKafkaMember command) =>
+        Read(_ => KafkaReconciler.Preview(_table.Find(command.Group), command));
+
+    /// <inheritdoc cref="KafkaReconciler.FindAssignment"/>
+    public KafkaAssignment? FindKafkaAssignment(string group, string id) =>
+        Read(_ => KafkaReconciler.FindAssignment(_table.Find(group), id));
+
+    /// <inheritdoc cref="ConsumerGroup.FindKafkaMember"/>
+    public GroupMember? FindKafkaMember(string group, string id, string? instanceId = null) =>
+        Read(_ => _table.Find(group)?.FindKafkaMember(id, instanceId));
 
     /// <summary>All groups by name.</summary>
     public IReadOnlyList<GroupSummary> ListGroups() => Read(reader => reader.List());
@@ -152,7 +167,8 @@ internal sealed class ConsumerGroups
         lock (_gate)
         {
             return _table.Find(group) is { } found
-                ? new ClassicView(found.Generation, found.Classic ?? ClassicGroup.Empty, found.ExcludesKafka)
+                ? new ClassicView(
+                    found.Generation, found.Classic ?? ClassicGroup.Empty, found.ExcludesKafka, found.UsesConsumerProtocol)
                 : null;
         }
     }
@@ -168,14 +184,16 @@ internal sealed class ConsumerGroups
 
     /// <summary>Groups of Kafka clients that nobody has used for long, to be proposed; the first hundred.</summary>
     /// <param name="expiredUs">The latest time of entries that are so old.</param>
-    public IReadOnlyList<ExpireGroup> ListUnused(long expiredUs)
+    /// <param name="withoutOffsetsUs">The same for groups without offsets.</param>
+    public IReadOnlyList<ExpireGroup> ListUnused(long expiredUs, long withoutOffsetsUs = long.MinValue)
     {
         lock (_gate)
         {
             return
             [
                 .. _table.Groups
-                    .Where(group => group.Classic is { Members.Count: 0 } classic && classic.UsedUs <= expiredUs)
+                    .Where(group => group.Classic is { Members.Count: 0 } classic
+                        && classic.UsedUs <= (group.Offsets.Count == 0 ? withoutOffsetsUs : expiredUs))
                     .Select(group => new ExpireGroup(group.Name, group.Classic!.UsedUs))
                     .Take(100),
             ];
@@ -225,12 +243,14 @@ internal sealed class ConsumerGroups
         _waiters.CompleteAll(_ => true);
     }
 
-    private ulong Change(LogIndex at, GroupChanges changes, Action<GroupApplier> change, long timestampUs = 0)
+    private ulong Change(
+        LogIndex at, GroupChanges changes, Action<GroupApplier> change, long timestampUs = 0,
+        int clusterVersion = ClusterVersion.First)
     {
         GroupStep step;
         lock (_gate)
         {
-            step = new GroupStep(_table, _topics, at, changes, timestampUs);
+            step = new GroupStep(_table, _topics, at, changes, timestampUs) { ClusterVersion = clusterVersion };
             change(new GroupApplier(step));
         }
 
@@ -271,7 +291,8 @@ internal sealed class ConsumerGroups
 /// <param name="Generation">That of its last rebalance.</param>
 /// <param name="State">What the clients made of it; empty if it has none.</param>
 /// <param name="IsTaken">See <see cref="ConsumerGroup.ExcludesKafka"/>.</param>
-internal sealed record ClassicView(long Generation, ClassicGroup State, bool IsTaken);
+/// <param name="UsesConsumerProtocol">See <see cref="ConsumerGroup.UsesConsumerProtocol"/>.</param>
+internal sealed record ClassicView(long Generation, ClassicGroup State, bool IsTaken, bool UsesConsumerProtocol);
 
 /// <summary>What consumer groups know of topics: the state after the entry that is being applied, or the last one.</summary>
 internal interface ITopicPartitions

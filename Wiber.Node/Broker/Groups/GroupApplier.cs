@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using Wiber.Node.Broker.Groups.Classic;
+using Wiber.Node.Broker.Groups.KafkaMembers;
 using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Raft;
 
@@ -18,6 +19,7 @@ internal sealed class GroupApplier(GroupStep step)
         CommitOffsets commit => new OffsetApplier(step).Commit(commit),
         ResetOffsets reset => new OffsetApplier(step).Reset(reset),
         DeleteGroup delete => new OffsetApplier(step).Delete(delete),
+        UpdateKafkaMember update => KafkaReconciler.Apply(step, update),
         CompleteRebalance complete => new ClassicApplier(step).Complete(complete),
         RemoveClassicMembers remove => new ClassicApplier(step).Remove(remove),
         ReplaceClassicMember replace => new ClassicApplier(step).Replace(replace),
@@ -93,6 +95,9 @@ internal sealed class GroupStep(GroupTable table, ITopicPartitions topics, LogIn
 
     /// <summary>The entry's time.</summary>
     public long TimestampUs { get; } = timestampUs;
+
+    /// <summary>The cluster version of the entry.</summary>
+    public int ClusterVersion { get; init; }
 
     /// <summary>What was done to which groups.</summary>
     public IReadOnlyList<GroupEdit> Edits => _edits;
@@ -175,10 +180,12 @@ internal sealed class GroupStep(GroupTable table, ITopicPartitions topics, LogIn
         }
     }
 
-    /// <summary>A group without members and offsets says nothing that a new one does not.</summary>
-    public void RemoveIfVoid(ConsumerGroup group)
+    /// <summary>
+    /// Removes a group without members and offsets. Kafka's tools expect theirs to remain until it is deleted or expires.
+    /// </summary>
+    public void RemoveIfVoid(ConsumerGroup group, bool isDeleted = false)
     {
-        if (group.IsVoid)
+        if (group.IsVoid && (isDeleted || group.Classic is null || !ClusterFeature.EmptyKafkaGroups.IsIn(ClusterVersion)))
         {
             Table.Remove(group);
             changes.NoteGroup(group.Name);

@@ -6,6 +6,7 @@ namespace Wiber.Node.Broker.Groups;
 internal abstract record GroupCommand(string Group) : BrokerCommand
 {
     private const int PartitionBytes = 2 * sizeof(int);
+    private const int TopicBytesMin = sizeof(ushort) + 1;
 
     /// <summary>Whether all of it is within <see cref="GroupLimits"/>. What is not can neither be written nor read.</summary>
     public override bool IsValid => GroupName.IsValid(Group);
@@ -41,9 +42,9 @@ internal abstract record GroupCommand(string Group) : BrokerCommand
         where T : GroupCommand => reader.IsWhole && command.IsValid ? command : null;
 
     /// <summary>i32 count; per partition: i32 topic, i32 partition.</summary>
-    private protected static TopicPartition[] ReadPartitions(ref FieldReader reader)
+    internal static TopicPartition[] ReadPartitions(ref FieldReader reader, int countMax = GroupLimits.PartitionsPerCommand)
     {
-        var partitions = new TopicPartition[reader.ReadCount(GroupLimits.PartitionsPerCommand, PartitionBytes)];
+        var partitions = new TopicPartition[reader.ReadCount(countMax, PartitionBytes)];
         for (int i = 0; i < partitions.Length; i++)
         {
             partitions[i] = new TopicPartition(reader.ReadInt32(), reader.ReadInt32());
@@ -52,13 +53,34 @@ internal abstract record GroupCommand(string Group) : BrokerCommand
         return partitions;
     }
 
-    private protected static void WritePartitions(ref FieldWriter writer, IReadOnlyList<TopicPartition> partitions)
+    internal static void WritePartitions(ref FieldWriter writer, IReadOnlyList<TopicPartition> partitions)
     {
         writer.Write(partitions.Count);
         foreach (TopicPartition partition in partitions)
         {
             writer.Write(partition.Topic);
             writer.Write(partition.Partition);
+        }
+    }
+
+    /// <summary>i32 count; per topic: text name.</summary>
+    internal static string[] ReadTopics(ref FieldReader reader, int countMax)
+    {
+        var topics = new string[reader.ReadCount(countMax, TopicBytesMin)];
+        for (int i = 0; i < topics.Length; i++)
+        {
+            topics[i] = reader.ReadText();
+        }
+
+        return topics;
+    }
+
+    internal static void WriteTopics(ref FieldWriter writer, IReadOnlyList<string> topics)
+    {
+        writer.Write(topics.Count);
+        foreach (string topic in topics)
+        {
+            writer.Write(topic);
         }
     }
 
@@ -89,8 +111,6 @@ internal abstract record GroupCommand(string Group) : BrokerCommand
 internal sealed record JoinGroup(
     string Group, string Member, string Client, int SessionTimeoutMs, IReadOnlyList<string> Topics) : GroupCommand(Group)
 {
-    private const int TopicBytesMin = sizeof(ushort) + 1;
-
     /// <summary>Whether the member joins a queue.</summary>
     public bool IsQueue { get; init; }
 
@@ -113,12 +133,7 @@ internal sealed record JoinGroup(
         var reader = new FieldReader(fields);
         (string group, string member, string client) = (reader.ReadText(), reader.ReadText(), reader.ReadText());
         int sessionTimeoutMs = reader.ReadInt32();
-        var topics = new string[reader.ReadCount(GroupLimits.TopicsPerMember, TopicBytesMin)];
-        for (int i = 0; i < topics.Length; i++)
-        {
-            topics[i] = reader.ReadText();
-        }
-
+        string[] topics = ReadTopics(ref reader, GroupLimits.TopicsPerMember);
         var join = new JoinGroup(group, member, client, sessionTimeoutMs, topics)
         {
             IsQueue = isQueue,
@@ -132,12 +147,7 @@ internal sealed record JoinGroup(
         writer.Write(Member);
         writer.Write(Client);
         writer.Write(SessionTimeoutMs);
-        writer.Write(Topics.Count);
-        foreach (string topic in Topics)
-        {
-            writer.Write(topic);
-        }
-
+        WriteTopics(ref writer, Topics);
         if (IsQueue)
         {
             writer.Write((byte)(StartsAtLatest ? 1 : 0));

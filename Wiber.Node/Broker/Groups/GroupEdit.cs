@@ -1,4 +1,5 @@
 using Wiber.Node.Broker.Groups.Classic;
+using Wiber.Node.Broker.Groups.KafkaMembers;
 using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Raft;
@@ -125,6 +126,7 @@ internal sealed class GroupEdit(ConsumerGroup group, LogIndex at, GroupChanges c
     {
         Dictionary<TopicPartition, string> targets = Group.IsPaused || Group.Queue is not null
             ? []
+            : RangeAssignor.IsPreferred(Group.Members.Values) ? RangeAssignor.Assign(Group.Members.Values, topics.FindTopic)
             : StickyAssignor.Assign(Group.Members.Values, topics.FindTopic, Group.FindOwnership);
         foreach (TopicPartition partition in targets.Keys.Union(Group.Ownerships.Keys).Order().ToArray())
         {
@@ -163,7 +165,7 @@ internal sealed class GroupEdit(ConsumerGroup group, LogIndex at, GroupChanges c
     }
 
     /// <summary>The generation that this entry makes, if it changes anybody's partitions.</summary>
-    private long NextGeneration => Group.Generation + 1;
+    public long NextGeneration => Group.Generation + 1;
 
     private static PartitionOwnership Owned(string owner) => new(owner, owner, 0);
 

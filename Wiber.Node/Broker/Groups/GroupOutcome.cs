@@ -147,6 +147,12 @@ internal enum GroupStatus
 
     /// <summary>The group belongs to Kafka clients.</summary>
     NotPausable = 38,
+
+    /// <summary>A KIP-848 consumer tried to join with the instance id of a member that has not closed.</summary>
+    InstanceInUse = 60,
+
+    /// <summary>The epoch of a KIP-848 consumer is not its current one.</summary>
+    StaleEpoch = 61,
 }
 
 /// <summary>A partition of a command for which it did not count, and why.</summary>

@@ -21,6 +21,7 @@ internal sealed class GroupReader(GroupTable table, ITopicPartitions topics)
                 Kind = FindKind(group),
                 ProtocolType = FindProtocolType(group),
                 IsPaused = group.IsPaused,
+                UsesConsumerProtocol = group.UsesConsumerProtocol,
             }),
     ];
 
@@ -70,7 +71,9 @@ internal sealed class GroupReader(GroupTable table, ITopicPartitions topics)
     }
 
     private static GroupKind FindKind(ConsumerGroup group) =>
-        group.Queue is not null ? GroupKind.Queue : group.Classic is null ? GroupKind.Wiber : GroupKind.Kafka;
+        group.Queue is not null ? GroupKind.Queue
+        : group.Classic is not null || group.HasKafkaMembers ? GroupKind.Kafka
+        : GroupKind.Wiber;
 
     private static string FindProtocolType(ConsumerGroup group) => group.Classic?.ProtocolType ?? ConsumerProtocol.Type;
 
@@ -78,6 +81,7 @@ internal sealed class GroupReader(GroupTable table, ITopicPartitions topics)
         !group.IsActive ? GroupPhase.Empty
         : group.Classic is { IsWhole: false } ? GroupPhase.Rebalancing
         : group.Ownerships.Values.Any(ownership => ownership.IsRevoking) ? GroupPhase.Rebalancing
+        : group.Members.Values.Any(member => member.IsReconciling) ? GroupPhase.Rebalancing
         : GroupPhase.Stable;
 
     private static MemberDescription[] DescribeMembers(
@@ -198,7 +202,7 @@ internal enum GroupKind
     /// <summary>The nodes, among consumers of Wiber.</summary>
     Wiber,
 
-    /// <summary>The members, which are Kafka clients.</summary>
+    /// <summary>The members are Kafka clients. With the classic protocol, they assign the partitions themselves.</summary>
     Kafka,
 
     /// <summary>Partitions are not assigned: the members lease single messages.</summary>
@@ -236,6 +240,9 @@ internal enum GroupPhase
 /// <summary>A group in a list.</summary>
 internal sealed record GroupSummary(string Name, GroupPhase Phase, long Generation, int MemberCount, int OffsetCount)
 {
+    /// <inheritdoc cref="ConsumerGroup.UsesConsumerProtocol"/>
+    public bool UsesConsumerProtocol { get; init; }
+
     /// <summary>Whose group it is.</summary>
     public GroupKind Kind { get; init; }
 

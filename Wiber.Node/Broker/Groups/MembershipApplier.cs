@@ -1,3 +1,4 @@
+using Wiber.Node.Broker.Groups.Classic;
 using Wiber.Node.Broker.Groups.Queues;
 
 namespace Wiber.Node.Broker.Groups;
@@ -11,7 +12,7 @@ internal sealed class MembershipApplier(GroupStep step)
         ConsumerGroup group = step.Table.Find(command.Group) ?? new ConsumerGroup(command.Group);
         string[] subscription = [.. command.Topics.Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal)];
         GroupMember? before = group.FindMember(command.Member);
-        if (group.Classic is { Members.Count: > 0 })
+        if (group.Classic is { Members.Count: > 0 } || group.HasKafkaMembers)
         {
             return GroupStep.Refuse(command, GroupStatus.OtherKind);
         }
@@ -21,18 +22,7 @@ internal sealed class MembershipApplier(GroupStep step)
             return GroupStep.Refuse(command, refusal);
         }
 
-        step.AddIfNew(group);
-        GroupEdit edit = step.Edit(group);
-        if (group.Classic is not null)
-        {
-            edit.SetClassic(null);
-        }
-
-        if (command.IsQueue != (group.Queue is not null))
-        {
-            edit.SetQueue(command.IsQueue);
-        }
-
+        GroupEdit edit = Open(group, command.IsQueue);
         if (command.IsQueue)
         {
             QueueApplier.ReleaseAll(edit, command.Member, hasCrashed: true, step.TimestampUs);
@@ -45,6 +35,24 @@ internal sealed class MembershipApplier(GroupStep step)
         return GroupStep.Done(edit, GroupStatus.Joined) with { JoinedAt = step.At };
     }
 
+    /// <summary>Creates a group or changes its kind, as needed for a member that joins.</summary>
+    public GroupEdit Open(ConsumerGroup group, bool isQueue)
+    {
+        step.AddIfNew(group);
+        GroupEdit edit = step.Edit(group);
+        if (group.Classic is not null)
+        {
+            edit.SetClassic(null);
+        }
+
+        if (isQueue != (group.Queue is not null))
+        {
+            edit.SetQueue(isQueue);
+        }
+
+        return edit;
+    }
+
     public GroupOutcome Leave(LeaveGroup command)
     {
         if (!step.TryFindMember(command, command.Member, command.JoinedAt, out GroupEdit? edit, out GroupOutcome? refusal))
@@ -53,6 +61,11 @@ internal sealed class MembershipApplier(GroupStep step)
         }
 
         QueueApplier.ReleaseAll(edit, command.Member, hasCrashed: command.Reason == LeaveReason.Expired, step.TimestampUs);
+        if (edit.Group is { HasKafkaMembers: true, Members.Count: 1 })
+        {
+            edit.SetClassic(ClassicGroup.Vacated with { UsedUs = step.TimestampUs });
+        }
+
         edit.RemoveMember(command.Member);
         edit.Rebalance(step.Topics);
         GroupOutcome outcome = GroupStep.Done(edit, GroupStatus.Left);
@@ -87,7 +100,7 @@ internal sealed class MembershipApplier(GroupStep step)
             return GroupStep.Refuse(command, GroupStatus.UnknownGroup);
         }
 
-        if (command.IsPaused && group.Classic is not null)
+        if (command.IsPaused && (group.Classic is not null || group.HasKafkaMembers))
         {
             return GroupStep.Refuse(command, GroupStatus.NotPausable);
         }
@@ -117,10 +130,10 @@ internal sealed class MembershipApplier(GroupStep step)
             : null;
     }
 
-    private GroupStatus? FindJoinRefusal(ConsumerGroup group, GroupMember? before, string[] subscription)
+    public GroupStatus? FindJoinRefusal(ConsumerGroup group, GroupMember? before, string[] subscription)
     {
         bool isNew = before is null;
-        if (isNew && group.IsVoid && step.Table.Groups.Count >= GroupLimits.GroupsMax)
+        if (step.Table.Find(group.Name) is null && step.Table.Groups.Count >= GroupLimits.GroupsMax)
         {
             return GroupStatus.TooManyGroups;
         }

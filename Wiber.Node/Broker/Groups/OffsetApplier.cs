@@ -160,7 +160,7 @@ internal sealed class OffsetApplier(GroupStep step)
             edit.SetPaused(false);
         }
 
-        step.RemoveIfVoid(edit.Group);
+        step.RemoveIfVoid(edit.Group, isDeleted: true);
         return GroupStep.Done(edit, GroupStatus.Deleted) with { Generation = 0 };
     }
 

@@ -16,6 +16,7 @@ internal sealed class SqliteGroupWriter : IDisposable
     private readonly SqliteStatement _removeMember;
     private readonly SqliteStatement _removeOwnership;
     private readonly SqliteStatement _removeOffset;
+    private readonly SqliteKafkaMembers _kafka;
     private readonly SqliteClassicGroups _classic;
     private readonly SqliteQueues _queues;
 
@@ -29,6 +30,7 @@ internal sealed class SqliteGroupWriter : IDisposable
         _removeMember = new SqliteStatement(connection, "DELETE FROM group_member WHERE group_name = ? AND member = ?");
         _removeOwnership = new SqliteStatement(connection, $"DELETE FROM group_partition {OfPartition}");
         _removeOffset = new SqliteStatement(connection, $"DELETE FROM group_offset {OfPartition}");
+        _kafka = new SqliteKafkaMembers(connection);
         _classic = new SqliteClassicGroups(connection);
         _queues = new SqliteQueues(connection);
     }
@@ -49,6 +51,7 @@ internal sealed class SqliteGroupWriter : IDisposable
             _member.Bind(group).Bind(member.Name).Bind(member.Client).Bind(member.SessionTimeoutMs)
                 .Bind(string.Join(SqliteGroupTables.TopicSeparator, member.Topics))
                 .Bind(member.JoinedAt.Value).Bind(member.AssignedGeneration).Run();
+            _kafka.Write(group, member.Name, member.Kafka);
         }
 
         foreach (OwnershipRow row in delta.Changed.Ownerships)
@@ -76,6 +79,7 @@ internal sealed class SqliteGroupWriter : IDisposable
             statement.Dispose();
         }
 
+        _kafka.Dispose();
         _classic.Dispose();
         _queues.Dispose();
     }
@@ -95,6 +99,7 @@ internal sealed class SqliteGroupWriter : IDisposable
         foreach ((string group, string member) in keys.Members)
         {
             _removeMember.Bind(group).Bind(member).Run();
+            _kafka.Write(group, member, null);
         }
 
         foreach ((string group, TopicPartition partition) in keys.Ownerships)

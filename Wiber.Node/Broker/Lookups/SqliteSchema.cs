@@ -97,6 +97,7 @@ internal static class SqliteSchema
         connection.Execute(SqliteRecordProducerTables.Tables);
         connection.Execute(SqliteTransactions.Tables);
         connection.Execute(SqliteClassicGroups.Tables);
+        connection.Execute(SqliteKafkaMembers.Tables);
         connection.Execute(SqliteTokens.Tables);
         connection.Execute(SqliteCompactionTables.Tables);
         connection.Execute(TrieTables.Schema(TrieTables.Keys));
@@ -136,16 +137,20 @@ internal static class SqliteGroupTables
             row => new GroupRow(
                 row.GetString(0), row.GetInt64(1), SqliteClassicGroups.Read(row, 2), SqliteQueues.ReadMode(row, 3))),
         connection.ReadAll(
-            "SELECT group_name, member, client, session_timeout_ms, topics, joined_at, assigned_generation FROM group_member",
+            "SELECT group_name, member, client, session_timeout_ms, topics, joined_at, assigned_generation, state "
+                + "FROM group_member LEFT JOIN kafka_member USING (group_name, member)",
             row => new MemberRow(
                 row.GetString(0),
                 new GroupMember(
                     row.GetString(1),
                     row.GetString(2),
                     row.GetInt32(3),
-                    row.GetString(4).Split(TopicSeparator),
+                    row.GetString(4).Split(TopicSeparator, StringSplitOptions.RemoveEmptyEntries),
                     ReadIndex(row, 5),
-                    row.GetInt64(6)))),
+                    row.GetInt64(6))
+                {
+                    Kafka = SqliteKafkaMembers.Read(row, 7),
+                })),
         connection.ReadAll(
             "SELECT group_name, topic, partition, owner, target, revoked_generation FROM group_partition",
             row => new OwnershipRow(

@@ -70,7 +70,8 @@ internal sealed class TopicApplier(AppliedState state)
         state.Topics.Delete(topic);
         state.NoteTopicDeletion(entry);
         state.Changes.Delete(topic);
-        ulong groupDigest = state.Groups.ApplyTopicDeletion(topic.Number, entry.Index, state.Changes.Groups);
+        ulong groupDigest =
+            state.Groups.ApplyTopicDeletion(topic.Number, entry.Index, state.Changes.Groups, state.ClusterVersion);
         long count = topic.Partitions.Sum(partition => partition.Describe().MessageCount);
         return ApplyOutcome.OfCommand(entry, ApplyStatus.TopicDeleted, topic.Name, removedCount: count, groupDigest: groupDigest);
     }

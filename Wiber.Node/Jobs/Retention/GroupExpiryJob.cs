@@ -14,13 +14,15 @@ internal sealed class GroupExpiryJob(RetentionParts parts) : IJob
             yield break;
         }
 
-        foreach (ExpireGroup unused in parts.Broker.Groups.ListUnused(parts.Ages.FindExpired(ClassicLimits.UnusedMsMax)))
+        foreach (ExpireGroup unused in parts.Broker.Groups.ListUnused(
+            parts.Ages.FindExpired(ClassicLimits.UnusedMsMax), parts.Ages.FindExpired(ClassicLimits.WithoutOffsetsMsMax)))
         {
             var batch = ProposalBatch.Of(unused);
             yield return batch;
             if (batch.IsApplied)
             {
-                parts.Logger.LogInformation("GROUP -> deleted the Kafka consumer group {Group}: it was unused for 7 days", unused.Group);
+                parts.Logger.LogInformation(
+                    "GROUP -> deleted the Kafka consumer group {Group}: it was empty and has expired", unused.Group);
             }
         }
     }

@@ -4,6 +4,7 @@ using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.Classic;
+using Wiber.Node.Broker.Groups.KafkaMembers;
 using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Retention.Legacy;
@@ -46,6 +47,7 @@ internal static class SampleCommands
         new CompactPartitions([new CompactionStep(1, 0, 40, 20), new CompactionStep(2, 3, 7, 0)]),
         new CompleteRebalance("billing", 3, new ClassicGroup("consumer", "range", "k1", true, [KafkaMember])),
         new RemoveClassicMembers("billing", ["k1", "k2"]),
+        new UpdateKafkaMember("billing", new KafkaProfile("k/1", "pod") { Pattern = "o.*" }, 0, 45_000, ["orders"], [new(0, 1)]),
         new ReplaceClassicMember("billing", "k0", KafkaMember),
         KafkaCommit,
         new ForgetOffsets("billing", [Partition]),

@@ -243,7 +243,7 @@ internal sealed class KafkaConsumer
 
         // One that checks nothing is caught by the log.
         if (_coordinator.Broker.FindTopic(topic) is { } found
-            && (IsGood(group.CheckCommit(request, NowMs)) || _random.Next(5) == 0))
+            && (IsGood(group.CheckCommit(request, isTransactional: false, NowMs).Error) || _random.Next(5) == 0))
         {
             var offset = new PartitionOffset(new TopicPartition(found.Number, partition), _random.Next(100), joined.MemberId);
             _isCommitting = true;

@@ -4,6 +4,7 @@ using Wiber.Node.Broker;
 using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.Classic;
+using Wiber.Node.Broker.Groups.KafkaMembers;
 using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Partitions;
@@ -393,6 +394,9 @@ internal static class MemoryGroupCodec
         writer.WriteAll(member.Topics, writer.Write);
         writer.Write(member.JoinedAt.Value);
         writer.Write(member.AssignedGeneration);
+        byte[] kafka = member.Kafka?.Encode() ?? [];
+        writer.Write(kafka.Length);
+        writer.Write(kafka);
     }
 
     private static MemberRow ReadMember(BinaryReader reader) => new(
@@ -403,7 +407,10 @@ internal static class MemoryGroupCodec
             reader.ReadInt32(),
             reader.ReadAll(reader.ReadString),
             new LogIndex(reader.ReadUInt64()),
-            reader.ReadInt64()));
+            reader.ReadInt64())
+        {
+            Kafka = reader.ReadBytes(reader.ReadInt32()) is { Length: > 0 } kafka ? KafkaMember.Decode(kafka) : null,
+        });
 
     private static string? ReadTarget(BinaryReader reader) => reader.ReadString() is { Length: > 0 } target ? target : null;
 

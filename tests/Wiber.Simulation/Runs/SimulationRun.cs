@@ -45,6 +45,7 @@ public sealed class SimulationRun
     private readonly ClusterOperator _operator;
     private readonly List<GroupConsumer> _consumers = [];
     private readonly List<KafkaProducer> _producers = [];
+    private readonly List<HeartbeatConsumer> _heartbeatConsumers = [];
     private readonly List<KafkaConsumer> _kafkaConsumers = [];
     private readonly List<QueueWorker> _workers = [];
     private readonly List<TransactionalClient> _transactional = [];
@@ -130,6 +131,11 @@ public sealed class SimulationRun
         {
             // Seldom in a group that consumers of Wiber want as well.
             _kafkaConsumers.Add(new KafkaConsumer(_world, random.Next(8) == 0 ? "group0" : "kafka", number, _nodes));
+        }
+
+        for (int number = 0; options.Seed % 6 == 5 && number < 3; number++)
+        {
+            _heartbeatConsumers.Add(new HeartbeatConsumer(_world, number, _nodes));
         }
 
         for (int number = 0; options.Seed % 3 == 0 && number < 3; number++)
@@ -243,6 +249,7 @@ public sealed class SimulationRun
         _clients.ForEach(client => client.Step());
         _consumers.ForEach(consumer => consumer.Step());
         _producers.ForEach(producer => producer.Step());
+        _heartbeatConsumers.ForEach(consumer => consumer.Step());
         _kafkaConsumers.ForEach(consumer => consumer.Step());
         _workers.ForEach(worker => worker.Step());
         _transactional.ForEach(client => client.Step());

@@ -156,9 +156,11 @@ internal sealed class KafkaRequestGenerator(KafkaSchema schema, short version, N
             return field.Name == "Value" && choices.Chance(0.7) ? Utf8($"{choices.Of(OddValues.Integer)}") : choices.Of(OddValues.Bytes);
         }
 
-        return field.Name == "MemberId" ? episode.Recall<byte[]>("MemberId", []) : Utf8((field.EntityType ?? field.Name) switch
+        bool isAssignedId = field.Name == "MemberId" && schema.Name != "ConsumerGroupHeartbeatRequest";
+        return isAssignedId ? episode.Recall<byte[]>("MemberId", []) : Utf8((field.EntityType ?? field.Name) switch
         {
             "topicName" when schema.Name == "CreateTopicsRequest" => $"{episode.Group}.v{version}",
+            "groupId" when schema.Name.StartsWith("ConsumerGroup", StringComparison.Ordinal) => $"{episode.Group}.848",
             "topicName" or "ResourceName" or "ResourceNameFilter" => episode.Topic,
             "groupId" or "Key" or "CoordinatorKeys" => episode.Group,
             "transactionalId" => episode.TransactionalId,

@@ -47,7 +47,10 @@ internal sealed class KafkaResponse
     {
         if (field.Fields.Count > 0)
         {
-            ReadStruct(field.Fields);
+            if (field.IsArray || !KafkaSchema.Includes(field.NullableVersions, _version) || ReadInteger(sizeof(sbyte)) >= 0)
+            {
+                ReadStruct(field.Fields);
+            }
         }
         else if (field.IntegerBytes > 0)
         {

@@ -36,9 +36,9 @@ internal sealed class OperationMix
     {
         string[] group = (episode % 4) switch
         {
-            0 => ["joinGroup"],
+            0 => ["joinGroup", "ConsumerGroupHeartbeat v0"],
             1 => ["JoinGroup v3", "SyncGroup v3"],
-            2 => ["commitOffsets"],
+            2 => ["commitOffsets", "ConsumerGroupHeartbeat v1"],
             _ => ["OffsetCommit v7"],
         };
         string[] other = (episode % 3) switch

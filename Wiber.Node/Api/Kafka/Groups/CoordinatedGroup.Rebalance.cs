@@ -51,7 +51,7 @@ internal sealed partial class CoordinatedGroup
         }
 
         bool isNew = request.MemberId.Length == 0;
-        string id = isNew ? $"{CoordinatedMember.Shorten(client.Id)}-{_nextGuid()}" : request.MemberId;
+        string id = isNew ? $"{request.GroupInstanceId ?? CoordinatedMember.Shorten(client.Id)}-{_nextGuid()}" : request.MemberId;
         if (isNew && request.GroupInstanceId is null && version >= IdRequiredVersion)
         {
             _givenIds.Add(id, nowMs);
@@ -165,10 +165,12 @@ internal sealed partial class CoordinatedGroup
                 Phase = CoordinatedPhase.Stable;
                 foreach (CoordinatedMember member in _members.Values)
                 {
-                    member.Syncing?.TrySetResult(AnswerSync(member));
-                    member.Syncing = null;
+                    member.CompleteSync(AnswerSync(member), nowMs);
                 }
 
+                break;
+            case GroupStatus.OtherKind when _findLogged() is { UsesConsumerProtocol: true }:
+                Close(KafkaError.UnknownMemberId);
                 break;
             case null or GroupStatus.OtherGeneration:
                 Begin(nowMs);
@@ -185,24 +187,26 @@ internal sealed partial class CoordinatedGroup
     internal static SyncGroupResponse RefuseSync(KafkaError error) => new() { ErrorCode = (short)error };
 
     /// <summary>
-    /// A static member is back, under a new id; whoever still goes by the earlier one is shut out. If it wants what it had, nobody else
-    /// notices.
+    /// Gives a restarted static member a new id, and fences the old one. The group rebalances only if its protocol or the
+    /// member's topics change. The rest of the metadata, such as the owned partitions, differs after every restart.
     /// </summary>
     private Task<JoinGroupResponse> Return(
         CoordinatedMember earlier, JoinGroupRequest request, short version, KafkaClient client, long nowMs)
     {
         CoordinatedMember member = earlier.Rename($"{earlier.InstanceId}-{_nextGuid()}");
-        bool goesOn = Phase == CoordinatedPhase.Stable && IsSame(earlier, request);
+        member.Update(request, client);
         Remove(earlier, KafkaError.FencedInstanceId);
         _members.Add(member.Id, member);
         bool isLeader = _leader == earlier.Id;
         _leader = isLeader ? member.Id : _leader;
-        if (!goesOn)
+        if (Phase != CoordinatedPhase.Stable
+            || request.ProtocolType != _protocolType
+            || SelectProtocol() != _protocol
+            || !TopicsOf(earlier).SetEquals(TopicsOf(member)))
         {
             return Wait(member, request, client, nowMs);
         }
 
-        member.Update(request, client);
         member.HeardMs = nowMs;
         CountBytes();
 
@@ -235,6 +239,21 @@ internal sealed partial class CoordinatedGroup
         return answer;
     }
 
+    private HashSet<string> TopicsOf(CoordinatedMember member) =>
+        _protocolType == ConsumerProtocol.Type ? [.. ConsumerProtocol.ReadTopics(member.MetadataFor(_protocol).Span) ?? []] : [];
+
+    /// <summary>
+    /// Each member votes for the first of its protocols that all members support. A tie keeps the current protocol.
+    /// </summary>
+    private string SelectProtocol()
+    {
+        IEnumerable<string> offered = _members.GetAt(0).Value.Protocols.Select(each => each.Name);
+        HashSet<string> candidates = [.. offered.Where(name => _members.Values.All(member => member.Knows(name)))];
+        return _members.Values
+            .CountBy(member => member.Protocols.First(each => candidates.Contains(each.Name)).Name)
+            .MaxBy(votes => (votes.Value, votes.Key == _protocol)).Key;
+    }
+
     private void CountBytes() => DataBytes = _members.Values.Sum(member => member.DataBytes);
 
     /// <summary>Why a client cannot be in this group, whatever the group is at.</summary>
@@ -245,8 +264,11 @@ internal sealed partial class CoordinatedGroup
             || (request.ProtocolType == _protocolType
                 && request.Protocols.Any(protocol => others.All(member => member.Knows(protocol.Name))));
         long bytes = others.Sum(member => member.DataBytes) + request.Protocols.Sum(protocol => (long)protocol.Metadata.Length);
-        return request.ProtocolType.Length == 0 || request.Protocols.Count == 0 || !fits || _findLogged() is { IsTaken: true }
-                ? KafkaError.InconsistentGroupProtocol
+        return request.ProtocolType.Length == 0 || request.Protocols.Count == 0 || !fits ? KafkaError.InconsistentGroupProtocol
+
+            // Clients retry the first error, so a rolling restart can return from the KIP-848 protocol.
+            : _findLogged() is { IsTaken: true } taken
+                ? (taken.UsesConsumerProtocol ? KafkaError.CoordinatorLoadInProgress : KafkaError.InconsistentGroupProtocol)
             : others.Length + _givenIds.Keys.Count(given => given != id) >= GroupLimits.MembersPerGroup
                 || bytes > ClassicLimits.DataBytesPerGroup
                 ? KafkaError.GroupMaxSizeReached
@@ -262,8 +284,8 @@ internal sealed partial class CoordinatedGroup
     {
         foreach (CoordinatedMember member in _members.Values)
         {
-            member.Syncing?.TrySetResult(RefuseSync(KafkaError.RebalanceInProgress));
-            member.Syncing = null;
+            member.CompleteSync(RefuseSync(KafkaError.RebalanceInProgress), nowMs);
+            member.IsAwaited = false;
         }
 
         _isGathering = Phase == CoordinatedPhase.Empty;
@@ -306,7 +328,7 @@ internal sealed partial class CoordinatedGroup
 
         Generation = (int)(Math.Max(Generation, _findLogged()?.Generation ?? 0) + 1);
         _leader = (joined.FirstOrDefault(member => member.Id == _leader) ?? joined[0]).Id;
-        _protocol = joined[0].Protocols.First(protocol => _members.Values.All(member => member.Knows(protocol.Name))).Name;
+        _protocol = SelectProtocol();
         _beganMs = nowMs;
         Phase = CoordinatedPhase.CompletingRebalance;
         foreach (CoordinatedMember member in joined)

@@ -49,6 +49,7 @@ internal sealed partial class CoordinatedGroup
             _members.Add(member.Id, CoordinatedMember.Of(member, _protocol, nowMs));
         }
 
+        CountBytes();
         if (!state.IsWhole)
         {
             Begin(nowMs);
@@ -74,9 +75,9 @@ internal sealed partial class CoordinatedGroup
     public KafkaError Beat(HeartbeatRequest request, long nowMs)
     {
         KafkaError error = Identify(request.MemberId, request.GroupInstanceId, request.GenerationId, out CoordinatedMember? member);
-        if (member is not null)
+        if (error == KafkaError.None)
         {
-            member.HeardMs = nowMs;
+            member!.HeardMs = nowMs;
         }
 
         return error != KafkaError.None ? error
@@ -84,25 +85,28 @@ internal sealed partial class CoordinatedGroup
             : KafkaError.None;
     }
 
-    /// <summary>Whether a commit may be brought into the log, where it is checked once more.</summary>
-    public KafkaError CheckCommit(OffsetCommitRequest request, long nowMs)
+    /// <summary>Validates the member and the generation of a commit.</summary>
+    public CommitPermit CheckCommit(OffsetCommitRequest request, bool isTransactional, long nowMs)
     {
-        if (request is { GenerationIdOrMemberEpoch: < 0, MemberId.Length: 0 })
+        if (request.GenerationIdOrMemberEpoch < 0 && _members.Count == 0)
         {
-            return _members.Count == 0 ? KafkaError.None : KafkaError.UnknownMemberId;
+            return new CommitPermit(KafkaError.None);
         }
 
         KafkaError error = Identify(
             request.MemberId, request.GroupInstanceId, request.GenerationIdOrMemberEpoch, out CoordinatedMember? member);
-        if (member is not null)
+        if (error != KafkaError.None || (Phase == CoordinatedPhase.CompletingRebalance && !isTransactional))
         {
-            member.HeardMs = nowMs;
+            return new CommitPermit(error == KafkaError.None ? KafkaError.RebalanceInProgress : error);
         }
 
-        // While members join, each may still commit what it had. Then it has nothing until it knows what it gets.
-        return error != KafkaError.None ? error
-            : Phase == CoordinatedPhase.CompletingRebalance ? KafkaError.RebalanceInProgress
-            : KafkaError.None;
+        member!.HeardMs = nowMs;
+
+        // The log lacks the generation and the new members of a rebalance in progress. It only has to verify that no rebalance
+        // has ended since this check, and any of its members serves for that.
+        return _findLogged() is { State.Members: [var first, ..] } logged
+            ? new CommitPermit(KafkaError.None, (logged.State.Find(member.Id) ?? first).Id, (int)logged.Generation)
+            : new CommitPermit(KafkaError.None);
     }
 
     /// <summary>A member leaves. A static one may be named by its instance id alone.</summary>
@@ -133,7 +137,8 @@ internal sealed partial class CoordinatedGroup
             .. _members.Values.Where(member =>
                 member is { Joining: null, Syncing: null } && nowMs - member.HeardMs > member.SessionTimeoutMs),
         ];
-        bool isLate = Phase == CoordinatedPhase.CompletingRebalance && !_isAssigned && nowMs - _beganMs > RebalanceTimeoutMs;
+        bool isLate =
+            Phase is CoordinatedPhase.CompletingRebalance or CoordinatedPhase.Stable && nowMs - _beganMs > RebalanceTimeoutMs;
         CoordinatedMember[] late = isLate ? [.. _members.Values.Where(member => member.IsAwaited && member.Syncing is null)] : [];
         foreach (CoordinatedMember member in silent.Union(late))
         {
@@ -208,7 +213,7 @@ internal sealed partial class CoordinatedGroup
         return gone.Count > 0 ? new RemoveClassicMembers(Name, gone) : null;
     }
 
-    /// <summary>The group as Kafka's tools show it. Metadata and assignments are those of the last rebalance.</summary>
+    /// <summary>The group as Kafka's tools show it. Only a stable group has metadata and assignments.</summary>
     public DescribeGroupsResponse.DescribedGroup Describe() => new()
     {
         GroupId = Name,
@@ -224,8 +229,8 @@ internal sealed partial class CoordinatedGroup
                     GroupInstanceId = member.InstanceId,
                     ClientId = member.ClientId,
                     ClientHost = $"/{member.ClientHost}",
-                    MemberMetadata = member.Metadata,
-                    MemberAssignment = member.Assignment,
+                    MemberMetadata = Phase == CoordinatedPhase.Stable ? member.Metadata : default,
+                    MemberAssignment = Phase == CoordinatedPhase.Stable ? member.Assignment : default,
                 }),
         ],
     };

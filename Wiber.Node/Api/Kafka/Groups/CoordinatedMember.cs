@@ -94,6 +94,19 @@ internal sealed class CoordinatedMember(string id, string? instanceId)
         Assignment = Assignment,
     };
 
+    /// <summary>
+    /// Responds to a waiting SyncGroup, and restarts the session, because the member could send no heartbeats meanwhile.
+    /// </summary>
+    public void CompleteSync(SyncGroupResponse response, long nowMs)
+    {
+        if (Syncing is not null)
+        {
+            Syncing.TrySetResult(response);
+            Syncing = null;
+            HeardMs = nowMs;
+        }
+    }
+
     /// <summary>Ends what it waits for.</summary>
     public void Refuse(KafkaError error)
     {

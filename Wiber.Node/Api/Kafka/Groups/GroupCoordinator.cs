@@ -122,6 +122,36 @@ internal sealed class GroupCoordinator(
         return answer;
     }
 
+    /// <summary>The groups in their first rebalance, which the log does not have yet.</summary>
+    public IEnumerable<GroupSummary> ListForming()
+    {
+        foreach ((string name, RunningGroup group) in _running)
+        {
+            if (group.IsWaiting && !broker.Groups.HasGroup(name)
+                && group.TryAsk((rules, _) => rules.Describe(), NowMs, out var forming))
+            {
+                yield return new GroupSummary(
+                    name, GroupPhase.Rebalancing, 0, forming.Members.Count, 0) { ProtocolType = forming.ProtocolType };
+            }
+        }
+    }
+
+    /// <summary>Removes a member of either protocol: admin clients also use LeaveGroup for KIP-848 members.</summary>
+    public async ValueTask<KafkaError> LeaveAsync(string name, string id, string? instanceId)
+    {
+        if (broker.Groups.FindKafkaMember(name, id, instanceId) is not { } member)
+        {
+            return TryAsk(name, (group, nowMs) => group.Leave(id, instanceId, nowMs), out KafkaError error)
+                ? error
+                : KafkaError.UnknownMemberId;
+        }
+
+        return id.Length > 0 && id != member.Kafka!.Profile.Id ? KafkaError.FencedInstanceId
+            : await ProposeAsync(new LeaveGroup(name, member.Name, member.JoinedAt, LeaveReason.Left)) is null
+                ? KafkaError.CoordinatorNotAvailable
+            : KafkaError.None;
+    }
+
     /// <summary>Brings into the log what it does not know of a group; completes when it does, or when that failed.</summary>
     public Task WriteAsync(string name) =>
         _running.TryGetValue(name, out RunningGroup? group) ? group.WriteAsync(ProposeAsync, () => NowMs) : Task.CompletedTask;

@@ -18,6 +18,7 @@ internal static class GroupErrors
         GroupStatus.GroupActive => active,
         GroupStatus.OtherKind => KafkaError.InconsistentGroupProtocol,
         GroupStatus.OtherGeneration => KafkaError.IllegalGeneration,
+        GroupStatus.StaleEpoch => KafkaError.StaleMemberEpoch,
         GroupStatus.TooManyOffsets or GroupStatus.TooMuchMetadata => KafkaError.OffsetMetadataTooLarge,
         GroupStatus.TooManyGroups or GroupStatus.TooManyMembers => KafkaError.GroupMaxSizeReached,
         _ => KafkaError.UnknownMemberId,

@@ -26,6 +26,8 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
     /// <summary>An offset in the copy that the broker returns of a group's offsets.</summary>
     private const int CopiedOffsetBytes = 32;
 
+    private readonly MemberFence _fence = new(broker.Groups, coordinator);
+
     public ValueTask<OffsetCommitResponse> CommitAsync(OffsetCommitRequest request, KafkaCall call) =>
         CommitAsync(request, call, stage: null);
 
@@ -33,7 +35,12 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
     public async ValueTask<OffsetCommitResponse> CommitAsync(
         OffsetCommitRequest request, KafkaCall call, Func<CommitClassicOffsets, Task<KafkaError>>? stage)
     {
-        KafkaError error = await FindProblemAsync(request, call, isTransactional: stage is not null);
+        CommitPermit Check() => _fence.CheckCommit(request, call.Version, isTransactional: stage is not null);
+
+        KafkaError error =
+            call.Admit(request.GroupId) is not KafkaError.None and var denied ? denied : await coordinator.EnterAsync(call.Ended);
+        CommitPermit permit = error == KafkaError.None ? Check() : new CommitPermit(error);
+        error = permit.Error;
         var errors = new Dictionary<TopicPartition, KafkaError>();
         if (error == KafkaError.None)
         {
@@ -41,9 +48,11 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
                 [.. request.Topics.Where(topic => MayRead(call, topic.Name)).SelectMany(topic => FindOffsets(topic, errors))];
             foreach (PartitionOffset[] part in offsets.Chunk(OffsetsPerCommand))
             {
-                string? member = request.MemberId.Length == 0 ? null : request.MemberId;
-                var commit = new CommitClassicOffsets(request.GroupId, member, request.GenerationIdOrMemberEpoch, part);
-                error = error == KafkaError.None ? await (stage?.Invoke(commit) ?? ProposeAsync(commit, call, errors)) : error;
+                error = error != KafkaError.None ? error : await SubmitAsync(permit, Check, each =>
+                {
+                    var commit = new CommitClassicOffsets(request.GroupId, each.Member, each.Generation, part);
+                    return stage?.Invoke(commit) ?? ProposeAsync(commit, call, errors);
+                });
             }
         }
 
@@ -65,15 +74,17 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
     {
         if (call.Version >= ManyGroupsVersion)
         {
+            IEnumerable<KafkaError> errors = request.Groups.Select(
+                group => AdmitFetch(call, group.GroupId, error == KafkaError.None ? _fence.CheckFetch(group) : error));
             return new OffsetFetchResponse
             {
                 Groups =
                 [
-                    .. request.Groups.Select(group => new OffsetFetchResponse.OffsetFetchResponseGroup
+                    .. request.Groups.Zip(errors, (group, groupError) => new OffsetFetchResponse.OffsetFetchResponseGroup
                     {
                         GroupId = group.GroupId,
-                        ErrorCode = (short)AdmitFetch(call, group.GroupId, error),
-                        Topics = AdmitFetch(call, group.GroupId, error) != KafkaError.None ? [] :
+                        ErrorCode = (short)groupError,
+                        Topics = groupError != KafkaError.None ? [] :
                         [
                             .. Fetch(call, group.GroupId, group.Topics?.Select(topic => (topic.Name, topic.PartitionIndexes)))
                                 .Select(topic => new OffsetFetchResponse.OffsetFetchResponseTopics
@@ -139,7 +150,8 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
                select new TopicPartition(found.Number, partition.PartitionIndex),
         ];
         error = error != KafkaError.None ? error
-            : !broker.Groups.HasGroup(request.GroupId) ? KafkaError.GroupIdNotFound
+            : broker.Groups.FindClassic(request.GroupId) is not { } logged ? KafkaError.GroupIdNotFound
+            : logged.State is { Members.Count: > 0, ProtocolType: not ConsumerProtocol.Type } ? KafkaError.NonEmptyGroup
             : error;
         foreach (TopicPartition[] part in error == KafkaError.None ? partitions.Chunk(GroupLimits.PartitionsPerCommand) : [])
         {
@@ -197,21 +209,25 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
         ],
     };
 
-    private async ValueTask<KafkaError> FindProblemAsync(OffsetCommitRequest request, KafkaCall call, bool isTransactional)
+    /// <summary>
+    /// Submits offsets, and repeats that if the end of a rebalance reached the log first but the commit is still valid.
+    /// </summary>
+    private static async Task<KafkaError> SubmitAsync(
+        CommitPermit permit, Func<CommitPermit> check, Func<CommitPermit, Task<KafkaError>> submit)
     {
-        if (call.Admit(request.GroupId) is not KafkaError.None and var denied)
+        while (permit.Error == KafkaError.None)
         {
-            return denied;
+            KafkaError error = await submit(permit);
+            CommitPermit next = error is KafkaError.IllegalGeneration or KafkaError.UnknownMemberId ? check() : permit;
+            if (next == permit)
+            {
+                return error;
+            }
+
+            permit = next;
         }
 
-        KafkaError error = await coordinator.EnterAsync(call.Ended);
-        bool isMember = request.MemberId.Length > 0 || request.GenerationIdOrMemberEpoch >= 0;
-
-        // Before version 3, TxnOffsetCommit cannot name the member.
-        return error != KafkaError.None || (isTransactional && !isMember) ? error
-            : coordinator.TryAsk(request.GroupId, (group, nowMs) => group.CheckCommit(request, nowMs), out KafkaError refusal) ? refusal
-            : isMember ? KafkaError.UnknownMemberId
-            : KafkaError.None;
+        return permit.Error;
     }
 
     /// <summary>Has the log take a command.</summary>

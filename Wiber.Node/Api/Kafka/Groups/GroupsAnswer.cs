@@ -23,11 +23,8 @@ internal sealed class GroupsAnswer(
     LogProposer proposer,
     Func<CancellationToken, ValueTask<KafkaAddress?>> findCoordinator)
 {
-    /// <summary>The only type of groups there is; Kafka has another one since version 4.</summary>
-    private const string GroupType = "classic";
-
     /// <summary>Reading, deleting and describing (bits 3, 6 and 8): what may be done with a group.</summary>
-    private const int AllOperations = (1 << 3) | (1 << 6) | (1 << 8);
+    internal const int AllOperations = (1 << 3) | (1 << 6) | (1 << 8);
 
     private const sbyte GroupKey = 0;
     private const sbyte TransactionKey = 1;
@@ -83,16 +80,19 @@ internal sealed class GroupsAnswer(
         {
             Groups =
             [
-                .. from summary in groups.ListGroups()
+                .. from summary in groups.ListGroups().UnionBy(coordinator.ListForming(), each => each.Name)
                    where call.May(ClientAction.DescribeGroup, summary.Name)
-                   let state = FindState(summary.Name, summary.Phase)
-                   where IsWanted(request.StatesFilter, state) && IsWanted(request.TypesFilter, GroupType)
+                   let type = summary.UsesConsumerProtocol ? "consumer" : "classic"
+                   let state = summary.UsesConsumerProtocol
+                       ? ConsumerDescribeHandler.StateOf(summary.Phase)
+                       : FindState(summary.Name, summary.Phase)
+                   where IsWanted(request.StatesFilter, state) && IsWanted(request.TypesFilter, type)
                    select new ListGroupsResponse.ListedGroup
                    {
                        GroupId = summary.Name,
                        ProtocolType = summary.ProtocolType,
                        GroupState = state,
-                       GroupType = GroupType,
+                       GroupType = type,
                    },
             ],
         };
@@ -178,7 +178,7 @@ internal sealed class GroupsAnswer(
             [
                 .. group.Members.Select(each => each.Member).Select(member => new DescribeGroupsResponse.DescribedGroupMember
                 {
-                    MemberId = member.Name,
+                    MemberId = member.Kafka?.Profile.Id ?? member.Name,
                     ClientId = member.Client.Length > 0 ? member.Client : member.Name,
                     ClientHost = "",
                     MemberMetadata = ConsumerProtocol.WriteTopics(member.Topics),

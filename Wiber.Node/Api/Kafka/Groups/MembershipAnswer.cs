@@ -90,20 +90,17 @@ internal sealed class MembershipAnswer(GroupCoordinator coordinator)
 
         if (call.Version < LeaveManyVersion)
         {
-            error = Leave(request.GroupId, request.MemberId, null);
+            error = await coordinator.LeaveAsync(request.GroupId, request.MemberId, null);
             await coordinator.WriteAsync(request.GroupId);
             return new LeaveGroupResponse { ErrorCode = (short)error };
         }
 
-        LeaveGroupResponse.MemberResponse[] members =
-        [
-            .. request.Members.Select(member => new LeaveGroupResponse.MemberResponse
-            {
-                MemberId = member.MemberId,
-                GroupInstanceId = member.GroupInstanceId,
-                ErrorCode = (short)Leave(request.GroupId, member.MemberId, member.GroupInstanceId),
-            }),
-        ];
+        var members = new List<LeaveGroupResponse.MemberResponse>();
+        foreach (LeaveGroupRequest.MemberIdentity member in request.Members)
+        {
+            error = await coordinator.LeaveAsync(request.GroupId, member.MemberId, member.GroupInstanceId);
+            members.Add(new() { MemberId = member.MemberId, GroupInstanceId = member.GroupInstanceId, ErrorCode = (short)error });
+        }
 
         // Who was told that it left may delete the group.
         await coordinator.WriteAsync(request.GroupId);
@@ -124,9 +121,4 @@ internal sealed class MembershipAnswer(GroupCoordinator coordinator)
         call.Admit(group) is not KafkaError.None and var denied ? new(denied)
         : invalid is { } error ? new(error)
         : coordinator.EnterAsync(call.Ended);
-
-    private KafkaError Leave(string groupId, string id, string? instanceId) =>
-        coordinator.TryAsk(groupId, (group, nowMs) => group.Leave(id, instanceId, nowMs), out KafkaError error)
-            ? error
-            : KafkaError.UnknownMemberId;
 }

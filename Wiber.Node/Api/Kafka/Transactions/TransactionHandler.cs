@@ -135,7 +135,7 @@ internal sealed class TransactionHandler(NodeContext node, GroupCoordinator coor
             KafkaError.None when node.Broker.FindBounds(topic, partition) is null => KafkaError.UnknownTopicOrPartition,
 
             // Java treats the first as fatal, and aborts the transaction for the second.
-            KafkaError.RebalanceInProgress => KafkaError.IllegalGeneration,
+            KafkaError.StaleMemberEpoch => KafkaError.IllegalGeneration,
             _ => error,
         };
 

@@ -3,6 +3,13 @@ namespace Wiber.Node.Broker.Groups.Classic;
 /// <summary>Applies what Kafka clients do to their groups.</summary>
 internal sealed class ClassicApplier(GroupStep step)
 {
+    /// <summary>The reason why a Kafka consumer of either protocol may not commit, or null.</summary>
+    public static GroupStatus? FindCommitterProblem(ConsumerGroup? group, string member, int generation) =>
+        group?.FindKafkaMember(member)?.Kafka is { } kafka ? (kafka.Epoch == generation ? null : GroupStatus.StaleEpoch)
+        : group?.Classic?.Find(member) is null ? GroupStatus.UnknownMember
+        : group.Generation != generation ? GroupStatus.OtherGeneration
+        : null;
+
     public GroupOutcome Complete(CompleteRebalance command)
     {
         ConsumerGroup group = step.Table.Find(command.Group) ?? new ConsumerGroup(command.Group);
@@ -67,9 +74,7 @@ internal sealed class ClassicApplier(GroupStep step)
         if (command.Member is not null)
         {
             ConsumerGroup? group = step.Table.Find(command.Group);
-            GroupStatus? problem = group?.Classic?.Find(command.Member) is null ? GroupStatus.UnknownMember
-                : group.Generation != command.Generation ? GroupStatus.OtherGeneration
-                : null;
+            GroupStatus? problem = FindCommitterProblem(group, command.Member, command.Generation);
             if (problem is not null)
             {
                 return GroupStep.Refuse(command, problem.Value) with { Generation = group?.Generation ?? 0 };
@@ -85,7 +90,7 @@ internal sealed class ClassicApplier(GroupStep step)
         {
             return GroupStep.Refuse(command, GroupStatus.QueueInUse);
         }
-        else if (edit.Group.IsVoid)
+        else if (edit.Group is { IsVoid: true, Classic: null })
         {
             edit.SetClassic(ClassicGroup.Empty with { UsedUs = step.TimestampUs });
         }
@@ -135,7 +140,7 @@ internal sealed class ClassicApplier(GroupStep step)
         long moreBytes = command.State.DataBytes - (group.Classic?.DataBytes ?? 0);
         return group.ExcludesKafka ? GroupStatus.OtherKind
             : command.Generation <= group.Generation ? GroupStatus.OtherGeneration
-            : group.IsVoid && step.Table.Groups.Count >= GroupLimits.GroupsMax ? GroupStatus.TooManyGroups
+            : step.Table.Find(group.Name) is null && step.Table.Groups.Count >= GroupLimits.GroupsMax ? GroupStatus.TooManyGroups
             : more > 0 && step.Table.MemberCount + more > GroupLimits.MembersMax ? GroupStatus.TooManyMembers
             : moreBytes > 0 && step.Table.ClassicBytes + moreBytes > ClassicLimits.DataBytesOfAllMax ? GroupStatus.TooMuchMetadata
             : null;

@@ -18,6 +18,12 @@ internal sealed record ClassicGroup(
     /// <summary>A group of which Kafka clients only know offsets.</summary>
     public static readonly ClassicGroup Empty = new("", "", "", true, []);
 
+    /// <summary>The state after the last KIP-848 member has left, with which the group expires like a classic one.</summary>
+    public static readonly ClassicGroup Vacated = Empty with { ProtocolType = ConsumerProtocol.Type };
+
+    /// <summary>Whether this is <see cref="Vacated"/>. Classic members always leave a protocol name.</summary>
+    public bool IsVacated => ProtocolType.Length > 0 && Protocol.Length == 0;
+
     /// <summary>While it has no members, the time of the last entry that had to do with it, in µs. It says when it is forgotten.</summary>
     public long UsedUs { get; init; }
 
@@ -81,6 +87,9 @@ internal static class ClassicLimits
 
     /// <summary>How long a group without members is kept that nobody uses, as in Kafka.</summary>
     public const long UnusedMsMax = 7 * 24 * 60 * 60_000L;
+
+    /// <summary>The same for a group without offsets: Kafka's <c>offsets.retention.check.interval.ms</c>.</summary>
+    public const long WithoutOffsetsMsMax = 10 * 60_000L;
 }
 
 /// <summary>A <see cref="ClassicGroup"/> as bytes, in the log and in the lookups.</summary>

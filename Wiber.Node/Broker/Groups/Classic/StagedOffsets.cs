@@ -13,9 +13,12 @@ internal static class StagedOffsets
         int added = command.Offsets.Count(offset => group?.FindOffset(offset.Partition) is null);
         long metadataBytes = command.Offsets.Sum(
             offset => (long)Committed(offset).MetadataBytes - (group?.FindOffset(offset.Partition)?.MetadataBytes ?? 0));
-        return command.Member is { } member && group?.Classic?.Find(member) is null ? GroupStatus.UnknownMember
-            : command.Member is not null && group!.Generation != command.Generation ? GroupStatus.OtherGeneration
-            : group is { ExcludesKafka: true } ? GroupStatus.GroupActive
+        if (command.Member is { } member && ClassicApplier.FindCommitterProblem(group, member, command.Generation) is { } fenced)
+        {
+            return fenced;
+        }
+
+        return group is { ExcludesKafka: true, HasKafkaMembers: false } ? GroupStatus.GroupActive
             : group is null && table.Groups.Count >= GroupLimits.GroupsMax ? GroupStatus.TooManyGroups
             : added > 0 && added > GroupLimits.OffsetsMax - table.OffsetCount ? GroupStatus.TooManyOffsets
             : metadataBytes > 0 && metadataBytes > GroupLimits.MetadataBytesOfAllMax - table.MetadataBytes

@@ -27,6 +27,11 @@ internal sealed class AssignmentRules(string what, ModelTopics topics, ModelGrou
             CheckStep(partition, before.Find(partition), after.Find(partition), group.Released.Contains(partition), isRebalanced);
         }
 
+        CheckSpread();
+    }
+
+    public void CheckSpread()
+    {
         foreach (ModelTopic topic in topics.Present)
         {
             CheckSpread(topic);

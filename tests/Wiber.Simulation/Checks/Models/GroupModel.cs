@@ -1,6 +1,7 @@
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.Classic;
+using Wiber.Node.Broker.Groups.KafkaMembers;
 using Wiber.Node.Raft;
 
 namespace Wiber.Simulation.Checks.Models;
@@ -17,6 +18,8 @@ internal sealed class GroupModel(ModelTopics topics)
     /// <summary>Whether the last entry may change who is to have what.</summary>
     private bool _isRebalanced;
 
+    public bool KeepsEmptyKafkaGroups { get; set; }
+
     /// <summary>A command to a group is applied for the first time anywhere.</summary>
     public Expectation Apply(LogIndex index, GroupCommand command)
     {
@@ -32,6 +35,11 @@ internal sealed class GroupModel(ModelTopics topics)
             CompleteRebalance complete => Complete(group ?? Add(command.Group), complete),
             RemoveClassicMembers remove => group is null ? GroupStatus.UnknownGroup : Remove(group, remove),
             ReplaceClassicMember replace => Replace(group, replace),
+            UpdateKafkaMember update => (group ??= Add(command.Group)).Heartbeats.Apply(index, group, update),
+            ExpireGroup expire => group is not { IsActive: false, UsedUs: { } usedUs } ? GroupStatus.UnknownGroup
+                : usedUs > expire.UsedUs ? GroupStatus.GroupActive
+                : Delete(group),
+            CommitClassicOffsets commit when group is { Members.Count: > 0 } => group.Heartbeats.Commit(topics, group, commit),
             CommitClassicOffsets commit => FindRefusal(group, commit) ?? Commit(index, group!, commit),
             DeleteGroup => group is null ? GroupStatus.UnknownGroup : FindBusy(group) ?? Delete(group),
             _ => throw new SimulationException($"nobody expects a {command.GetType().Name} in entry {index}"),
@@ -77,11 +85,18 @@ internal sealed class GroupModel(ModelTopics topics)
             GroupDescription description = groups.DescribeGroup(name)!;
             CheckContents(index, group, description);
             var after = GroupAssignment.Of(description);
+            string what = $"group {name} after entry {index}";
             if (description.Kind == GroupKind.Wiber)
             {
-                new AssignmentRules($"group {name} after entry {index}", topics, group, after).CheckAll(_isRebalanced);
+                new AssignmentRules(what, topics, group, after).CheckAll(_isRebalanced);
+            }
+            else if (group.Members.Count > 0)
+            {
+                new AssignmentRules(what, topics, group, after).CheckSpread();
             }
 
+            group.Heartbeats.Follow(what, topics, description, after);
+            group.UsedUs = description.Kind == GroupKind.Kafka ? groups.FindClassic(name)!.State.UsedUs : null;
             group.Assignment = after;
             group.Released.Clear();
         }
@@ -99,7 +114,7 @@ internal sealed class GroupModel(ModelTopics topics)
 
     private static void CheckContents(LogIndex index, ModelGroup group, GroupDescription description)
     {
-        bool areSame = description.Members.All(each => description.Kind == GroupKind.Kafka
+        bool areSame = description.Members.All(each => description.Kind == GroupKind.Kafka && each.Member.Kafka is null
             ? group.KafkaMembers.ContainsKey(each.Member.Name)
             : group.Members.GetValueOrDefault(each.Member.Name)?.JoinedAt == each.Member.JoinedAt);
         Check.That(
@@ -269,6 +284,7 @@ internal sealed class GroupModel(ModelTopics topics)
     private static GroupStatus Delete(ModelGroup group)
     {
         group.Offsets.Clear();
+        group.UsedUs = null;
         return GroupStatus.Deleted;
     }
 
@@ -286,7 +302,9 @@ internal sealed class GroupModel(ModelTopics topics)
 
     private void RemoveVoid()
     {
-        foreach (string name in _groups.Where(pair => pair.Value.IsVoid).Select(pair => pair.Key).ToArray())
+        bool IsRemoved(ModelGroup group) => group.IsVoid && !(KeepsEmptyKafkaGroups && group.UsedUs is not null);
+
+        foreach (string name in _groups.Where(pair => IsRemoved(pair.Value)).Select(pair => pair.Key).ToArray())
         {
             _groups.Remove(name);
         }

@@ -25,6 +25,7 @@ internal static class GroupText
         foreach (GroupMember member in group.Members.Select(each => each.Member))
         {
             text.Append(CultureInfo.InvariantCulture, $" {member.Name}@{member.JoinedAt}/{member.AssignedGeneration}");
+            text.Append(Convert.ToBase64String(member.Kafka?.Encode() ?? []));
         }
 
         foreach (GroupPartitionDescription each in group.Partitions)

@@ -176,12 +176,18 @@ internal sealed class LogModel
         GroupCommand { Group: QueueModel.Name } queue => Queue.Apply(index, queue),
         GroupCommand group => _groups.Apply(index, group),
         TransactionCommand transaction => _transactions.Apply(entry, transaction),
-        RaiseVersion raise => Offsets.Apply(raise),
+        RaiseVersion raise => Raise(raise),
         CompactPartitions compaction => Offsets.Apply(index, compaction),
         Reclaim => Offsets.Reclaim(index),
         ReserveProducerIds => ReserveIds(entry),
         _ => throw new SimulationException($"nobody expects a {command.GetType().Name} in entry {index}"),
     };
+
+    private Expectation Raise(RaiseVersion raise)
+    {
+        _groups.KeepsEmptyKafkaGroups |= ClusterFeature.EmptyKafkaGroups.IsIn(raise.Version);
+        return Offsets.Apply(raise);
+    }
 
     private Expectation ReserveIds(LogEntry entry)
     {

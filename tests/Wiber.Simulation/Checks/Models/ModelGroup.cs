@@ -23,6 +23,13 @@ internal sealed class ModelGroup
     /// <summary>Partitions that their owners let go of by the last entry.</summary>
     public HashSet<TopicPartition> Released { get; } = [];
 
+    public KafkaMemberModel Heartbeats { get; } = new();
+
+    /// <summary>
+    /// For a group of Kafka clients, the time from which it expires, as found after the last entry; otherwise null.
+    /// </summary>
+    public long? UsedUs { get; set; }
+
     public bool IsActive => Members.Count + KafkaMembers.Count > 0;
 
     public bool IsVoid => !IsActive && Offsets.Count == 0;

@@ -50,6 +50,10 @@ public sealed class ProtocolRoleTests(GuardedNode node) : IClassFixture<GuardedN
             {
                 GroupId = "g", Topics = [new() { Name = "t", PartitionIndexes = [0] }], Groups = [new() { GroupId = "g" }],
             }.Write),
+        Sample<ConsumerGroupDescribeResponse>(
+            ApiRole.Monitor, ConsumerGroupDescribeRequest.ApiKey, new ConsumerGroupDescribeRequest { GroupIds = ["g"] }.Write),
+        Sample<ConsumerGroupHeartbeatResponse>(
+            ApiRole.Write, ConsumerGroupHeartbeatRequest.ApiKey, new ConsumerGroupHeartbeatRequest { GroupId = "g" }.Write),
         Sample<ListGroupsResponse>(ApiRole.Monitor, ListGroupsRequest.ApiKey, new ListGroupsRequest().Write),
         Sample<DescribeGroupsResponse>(
             ApiRole.Monitor, DescribeGroupsRequest.ApiKey, new DescribeGroupsRequest { Groups = ["g"] }.Write),

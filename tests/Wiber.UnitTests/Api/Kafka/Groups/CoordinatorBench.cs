@@ -32,6 +32,9 @@ internal sealed class CoordinatorBench
     /// <summary>Whether proposals come to nothing.</summary>
     public bool IsStuck { get; set; }
 
+    /// <summary>The bytes that follow the topics in the metadata of joins.</summary>
+    public byte[] UserData { get; set; } = [];
+
     /// <summary>Another node leads, which knows only the log.</summary>
     public void ChangeLeader() => Group = Open();
 
@@ -86,7 +89,7 @@ internal sealed class CoordinatorBench
                         new JoinGroupRequest.JoinGroupRequestProtocol
                         {
                             Name = protocol,
-                            Metadata = ConsumerProtocol.WriteTopics(topics.Split(' ')),
+                            Metadata = (byte[])[.. ConsumerProtocol.WriteTopics(topics.Split(' ')), .. UserData],
                         }),
                 ],
             },
@@ -127,7 +130,9 @@ internal sealed class CoordinatorBench
         new HeartbeatRequest { MemberId = member, GenerationId = generation ?? Group.Generation, GroupInstanceId = instance }, NowMs);
 
     public KafkaError Commit(string member, int generation, string? instance = null) => Group.CheckCommit(
-        new OffsetCommitRequest { MemberId = member, GenerationIdOrMemberEpoch = generation, GroupInstanceId = instance }, NowMs);
+        new OffsetCommitRequest { MemberId = member, GenerationIdOrMemberEpoch = generation, GroupInstanceId = instance },
+        isTransactional: false,
+        NowMs).Error;
 
     public KafkaError Leave(string member, string? instance = null)
     {

@@ -59,7 +59,7 @@ public sealed class TransactionTests : IAsyncLifetime
 
         await WriteAsync(producer, "committed");
         Assert.Equal(KafkaError.None, await producer.StageAsync("g", "t", 2));
-        Assert.Equal(KafkaError.UnknownMemberId, await producer.StageAsync("g", "t", 9, "former-owner", generation: 1));
+        Assert.Equal(KafkaError.IllegalGeneration, await producer.StageAsync("g", "t", 9, "former-owner", generation: 1));
         WireProducer retry = producer with { };
         Assert.Equal(KafkaError.None, await producer.EndAsync(isCommit: true));
 

@@ -1,0 +1,194 @@
+using System.Runtime.CompilerServices;
+using Wiber.Node.Api.Groups;
+using Wiber.Node.Api.Kafka.Protocol;
+using Wiber.Node.Api.Problems;
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.Groups.KafkaMembers;
+
+namespace Wiber.Node.Api.Kafka.Groups;
+
+/// <summary>
+/// Serves ConsumerGroupHeartbeat (KIP-848). Its consumers are members of Wiber's own groups, so their assignments are replicated
+/// and <see cref="GroupSessions"/> expires them.
+/// </summary>
+internal sealed class ConsumerHeartbeatHandler(NodeContext node, GroupCoordinator coordinator)
+{
+    /// <summary>Kafka's default for <c>group.consumer.session.timeout.ms</c>.</summary>
+    private const int SessionTimeoutMs = 45_000;
+
+    /// <summary>Moving a partition takes up to two intervals.</summary>
+    private const int IntervalMs = 1_000;
+
+    private const int HeartbeatsPerSessionMin = 3;
+
+    private readonly TopicPatterns _patterns = new(node.Broker);
+
+    // A member that makes progress gets a new state object, which discards its deadline.
+    private readonly ConditionalWeakTable<KafkaMember, StrongBox<long>> _revocationDeadlinesMs = [];
+
+    private ConsumerGroups Groups => node.Broker.Groups;
+
+    public async ValueTask<ConsumerGroupHeartbeatResponse> HandleAsync(ConsumerGroupHeartbeatRequest request, KafkaCall call)
+    {
+        try
+        {
+            call.Require(request.GroupId);
+            ConsumerHeartbeat.Validate(request, call);
+            if (await coordinator.EnterAsync(call.Ended) is not KafkaError.None and var error)
+            {
+                return new ConsumerGroupHeartbeatResponse { ErrorCode = (short)error };
+            }
+
+            return node.Broker.Supports(ClusterFeature.KafkaMembers)
+                ? await UpdateAsync(request, call)
+                : Fail(
+                    call, KafkaError.UnsupportedVersion, "group.protocol=consumer is not available until all nodes are upgraded");
+        }
+        catch (KafkaException exception)
+        {
+            return Fail(call, exception.Error, exception.Message);
+        }
+        catch (ProblemException exception)
+        {
+            // Java treats a timeout as fatal. After a coordinator error, clients send a full heartbeat, which is safe to repeat.
+            KafkaError error = GroupErrors.Of(exception.Problem);
+            return Fail(
+                call, error == KafkaError.RequestTimedOut ? KafkaError.CoordinatorNotAvailable : error, exception.Problem.Detail);
+        }
+    }
+
+    private static ConsumerGroupHeartbeatResponse Fail(KafkaCall call, KafkaError error, string message) =>
+        new() { ErrorCode = (short)error, ErrorMessage = call.ErrorMessage(message) };
+
+    private static KafkaException Reject(GroupStatus status, string group) => status switch
+    {
+        GroupStatus.UnknownMember =>
+            new(KafkaError.UnknownMemberId, $"the consumer is not a member of group \"{group}\"; join again"),
+        GroupStatus.StaleEpoch =>
+            new(KafkaError.FencedMemberEpoch, "the member epoch is not current; release all partitions and join again"),
+        GroupStatus.Fenced => new(KafkaError.FencedInstanceId, "the group.instance.id belongs to a different member id"),
+        GroupStatus.InstanceInUse => new(
+            KafkaError.UnreleasedInstanceId,
+            "another consumer has this group.instance.id; close it, or wait until its session expires"),
+
+        // Clients retry this error, so a rolling restart can change the protocol.
+        GroupStatus.GroupActive => new(
+            KafkaError.CoordinatorLoadInProgress,
+            $"group \"{group}\" has classic members; this consumer joins when they have left"),
+        GroupStatus.OtherKind => new(
+            KafkaError.InconsistentGroupProtocol, $"group \"{group}\" is paused or in use by Wiber consumers; use another group"),
+        _ => new(KafkaError.GroupMaxSizeReached, GroupProblems.Of(status, group).Detail),
+    };
+
+    private static ConsumerGroupHeartbeatResponse Respond(
+        ConsumerGroupHeartbeatRequest request, KafkaAssignment assignment, KafkaCall call)
+    {
+        var response = new ConsumerGroupHeartbeatResponse
+        {
+            MemberId = assignment.Kafka.Profile.Id,
+            MemberEpoch = (int)assignment.Kafka.Epoch,
+            HeartbeatIntervalMs = Math.Clamp(assignment.Member.SessionTimeoutMs / HeartbeatsPerSessionMin, 1, IntervalMs),
+        };
+        bool isFullRequest = request is { RebalanceTimeoutMs: >= 0, TopicPartitions: not null };
+        if (response.MemberEpoch > 0
+            && (isFullRequest || assignment.Member.IsReconciling || response.MemberEpoch != request.MemberEpoch))
+        {
+            ILookup<int, int> topics = assignment.Partitions.ToLookup(each => each.Topic, each => each.Partition);
+            call.Memory.ReserveResponse(topics.Count, assignment.Partitions.Count * sizeof(int));
+            response.Assignment = new()
+            {
+                TopicPartitions =
+                [
+                    .. topics.Select(topic => new ConsumerGroupHeartbeatResponse.TopicPartitions
+                    {
+                        TopicId = KafkaCluster.TopicId(topic.Key),
+                        Partitions = [.. topic],
+                    }),
+                ],
+            };
+        }
+
+        return response;
+    }
+
+    private async Task<ConsumerGroupHeartbeatResponse> UpdateAsync(ConsumerGroupHeartbeatRequest request, KafkaCall call)
+    {
+        string group = request.GroupId;
+        GroupMember? member = request.MemberEpoch == KafkaMember.JoinEpoch ? null : Identify(request);
+        if (request.MemberEpoch == KafkaMember.LeaveEpoch)
+        {
+            await RemoveAsync(group, member!, call);
+            return new ConsumerGroupHeartbeatResponse { MemberId = request.MemberId, MemberEpoch = request.MemberEpoch };
+        }
+
+        UpdateKafkaMember command = ToCommand(request, member, call);
+        HeartbeatPreview preview = Groups.Preview(command);
+        if (preview.Problem is { } problem)
+        {
+            throw Reject(problem, group);
+        }
+
+        node.GroupSessions.NoteHeard(group, command.Profile.MemberName);
+        if (preview.IsChange
+            && (await node.Proposer.ProposeAsync(command, call.Access.Caller)).Group!.Status
+                is not GroupStatus.Joined and var status)
+        {
+            throw Reject(status, group);
+        }
+
+        KafkaAssignment assignment =
+            Groups.FindKafkaAssignment(group, command.Profile.Id) ?? throw Reject(GroupStatus.UnknownMember, group);
+        if (assignment.IsRevoking && IsOverdue(assignment.Kafka))
+        {
+            await RemoveAsync(group, assignment.Member, call);
+            return Fail(
+                call, KafkaError.UnknownMemberId, "the consumer did not release revoked partitions within max.poll.interval.ms");
+        }
+
+        return Respond(request, assignment, call);
+    }
+
+    private GroupMember Identify(ConsumerGroupHeartbeatRequest request) =>
+        Groups.FindKafkaMember(request.GroupId, request.MemberId, request.InstanceId) is not { } member
+            ? throw Reject(GroupStatus.UnknownMember, request.GroupId)
+        : member.Kafka!.Profile.Id != request.MemberId ? throw Reject(GroupStatus.Fenced, request.GroupId)
+        : member;
+
+    private UpdateKafkaMember ToCommand(ConsumerGroupHeartbeatRequest request, GroupMember? member, KafkaCall call)
+    {
+        if (request.MemberEpoch == KafkaMember.AwayEpoch)
+        {
+            // Java closes with an empty subscription, which must not move the partitions.
+            return new UpdateKafkaMember(
+                request.GroupId, member!.Kafka!.Profile, request.MemberEpoch, member.SessionTimeoutMs, member.Topics,
+                Owned: null);
+        }
+
+        KafkaProfile profile = ConsumerHeartbeat.Merge(member?.Kafka!.Profile, request, call.Client);
+        return new UpdateKafkaMember(
+            request.GroupId,
+            profile,
+            request.MemberEpoch,
+            Math.Clamp(
+                SessionTimeoutMs, node.Cluster.Limits.KafkaSessionTimeoutMsMin, node.Cluster.Limits.KafkaSessionTimeoutMsMax),
+            _patterns.Resolve(profile, call.Access.Caller),
+            request.TopicPartitions is not { } owned ? null :
+            [
+                .. from topic in owned
+                   let number = KafkaCluster.TopicNumber(topic.TopicId)
+                   where number is not null && node.Broker.FindTopicName(number.Value) is not null
+                   from partition in topic.Partitions
+                   select new TopicPartition(number!.Value, partition),
+            ]);
+    }
+
+    private bool IsOverdue(KafkaMember member)
+    {
+        long nowMs = Environment.TickCount64;
+        return nowMs > _revocationDeadlinesMs.GetValue(member, _ => new(nowMs + member.Profile.RebalanceTimeoutMs)).Value;
+    }
+
+    private Task<ApplyOutcome> RemoveAsync(string group, GroupMember member, KafkaCall call) =>
+        node.Proposer.ProposeAsync(new LeaveGroup(group, member.Name, member.JoinedAt, LeaveReason.Left), call.Access.Caller);
+}

@@ -1,0 +1,52 @@
+using Wiber.Node.Api.Kafka.Protocol;
+using Wiber.Node.Broker.Groups;
+
+namespace Wiber.Node.Api.Kafka.Groups;
+
+/// <summary>Validates the member and the generation or epoch in offset requests, by the rules of Kafka's coordinator.</summary>
+internal sealed class MemberFence(ConsumerGroups groups, GroupCoordinator coordinator)
+{
+    /// <summary>The first version of OffsetCommit that has the error codes of KIP-848.</summary>
+    private const short MemberEpochVersion = 9;
+
+    public CommitPermit CheckCommit(OffsetCommitRequest request, short version, bool isTransactional)
+    {
+        int epoch = request.GenerationIdOrMemberEpoch;
+
+        // Before version 3, TxnOffsetCommit cannot name the member.
+        if (isTransactional && epoch < 0 && request is { MemberId: "", GroupInstanceId: null })
+        {
+            return new CommitPermit(KafkaError.None);
+        }
+
+        bool knowsEpochs = !isTransactional && version >= MemberEpochVersion;
+        if (groups.FindKafkaMember(request.GroupId, request.MemberId)?.Kafka is { } member)
+        {
+            KafkaError error = !isTransactional && !knowsEpochs ? KafkaError.UnsupportedVersion
+                : epoch != member.Epoch ? KafkaError.StaleMemberEpoch
+                : KafkaError.None;
+            return new CommitPermit(error, request.MemberId, epoch);
+        }
+
+        // The log rejects a commit without a member if the group has members.
+        return coordinator.TryAsk(
+            request.GroupId, (group, nowMs) => group.CheckCommit(request, isTransactional, nowMs), out CommitPermit permit)
+            ? permit
+            : new CommitPermit(
+                epoch < 0 ? KafkaError.None
+                : groups.HasGroup(request.GroupId) ? KafkaError.UnknownMemberId
+                : knowsEpochs ? KafkaError.GroupIdNotFound
+                : KafkaError.IllegalGeneration);
+    }
+
+    public KafkaError CheckFetch(OffsetFetchRequest.OffsetFetchRequestGroup request) =>
+        request.MemberEpoch < 0 || groups.FindClassic(request.GroupId) is not { UsesConsumerProtocol: true } ? KafkaError.None
+        : groups.FindKafkaMember(request.GroupId, request.MemberId ?? "")?.Kafka is not { } member ? KafkaError.UnknownMemberId
+        : member.Epoch != request.MemberEpoch ? KafkaError.StaleMemberEpoch
+        : KafkaError.None;
+}
+
+/// <summary>
+/// The result of validating a commit. Without an error, the commit counts if the log still has this member and generation.
+/// </summary>
+internal readonly record struct CommitPermit(KafkaError Error, string? Member = null, int Generation = -1);

@@ -1,0 +1,135 @@
+namespace Wiber.Node.Broker.Groups.KafkaMembers;
+
+/// <summary>
+/// Maps KIP-848 heartbeats onto the joins and releases of Wiber's groups. As in Kafka, a member gets its next epoch and new
+/// partitions only after it has released all revoked ones.
+/// </summary>
+internal static class KafkaReconciler
+{
+    /// <summary>Evaluates a heartbeat without applying it, so that only those that change the group reach the log.</summary>
+    public static HeartbeatPreview Preview(ConsumerGroup? group, UpdateKafkaMember command)
+    {
+        group ??= new ConsumerGroup(command.Group);
+        GroupMember? member = group.FindMember(command.Profile.MemberName);
+        GroupStatus? problem = FindProblem(group, member?.Kafka, command);
+        return new HeartbeatPreview(problem, problem is null && IsChange(group, member, command));
+    }
+
+    /// <summary>The partitions that a member may consume in its epoch, or null if the group has no such member.</summary>
+    public static KafkaAssignment? FindAssignment(ConsumerGroup? group, string memberId)
+    {
+        if (group?.FindKafkaMember(memberId) is not { Kafka: { } kafka } member)
+        {
+            return null;
+        }
+
+        if (!member.IsReconciling)
+        {
+            return new KafkaAssignment(member, kafka.Announced);
+        }
+
+        var kept = new PartitionOwnership(member.Name, member.Name, 0);
+        return new KafkaAssignment(member, [.. kafka.Announced.Where(partition => group.FindOwnership(partition) == kept)]);
+    }
+
+    public static GroupOutcome Apply(GroupStep step, UpdateKafkaMember command)
+    {
+        ConsumerGroup group = step.Table.Find(command.Group) ?? new ConsumerGroup(command.Group);
+        KafkaProfile profile = command.Profile;
+        GroupMember? before = group.FindMember(profile.MemberName);
+        var membership = new MembershipApplier(step);
+        if ((FindProblem(group, before?.Kafka, command) ?? membership.FindJoinRefusal(group, before, [.. command.Topics]))
+            is { } problem)
+        {
+            return GroupStep.Refuse(command, problem);
+        }
+
+        GroupEdit edit = membership.Open(group, isQueue: false);
+        var member = new GroupMember(
+            profile.MemberName,
+            $"{profile.ClientId} ({profile.ClientHost})",
+            command.SessionTimeoutMs,
+            command.Topics,
+            command.Epoch == KafkaMember.JoinEpoch ? step.At : before!.JoinedAt,
+            group.Generation)
+        {
+            // A consumer that joins or closes holds no partitions.
+            Kafka = command.Epoch > KafkaMember.JoinEpoch
+                ? before!.Kafka! with { Profile = profile }
+                : new KafkaMember(profile, command.Epoch, command.Epoch, []),
+        };
+        edit.Put(member);
+        if (before is null || !before.Topics.SequenceEqual(member.Topics) || before.Kafka!.Profile.Assignor != profile.Assignor)
+        {
+            edit.Rebalance(step.Topics);
+        }
+
+        edit.Put(member with { Kafka = Reconcile(edit, member, command) });
+        return GroupStep.Done(edit, GroupStatus.Joined);
+    }
+
+    private static KafkaMember Reconcile(GroupEdit edit, GroupMember member, UpdateKafkaMember command)
+    {
+        (TopicPartition[] released, bool holdsRevoked) = FindReleased(edit.Group, member, command);
+        foreach (TopicPartition partition in released)
+        {
+            edit.HandOver(partition, edit.Group.Ownerships[partition]);
+        }
+
+        KafkaMember kafka = member.Kafka!;
+        TopicPartition[] owned = FindOwned(edit.Group, member);
+        return holdsRevoked || command.Epoch == KafkaMember.AwayEpoch
+            ? kafka with { Announced = [.. kafka.Announced.Intersect(owned)] }
+            : kafka with { Epoch = edit.NextGeneration, PreviousEpoch = command.Epoch, Announced = owned };
+    }
+
+    private static TopicPartition[] FindOwned(ConsumerGroup group, GroupMember member) =>
+        [.. group.Ownerships.Where(each => each.Value.Owner == member.Name).Select(each => each.Key).Order()];
+
+    private static bool IsChange(ConsumerGroup group, GroupMember? member, UpdateKafkaMember command) =>
+        command.Epoch <= KafkaMember.JoinEpoch
+        || !member!.Kafka!.Profile.Matches(command.Profile)
+        || !member.Topics.SequenceEqual(command.Topics)
+        || (member.IsReconciling && FindReleased(group, member, command) is not ([], true));
+
+    private static (TopicPartition[] Released, bool HoldsRevoked) FindReleased(
+        ConsumerGroup group, GroupMember member, UpdateKafkaMember command)
+    {
+        TopicPartition[] revoked = [.. FindOwned(group, member).Where(partition => group.Ownerships[partition].IsRevoking)];
+        IReadOnlyList<TopicPartition> announced = member.Kafka!.Announced;
+        TopicPartition[] released = [.. revoked.Except(announced.Intersect(command.Owned ?? announced))];
+        return (released, released.Length < revoked.Length);
+    }
+
+    private static GroupStatus? FindProblem(ConsumerGroup group, KafkaMember? member, UpdateKafkaMember command)
+    {
+        if (command.Epoch == KafkaMember.JoinEpoch)
+        {
+            return FindJoinProblem(group, member, command.Profile);
+        }
+
+        return member is null ? GroupStatus.UnknownMember
+            : member.Profile.Id != command.Profile.Id ? GroupStatus.Fenced
+            : command.Epoch == member.Epoch || command.Epoch == KafkaMember.AwayEpoch ? null
+            : command.Epoch == member.PreviousEpoch && command.Owned?.Except(member.Announced).Any() is false ? null
+            : GroupStatus.StaleEpoch;
+    }
+
+    private static GroupStatus? FindJoinProblem(ConsumerGroup group, KafkaMember? member, KafkaProfile profile) =>
+        group.Classic is { Members.Count: > 0 } ? GroupStatus.GroupActive
+        : group is { ExcludesKafka: true, HasKafkaMembers: false } ? GroupStatus.OtherKind
+        : member is { Epoch: not KafkaMember.AwayEpoch } && member.Profile.Id != profile.Id ? GroupStatus.InstanceInUse
+        : group.FindKafkaMember(profile.Id) is { } namesake && namesake.Name != profile.MemberName ? GroupStatus.Fenced
+        : null;
+}
+
+/// <summary>The reason to reject a heartbeat, or whether it must be applied.</summary>
+internal readonly record struct HeartbeatPreview(GroupStatus? Problem, bool IsChange);
+
+/// <summary>A KIP-848 member, and its announced partitions that are not revoked.</summary>
+internal sealed record KafkaAssignment(GroupMember Member, IReadOnlyList<TopicPartition> Partitions)
+{
+    public KafkaMember Kafka => Member.Kafka!;
+
+    public bool IsRevoking => Partitions.Count < Kafka.Announced.Count;
+}
