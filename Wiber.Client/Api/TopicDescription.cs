@@ -46,6 +46,10 @@ public sealed record TopicDescription
     /// <summary>Gets the number of most recent messages retained per partition, or 0 for no limit.</summary>
     public long RetentionMessages { get; init; }
 
+    /// <inheritdoc cref="TopicSettings.DeleteFinished"/>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool DeleteFinished { get; init; }
+
     /// <summary>Gets the maximum payload size in bytes.</summary>
     public int MessageBytesMax { get; init; }
 
@@ -109,6 +113,13 @@ public record TopicSettings
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public long? RetentionMessages { get; init; }
 
+    /// <summary>
+    /// Gets a value indicating whether messages are deleted once every queue and group of the topic has finished them, and not before.
+    /// Retention limits then only specify how many finished messages stay.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public bool? DeleteFinished { get; init; }
+
     /// <summary>Gets the maximum payload size in bytes, up to 1 MiB.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public int? MessageBytesMax { get; init; }
@@ -120,8 +131,7 @@ public record TopicSettings
     public string? Acks { get; init; }
 
     /// <summary>
-    /// Gets one of the <see cref="CleanupPolicies"/>. Compaction can be enabled only for a topic without messages, and cannot be
-    /// disabled.
+    /// Gets one of the <see cref="CleanupPolicies"/>. Enabling compaction also compacts the existing messages.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? CleanupPolicy { get; init; }

@@ -32,6 +32,7 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
         return
         [
             .. quorum.CheckLeader(), .. nodes.CheckNodes(), .. quorum.CheckMargin(), .. nodes.CheckMembership(),
+            .. CheckRetention(),
             .. new LagCheck(_survey, advice).Run(), .. CheckAgreement(), .. new ClockCheck(_survey, advice).Run(), .. CheckVersions(),
             .. storage.CheckSpeed(), .. storage.CheckReserve(), .. storage.CheckArchives(), .. CheckCertificates(),
         ];
@@ -40,6 +41,15 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
     private IEnumerable<ClusterFinding> CheckCertificates() => answers
         .Where(node => node.CertificateExpiresAt is not null)
         .Select(node => CertificateExpiry.Check(node.Node, "the certificate", node.CertificateExpiresAt!.Value, advice.RenewCertificates));
+
+    private ClusterFinding[] CheckRetention() =>
+    [
+        .. answers.SelectMany(node => node.OvertakenGroups ?? []).Distinct().Select(group => ClusterFinding.Warning(
+            "Retention",
+            group,
+            "in the last 24 hours, messages expired before this group or queue finished them",
+            "Add consumers, raise the topic's retention, or let it delete only finished messages. Delete the group if it is unused.")),
+    ];
 
     /// <summary>Nodes that have applied the same entries have the same hash.</summary>
     private IEnumerable<ClusterFinding> CheckAgreement()

@@ -91,8 +91,11 @@ internal sealed class MirroredTopics(MirrorContext context)
     private static string KeyHashOf(MirroredCluster side, TopicDescription topic) =>
         side.IsKafka ? "murmur2" : topic.KeyHash ?? "crc32c";
 
-    /// <summary>Kafka reports retention limits for a compacted topic, but does not apply them.</summary>
-    private static bool HasRetention(TopicDescription topic) => topic.CleanupPolicy != CleanupPolicies.Compact;
+    /// <summary>
+    /// Kafka reports retention limits for a compacted topic, but does not apply them. DeleteFinished is not copied, because the target
+    /// may lack groups, and without it the limits would remove unfinished messages.
+    /// </summary>
+    private static bool HasRetention(TopicDescription topic) => topic.CleanupPolicy != CleanupPolicies.Compact && !topic.DeleteFinished;
 
     private static (string Name, string Value)[] SettingsOf(TopicDescription topic)
     {
@@ -107,6 +110,7 @@ internal sealed class MirroredTopics(MirrorContext context)
             ("retentionMessages", Limit(topic.RetentionMessages)),
             ("messageBytesMax", Text(messageBytes)),
             ("acks", topic.Acks),
+            ("deleteFinished", topic.DeleteFinished ? "true" : "false"),
             ("cleanupPolicy", topic.CleanupPolicy ?? CleanupPolicies.Delete),
             ("tombstoneRetentionMs", Text(topic.TombstoneRetentionMs)),
             ("compactionLagMs", Text(topic.CompactionLagMs)),

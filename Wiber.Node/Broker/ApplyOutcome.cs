@@ -259,7 +259,7 @@ internal enum ApplyStatus
     /// <summary>The topic is compacted, and a message has no key. Nothing is stored.</summary>
     MissingKey = 27,
 
-    /// <summary>Compaction cannot be disabled, or enabled for a topic with messages. Nothing is changed.</summary>
+    /// <summary>The change requires <see cref="ClusterFeature.CompactionChanges"/>. Nothing is changed.</summary>
     CompactionFixed = 28,
 
     /// <summary>The key did not have the expected offset at the first attempt. Nothing is stored.</summary>

@@ -49,7 +49,7 @@ internal sealed partial class BatchApplier
             case var _ when summary.PayloadBytesMax > step.Topic.Config.MessageBytesMax:
                 return Refuse(step, ApplyStatus.MessageTooLarge, batch.Count);
 
-            case var _ when !summary.HasAllKeys && partition.HasKeyIndex:
+            case var _ when !summary.HasAllKeys && step.Topic.Config.Compaction is not null:
                 return Refuse(step, ApplyStatus.MissingKey, batch.Count);
         }
 

@@ -58,7 +58,7 @@ internal sealed partial class BatchApplier(AppliedState state)
             return Refuse(step, ApplyStatus.MessageTooLarge, batch.Count);
         }
 
-        if (!summary.HasAllKeys && partition.HasKeyIndex)
+        if (!summary.HasAllKeys && topic.Config.Compaction is not null)
         {
             return Refuse(step, ApplyStatus.MissingKey, batch.Count);
         }
@@ -148,7 +148,7 @@ internal sealed partial class BatchApplier(AppliedState state)
         int storedCount = batch.Count;
         MessageOutcome[]? messages = summary.HasIds ? FindDuplicates(partition, batch, baseOffset, out storedCount) : null;
         SkippedPositions? skipped = messages is null ? null : SkippedPositions.Of(messages);
-        if (partition.HasKeyIndex)
+        if (partition.TracksKeys)
         {
             state.Keys.Add(partition, step.Entry, batch, skipped, state.Changes);
         }

@@ -26,6 +26,12 @@ internal readonly record struct ClusterFeature(int Since)
 
     public static ClusterFeature Compaction => new(ClusterVersion.Archive);
 
+    /// <summary>Compaction can be disabled, and enabled for a topic with messages.</summary>
+    public static ClusterFeature CompactionChanges => new(ClusterVersion.Schedules);
+
+    /// <summary>A trim counts the messages that groups have not finished, and a topic can keep them.</summary>
+    public static ClusterFeature GroupRetention => new(ClusterVersion.Schedules);
+
     public static ClusterFeature ReplicatedTokens => new(ClusterVersion.Archive);
 
     public static ClusterFeature Transactions => new(ClusterVersion.Archive);

@@ -64,8 +64,9 @@ internal sealed partial class MessageBroker
         (PartitionState Partition, PartitionBounds Bounds, long? Offset)[] found;
         lock (_applyGate)
         {
-            // A snapshot may have replaced the partitions.
-            if (_state.Topics.Find(partitions[0].Topic)?.FindPartition(partitions[0].Partition) != partitions[0])
+            // A snapshot may have replaced the partitions, or an entry disabled compaction.
+            if (_state.Topics.Find(partitions[0].Topic)?.FindPartition(partitions[0].Partition) != partitions[0]
+                || !partitions.All(each => each.HasKeyIndex))
             {
                 return null;
             }

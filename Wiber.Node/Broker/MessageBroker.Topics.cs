@@ -1,4 +1,5 @@
 using Wiber.Node.Broker.Partitions;
+using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Topics;
 
 namespace Wiber.Node.Broker;
@@ -7,6 +8,10 @@ internal sealed partial class MessageBroker
 {
     /// <summary>Returns the settings of a topic without describing its partitions, or null if it does not exist.</summary>
     public TopicConfig? FindConfig(string topic) => _state.Topics.Find(topic)?.Config;
+
+    /// <inheritdoc cref="RetentionPlanner.PlanFinished"/>
+    public TrimPartitions? PlanFinished(Func<long, long> findExpired) =>
+        new RetentionPlanner(_state.Topics).PlanFinished(Groups, findExpired);
 
     /// <summary>Returns the uncompressed size of a partition's messages, or null if it does not exist.</summary>
     public long? FindPartitionBytes(string topic, int partition) =>

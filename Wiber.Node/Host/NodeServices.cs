@@ -254,6 +254,7 @@ internal sealed class NodeServices : IAsyncDisposable
         };
         _jobs.Add([diskWatch], _diskPoller.Responded);
         _jobs.Add(retention.CreateJobs());
+        _jobs.Add([new KeyIndexJob(retention)]);
         _jobs.AddOnDedicatedThread(_archiving, _archiving.Signal);
         _jobs.AddOnDedicatedThread(new StateShrinkJob(_brokerStore), new JobSignal());
         var scrub = new ScrubJob(disk, log, archive, store.Scrub, _logger)

@@ -42,6 +42,12 @@ public sealed class WiberConsumerGroup
     /// <summary>Messages that are not done, in all partitions.</summary>
     public long Lag => _group.Lag;
 
+    /// <summary>The part of the lag that waits for an open transaction.</summary>
+    public long Blocked => _group.Partitions.Sum(each => each.Blocked);
+
+    /// <summary>The messages that were removed before the group finished them, since its last reset.</summary>
+    public long Expired => _group.Expired;
+
     /// <summary>The oldest message that the group has not committed, or null. If it stays the same, a worker is stuck.</summary>
     public WiberMessage? OldestUnfinished { get; internal init; }
 

@@ -57,11 +57,18 @@ public abstract class TopicSettingsCommand : ClusterCommand
     public Acks? Acks { get; set; }
 
     /// <summary>
-    /// Keeps the latest message of each key. Retention limits apply only if you specify them with this parameter. Compaction can
-    /// be enabled only for a topic without messages, and cannot be disabled.
+    /// Keeps the latest message of each key. Retention limits apply only if you specify them with this parameter. -Compact:$false
+    /// disables compaction.
     /// </summary>
     [Parameter]
     public SwitchParameter Compact { get; set; }
+
+    /// <summary>
+    /// Deletes messages once every queue and group has finished them, and not before. Retention limits then keep finished messages.
+    /// -DeleteFinished:$false disables this.
+    /// </summary>
+    [Parameter]
+    public SwitchParameter DeleteFinished { get; set; }
 
     /// <summary>
     /// Keeps the tombstones of a compacted topic for at least this long. Default: unchanged, or 1d for a new topic.
@@ -103,16 +110,19 @@ public abstract class TopicSettingsCommand : ClusterCommand
             MessageBytesMax = MessageBytesMax ?? ReadColumn<int>(nameof(MessageBytesMax)),
             Acks = (Acks ?? ReadColumn<Acks>(nameof(Acks)))?.ToString().ToLowerInvariant(),
             KeyHash = (KeyHash ?? ReadColumn<KeyHashKind>(nameof(KeyHash)))?.ToString().ToLowerInvariant(),
+            DeleteFinished = ReadSwitch(nameof(DeleteFinished), DeleteFinished),
             TombstoneRetentionMs =
                 (long?)((TimeSpan?)TombstoneRetention ?? ReadColumn<TimeSpan>(nameof(TombstoneRetention)))?.TotalMilliseconds,
             CompactionLagMs =
                 (long?)((TimeSpan?)CompactionLag ?? ReadColumn<TimeSpan>(nameof(CompactionLag)))?.TotalMilliseconds,
         };
-        bool? compact = MyInvocation.BoundParameters.ContainsKey(nameof(Compact)) ? Compact.IsPresent : ReadColumn<bool>(nameof(Compact));
-        return compact is { } isCompact
+        return ReadSwitch(nameof(Compact), Compact) is { } isCompact
             ? settings with { CleanupPolicy = isCompact ? CleanupPolicies.CompactWith(settings) : CleanupPolicies.Delete }
             : settings;
     }
+
+    private bool? ReadSwitch(string name, bool isPresent) =>
+        MyInvocation.BoundParameters.ContainsKey(name) ? isPresent : ReadColumn<bool>(name);
 
     /// <summary>The Partitions property of a topic is a list, of which Export-Csv writes the type name.</summary>
     private int? ReadPartitions() => ReadColumn<int>(nameof(WiberTopic.PartitionCount)) is { } count
@@ -195,6 +205,9 @@ public sealed class NewWiberTopicCommand : TopicSettingsCommand
                         TombstoneRetentionMs = settings.TombstoneRetentionMs,
                         CompactionLagMs = settings.CompactionLagMs,
                         KeyHash = settings.KeyHash,
+
+                        // Older nodes reject the field.
+                        DeleteFinished = settings.DeleteFinished is true ? true : null,
                     };
                     TopicDescription made = Await(token => connection.Client.CreateTopicAsync(topic, token));
                     WriteObject(new WiberTopic(made, connection.ConfigOrAddresses));
@@ -207,7 +220,8 @@ public sealed class NewWiberTopicCommand : TopicSettingsCommand
 /// <summary>Changes the settings of topics.</summary>
 /// <remarks>
 /// Returns when the change is committed. Settings that you do not specify are unchanged. Messages outside the new retention limits are
-/// deleted, so the cmdlet prompts for confirmation if you specify a retention limit.
+/// deleted, so the cmdlet prompts for confirmation if you specify a retention limit, or enable -Compact or -DeleteFinished for a
+/// topic with messages.
 /// </remarks>
 /// <example>
 /// <code>Set-WiberTopic orders -Partitions 12</code>
@@ -266,9 +280,11 @@ public sealed class SetWiberTopicCommand : TopicSettingsCommand
 
     private bool MayDropMessages(ClusterConnection connection, string name)
     {
-        bool dropsMessages = (TimeSpan?)Retention > TimeSpan.Zero || RetentionBytes > 0 || RetentionMessages > 0;
+        bool dropsMessages = (TimeSpan?)Retention > TimeSpan.Zero || RetentionBytes > 0 || RetentionMessages > 0
+            || ((Compact || DeleteFinished) && Await(token => connection.Client.GetTopicAsync(name, token)) is
+                { MessageCount: > 0, CleanupPolicy: CleanupPolicies.Delete, DeleteFinished: false });
         return !dropsMessages || Force || MayLoseData(
-            $"Messages in {name} (cluster of {connection.ConfigOrAddresses}) that exceed the new retention limits will be deleted.",
+            $"Messages in {name} (cluster of {connection.ConfigOrAddresses}) that the new settings do not retain will be deleted.",
             "Change the retention?");
     }
 }

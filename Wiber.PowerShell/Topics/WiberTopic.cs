@@ -27,6 +27,7 @@ public sealed class WiberTopic
         TombstoneRetention = topic.TombstoneRetentionMs is { } retentionMs ? ToTimeSpan(retentionMs) : null;
         CompactionLag = topic.CompactionLagMs is { } lagMs ? ToTimeSpan(lagMs) : null;
         KeyHash = topic.KeyHash is null ? KeyHashKind.Crc32C : Enum.Parse<KeyHashKind>(topic.KeyHash, ignoreCase: true);
+        DeleteFinished = topic.DeleteFinished;
         Config = config;
     }
 
@@ -79,6 +80,9 @@ public sealed class WiberTopic
 
     /// <summary>Gets the hash that maps keys to partitions.</summary>
     public KeyHashKind KeyHash { get; }
+
+    /// <summary>Whether messages are deleted once every queue and group has finished them, and not before.</summary>
+    public bool DeleteFinished { get; }
 
     /// <summary>The cluster, as -Config takes it: its file, or the addresses of its nodes.</summary>
     public string Config { get; }

@@ -46,6 +46,7 @@ internal static class TopicText
         string[] limits =
         [
             .. topic.CleanupPolicy == CleanupPolicies.CompactAndDelete ? [Compacted] : Array.Empty<string>(),
+            .. topic.DeleteFinished ? ["until finished"] : Array.Empty<string>(),
             .. topic.RetentionMs > 0 ? [Quantity.Time(topic.RetentionMs)] : Array.Empty<string>(),
             .. topic.RetentionBytes > 0 ? [Quantity.Bytes(topic.RetentionBytes)] : Array.Empty<string>(),
             .. topic.RetentionMessages > 0 ? [$"{topic.RetentionMessages} messages"] : Array.Empty<string>(),
@@ -113,6 +114,16 @@ internal static class GroupsText
         {
             yield return $"jobs: {jobs.Waiting} waiting, {jobs.Running} running, {jobs.Retrying} retrying, {jobs.Dead} dead"
                 + (jobs.Full ? "; at the limit of tracked jobs, so later jobs wait until some finish" : "");
+        }
+
+        if (group.Expired > 0)
+        {
+            yield return $"expired: {group.Expired} messages were removed before they were finished";
+        }
+
+        if (group.Partitions.Sum(each => each.Blocked) is > 0 and var blocked)
+        {
+            yield return $"blocked: {blocked} messages wait for an open transaction; see wiber transactions";
         }
 
         var partitions = new TextTable("topic", ">partition", ">offset", ">end", ">lag", "member");

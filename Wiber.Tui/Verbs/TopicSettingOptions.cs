@@ -34,9 +34,16 @@ internal sealed class TopicSettingOptions
         HelpName = "quorum|leader|none",
     };
 
-    private readonly Option<bool> _compact = new("--compact")
+    private readonly Option<bool?> _compact = new("--compact")
     {
-        Description = "Keep the latest message of each key. Retention limits apply only if you specify them with this option.",
+        Description = "Keep the latest message of each key. Retention limits apply only if you specify them with this option. "
+            + "--compact false disables compaction.",
+    };
+
+    private readonly Option<bool?> _deleteFinished = new("--delete-finished")
+    {
+        Description = "Delete messages once every queue and group has finished them, and not before. Retention limits then keep "
+            + "finished messages. --delete-finished false disables this.",
     };
 
     private readonly Option<long?> _tombstoneRetention = Quantity(
@@ -68,7 +75,7 @@ internal sealed class TopicSettingOptions
     {
         Option[] options =
             [_partitions, _age, _bytes, _messages, _messageBytesMax, _acks, _compact, _tombstoneRetention, _compactionLag,
-                _keyHash];
+                _keyHash, _deleteFinished];
         foreach (Option option in options)
         {
             command.Options.Add(option);
@@ -88,8 +95,11 @@ internal sealed class TopicSettingOptions
             TombstoneRetentionMs = arguments.GetValue(_tombstoneRetention),
             CompactionLagMs = arguments.GetValue(_compactionLag),
             KeyHash = arguments.GetValue(_keyHash),
+            DeleteFinished = arguments.GetValue(_deleteFinished),
         };
-        return arguments.GetValue(_compact) ? settings with { CleanupPolicy = CleanupPolicies.CompactWith(settings) } : settings;
+        return arguments.GetValue(_compact) is { } isCompact
+            ? settings with { CleanupPolicy = isCompact ? CleanupPolicies.CompactWith(settings) : CleanupPolicies.Delete }
+            : settings;
     }
 
     private static Option<long?> Number(string name, string description, long min)

@@ -91,6 +91,7 @@ internal static class TopicsVerb
                 TombstoneRetentionMs = settings.TombstoneRetentionMs,
                 CompactionLagMs = settings.CompactionLagMs,
                 KeyHash = settings.KeyHash,
+                DeleteFinished = settings.DeleteFinished,
             };
             using WiberClient client = await context.ConnectAsync();
             verbs.Print(context, await client.CreateTopicAsync(wanted, context.CancellationToken));

@@ -130,6 +130,18 @@ tests:
       - {expr: *firing, eval_time: 59m}
       - {expr: *firing, eval_time: 62m, exp_samples: [{labels: '{alertname="WiberJobStuck", group="stuck"}', value: 1}]}
 
+  - name: retention overtakes a group twice
+    interval: 1m
+    input_series:
+      - *up
+      - *leader
+      - {series: 'wiber_group_expired_messages_total{job="wiber", instance="a", group="g"}', values: _x10 37x29 40x20}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 5m}
+      - {expr: *firing, eval_time: 11m, exp_samples: [{labels: '{alertname="WiberMessagesExpired", group="g"}', value: 1}]}
+      - {expr: *firing, eval_time: 35m}
+      - {expr: *firing, eval_time: 42m, exp_samples: [{labels: '{alertname="WiberMessagesExpired", group="g"}', value: 1}]}
+
   - name: a node is in trouble
     interval: 1m
     input_series:

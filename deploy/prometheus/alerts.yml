@@ -123,6 +123,15 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "Group {{ $labels.group }} is {{ $value }} messages behind."}
 
+      # A group has no series until its first loss, which increase() would miss.
+      - alert: WiberMessagesExpired
+        expr: >-
+          max by (job, group) (wiber_group_expired_messages_total)
+          unless max by (job, group) (wiber_group_expired_messages_total)
+            == max by (job, group) (last_over_time(wiber_group_expired_messages_total[1h] offset 15m))
+        labels: {severity: warning}
+        annotations: {summary: "Messages were removed before group {{ $labels.group }} finished them."}
+
       - alert: WiberJobStuck
         expr: max by (job, group) (wiber_queue_oldest_lease_age_seconds and on (job, instance) wiber_raft_is_leader == 1) > 3600
         labels: {severity: warning}

@@ -18,6 +18,10 @@ public sealed record GroupDescription
     /// <summary>Gets the generation, which increases whenever the members or their assignments change.</summary>
     public required long Generation { get; init; }
 
+    /// <summary>Gets the number of messages that were removed before the group finished them, since its last reset.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public long Expired { get; init; }
+
     /// <summary>Gets the number of unprocessed messages across all partitions.</summary>
     public required long Lag { get; init; }
 
@@ -152,6 +156,10 @@ public sealed record GroupPartition
 
     /// <summary>Gets the number of messages between the group's position and the end of the partition.</summary>
     public required long Lag { get; init; }
+
+    /// <summary>Gets the part of <see cref="Lag"/> that cannot be read until an open transaction ends.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public long Blocked { get; init; }
 
     /// <summary>Gets the member that the partition is assigned to, or null.</summary>
     public string? Member { get; init; }

@@ -89,12 +89,20 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
                 "compacted topics are not available because not all nodes are upgraded yet; upgrade the remaining nodes")
         : null;
 
-    /// <summary>The reason why the key hash or Kafka configs of a topic cannot be in the log yet, or null.</summary>
+    /// <summary>The reason why the options of a topic cannot be in the log, or null.</summary>
     public Problem? ValidateTopicOptions(BrokerCommand command) =>
         command is TopicConfigCommand { Config.HasOptions: true } && !broker.Supports(ClusterFeature.TopicOptions)
             ? Problem.NotReady(
                 "key hashes and LogAppendTime are not available until all nodes are upgraded; upgrade the remaining nodes")
-            : null;
+        : command is not TopicConfigCommand { Config.DeletesFinished: true } topic ? null
+        : topic.Name is PlannedDelivery.WaitingTopic or ReplyAddress.RepliesTopic
+            ? Problem.InvalidArgument($"topic \"{topic.Name}\" is used by Wiber itself and cannot delete finished messages")
+        : topic.Config.Compaction is not null
+            ? Problem.InvalidArgument(
+                $"topic \"{topic.Name}\" cannot both be compacted and delete only finished messages; disable one of the settings")
+        : !broker.Supports(ClusterFeature.GroupRetention)
+            ? Problem.NotReady("deleting finished messages is not available until all nodes are upgraded; upgrade the remaining nodes")
+        : null;
 
     /// <summary>
     /// Rejects a commit by a member that came with a backup. <see cref="ClusterHistory.RemoveRestoredMembers"/> removes such

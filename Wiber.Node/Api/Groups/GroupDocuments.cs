@@ -53,6 +53,7 @@ internal static class GroupDocuments
         Kind = TextOf(group.Kind),
         State = TextOf(group.Phase),
         Generation = group.Generation,
+        Expired = group.Expired,
         Lag = group.Partitions.Sum(partition => partition.Lag),
         Paused = group.IsPaused,
         Jobs = group.Jobs is not { } jobs ? null : new QueueJobs
@@ -85,6 +86,7 @@ internal static class GroupDocuments
                 Offset = each.Committed?.Offset,
                 EndOffset = each.EndOffset,
                 Lag = each.Lag,
+                Blocked = each.Blocked,
                 Member = each.Ownership?.Owner,
                 Revoking = each.Ownership?.IsRevoking ?? false,
             }),

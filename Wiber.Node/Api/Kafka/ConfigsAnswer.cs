@@ -52,14 +52,15 @@ internal sealed class ConfigsAnswer(NodeContext node, KafkaCluster cluster, Topi
         return new IncrementalAlterConfigsResponse { Responses = responses };
     }
 
-    /// <summary>Replaces all settings: omitted ones return to their defaults, except the cleanup policy and key hash.</summary>
+    /// <summary>Omitted settings return to their defaults, except the cleanup policy, delete.finished and key.hash.</summary>
     public async ValueTask<AlterConfigsResponse> ReplaceAsync(AlterConfigsRequest request, KafkaCall call)
     {
         var responses = new List<AlterConfigsResponse.AlterConfigsResourceResponse>();
         foreach (AlterConfigsRequest.AlterConfigsResource resource in request.Resources)
         {
             IEnumerable<string> omitted = TopicSetting.All.Select(each => each.Name)
-                .Except([TopicSetting.CleanupPolicy, TopicSetting.KeyHash, .. resource.Configs.Select(each => each.Name)]);
+                .Except([TopicSetting.CleanupPolicy, TopicSetting.KeyHash, TopicSetting.DeleteFinished])
+                .Except(resource.Configs.Select(each => each.Name));
             (KafkaError error, string? text) = await ChangeAsync(
                 resource.ResourceType,
                 resource.ResourceName,

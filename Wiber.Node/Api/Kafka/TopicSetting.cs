@@ -26,6 +26,7 @@ internal enum SettingType : sbyte
 internal sealed record TopicSetting(string Name, SettingType Type, string Default)
 {
     public const string CleanupPolicy = "cleanup.policy";
+    public const string DeleteFinished = "delete.finished";
     public const string KeyHash = "key.hash";
     public const string MinInSync = "min.insync.replicas";
 
@@ -35,7 +36,7 @@ internal sealed record TopicSetting(string Name, SettingType Type, string Defaul
     /// <summary>Kafka's limit is for a batch of one message, including the batch's overhead.</summary>
     private const long BatchHeadBytes = 12 + 61 + 15;
 
-    /// <summary>The configs of Kafka 4, three that it has removed, and two of Wiber.</summary>
+    /// <summary>The configs of Kafka 4, three that it has removed, and three of Wiber.</summary>
     public static readonly IReadOnlyList<TopicSetting> All =
     [
         new(CleanupPolicy, SettingType.List, CleanupPolicies.Delete)
@@ -49,6 +50,11 @@ internal sealed record TopicSetting(string Name, SettingType Type, string Defaul
             Values = ["producer", "uncompressed", "gzip", "snappy", "lz4", "zstd"],
         },
         new("compression.zstd.level", SettingType.Int, "3") { Min = int.MinValue },
+        new(DeleteFinished, SettingType.Boolean, "false")
+        {
+            Read = config => config.DeletesFinished ? "true" : "false",
+            Change = (settings, value) => settings with { DeleteFinished = value == "true" },
+        },
         new("delete.retention.ms", SettingType.Long, Text(CompactionConfig.Default.TombstoneRetentionMs))
         {
             Read = config => Text((config.Compaction ?? CompactionConfig.Default).TombstoneRetentionMs),

@@ -1,6 +1,7 @@
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
+using Wiber.Node.Api.Topics;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
@@ -20,14 +21,14 @@ internal sealed partial class Publisher
                 "conditional publishing is not available because not all nodes are upgraded yet; upgrade and start all nodes, then retry"));
         }
 
-        if (broker.FindTopic(name) is { Config.Compaction: not null } known)
+        if (broker.FindTopic(name) is { Config.Compaction: not null } known && broker.CountUnindexed(name) == 0)
         {
             return known;
         }
 
         // A new leader may not have applied the entry that creates or alters the topic.
         await gate.ConfirmAsync(aborted);
-        return broker.FindTopic(name) switch
+        TopicDescription compacted = broker.FindTopic(name) switch
         {
             null => throw new ProblemException(Problem.UnknownTopic(name) with
             {
@@ -37,6 +38,8 @@ internal sealed partial class Publisher
             { Config.Compaction: null } => throw new ProblemException(PublishProblems.NotCompacted(name)),
             var topic => topic,
         };
+        CompactionSettings.RequireIndexed(broker, name);
+        return compacted;
     }
 
     /// <summary>Always waits for a quorum, because only a committed entry has an outcome.</summary>

@@ -2,6 +2,7 @@ using Wiber.Client.Messages;
 using Wiber.Client.Text;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
+using Wiber.Node.Api.Topics;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Filters;
 using Wiber.Node.Broker.Reading;
@@ -200,13 +201,18 @@ internal static class FilterQuery
         };
     }
 
-    /// <exception cref="ProblemException">The filter selects current values, and the topic is not compacted.</exception>
+    /// <exception cref="ProblemException">The filter selects current values, and the topic has no complete key index.</exception>
     public static void RequireApplicable(MessageBroker broker, string topic, MessageFilter filter)
     {
         if (filter.Current && broker.FindTopic(topic) is { Config.Compaction: null })
         {
             throw new ProblemException(Problem.InvalidArgument(
                 $"topic \"{topic}\" is not compacted, so it has no current values; read the last message of a key instead"));
+        }
+
+        if (filter.Current)
+        {
+            CompactionSettings.RequireIndexed(broker, topic);
         }
     }
 

@@ -1,5 +1,6 @@
 using Wiber.Client.Api;
 using Wiber.Node.Api.Problems;
+using Wiber.Node.Broker;
 using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Topics;
 using Problem = Wiber.Node.Api.Problems.Problem;
@@ -53,6 +54,16 @@ internal static class CompactionSettings
             throw Invalid(
                 "retention limits do not apply to a topic with the cleanup policy \"compact\"; to apply them, also specify "
                 + "--compact, -Compact, or the cleanup policy \"compact,delete\"");
+        }
+    }
+
+    /// <exception cref="ProblemException">The key index of a compacted topic is incomplete.</exception>
+    public static void RequireIndexed(MessageBroker broker, string topic)
+    {
+        if (broker.CountUnindexed(topic) is > 0 and var count)
+        {
+            throw new ProblemException(Problem.NotReady(
+                $"topic \"{topic}\" is still indexing {count} messages that were stored without compaction; retry later"));
         }
     }
 

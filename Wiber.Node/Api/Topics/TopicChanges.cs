@@ -77,7 +77,7 @@ internal sealed class TopicChanges(
             if (isDryRun)
             {
                 proposer.Validate(command, caller);
-                return known.Config.AllowsCompactionOf(
+                return broker.Supports(ClusterFeature.CompactionChanges) || known.Config.AllowsCompactionOf(
                     command.Config, known.Partitions.All(each => each.FirstOffset == each.EndOffset))
                     ? known
                     : throw new ProblemException(TopicProblems.CompactionFixed(known));
@@ -191,9 +191,9 @@ internal static class TopicProblems
         ProblemCode.UnknownMessage,
         $"there is no message at offset {offset} of partition {partition} of topic \"{topic}\"");
 
-    public static Problem CompactionFixed(TopicDescription topic) => Problem.InvalidArgument(topic.Config.Compaction is null
-        ? $"compaction cannot be enabled for topic \"{topic.Name}\" because it has messages; copy them to a new compacted topic"
-        : $"compaction cannot be disabled for topic \"{topic.Name}\"; copy its messages to a new topic");
+    public static Problem CompactionFixed(TopicDescription topic) => Problem.InvalidArgument(
+        $"compaction cannot be {(topic.Config.Compaction is null ? "enabled" : "disabled")} for topic \"{topic.Name}\" "
+        + "until all nodes are upgraded; upgrade the remaining nodes");
 
     /// <summary>Why a command came to nothing.</summary>
     public static Problem Of(ApplyOutcome outcome, string topic, int partition = 0, long offset = 0) => outcome.Status switch

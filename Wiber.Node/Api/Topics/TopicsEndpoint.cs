@@ -101,7 +101,7 @@ internal sealed class TopicsEndpoint(
     private static Problem Invalid(string detail) => TopicProblems.InvalidSettings(
         $"{detail}; expected {{\"topic\", \"partitions\"?, \"retentionMs\"?, \"retentionBytes\"?, \"retentionMessages\"?, "
         + $"\"messageBytesMax\"?, \"acks\"?, \"cleanupPolicy\"?, \"tombstoneRetentionMs\"?, \"compactionLagMs\"?, "
-        + "\"keyHash\"?}, where ? marks an optional field");
+        + "\"keyHash\"?, \"deleteFinished\"?}, where ? marks an optional field");
 
     private void WriteAll(Utf8JsonWriter json, Caller caller)
     {
@@ -158,6 +158,11 @@ internal sealed class TopicsEndpoint(
             json.WriteNumber("compactionLagMs"u8, compaction.LagMs);
         }
 
+        if (topic.Config.DeletesFinished)
+        {
+            json.WriteBoolean("deleteFinished"u8, true);
+        }
+
         if (topic.Config.KeyHash != KeyHashKind.Crc32C)
         {
             json.WriteString("keyHash"u8, KeyHashText.Of(topic.Config.KeyHash));
@@ -202,6 +207,7 @@ internal static class TopicConfigReader
         RetentionMessages = Check(settings.RetentionMessages, "retentionMessages", 0, long.MaxValue, config.RetentionMessages),
         MessageBytesMax = (int)Check(
             settings.MessageBytesMax, "messageBytesMax", 1, MessageBatchLimits.PayloadBytesMax, config.MessageBytesMax),
+        DeletesFinished = settings.DeleteFinished ?? config.DeletesFinished,
         Compaction = CompactionSettings.Merge(config, settings),
         KeyHash = settings.KeyHash is null ? config.KeyHash : KeyHashText.Parse(settings.KeyHash),
         Acks = settings.Acks is null ? config.Acks

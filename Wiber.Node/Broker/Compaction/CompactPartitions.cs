@@ -70,7 +70,7 @@ internal sealed record CompactPartitions(IReadOnlyList<CompactionStep> Steps) : 
         long removedCount = 0;
         foreach (CompactionStep step in Steps)
         {
-            if (state.Topics.Find(step.Topic)?.FindPartition(step.Partition) is { IsCompacted: true } partition)
+            if (state.Topics.Find(step.Topic)?.FindPartition(step.Partition) is { HasKeyIndex: true } partition)
             {
                 removedCount += partition.Compact(step.CompactBefore, step.ExpireBefore, entry.Header.TimestampUs, state.Changes);
             }
@@ -94,8 +94,9 @@ internal sealed record CompactPartitions(IReadOnlyList<CompactionStep> Steps) : 
     }
 
     private static IEnumerable<(PartitionState Partition, CompactionConfig Config)> FindCompacted(TopicTable topics) =>
-        topics.ToArray().SelectMany(
-            topic => topic.Config.Compaction is { } config ? topic.Partitions.Select(each => (each, config)) : []);
+        topics.ToArray().SelectMany(topic => topic.Config.Compaction is { } config
+            ? topic.Partitions.Where(each => each.HasKeyIndex).Select(each => (each, config))
+            : []);
 }
 
 /// <summary>The compaction of one partition.</summary>

@@ -32,14 +32,15 @@ internal sealed class KeyIndex(IBrokerStore store, Dictionary<KeyHash, KeyPlace>
 
     /// <summary>
     /// Records the messages of an entry. Call it before the partition's end moves, so that no reader skips them. After an
-    /// open transaction, their keys are held until it is decided.
+    /// open transaction, or while the index is being completed, their keys are held.
     /// </summary>
     public void Add(
         PartitionState partition, LogEntry entry, MessageBatchReader batch, SkippedPositions? skipped, BrokerChanges changes)
     {
         long offset = partition.EndOffset;
+        bool isComplete = partition.HasKeyIndex;
         int headerShare = LogRecordHeader.Bytes / batch.Count;
-        List<(KeyHash, KeyPlace)>? held = partition.HasOpenTransaction ? new(batch.Count) : null;
+        List<(KeyHash, KeyPlace)>? held = partition.HasOpenTransaction || !isComplete ? new(batch.Count) : null;
         while (batch.MoveNext())
         {
             if (skipped?.Contains(batch.Position) is true)
@@ -51,20 +52,21 @@ internal sealed class KeyIndex(IBrokerStore store, Dictionary<KeyHash, KeyPlace>
             int bytes =
                 batch.Current.IsPayloadNull ? 0 : headerShare + batch.CurrentRange.GetOffsetAndLength(entry.Body.Length).Length;
             var message = new KeyPlace(partition.Partition, offset++, bytes);
-            partition.AddLatest(message, held is null ? Find(key) : null, changes);
-            if (held is null)
+            held?.Add((key, message));
+            if (isComplete)
             {
-                _current[key] = message;
-            }
-            else
-            {
-                held.Add((key, message));
+                partition.AddLatest(message, held is null ? Replace(key, message) : null, changes);
             }
         }
 
         if (held is [_, ..])
         {
             partition.Hold(new HeldKeys(held), changes.Transactions);
+        }
+
+        if (!isComplete && partition.HeldKeyCount > UnindexedTail.HeldKeysMax)
+        {
+            partition.StopIndexing(changes);
         }
     }
 
@@ -73,13 +75,19 @@ internal sealed class KeyIndex(IBrokerStore store, Dictionary<KeyHash, KeyPlace>
     {
         foreach ((KeyHash key, KeyPlace message) in keys.Messages)
         {
-            if (Find(key) is { } previous)
+            if (Replace(key, message) is { } previous)
             {
                 partition.Supersede(previous, changes);
             }
-
-            _current[key] = message;
         }
+    }
+
+    /// <summary>Records the latest message of a key, and returns the previous one.</summary>
+    public KeyPlace? Replace(KeyHash key, KeyPlace message)
+    {
+        KeyPlace? previous = Find(key);
+        _current[key] = message;
+        return previous;
     }
 
     /// <summary>The offset of a key's latest message; null if there is none, or if it was removed.</summary>

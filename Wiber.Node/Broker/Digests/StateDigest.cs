@@ -51,6 +51,7 @@ internal sealed record StateDigest(LogIndex Index, uint Turn, DigestSlice Slice,
     {
         TopicConfig config = topic.Config;
         DigestHash hash = DigestHash.Of(topic.Number, config.RetentionMs, config.RetentionBytes, config.RetentionMessages).Add(topic.Name);
+        hash = config.DeletesFinished ? hash.Add(1L) : hash;
         return config.Compaction is { } compaction
             ? hash.Add(compaction.HasRetention ? 1 : 0, compaction.TombstoneRetentionMs, compaction.LagMs).Value
             : hash.Value;

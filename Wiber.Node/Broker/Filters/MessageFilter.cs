@@ -79,6 +79,7 @@ internal sealed class MessageFilter
         && Is(Key, message, MessageFields.Key, message.Key)
         && (Id is null || Id.AsSpan().SequenceEqual(MessageId.Of(message, index, position, stackalloc byte[MessageId.BytesMax])))
         && HasHeaders(message)
+        && (!Current || message.Has(MessageFields.Key))
         && (IsVisible is null || IsVisible(message))
         && (Text is null || Text.IsIn(message.Payload));
 

@@ -17,7 +17,7 @@ namespace Wiber.Node.Broker.Groups;
 /// when the old one says that it is done. So it never has two owners.
 /// </para>
 /// </summary>
-internal sealed class ConsumerGroups
+internal sealed partial class ConsumerGroups
 {
     private readonly Lock _gate = new();
     private readonly ProgressWaiters<(string Group, string Member)> _waiters = new();

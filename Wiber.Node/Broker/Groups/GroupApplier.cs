@@ -9,6 +9,8 @@ namespace Wiber.Node.Broker.Groups;
 /// <summary>Applies what an entry does to groups.</summary>
 internal sealed class GroupApplier(GroupStep step)
 {
+    public GroupStep Step => step;
+
     public GroupOutcome Apply(GroupCommand command) => command switch
     {
         JoinGroup join => new MembershipApplier(step).Join(join),

@@ -66,6 +66,7 @@ internal sealed class GroupReader(GroupTable table, ITopicPartitions topics)
             Kind = FindKind(group),
             ProtocolType = FindProtocolType(group),
             IsPaused = group.IsPaused,
+            Expired = group.ExpiredCount,
             Jobs = FindQueue(group)?.Count(partitions.Sum(partition => partition.Lag)),
         };
     }
@@ -121,14 +122,18 @@ internal sealed class GroupReader(GroupTable table, ITopicPartitions topics)
         PartitionBounds bounds = topics.FindBounds(partition) ?? default;
         CommittedOffset? committed = FindPosition(group, partition);
         long next = Math.Max(committed?.Offset ?? bounds.FirstOffset, bounds.FirstOffset);
+        long blocked = Math.Clamp(bounds.HighWatermark - next, 0, bounds.UnstableCount);
         return new GroupPartitionDescription(
             NameOf(partition),
             partition,
             committed,
-            bounds.EndOffset,
-            FindQueue(group)?.CountUnfinished(partition, bounds.FirstOffset, bounds.EndOffset)
-                ?? Math.Max(0, bounds.EndOffset - next - topics.CountAborted(partition, next, bounds.EndOffset)),
-            ownership);
+            bounds.HighWatermark,
+            blocked + (FindQueue(group)?.CountUnfinished(partition, bounds.FirstOffset, bounds.EndOffset)
+                ?? Math.Max(0, bounds.EndOffset - next - topics.CountAborted(partition, next, bounds.EndOffset))),
+            ownership)
+        {
+            Blocked = blocked,
+        };
     }
 
     /// <summary>
@@ -192,6 +197,9 @@ internal sealed record GroupDescription(
 
     public bool IsPaused { get; init; }
 
+    /// <inheritdoc cref="ConsumerGroup.ExpiredCount"/>
+    public long Expired { get; init; }
+
     /// <summary>The jobs of a queue; null for other groups.</summary>
     public QueueCounts? Jobs { get; init; }
 }
@@ -222,7 +230,11 @@ internal sealed record GroupPartitionDescription(
     CommittedOffset? Committed,
     long EndOffset,
     long Lag,
-    PartitionOwnership? Ownership);
+    PartitionOwnership? Ownership)
+{
+    /// <summary>The part of the lag that an open transaction keeps from the group.</summary>
+    public long Blocked { get; init; }
+}
 
 /// <summary>What a group is at.</summary>
 internal enum GroupPhase

@@ -45,8 +45,11 @@ internal readonly record struct PartitionRow(
     long LogBytesAtItem,
     ulong ProducersForgottenTo)
 {
-    /// <summary>Null unless the partition is compacted.</summary>
+    /// <summary>Null unless the partition is or was compacted.</summary>
     public CompactionProgress? Compaction { get; init; }
+
+    /// <summary>Null unless compaction was disabled, or existing messages are still being indexed.</summary>
+    public UnindexedTail? Unindexed { get; init; }
 
     /// <summary>The batches whose timestamps a search by the leader's time would miss.</summary>
     public TimestampLead TimestampLead { get; init; }

@@ -15,6 +15,9 @@ internal static class SqliteCompactionTables
             topic INTEGER NOT NULL, partition INTEGER NOT NULL, compacted_before INTEGER NOT NULL,
             expired_before INTEGER NOT NULL, expiring_before INTEGER NOT NULL, expiring_since_us INTEGER NOT NULL,
             PRIMARY KEY (topic, partition)) WITHOUT ROWID;
+        CREATE TABLE IF NOT EXISTS unindexed_tail (
+            topic INTEGER NOT NULL, partition INTEGER NOT NULL, unindexed_from INTEGER NOT NULL, held_from INTEGER NOT NULL,
+            PRIMARY KEY (topic, partition)) WITHOUT ROWID;
         CREATE TABLE IF NOT EXISTS live_block (
             topic INTEGER NOT NULL, partition INTEGER NOT NULL, block INTEGER NOT NULL,
             visible INTEGER NOT NULL, latest INTEGER NOT NULL, tombstones INTEGER NOT NULL,
@@ -65,6 +68,9 @@ internal sealed class SqliteCompactionWriter(SqliteConnection connection) : IDis
     private readonly SqliteStatement _partition =
         new(connection, "INSERT OR REPLACE INTO compacted_partition VALUES (?, ?, ?, ?, ?, ?)");
 
+    private readonly SqliteStatement _tail = new(connection, "INSERT OR REPLACE INTO unindexed_tail VALUES (?, ?, ?, ?)");
+    private readonly SqliteStatement _deleteTail = new(connection, $"DELETE FROM unindexed_tail WHERE {OfPartition}");
+
     private readonly SqliteStatement _deleteItems =
         new(connection, $"DELETE FROM offset_index WHERE {OfPartition} AND log_index > ?3 AND log_index < ?4");
 
@@ -94,7 +100,7 @@ internal sealed class SqliteCompactionWriter(SqliteConnection connection) : IDis
     }
 
     public void Dispose() => Array.ForEach(
-        [_topic, _deleteTopic, _reclaim, _block, _deleteBlock, _partition, _deleteItems, _deleteSkipped, _deleteFilter],
+        [_topic, _deleteTopic, _reclaim, _block, _deleteBlock, _partition, _tail, _deleteTail, _deleteItems, _deleteSkipped, _deleteFilter],
         statement => statement.Dispose());
 
     private void WriteSettings(BrokerDelta delta)
@@ -111,6 +117,10 @@ internal sealed class SqliteCompactionWriter(SqliteConnection connection) : IDis
                 _topic.Bind(row.Topic).Bind(config.HasRetention ? 1L : 0L)
                     .Bind(config.TombstoneRetentionMs).Bind(config.LagMs).Run();
             }
+            else
+            {
+                _deleteTopic.Bind(row.Topic).Run();
+            }
         }
 
         foreach (PartitionRow row in delta.Partitions)
@@ -119,6 +129,14 @@ internal sealed class SqliteCompactionWriter(SqliteConnection connection) : IDis
             {
                 _partition.Bind(row.Topic).Bind(row.Partition).Bind(progress.CompactedBefore)
                     .Bind(progress.ExpiredBefore).Bind(progress.ExpiringBefore).Bind(progress.ExpiringSinceUs).Run();
+                if (row.Unindexed is { } tail)
+                {
+                    _tail.Bind(row.Topic).Bind(row.Partition).Bind(tail.From).Bind(tail.HeldFrom).Run();
+                }
+                else
+                {
+                    _deleteTail.Bind(row.Topic).Bind(row.Partition).Run();
+                }
             }
         }
     }

@@ -1,4 +1,5 @@
 using Microsoft.Data.Sqlite;
+using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Broker.Retention;
@@ -33,7 +34,8 @@ internal static class SqliteStateLoader
                 connection, connection.ReadAll("SELECT * FROM topic LEFT JOIN compacted_topic USING (topic)", ReadTopic)),
             SqliteTopicOptions.Complete(connection, connection.ReadAll(
                 "SELECT partition.*, ifnull(forgotten_to, 0), compacted_before, expired_before, expiring_before, "
-                    + "expiring_since_us FROM partition LEFT JOIN partition_producers USING (topic, partition) "
+                    + "expiring_since_us, unindexed_from, held_from FROM partition LEFT JOIN unindexed_tail USING (topic, partition) "
+                    + "LEFT JOIN partition_producers USING (topic, partition) "
                     + $"LEFT JOIN compacted_partition USING (topic, partition) {OfTopics}",
                 ReadPartition)),
             connection.ReadAll(
@@ -98,6 +100,7 @@ internal static class SqliteStateLoader
         unchecked((ulong)row.GetInt64(11)))
     {
         Compaction = SqliteCompactionTables.ReadProgress(row, 12),
+        Unindexed = row.IsDBNull(16) ? null : new UnindexedTail(row.GetInt64(16), row.GetInt64(17)),
     };
 
     private static List<ProducerRow> LoadProducers(SqliteConnection connection)

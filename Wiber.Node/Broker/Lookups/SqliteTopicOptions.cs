@@ -15,6 +15,7 @@ internal sealed class SqliteTopicOptions(SqliteConnection connection) : IDisposa
     public const string Tables = """
         CREATE TABLE IF NOT EXISTS topic_options (
             topic INTEGER PRIMARY KEY, key_hash INTEGER NOT NULL, kafka_configs TEXT NOT NULL);
+        CREATE TABLE IF NOT EXISTS deletes_finished (topic INTEGER PRIMARY KEY);
         CREATE TABLE IF NOT EXISTS partition_lead (
             topic INTEGER NOT NULL, partition INTEGER NOT NULL, lead_us INTEGER NOT NULL,
             from_offset INTEGER NOT NULL, to_offset INTEGER NOT NULL,
@@ -23,6 +24,8 @@ internal sealed class SqliteTopicOptions(SqliteConnection connection) : IDisposa
 
     private readonly SqliteStatement _options = new(connection, "INSERT INTO topic_options VALUES (?, ?, ?)");
     private readonly SqliteStatement _deleteOptions = new(connection, "DELETE FROM topic_options WHERE topic = ?");
+    private readonly SqliteStatement _finished = new(connection, "INSERT OR IGNORE INTO deletes_finished VALUES (?)");
+    private readonly SqliteStatement _deleteFinished = new(connection, "DELETE FROM deletes_finished WHERE topic = ?");
     private readonly SqliteStatement _lead = new(connection, "INSERT OR REPLACE INTO partition_lead VALUES (?, ?, ?, ?, ?)");
 
     /// <summary>Adds the stored options to topics.</summary>
@@ -31,6 +34,8 @@ internal sealed class SqliteTopicOptions(SqliteConnection connection) : IDisposa
         Dictionary<int, (KeyHashKind Hash, KafkaConfigs Configs)> stored = connection.ReadAll(
             "SELECT topic, key_hash, kafka_configs FROM topic_options",
             row => (row.GetInt32(0), ((KeyHashKind)row.GetInt32(1), new KafkaConfigs(row.GetString(2))))).ToDictionary();
+        HashSet<int> deleting = [.. connection.ReadAll("SELECT topic FROM deletes_finished", row => row.GetInt32(0))];
+        topics = topics.ConvertAll(row => row with { Config = row.Config with { DeletesFinished = deleting.Contains(row.Topic) } });
         return topics.ConvertAll(topic => stored.TryGetValue(topic.Topic, out (KeyHashKind Hash, KafkaConfigs Configs) options)
             ? topic with { Config = topic.Config with { KeyHash = options.Hash, Kafka = options.Configs } }
             : topic);
@@ -51,10 +56,12 @@ internal sealed class SqliteTopicOptions(SqliteConnection connection) : IDisposa
         foreach (int topic in delta.DeletedTopics)
         {
             _deleteOptions.Bind(topic).Run();
+            _deleteFinished.Bind(topic).Run();
         }
 
         foreach (TopicRow row in delta.Topics)
         {
+            (row.Config.DeletesFinished ? _finished : _deleteFinished).Bind(row.Topic).Run();
             _deleteOptions.Bind(row.Topic).Run();
             if (row.Config.HasOptions)
             {
@@ -73,6 +80,8 @@ internal sealed class SqliteTopicOptions(SqliteConnection connection) : IDisposa
     {
         _options.Dispose();
         _deleteOptions.Dispose();
+        _finished.Dispose();
+        _deleteFinished.Dispose();
         _lead.Dispose();
     }
 }

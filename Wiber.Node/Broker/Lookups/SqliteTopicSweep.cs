@@ -26,6 +26,7 @@ internal sealed class SqliteTopicSweep : IDisposable
         ("field_filter", "partition, block"),
         ("open_block", "partition"),
         ("compacted_partition", "partition"),
+        ("unindexed_tail", "partition"),
         ("partition_lead", "partition"),
         ("live_block", "partition, block"),
     ];

@@ -36,8 +36,9 @@ internal sealed partial class PartitionState
             }
 
             OffsetIndexItem? end = _index.FindBehind(through);
-            return _live?.Measure(first.BaseOffset, end?.BaseOffset ?? _row.EndOffset).Bytes
-                ?? ((end?.RecordBytesBefore ?? _row.RecordBytes) - first.RecordBytesBefore);
+            long endBytes = end?.RecordBytesBefore ?? _row.RecordBytes;
+            return (_live?.Measure(first.BaseOffset, end?.BaseOffset ?? _row.EndOffset).Bytes ?? 0)
+                + Math.Max(0, endBytes - (FindPlainItem(first)?.RecordBytesBefore ?? endBytes));
         }
     }
 
@@ -48,12 +49,16 @@ internal sealed partial class PartitionState
     {
         lock (_gate)
         {
-            return FindItemFor(after) is { } first && first.BaseOffset < _row.EndOffset
-                ? _live?.Measure(first.BaseOffset, _row.EndOffset).Bytes
-                    ?? (long)(
-                        (Int128)(_row.RecordBytes - first.RecordBytesBefore) * CountRetained(first.BaseOffset, _row.EndOffset)
-                        / (_row.EndOffset - first.BaseOffset))
-                : 0;
+            if (FindItemFor(after) is not { } first || first.BaseOffset >= _row.EndOffset)
+            {
+                return 0;
+            }
+
+            long plainBytes = FindPlainItem(first) is not { } plain ? 0 : (long)(
+                (Int128)(_row.RecordBytes - plain.RecordBytesBefore)
+                * CountPlain(Math.Max(plain.BaseOffset, _row.FirstOffset), _row.EndOffset)
+                / (_row.EndOffset - plain.BaseOffset));
+            return (_live?.Measure(first.BaseOffset, _row.EndOffset).Bytes ?? 0) + plainBytes;
         }
     }
 
@@ -85,9 +90,7 @@ internal sealed partial class PartitionState
         lock (_gate)
         {
             from = Math.Max(from, _row.FirstOffset);
-            return from < to
-                ? _live?.Measure(from, to).Count ?? (to - from - _holes.CountBetween(from, to) - CountAborted(from, to))
-                : 0;
+            return from < to ? (_live?.Measure(from, to).Count ?? 0) + CountPlain(from, to) : 0;
         }
     }
 

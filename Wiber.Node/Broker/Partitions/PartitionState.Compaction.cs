@@ -18,19 +18,8 @@ internal sealed partial class PartitionState
     // Only a hint for planning, so it is not stored.
     private long _conflicts;
 
+    /// <summary>Whether compaction is or was enabled.</summary>
     public bool IsCompacted => _live is not null;
-
-    /// <summary>Makes a partition without messages a compacted one.</summary>
-    public void StartCompaction(BrokerChanges changes)
-    {
-        changes.Note(this);
-        lock (_gate)
-        {
-            Invariant.Require(_row.FirstOffset == _row.EndOffset);
-            _row = _row with { Compaction = default(CompactionProgress) };
-            _live = new LiveOffsets();
-        }
-    }
 
     /// <summary>Records the latest message of a key, and the one that it supersedes.</summary>
     public void AddLatest(KeyPlace message, KeyPlace? previous, BrokerChanges changes)
@@ -160,7 +149,7 @@ internal sealed partial class PartitionState
     }
 
     private bool IsEmptySpan(OffsetIndexItem start, OffsetIndexItem end) =>
-        (_live!.FindNext(start.BaseOffset) ?? long.MaxValue) >= end.BaseOffset;
+        end.BaseOffset <= PlainFrom && (_live!.FindNext(start.BaseOffset) ?? long.MaxValue) >= end.BaseOffset;
 
     /// <summary>
     /// If an entry is in a span without a visible message, the offset after that span. The span's offsets cannot be counted after
@@ -174,11 +163,13 @@ internal sealed partial class PartitionState
 
     /// <summary>The first offset at or after one that was not removed; at or past the end if there is none.</summary>
     private long SkipRemoved(long offset) =>
-        _live is null
-            ? SkipHoles(offset)
-            : Math.Max(offset, Math.Min(_live.FindNext(offset) ?? long.MaxValue, _row.EndOffset));
+        offset >= PlainFrom ? SkipHoles(offset)
+        : _live!.FindNext(offset) is { } next ? Math.Max(offset, Math.Min(next, _row.EndOffset))
+        : PlainFrom < _row.EndOffset ? SkipHoles(PlainFrom)
+        : Math.Max(offset, _row.EndOffset);
 
     private long FindLastMessages(long count) =>
-        _live?.FindLastMessages(count + CountRetained(Stable, _row.EndOffset))
-            ?? (_undecided is null && _aborted is null ? _holes.CountBack(_row.EndOffset, count) : CountBackFromStable(count));
+        _live is not null && CountPlain(_row.FirstOffset, Stable) is var plain && plain < count
+            ? _live.FindLastMessages(count - plain + _live.Measure(Stable, _row.EndOffset).Count)
+            : _undecided is null && _aborted is null ? _holes.CountBack(_row.EndOffset, count) : CountBackFromStable(count);
 }

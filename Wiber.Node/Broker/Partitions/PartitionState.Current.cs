@@ -28,7 +28,8 @@ internal sealed partial class PartitionState
     {
         lock (_gate)
         {
-            return _live?.IsCurrent(offset) is true || superseded.Contains(offset);
+            // A stream that outlives compaction must not skip the later messages.
+            return offset >= _row.Unindexed?.From || _live?.IsCurrent(offset) is true || superseded.Contains(offset);
         }
     }
 

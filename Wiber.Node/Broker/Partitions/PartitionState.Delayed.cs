@@ -12,8 +12,8 @@ internal sealed partial class PartitionState
     /// <summary>The offset index of delayed messages is pruned once per this many offsets; replicated.</summary>
     private const int OffsetsPerPrune = 4_096;
 
-    /// <summary>Whether every message needs a key, and supersedes the previous message with that key.</summary>
-    public bool HasKeyIndex => IsCompacted && !HoldsDelayed;
+    /// <summary>Whether the key index is complete, so that a message supersedes the previous one with its key.</summary>
+    public bool HasKeyIndex => IsCompacted && !HoldsDelayed && _row.Unindexed is null;
 
     private bool HoldsDelayed => TopicName == PlannedDelivery.WaitingTopic;
 

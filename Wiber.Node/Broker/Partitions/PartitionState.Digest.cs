@@ -29,6 +29,7 @@ internal sealed partial class PartitionState
         DigestHash hash = DigestHash.Of((long)row.CreatedAt.Value, row.FirstOffset, row.EndOffset, (long)row.LastIndex.Value)
             .Add(row.TimestampUsMax, row.RecordBytes, (long)row.ProducersForgottenTo)
             .Add(row.TimestampLead.Us, row.TimestampLead.From, row.TimestampLead.To);
+        hash = row.Unindexed is { } tail ? hash.Add(tail.From, tail.HeldFrom) : hash;
         return row.Compaction is { } progress
             ? hash.Add(progress.CompactedBefore, progress.ExpiredBefore, progress.ExpiringBefore, progress.ExpiringSinceUs)
             : hash;

@@ -28,8 +28,9 @@ internal sealed partial class PartitionState
             {
                 first = Math.Max(
                     first,
-                    _live?.FindLastBytes(config.RetentionBytes)
-                        ?? _index.FindRecordBytes(_row.RecordBytes - config.RetentionBytes).BaseOffset);
+                    _live is not null && config.RetentionBytes - CountPlainBytes() is > 0 and var liveBytes
+                        ? _live.FindLastBytes(liveBytes)
+                        : _index.FindRecordBytes(_row.RecordBytes - config.RetentionBytes).BaseOffset);
             }
 
             return config.RetentionMs > 0 ? Math.Max(first, FindFirstUnexpired(findExpired(config.RetentionMs))) : first;
@@ -76,8 +77,7 @@ internal sealed partial class PartitionState
 
             SkippedPositions? skipped = _skipped.Find(entry);
             int storedCount = skipped?.StoredCount(count) ?? count;
-            long[] holes =
-                _live?.FindGaps(baseOffset, baseOffset + storedCount) ?? FindHoles(baseOffset, baseOffset + storedCount);
+            long[] holes = FindRemoved(baseOffset, baseOffset + storedCount);
             found = new PartitionEntry(skipped, baseOffset, storedCount, _row.FirstOffset, holes);
             return entry > _trimmedTo;
         }
@@ -88,9 +88,9 @@ internal sealed partial class PartitionState
     {
         lock (_gate)
         {
-            return _live is null
+            return offset >= PlainFrom
                 ? _holes.Contains(offset) || _aborted?.Contains(offset) is true
-                : offset >= _row.FirstOffset && offset < _row.EndOffset && !_live.IsVisible(offset);
+                : offset >= _row.FirstOffset && offset < _row.EndOffset && !_live!.IsVisible(offset);
         }
     }
 

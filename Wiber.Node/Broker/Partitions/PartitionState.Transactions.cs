@@ -112,11 +112,9 @@ internal sealed partial class PartitionState
             _row = _row with { LastIndex = entry };
         }
 
-        while (_heldKeys?.TryPeek(out HeldKeys? keys) is true && keys.Key.Number < _firstUndecided)
+        while (_heldKeys?.TryPeek(out HeldKeys? keys) is true && keys.Key.Number < Math.Min(_firstUndecided, PlainFrom))
         {
-            _heldKeys.Dequeue();
-            Volatile.Write(ref _heldKeyCount, _heldKeyCount - keys.Messages.Count);
-            state.Changes.Transactions.Remove(keys);
+            state.Changes.Transactions.Remove(Dequeue());
             if (!IsHole(keys.Key.Number))
             {
                 state.Keys.Add(this, keys, state.Changes);
@@ -180,6 +178,13 @@ internal sealed partial class PartitionState
     {
         (_heldKeys ??= new Queue<HeldKeys>()).Enqueue(keys);
         Volatile.Write(ref _heldKeyCount, _heldKeyCount + keys.Messages.Count);
+    }
+
+    private HeldKeys Dequeue()
+    {
+        HeldKeys keys = _heldKeys!.Dequeue();
+        Volatile.Write(ref _heldKeyCount, _heldKeyCount - keys.Messages.Count);
+        return keys;
     }
 
     private void Abort(OffsetRanges written, AppliedState state)
@@ -248,7 +253,7 @@ internal sealed partial class PartitionState
     /// <summary>The last offset from which this many messages can be read; the first offset if there are fewer.</summary>
     private long CountBackFromStable(long count)
     {
-        (long low, long high) = (_row.FirstOffset, Stable);
+        (long low, long high) = (Math.Max(_row.FirstOffset, Math.Min(PlainFrom, Stable)), Stable);
         while (low < high)
         {
             long middle = high - ((high - low) / 2);

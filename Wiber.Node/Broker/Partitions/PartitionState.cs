@@ -109,9 +109,7 @@ internal sealed partial class PartitionState
         {
             lock (_gate)
             {
-                return _live?.Bytes ?? (_row.FirstOffset < _row.EndOffset
-                    ? _row.RecordBytes - _index.FindOffset(_row.FirstOffset).RecordBytesBefore
-                    : 0);
+                return (_live?.Bytes ?? 0) + CountPlainBytes();
             }
         }
     }
@@ -132,7 +130,7 @@ internal sealed partial class PartitionState
     {
         lock (_gate)
         {
-            long count = _live is not null ? _live.Count - CountRetained(Stable, _row.EndOffset)
+            long count = _live is not null ? _live.Count + CountPlain(_row.FirstOffset, _row.EndOffset) - CountRetained(Stable, _row.EndOffset)
                 : _undecided is null && _aborted is null ? _row.EndOffset - _row.FirstOffset - _holes.Count
                 : CountRetained(_row.FirstOffset, Stable);
             return new PartitionDescription(Partition, _row.FirstOffset, Stable, count)
@@ -156,7 +154,7 @@ internal sealed partial class PartitionState
     {
         lock (_gate)
         {
-            return new PartitionTrim(Topic, Partition, _trimmedTo, _row.FirstOffset, HasKeyIndex);
+            return new PartitionTrim(Topic, Partition, _trimmedTo, _row.FirstOffset, IsCompacted && !HoldsDelayed);
         }
     }
 
@@ -288,7 +286,7 @@ internal sealed partial class PartitionState
         lock (_gate)
         {
             Invariant.Require(offset >= _row.FirstOffset && offset < _row.EndOffset);
-            if (IsCompacted)
+            if (offset < PlainFrom)
             {
                 RemoveLive(offset, offset + 1, static block => block.Visible, changes);
                 return;
@@ -306,7 +304,7 @@ internal sealed partial class PartitionState
     internal void Restore(HoleRow stored)
     {
         Invariant.Require(stored.Offset >= _row.FirstOffset && stored.Offset < _row.EndOffset);
-        if (!IsCompacted)
+        if (stored.Offset >= PlainFrom)
         {
             _holes.Add(stored.Offset);
         }
@@ -314,17 +312,16 @@ internal sealed partial class PartitionState
 
     private RemovedMessages BeginAt(long firstOffset, BrokerChanges changes)
     {
-        long count = firstOffset - _row.FirstOffset - CountAborted(_row.FirstOffset, firstOffset);
-        Invariant.Require(count >= 0);
+        Invariant.Require(firstOffset >= _row.FirstOffset);
+        long count = CountPlain(_row.FirstOffset, firstOffset);
         RemoveAbortedBefore(firstOffset, changes.Transactions);
         _row = _row with { FirstOffset = firstOffset };
         if (IsCompacted)
         {
-            return new RemovedMessages(RemoveLive(0, firstOffset, static block => block.Visible, changes), 0);
+            count += RemoveLive(0, firstOffset, static block => block.Visible, changes);
         }
 
-        int holes = _holes.RemoveBefore(firstOffset);
-        return new RemovedMessages(count - holes, holes);
+        return new RemovedMessages(count, _holes.RemoveBefore(firstOffset));
     }
 
     private PartitionBounds BoundsFrom(long firstOffset) =>

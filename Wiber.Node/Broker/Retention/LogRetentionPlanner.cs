@@ -8,7 +8,8 @@ namespace Wiber.Node.Broker.Retention;
 /// <summary>
 /// Applies the <c>[log]</c> limits, which bound all topics together, to a cluster with an archive. The oldest messages go first,
 /// whichever topic and tier they are in. Delayed messages were acknowledged but not delivered yet, so they stay and do not count.
-/// The same goes for compacted topics, whose oldest message may be the only value of its key.
+/// The same goes for compacted topics, whose oldest message may be the only value of its key, and for topics that delete only
+/// finished messages.
 /// </summary>
 internal sealed class LogRetentionPlanner(TopicTable topics)
 {
@@ -23,7 +24,7 @@ internal sealed class LogRetentionPlanner(TopicTable topics)
         PartitionState[] partitions =
         [
             .. topics.ToArray()
-                .Where(topic => topic.Name != PlannedDelivery.WaitingTopic && topic.Config.Compaction is null)
+                .Where(topic => topic.Name != PlannedDelivery.WaitingTopic && topic.Config is { Compaction: null, DeletesFinished: false })
                 .SelectMany(topic => topic.Partitions),
         ];
         LogIndex overLimit = limits.BytesMax > 0 ? FindOverLimit(partitions, limits.BytesMax, sealedThrough) : LogIndex.Zero;

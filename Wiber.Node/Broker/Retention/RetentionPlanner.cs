@@ -1,4 +1,5 @@
 using Wiber.Client.Api;
+using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
 
@@ -16,8 +17,20 @@ internal sealed class RetentionPlanner(TopicTable topics)
     /// <param name="findExpired">Gives the latest time of entries that are so many milliseconds old.</param>
     /// <remarks>What is over <see cref="BrokerLimits.PartitionsPerTrim"/> is found the next time.</remarks>
     public TrimPartitions? Plan(Func<long, long> findExpired) => TrimPartitions.Of(topics.ToArray()
-        .Where(topic => topic.Config.HasRetention && topic.Name != PlannedDelivery.WaitingTopic)
+        .Where(topic => topic.Config is { HasRetention: true, DeletesFinished: false } && topic.Name != PlannedDelivery.WaitingTopic)
         .SelectMany(topic => topic.Partitions.Select(partition => (partition, partition.FindRetained(topic.Config, findExpired)))));
+
+    /// <summary>The command for the topics with <see cref="TopicConfig.DeletesFinished"/>, or null if no message is due.</summary>
+    public TrimPartitions? PlanFinished(ConsumerGroups groups, Func<long, long> findExpired)
+    {
+        TrimPartitions? trim = TrimPartitions.Of(
+            from topic in topics.ToArray()
+            where topic.Config.DeletesFinished && topic.Partitions.Any(each => each.Bounds.FirstOffset < each.StableOffset)
+            from each in topic.Partitions.Zip(groups.FindFinished(topic), (partition, finished) => (partition, finished))
+            let retained = topic.Config.HasRetention ? each.partition.FindRetained(topic.Config, findExpired) : long.MaxValue
+            select (each.partition, Math.Min(each.finished, retained)));
+        return trim is null ? null : trim with { KeepsUnfinished = true };
+    }
 
     /// <summary>The last entry in front of all that hold a message that is still there.</summary>
     /// <param name="applied">The last entry that was applied; found before this is asked.</param>

@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Broker.Retention.Legacy;
+using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Retention;
@@ -18,7 +19,14 @@ internal sealed record TrimPartitions(IReadOnlyList<PartitionBeginning> Beginnin
 {
     private const int BeginningBytes = 16;
 
-    private protected override BrokerCommandType Type => BrokerCommandType.TrimPartitions;
+    /// <summary>
+    /// Whether the trim is for <see cref="TopicConfig.DeletesFinished"/>. A group can join or be reset while the command is in
+    /// flight, so applying it checks the offsets again.
+    /// </summary>
+    public bool KeepsUnfinished { get; init; }
+
+    private protected override BrokerCommandType Type =>
+        KeepsUnfinished ? BrokerCommandType.TrimFinished : BrokerCommandType.TrimPartitions;
 
     private protected override int FieldBytes => Beginnings.Count * BeginningBytes;
 
@@ -39,7 +47,7 @@ internal sealed record TrimPartitions(IReadOnlyList<PartitionBeginning> Beginnin
     }
 
     /// <summary>Reads the fields, or nothing if they are not whole and valid.</summary>
-    public static TrimPartitions? Read(ReadOnlySpan<byte> fields)
+    public static TrimPartitions? Read(ReadOnlySpan<byte> fields, bool keepsUnfinished = false)
     {
         if (fields.Length % BeginningBytes != 0 || fields.Length > BrokerLimits.PartitionsPerTrim * BeginningBytes)
         {
@@ -56,7 +64,7 @@ internal sealed record TrimPartitions(IReadOnlyList<PartitionBeginning> Beginnin
             fields = fields[BeginningBytes..];
         }
 
-        var command = new TrimPartitions(beginnings);
+        var command = new TrimPartitions(beginnings) { KeepsUnfinished = keepsUnfinished };
         return command.IsValid ? command : null;
     }
 
@@ -115,15 +123,29 @@ internal sealed class TrimApplier(AppliedState state)
     public ApplyOutcome Apply(LogEntry entry, TrimPartitions trim)
     {
         long removedCount = 0;
-        foreach (PartitionBeginning beginning in trim.Beginnings)
+        ulong groupDigest = 0;
+        foreach (IGrouping<int, PartitionBeginning> beginnings in trim.Beginnings.GroupBy(each => each.Topic))
         {
-            if (state.Topics.Find(beginning.Topic)?.FindPartition(beginning.Partition) is { } partition)
+            if (state.Topics.Find(beginnings.Key) is not { } topic || (trim.KeepsUnfinished && !topic.Config.DeletesFinished))
             {
-                removedCount += Count(partition.TrimTo(beginning.FirstOffset, state.Changes));
+                continue;
+            }
+
+            long[]? finished = trim.KeepsUnfinished ? state.Groups.FindFinished(topic) : null;
+            foreach (PartitionBeginning beginning in beginnings.Where(each => each.Partition < topic.Partitions.Count))
+            {
+                PartitionState partition = topic.Partitions[beginning.Partition];
+                long first = Math.Min(beginning.FirstOffset, finished?[beginning.Partition] ?? partition.StableOffset);
+                if (finished is null && first > partition.Bounds.FirstOffset && state.Has(ClusterFeature.GroupRetention))
+                {
+                    groupDigest = unchecked(groupDigest + state.Groups.Expire(partition, first, entry, state.Changes.Groups));
+                }
+
+                removedCount += Count(partition.TrimTo(first, state.Changes));
             }
         }
 
-        return ApplyOutcome.Trimmed(entry, removedCount);
+        return ApplyOutcome.OfCommand(entry, ApplyStatus.Trimmed, "", removedCount: removedCount, groupDigest: groupDigest);
     }
 
     private long Count(RemovedMessages removed)

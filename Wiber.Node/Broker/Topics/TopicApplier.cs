@@ -26,7 +26,7 @@ internal sealed class TopicApplier(AppliedState state)
         }
 
         TopicState topic = topics.Create(command.Name, command.Config, entry.Index);
-        Note(topic, topic.Partitions);
+        Note(topic, topic.Partitions, wasCompacted: false);
         return ApplyOutcome.OfTopic(entry, ApplyStatus.TopicCreated, topic, TellGroups(entry, topic));
     }
 
@@ -49,13 +49,14 @@ internal sealed class TopicApplier(AppliedState state)
             return ApplyOutcome.OfTopic(entry, ApplyStatus.TooManyPartitions, topic);
         }
 
-        if (!topic.Config.AllowsCompactionOf(
+        if (!state.Has(ClusterFeature.CompactionChanges) && !topic.Config.AllowsCompactionOf(
             command.Config, topic.Partitions.All(each => each.Bounds.FirstOffset == each.EndOffset)))
         {
             return ApplyOutcome.OfTopic(entry, ApplyStatus.CompactionFixed, topic);
         }
 
-        Note(topic, topics.Alter(topic, command.Config, entry.Index));
+        bool wasCompacted = topic.Config.Compaction is not null;
+        Note(topic, topics.Alter(topic, command.Config, entry.Index), wasCompacted);
         return ApplyOutcome.OfTopic(entry, ApplyStatus.TopicAltered, topic, TellGroups(entry, topic));
     }
 
@@ -105,20 +106,21 @@ internal sealed class TopicApplier(AppliedState state)
         }
 
         partition.CompactIfDelayed(state);
-        if (!partition.IsCompacted && state.Topics.HoleCount == BrokerLimits.HolesMax)
+        bool leavesHole = offset >= partition.PlainFrom;
+        if (leavesHole && state.Topics.HoleCount == BrokerLimits.HolesMax)
         {
             return Outcome(ApplyStatus.TooManyDeleted);
         }
 
         partition.Delete(offset, state.Changes);
-        state.Topics.HoleCount += partition.IsCompacted ? 0 : 1;
+        state.Topics.HoleCount += leavesHole ? 1 : 0;
         return Outcome(ApplyStatus.MessageDeleted, removedCount: 1);
     }
 
     private ulong TellGroups(LogEntry entry, TopicState topic) =>
         state.Groups.ApplyTopicChange(topic.Name, entry.Index, state.Changes.Groups);
 
-    private void Note(TopicState topic, IEnumerable<PartitionState> added)
+    private void Note(TopicState topic, IEnumerable<PartitionState> added, bool wasCompacted)
     {
         state.Changes.Note(topic);
         foreach (PartitionState partition in added)
@@ -126,10 +128,17 @@ internal sealed class TopicApplier(AppliedState state)
             partition.NoteForgotten(state.Horizon.DeletionId, state.Changes);
         }
 
-        foreach (PartitionState partition in topic.Partitions.Where(
-            each => topic.Config.Compaction is not null && !each.IsCompacted))
+        bool isCompacted = topic.Config.Compaction is not null;
+        foreach (PartitionState partition in isCompacted == wasCompacted ? added : topic.Partitions)
         {
-            partition.StartCompaction(state.Changes);
+            if (isCompacted)
+            {
+                partition.StartCompaction(state.Changes);
+            }
+            else if (partition.IsCompacted)
+            {
+                partition.StopIndexing(state.Changes);
+            }
         }
     }
 }

@@ -11,6 +11,7 @@ namespace Wiber.Node.Broker.Topics;
 /// <code>
 /// configuration, see <see cref="TopicConfig"/>
 /// name, ASCII
+/// only with <see cref="TopicConfig.DeletesFinished"/>: the byte 2
 /// only for a compacted topic: a zero byte and the <see cref="CompactionConfig"/>
 /// only with <see cref="TopicConfig.HasOptions"/>: the byte 1, u8 key hash, the <see cref="KafkaConfigs"/> in ASCII
 /// </code>
@@ -20,11 +21,13 @@ namespace Wiber.Node.Broker.Topics;
 internal abstract record TopicConfigCommand(string Name, TopicConfig Config) : BrokerCommand
 {
     private const byte OptionsMark = 1;
+    private const byte FinishedMark = 2;
 
     public override bool IsValid => Config.IsValid && TopicName.TryValidate(Name, out _);
 
     private protected override int FieldBytes =>
-        TopicConfig.Bytes + Name.Length + CompactionBytes + (Config.HasOptions ? 2 + Config.Kafka.Text.Length : 0);
+        TopicConfig.Bytes + Name.Length + (Config.DeletesFinished ? 1 : 0) + CompactionBytes
+        + (Config.HasOptions ? 2 + Config.Kafka.Text.Length : 0);
 
     private int CompactionBytes => Config.Compaction is null ? 0 : 1 + CompactionConfig.Bytes;
 
@@ -34,7 +37,7 @@ internal abstract record TopicConfigCommand(string Name, TopicConfig Config) : B
         name = null;
         config = null;
         ReadOnlySpan<byte> rest = fields[Math.Min(TopicConfig.Bytes, fields.Length)..];
-        int separator = rest.IndexOfAny((byte)0, OptionsMark);
+        int separator = rest.IndexOfAny((byte)0, OptionsMark, FinishedMark);
         ReadOnlySpan<byte> nameBytes = separator < 0 ? rest : rest[..separator];
         if (!TopicName.IsValid(nameBytes))
         {
@@ -44,6 +47,12 @@ internal abstract record TopicConfigCommand(string Name, TopicConfig Config) : B
         name = Encoding.ASCII.GetString(nameBytes);
         config = TopicConfig.Read(fields);
         rest = rest[nameBytes.Length..];
+        if (rest is [FinishedMark, ..])
+        {
+            config = config with { DeletesFinished = true };
+            rest = rest[1..];
+        }
+
         if (rest is [0, ..] && rest.Length > CompactionConfig.Bytes
             && CompactionConfig.Read(rest.Slice(1, CompactionConfig.Bytes)) is { } compaction)
         {
@@ -65,6 +74,12 @@ internal abstract record TopicConfigCommand(string Name, TopicConfig Config) : B
         Config.Write(target);
         Encoding.ASCII.GetBytes(Name, target[TopicConfig.Bytes..]);
         target = target[(TopicConfig.Bytes + Name.Length)..];
+        if (Config.DeletesFinished)
+        {
+            target[0] = FinishedMark;
+            target = target[1..];
+        }
+
         if (Config.Compaction is { } compaction)
         {
             target[0] = 0;

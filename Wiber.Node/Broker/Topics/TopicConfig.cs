@@ -28,6 +28,12 @@ internal sealed record TopicConfig(
     /// <summary>Null unless the topic is compacted. It is not a part of the encoded form.</summary>
     public CompactionConfig? Compaction { get; init; }
 
+    /// <summary>
+    /// Whether messages are removed once all groups have finished them, and not before. Retention limits then only delay that.
+    /// Requires <see cref="ClusterFeature.GroupRetention"/>. It is not a part of the encoded form.
+    /// </summary>
+    public bool DeletesFinished { get; init; }
+
     /// <summary>Maps keys to partitions. It is not a part of the encoded form.</summary>
     public KeyHashKind KeyHash { get; init; }
 
@@ -54,8 +60,7 @@ internal sealed record TopicConfig(
         && Kafka.IsValid;
 
     /// <summary>
-    /// Whether the topic can change to the compaction of another configuration. The key index has only messages that were stored
-    /// under compaction, and only it hides the values of expired tombstones.
+    /// Whether the topic can change to the compaction of another configuration without <see cref="ClusterFeature.CompactionChanges"/>.
     /// </summary>
     public bool AllowsCompactionOf(TopicConfig next, bool isEmpty) =>
         Compaction is null ? next.Compaction is null || isEmpty : next.Compaction is not null;

@@ -52,6 +52,11 @@ internal static class BrokerMetrics
                 MetricUnit.Count,
                 "Messages between a consumer group's committed offset and the end of the partition.",
                 groups.Read),
+            Metric.Counters(
+                "wiber.group.expired.messages",
+                MetricUnit.Count,
+                "Messages that were removed before a consumer group or queue finished them. Groups without any are omitted.",
+                () => broker.Groups.ListExpired(GroupLag.SeriesMax).Select(each => MetricSample.Of(each.Count, "group", each.Group))),
             Metric.Gauge(
                 "wiber.group.lag.omitted",
                 MetricUnit.Count,

@@ -52,13 +52,17 @@ internal sealed record RetentionParts(
 
     /// <summary>A trim deletes messages on every node, so it must not rest on this node's state alone.</summary>
     public TrimPartitions? KeepConfirmed(TrimPartitions? trim) =>
-        trim?.Beginnings.Where(each => IsTopicConfirmed(each.Topic)).ToArray() is [_, ..] confirmed ? new TrimPartitions(confirmed) : null;
+        trim?.Beginnings.Where(each => IsTopicConfirmed(each.Topic)).ToArray() is [_, ..] confirmed
+            ? trim with { Beginnings = confirmed }
+            : null;
 
     /// <summary>The jobs must run in one <see cref="JobLane"/>, because <see cref="Ages"/> is not thread-safe.</summary>
     public IJob[] CreateJobs() =>
     [
         Ages,
         new TopicRetentionJob(this),
+        new FinishedRetentionJob(this),
+        new ExpiryReportJob(Broker.Groups.Overtaken, Logger),
         new CompactionJob(this),
         new GroupExpiryJob(this),
         new TrimLogJob(this),

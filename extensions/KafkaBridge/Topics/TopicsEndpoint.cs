@@ -137,6 +137,12 @@ internal sealed class TopicsEndpoint(KafkaConnection kafka, TopicOffsets offsets
                 "Apache Kafka retains messages by age and size only; retention by message count requires a Wiber cluster");
         }
 
+        if (settings.DeleteFinished is true)
+        {
+            throw BridgeProblem.NeedsWiber(
+                "Apache Kafka retains messages by age and size only; deleting finished messages requires a Wiber cluster");
+        }
+
         if (settings.Acks is not null)
         {
             throw BridgeProblem.NeedsWiber(

@@ -209,9 +209,9 @@ internal sealed class ClientOracle(IReadOnlyList<string> topics, LogModel model)
     {
         LogIndex at = broker.AppliedIndex;
         ModelPartition there = model.Topics.All[topic.Number].Partitions[partition];
-        foreach (string key in there.Keys?.All ?? [])
+        foreach (string key in there.Keys.IsIndexedAt(at) ? there.Keys.All : [])
         {
-            long latest = there.Keys!.FindLatestAt(key, at);
+            long latest = there.Keys.FindLatestAt(key, at);
             long? expected = latest >= there.FirstAt(at) && !there.IsHoleAt(latest, at) ? latest : null;
             var filter = new MessageFilter { Key = Encoding.UTF8.GetBytes(key) };
             var read = new TopicRead

@@ -51,7 +51,8 @@ internal sealed class ConditionalWriter(World world, int client, IReadOnlyList<S
         var filter = new MessageFilter { Key = "0"u8.ToArray(), Current = true };
         var read = new TopicRead { Topic = SimulatedClient.CompactedTopic, Partition = 0, Filter = filter, MessagesMax = 1, BytesMax = 1 };
         SimulatedNode node = _call.Leader;
-        return !node.IsUp || node.Core.Role != Role.Leader || node.Broker.FindTopic(read.Topic) is null ? null
+        return !node.IsUp || node.Core.Role != Role.Leader || node.Broker.FindTopic(read.Topic) is null
+            || node.Broker.CountUnindexed(read.Topic) > 0 ? null
             : node.Broker.ReadLast(read, LogPlace.End).Messages is [var current] ? current.Offset
             : OutgoingMessage.NoValue;
     }
@@ -106,7 +107,7 @@ internal sealed class ConditionalWriter(World world, int client, IReadOnlyList<S
         {
             world.Oracle.Acknowledge(outcome, batch.Numbers);
             Check.That(
-                topic!.Partitions[0].Keys!.Follows(outcome[0].Offset, expectedOffset),
+                topic!.Partitions[0].Keys.Follows(outcome[0].Offset, expectedOffset),
                 $"lost update: the message at offset {outcome[0].Offset} did not replace the expected offset {expectedOffset}");
         }
         else if (outcome.Status == ApplyStatus.ConditionFailed)

@@ -50,6 +50,9 @@ internal sealed class LoadPlan
     /// <summary>The number of keys in the compacted topic; 0 if there is no such topic.</summary>
     public int CompactedKeys { get; }
 
+    /// <summary>How often a topic's cleanup policy changes; 0 for never.</summary>
+    public int PolicyIntervalUs => CompactedKeys % 2 == 0 ? 0 : CompactedKeys * 50_000;
+
     /// <summary>Kafka clients in groups.</summary>
     public int KafkaConsumers { get; }
 

@@ -351,7 +351,9 @@ internal sealed class SimulatedClient
         {
             Partitions = _random.Next(1, _world.Load.PartitionsMax + 1),
             RetentionMessages = _random.Next(2) == 0 ? 0 : _random.Next(1, 300),
-            Compaction = topic == CompactedTopic ? new CompactionConfig(_random.Next(3) == 0, _random.Next(3_000), 0) : null,
+            Compaction = topic == CompactedTopic && _world.Load.PolicyIntervalUs == 0
+                ? new CompactionConfig(_random.Next(3) == 0, _random.Next(3_000), 0)
+                : null,
         };
         return Proposal.Of(EntryKind.Command, new CreateTopic(topic, config).Encode());
     }

@@ -1,5 +1,6 @@
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Archiving;
+using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
 using Wiber.Simulation.Cluster;
@@ -33,6 +34,7 @@ internal sealed class TopicKeeper
             (world.Load.TopicDeletionIntervalUs, DeleteTopic),
             (world.Load.MessageDeletionIntervalUs, DeleteMessage),
             (world.Load.ReclaimIntervalUs, () => _call.Leader.Broker.HasArchive ? new Reclaim() : null),
+            (world.Load.PolicyIntervalUs, ChangePolicy),
         ];
         _duties = [.. duties.Where(duty => duty.IntervalUs > 0)];
         _dueUs = [.. _duties.Select(duty => (long)_random.Next(duty.IntervalUs * 2))];
@@ -102,6 +104,14 @@ internal sealed class TopicKeeper
     private AlterTopic? Raise() =>
         Pick() is { } topic && topic.Partitions.Count < _world.Load.PartitionsMax
             ? new AlterTopic(topic.Name, topic.Config with { Partitions = topic.Partitions.Count + 1 })
+            : null;
+
+    /// <summary>Only one topic has a key in every message.</summary>
+    private AlterTopic? ChangePolicy() =>
+        Pick() is { Config: var config } topic && _call.Leader.Broker.Supports(ClusterFeature.CompactionChanges)
+            ? new AlterTopic(topic.Name, topic.Name == SimulatedClient.CompactedTopic
+                ? config with { Compaction = _random.Next(3) == 0 ? null : new CompactionConfig(false, _random.Next(3_000), 0) }
+                : config with { DeletesFinished = !config.DeletesFinished })
             : null;
 
     private DeleteTopic? DeleteTopic() => Pick() is { } topic ? new DeleteTopic(topic.Name) : null;

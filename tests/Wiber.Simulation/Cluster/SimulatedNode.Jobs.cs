@@ -75,6 +75,7 @@ internal sealed partial class SimulatedNode
             }
         };
         new SimulatedLane(_world, this, lane, _profile.CompactionUs).Wake();
+        StartLane(new KeyIndexJob(parts, messagesPerChunk: 16));
     }
 
     private SimulatedLane StartLane(IJob job)

@@ -20,6 +20,8 @@ internal static class MemoryCompactionCodec
             : Array.Empty<long>()));
         WriteRows(contents.Partitions.Values.Select(
             row => new[] { row.TimestampLead.Us, row.TimestampLead.From, row.TimestampLead.To }));
+        WriteRows(contents.Partitions.Values.Select(row => row.Unindexed is { } tail ? [tail.From, tail.HeldFrom] : Array.Empty<long>()));
+        writer.WriteAll([.. contents.Topics.Values.Where(row => row.Config.DeletesFinished)], (TopicRow row) => writer.Write(row.Topic));
         writer.Write(contents.ReclaimRequestedAt.Value);
         writer.Write((long)contents.LiveBlocks.Count);
         writer.Write((long)contents.Keys.Count);
@@ -69,6 +71,17 @@ internal static class MemoryCompactionCodec
         {
             contents.Partitions[(row.Topic, row.Partition)] =
                 row with { TimestampLead = new(values[0], values[1], values[2]) };
+        }
+
+        foreach ((PartitionRow row, List<long> values) in contents.Partitions.Values.ToArray().Zip(ReadRows()))
+        {
+            contents.Partitions[(row.Topic, row.Partition)] =
+                row with { Unindexed = values is [var from, var heldFrom] ? new UnindexedTail(from, heldFrom) : null };
+        }
+
+        foreach (TopicRow row in reader.ReadAll(() => contents.Topics[reader.ReadInt32()]))
+        {
+            contents.Topics[row.Topic] = row with { Config = row.Config with { DeletesFinished = true } };
         }
 
         contents.ReclaimRequestedAt = new LogIndex(reader.ReadUInt64());

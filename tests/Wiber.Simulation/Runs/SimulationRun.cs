@@ -331,6 +331,7 @@ public sealed class SimulationRun
                 && node.IsHealthy
                 && node.Digests.IsConfirmed
                 && node.IsArchiveAtRest
+                && !node.Broker.ListUnindexed().Any()
                 && node.Broker.Transactions.Open.Count == 0
                 && CountSessions(node) == 0;
             if (!isAtRest)

@@ -214,6 +214,8 @@ internal sealed record TopicHead
     /// <summary>Null from older nodes.</summary>
     public string? CleanupPolicy { get; init; }
 
+    public bool DeleteFinished { get; init; }
+
     public static TopicHead Of(WatchedTopic watched) => new()
     {
         Topic = watched.Topic.Topic,
@@ -229,5 +231,6 @@ internal sealed record TopicHead
         RetentionBytes = watched.Topic.RetentionBytes,
         RetentionMessages = watched.Topic.RetentionMessages,
         CleanupPolicy = watched.Topic.CleanupPolicy,
+        DeleteFinished = watched.Topic.DeleteFinished,
     };
 }

@@ -20,6 +20,7 @@ internal sealed class LogModel
     private readonly TopicModel _topics;
     private readonly GroupModel _groups;
     private readonly TransactionModel _transactions;
+    private readonly FinishedModel _finished;
     private ulong _nextProducerId;
 
     public LogModel()
@@ -28,6 +29,7 @@ internal sealed class LogModel
         Offsets = new OffsetModel(Topics);
         _groups = new GroupModel(Topics);
         _transactions = new TransactionModel(Topics, _groups);
+        _finished = new FinishedModel(Topics);
         Messages = new MessageModel(Topics, _transactions);
         Queue = new QueueModel(Topics);
     }
@@ -49,13 +51,14 @@ internal sealed class LogModel
         bool isFirst = entry.Index.Value > (ulong)_expected.Count;
         if (isFirst)
         {
+            _finished.Groups = broker.Groups;
             _expected.Add(Expect(entry));
             Queue.NoteStored(entry, _expected[^1]);
         }
 
         // That nodes are equal is seen by their hashes; what a trim did to each partition is not in those.
         Expectation expected = this[entry.Index];
-        if (expected.Status == ApplyStatus.Trimmed)
+        if (expected.Status == ApplyStatus.Trimmed && !isFirst)
         {
             CheckTopics(node.Value, broker);
         }
@@ -100,7 +103,7 @@ internal sealed class LogModel
     private void CheckFirst(string node, LogIndex index, Expectation expected, MessageBroker broker)
     {
         if (expected.Status is ApplyStatus.TopicCreated or ApplyStatus.TopicAltered or ApplyStatus.TopicDeleted
-            or ApplyStatus.OfTransaction)
+            or ApplyStatus.OfTransaction or ApplyStatus.Trimmed)
         {
             CheckTopics(node, broker);
             _groups.Follow(index, broker.Groups);
@@ -168,6 +171,7 @@ internal sealed class LogModel
     private Expectation Expect(LogEntry entry, LogIndex index, BrokerCommand command) => command switch
     {
         TrimLog trim => Offsets.Apply(index, trim),
+        TrimPartitions { KeepsUnfinished: true } trim => Offsets.Apply(index, _finished.Limit(trim)),
         TrimPartitions trim => Offsets.Apply(index, trim),
         CreateTopic create => ChangeTopics(_topics.Apply(index, create)),
         AlterTopic alter => ChangeTopics(_topics.Apply(index, alter)),
@@ -178,6 +182,7 @@ internal sealed class LogModel
         TransactionCommand transaction => _transactions.Apply(entry, transaction),
         RaiseVersion raise => Raise(raise),
         CompactPartitions compaction => Offsets.Apply(index, compaction),
+        IndexKeys chunk => Offsets.Apply(index, chunk),
         Reclaim => Offsets.Reclaim(index),
         ReserveProducerIds => ReserveIds(entry),
         _ => throw new SimulationException($"nobody expects a {command.GetType().Name} in entry {index}"),

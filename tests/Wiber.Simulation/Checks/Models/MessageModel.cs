@@ -51,7 +51,7 @@ internal sealed class MessageModel(ModelTopics topics, TransactionModel transact
             return ApplyNumbers(entry.Index, topic, partition, batch, numbers);
         }
 
-        if (batch.ExpectedOffset is not null && partition.Keys is null)
+        if (batch.ExpectedOffset is not null && !partition.Keys.IsIndexed)
         {
             return new Expectation(ApplyStatus.NotCompacted, topic);
         }
@@ -110,7 +110,7 @@ internal sealed class MessageModel(ModelTopics topics, TransactionModel transact
     private static bool IsConflict(ModelPartition partition, MessageBatchReader batch) =>
         batch.ExpectedOffset is { } expected
         && batch.MoveNext()
-        && !partition.Keys!.Matches(Encoding.UTF8.GetString(batch.Current.Key), expected);
+        && !partition.Keys.Matches(Encoding.UTF8.GetString(batch.Current.Key), expected);
 
     private Expectation ApplySequence(LogIndex index, ModelTopic topic, ModelPartition partition, MessageBatchReader batch)
     {
@@ -204,7 +204,7 @@ internal sealed class MessageModel(ModelTopics topics, TransactionModel transact
 
             place = (batch.Partition, topic.Partitions[batch.Partition].EndOffset);
             topic.Partitions[batch.Partition].Append(index, number);
-            topic.Partitions[batch.Partition].Keys?.Append(
+            topic.Partitions[batch.Partition].Keys.Append(
                 Encoding.UTF8.GetString(batch.Current.Key), batch.Current.IsPayloadNull);
             topic.Places[number] = place;
             _stored.Add(number);

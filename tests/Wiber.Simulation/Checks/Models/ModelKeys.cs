@@ -1,17 +1,57 @@
+using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Raft;
 
 namespace Wiber.Simulation.Checks.Models;
 
-/// <summary>The keys of a compacted partition, and which of its messages compaction must remove.</summary>
+/// <summary>The keys of a partition, and which of its messages compaction must remove.</summary>
 internal sealed class ModelKeys(ModelPartition partition)
 {
     private readonly List<(string Key, bool IsTombstone)> _messages = [];
+    private readonly HashSet<long> _deletedUnindexed = [];
+    private readonly Timeline<bool> _isIndexed = new(false);
+    private UnindexedTail? _tail = new(0);
+    private bool _isEnabled;
+
+    public bool IsIndexed => _isIndexed.Current;
 
     /// <summary>The tombstones before this offset have expired, and the ids of removed messages with them.</summary>
     public long ExpiredBefore { get; private set; }
 
     /// <summary>Every key that was ever written.</summary>
     public IEnumerable<string> All => _messages.Select(each => each.Key).Distinct();
+
+    public bool IsIndexedAt(LogIndex index) => _isIndexed.At(index);
+
+    public void SetEnabled(LogIndex index, bool isEnabled)
+    {
+        if (isEnabled != _isEnabled)
+        {
+            long from = Math.Max(_tail?.From ?? partition.EndOffset, partition.FirstOffset);
+            _isEnabled = isEnabled;
+            _tail = isEnabled && from == partition.EndOffset ? null : new UnindexedTail(from);
+            _isIndexed.Set(index, _tail is null);
+        }
+    }
+
+    /// <summary>Runs are too short to reach the limits of <see cref="UnindexedTail"/>.</summary>
+    public void Apply(LogIndex index, IndexKeys chunk)
+    {
+        if (_isEnabled && _tail is { } tail && tail.From == chunk.From && chunk.To <= tail.HeldFrom)
+        {
+            long heldFrom = Math.Min(tail.HeldFrom, partition.EndOffset);
+            _tail = chunk.To == heldFrom ? null : new UnindexedTail(chunk.To, heldFrom);
+            _isIndexed.Set(index, _tail is null);
+        }
+    }
+
+    /// <summary>A message that is deleted before it is indexed supersedes nothing.</summary>
+    public void NoteDeleted(long offset)
+    {
+        if (offset >= _tail?.From)
+        {
+            _deletedUnindexed.Add(offset);
+        }
+    }
 
     public void Append(string key, bool isTombstone) => _messages.Add((key, isTombstone));
 
@@ -37,6 +77,11 @@ internal sealed class ModelKeys(ModelPartition partition)
 
     public void Compact(LogIndex index, long compactBefore, long expireBefore)
     {
+        if (!IsIndexed)
+        {
+            return;
+        }
+
         Check.That(
             expireBefore == 0 || expireBefore < _messages.Count,
             $"entry {index} expires the last message of a partition, so consumers would never reach its end");
@@ -60,7 +105,7 @@ internal sealed class ModelKeys(ModelPartition partition)
     private Dictionary<string, int> FindLatestBefore(long end)
     {
         var latest = new Dictionary<string, int>();
-        foreach (int offset in Enumerable.Range(0, (int)end).Where(offset => !partition.IsAborted(offset)))
+        foreach (int offset in Enumerable.Range(0, (int)end).Where(each => !partition.IsAborted(each) && !_deletedUnindexed.Contains(each)))
         {
             latest[_messages[offset].Key] = offset;
         }

@@ -19,8 +19,7 @@ internal sealed class ModelPartition(LogIndex createdAt)
 
     public LogIndex CreatedAt => createdAt;
 
-    /// <summary>Null unless the partition is compacted.</summary>
-    public ModelKeys? Keys { get; private set; }
+    public ModelKeys Keys => field ??= new ModelKeys(this);
 
     public long FirstOffset => _firsts.Current;
 
@@ -35,9 +34,7 @@ internal sealed class ModelPartition(LogIndex createdAt)
     public bool IsHole(long offset) => _holes.ContainsKey(offset);
 
     /// <summary>Whether another message with the id of this one is a duplicate.</summary>
-    public bool RemembersId(long offset) => offset >= FirstOffset && !(offset < Keys?.ExpiredBefore && IsHole(offset));
-
-    public void StartCompaction() => Keys ??= new ModelKeys(this);
+    public bool RemembersId(long offset) => offset >= FirstOffset && !(offset < Keys.ExpiredBefore && IsHole(offset));
 
     public long FirstAt(LogIndex index) => _firsts.At(index);
 
@@ -133,6 +130,7 @@ internal sealed class ModelPartition(LogIndex createdAt)
     public void Delete(LogIndex index, long offset)
     {
         _holes.Add(offset, index);
+        Keys.NoteDeleted(offset);
         _messageCounts.Set(index, _messageCounts.Current - 1);
     }
 }

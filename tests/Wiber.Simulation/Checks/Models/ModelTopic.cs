@@ -19,6 +19,8 @@ internal sealed class ModelTopic(int number, string name, int round, LogIndex cr
 
     public int Round => round;
 
+    public TopicConfig Config { get; private set; } = TopicConfig.Default;
+
     /// <summary>The entry that deleted it.</summary>
     public LogIndex? DeletedAt { get; private set; }
 
@@ -54,10 +56,8 @@ internal sealed class ModelTopic(int number, string name, int round, LogIndex cr
             _counts.Set(index, config.Partitions);
         }
 
-        if (config.Compaction is not null)
-        {
-            _partitions.ForEach(partition => partition.StartCompaction());
-        }
+        Config = config;
+        _partitions.ForEach(partition => partition.Keys.SetEnabled(index, config.Compaction is not null));
     }
 
     public void Delete(LogIndex index) => DeletedAt = index;

@@ -63,10 +63,17 @@ internal sealed class OffsetModel(ModelTopics topics)
     {
         foreach (CompactionStep step in compaction.Steps)
         {
-            topics.Find(step.Topic)?.FindPartition(step.Partition)?.Keys?.Compact(index, step.CompactBefore, step.ExpireBefore);
+            topics.Find(step.Topic)?.FindPartition(step.Partition)?.Keys.Compact(index, step.CompactBefore, step.ExpireBefore);
         }
 
         return new Expectation(ApplyStatus.Trimmed);
+    }
+
+    public Expectation Apply(LogIndex index, IndexKeys chunk)
+    {
+        ModelTopic? topic = topics.Find(chunk.Topic);
+        topic?.FindPartition(chunk.Partition)?.Keys.Apply(index, chunk);
+        return new Expectation(ApplyStatus.Advanced, topic);
     }
 
     /// <summary>A reclaim removes every superseded message.</summary>
@@ -75,7 +82,7 @@ internal sealed class OffsetModel(ModelTopics topics)
         _reclaims.Set(index, index);
         foreach (ModelPartition partition in topics.Present.SelectMany(topic => topic.Partitions))
         {
-            partition.Keys?.Compact(index, partition.EndOffset, 0);
+            partition.Keys.Compact(index, partition.EndOffset, 0);
         }
 
         return new Expectation(ApplyStatus.Advanced);

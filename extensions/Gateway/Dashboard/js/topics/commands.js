@@ -48,14 +48,16 @@ export function changeCommands(topic, settings) {
 }
 
 function settingCommands(console, module, settings) {
-  const { partitions, retentionMs, retentionBytes, retentionMessages, messageBytesMax, acks, cleanupPolicy } = settings;
+  const { partitions, retentionMs, retentionBytes, retentionMessages, messageBytesMax, acks, cleanupPolicy, deleteFinished } = settings;
+  const compact = cleanupPolicy?.startsWith('compact');
+  const flag = (name, value, off) => value === undefined ? '' : ` ${name}${value ? '' : off}`;
   const write = (value, text) => value === undefined ? '' : value === 0 ? '0' : text(value);
   return {
-    console: withOptions(cleanupPolicy ? `${console} --compact` : console, sh, [
+    console: withOptions(console + flag('--compact', compact, ' false') + flag('--delete-finished', deleteFinished, ' false'), sh, [
       ['--partitions', write(partitions, String)], ['--retention-age', write(retentionMs, timeText)],
       ['--retention-bytes', write(retentionBytes, sizeText)], ['--retention-messages', write(retentionMessages, String)],
       ['--max-message-bytes', write(messageBytesMax, sizeText)], ['--acks', acks]]),
-    powerShell: withOptions(cleanupPolicy ? `${module} -Compact` : module, String, [
+    powerShell: withOptions(module + flag('-Compact', compact, ':$false') + flag('-DeleteFinished', deleteFinished, ':$false'), String, [
       ['-Partitions', partitions], ['-Retention', write(retentionMs, timeText)], ['-RetentionBytes', retentionBytes],
       ['-RetentionMessages', retentionMessages], ['-MessageBytesMax', messageBytesMax], ['-Acks', acks]]),
   };

@@ -10,7 +10,7 @@ import { field, select } from '../core/panel.js';
 import { changeCommands, makeCommands } from './commands.js';
 import { fieldsOf, readSettings } from './settings.js';
 
-const noSettings = { partitions: '', time: '', size: '', messages: '', largest: '', acks: '', compact: '' };
+const noSettings = { partitions: '', time: '', size: '', messages: '', largest: '', acks: '', cleanup: '' };
 
 /** Asks for a name and settings, makes the topic and goes to it. */
 export function askNewTopic() {
@@ -98,21 +98,24 @@ function settingsFields(values, isNew) {
     ...isNew ? [['', 'a majority of the nodes']] : [['quorum', 'a majority of the nodes']], ['leader', 'the leader'], ['none', 'no acknowledgement'],
   ], { name: 'acks' });
   acks.value = values.acks;
-  const compact = select([...values.compact ? [] : [['', 'off']], ['on', 'keep the latest message of each key']], { name: 'compact' });
-  compact.value = values.compact;
+  const cleanup = select([
+    ['', 'apply only the retention limits'], ['compact', 'compact: keep the latest message of each key'],
+    ['finished', 'delete messages once all queues and groups have finished them'],
+  ], { name: 'cleanup' });
+  cleanup.value = values.cleanup;
   return {
     elements: [
       field(isNew ? 'Partitions' : 'Partitions (can only increase)', partitions),
       field('Retention time, such as 7d or 12h', time),
       field('Retention size per partition, such as 10G', size),
       field('Retained messages per partition', messages),
-      field(isNew || values.compact ? 'Compaction' : 'Compaction (only for an empty topic)', compact),
+      field('Cleanup', cleanup),
       field('Maximum message size, up to 1M', largest),
       field('A publish waits for', acks),
     ],
     read: () => readSettings({
       partitions: partitions.value, time: time.value, size: size.value, messages: messages.value, largest: largest.value, acks: acks.value,
-      compact: compact.value,
-    }),
+      cleanup: cleanup.value,
+    }, values.cleanup),
   };
 }

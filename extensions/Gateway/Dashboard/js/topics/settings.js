@@ -5,9 +5,9 @@ import { parseCount, parseSize, parseTime, sizeText, timeText } from '../core/qu
 
 /**
  * Until when messages stay.
- * @param {{ retentionMs: number, retentionBytes: number, retentionMessages: number, cleanupPolicy?: string }} topic
+ * @param {{ retentionMs: number, retentionBytes: number, retentionMessages: number, cleanupPolicy?: string, deleteFinished?: boolean }} topic
  */
-export function keptText({ retentionMs, retentionBytes, retentionMessages, cleanupPolicy }) {
+export function keptText({ retentionMs, retentionBytes, retentionMessages, cleanupPolicy, deleteFinished }) {
   const compacted = 'latest per key';
   if (cleanupPolicy === 'compact') {
     return compacted;
@@ -15,6 +15,7 @@ export function keptText({ retentionMs, retentionBytes, retentionMessages, clean
 
   const limits = [
     cleanupPolicy === 'compact,delete' && compacted,
+    deleteFinished && 'until finished',
     retentionMs > 0 && timeText(retentionMs),
     retentionBytes > 0 && `${sizeText(retentionBytes)} per partition`,
     retentionMessages > 0 && `${count(retentionMessages)} messages per partition`,
@@ -24,9 +25,10 @@ export function keptText({ retentionMs, retentionBytes, retentionMessages, clean
 
 /**
  * What the fields of a form say, as the API takes it.
- * @param {{ partitions: string, time: string, size: string, messages: string, largest: string, acks: string, compact?: string }} values
+ * @param {{ partitions: string, time: string, size: string, messages: string, largest: string, acks: string, cleanup?: string }} values
+ * @param {string} [before] the topic's current cleanup. Only a change is sent, because older nodes reject the fields.
  */
-export function readSettings({ partitions, time, size, messages, largest, acks, compact }) {
+export function readSettings({ partitions, time, size, messages, largest, acks, cleanup }, before = '') {
   const settings = {
     retentionMs: parseTime(time),
     retentionBytes: parseSize(size),
@@ -35,9 +37,15 @@ export function readSettings({ partitions, time, size, messages, largest, acks, 
     messageBytesMax: parseSize(largest),
     acks,
   };
-  if (compact) {
+  if (cleanup === 'compact') {
     const hasLimit = settings.retentionMs > 0 || settings.retentionBytes > 0 || settings.retentionMessages > 0;
     settings.cleanupPolicy = hasLimit ? 'compact,delete' : 'compact';
+  } else if (before === 'compact') {
+    settings.cleanupPolicy = 'delete';
+  }
+
+  if (cleanup === 'finished' || before === 'finished') {
+    settings.deleteFinished = cleanup === 'finished';
   }
 
   // What is empty here is for the node to choose.
@@ -59,6 +67,6 @@ export function fieldsOf(topic) {
     messages: retentionMessages > 0 ? String(retentionMessages) : '',
     largest: sizeText(topic.messageBytesMax),
     acks: topic.acks,
-    compact: topic.cleanupPolicy?.startsWith('compact') ? 'on' : '',
+    cleanup: topic.cleanupPolicy?.startsWith('compact') ? 'compact' : topic.deleteFinished ? 'finished' : '',
   };
 }

@@ -1,0 +1,39 @@
+using Wiber.Node.Broker.Retention;
+
+namespace Wiber.Node.Jobs.Retention;
+
+/// <summary>On the leader, trims the topics that have <see cref="Broker.Topics.TopicConfig.DeletesFinished"/>.</summary>
+internal sealed class FinishedRetentionJob(RetentionParts parts) : IJob
+{
+    /// <summary>A removed message's id is forgotten, so a trim waits for the retries of producers, even after a failover.</summary>
+    private const int GraceMs = 5_000;
+
+    private TrimPartitions? _planned;
+    private long _dueMs;
+
+    public string Name => "finished_retention";
+
+    public IEnumerable<ProposalBatch> Run(long nowMs)
+    {
+        if (!parts.IsLeader)
+        {
+            _planned = null;
+        }
+        else if (_planned is null || nowMs >= _dueMs)
+        {
+            // Only what is still due goes, because a retention limit may have been raised meanwhile.
+            TrimPartitions? due = parts.Broker.PlanFinished(parts.Ages.FindExpired);
+            PartitionBeginning[] waited =
+            [
+                .. from now in due?.Beginnings ?? []
+                   join then in _planned?.Beginnings ?? [] on (now.Topic, now.Partition) equals (then.Topic, then.Partition)
+                   select now.FirstOffset < then.FirstOffset ? now : then,
+            ];
+            (_planned, _dueMs) = (due, nowMs + GraceMs);
+            if (parts.KeepConfirmed(new TrimPartitions(waited) { KeepsUnfinished = true }) is { } trim)
+            {
+                yield return ProposalBatch.Of(trim);
+            }
+        }
+    }
+}

@@ -1,0 +1,29 @@
+using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.Retention;
+
+namespace Wiber.Simulation.Checks.Models;
+
+/// <summary>Determines how far a topic that deletes finished messages must be trimmed.</summary>
+internal sealed class FinishedModel(ModelTopics topics)
+{
+    /// <summary>
+    /// The groups of the first node that applies the trim. The trim does not change them, and <see cref="GroupModel"/> and
+    /// <see cref="QueueModel"/> check that no offset is past an unfinished message.
+    /// </summary>
+    public ConsumerGroups Groups { get; set; } = new();
+
+    public TrimPartitions Limit(TrimPartitions trim) =>
+        new([.. trim.Beginnings.Select(each => each with { FirstOffset = Math.Min(each.FirstOffset, FindFinished(each)) })]);
+
+    private long FindFinished(PartitionBeginning wanted)
+    {
+        var id = new TopicPartition(wanted.Topic, wanted.Partition);
+        return topics.Find(id.Topic) is not { Config.DeletesFinished: true } topic ? 0 : Groups.ListNames()
+            .Select(name => Groups.DescribeGroup(name)!)
+            .Where(group => group.Members.Any(each => each.Member.Topics.Contains(topic.Name))
+                || group.Partitions.Any(each => each.Partition.Topic == id.Topic && each.Committed is not null))
+            .Select(group => group.Partitions.FirstOrDefault(each => each.Partition == id)?.Committed?.Offset ?? 0)
+            .DefaultIfEmpty()
+            .Min();
+    }
+}
