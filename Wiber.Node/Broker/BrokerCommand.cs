@@ -57,6 +57,7 @@ internal abstract record BrokerCommand
                 BrokerCommandType.TrimFinished => TrimPartitions.Read(body[PrefixBytes..], keepsUnfinished: true),
                 BrokerCommandType.JoinGroup => JoinGroup.Read(body[PrefixBytes..]),
                 BrokerCommandType.LeaveGroup => LeaveGroup.Read(body[PrefixBytes..]),
+                BrokerCommandType.ReportSilence => ReportSilence.Read(body[PrefixBytes..]),
                 BrokerCommandType.ReleasePartitions => ReleasePartitions.Read(body[PrefixBytes..]),
                 BrokerCommandType.CommitOffsets => CommitOffsets.Read(body[PrefixBytes..]),
                 BrokerCommandType.ResetOffsets => ResetOffsets.Read(body[PrefixBytes..]),
@@ -110,6 +111,7 @@ internal enum BrokerCommandType : byte
     CompactPartitions = 16,
     IndexKeys = 17,
     TrimFinished = 18,
+    ReportSilence = 19,
     CompleteRebalance = 20,
     RemoveClassicMembers = 21,
     ReplaceClassicMember = 22,
@@ -155,6 +157,7 @@ internal sealed class CommandApplier(AppliedState state)
             AlterTopic alter => _topics.Apply(entry, alter),
             DeleteTopic delete => _topics.Apply(entry, delete),
             DeleteMessage delete => _topics.Apply(entry, delete),
+            ReportSilence report => report.Apply(entry, state),
             GroupCommand group => ApplyOutcome.OfGroup(
                 entry,
                 state.Groups.Apply(group, entry.Index, state.Changes.Groups, entry.Header.TimestampUs, state.ClusterVersion)),

@@ -32,6 +32,9 @@ internal readonly record struct ClusterFeature(int Since)
     /// <summary>A trim counts the messages that groups have not finished, and a topic can keep them.</summary>
     public static ClusterFeature GroupRetention => new(ClusterVersion.Schedules);
 
+    /// <summary>A leader passes the silence of group members on to its successors.</summary>
+    public static ClusterFeature SilenceReports => new(ClusterVersion.Schedules);
+
     public static ClusterFeature ReplicatedTokens => new(ClusterVersion.Archive);
 
     public static ClusterFeature Transactions => new(ClusterVersion.Archive);

@@ -264,7 +264,7 @@ internal sealed class NodeServices : IAsyncDisposable
         };
         _jobs.AddOnDedicatedThread(scrub, new JobSignal());
         _jobs.Add([Context.Usage]);
-        _jobs.Add([new GroupSessionWatch(groupSessions, () => Loop.Status, _logger)]);
+        _jobs.Add([new GroupSessionWatch(broker, groupSessions, () => Loop.Status, _logger)]);
         _jobs.Add([transactions]);
         _jobs.Add([digests], _digestPoller.Responded);
         _jobs.Add([new VersionRaiser(broker, () => Loop.Status, () => VersionRaiser.AllowedBy(Peers.CommonVersion), _logger)]);

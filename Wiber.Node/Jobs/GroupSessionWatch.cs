@@ -1,3 +1,4 @@
+using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
@@ -5,9 +6,9 @@ using Wiber.Node.Replica;
 namespace Wiber.Node.Jobs;
 
 /// <summary>On the leader, removes the members of consumer groups whose sessions have expired.</summary>
-internal sealed class GroupSessionWatch(GroupSessions sessions, Func<ReplicaStatus> status, ILogger logger) : IJob
+internal sealed class GroupSessionWatch(MessageBroker broker, GroupSessions sessions, Func<ReplicaStatus> status, ILogger logger) : IJob
 {
-    private const int ActiveIntervalMs = 250;
+    private const int ActiveIntervalMs = GroupSessions.LookIntervalMs;
     private const int IdleIntervalMs = 1_000;
 
     private IReadOnlyList<LeaveGroup> _leaves = [];
@@ -23,14 +24,17 @@ internal sealed class GroupSessionWatch(GroupSessions sessions, Func<ReplicaStat
     public IEnumerable<ProposalBatch> Run(long nowMs)
     {
         IReadOnlyList<LeaveGroup> expired = FindExpired();
-        IntervalMs = sessions.Count > 0 ? ActiveIntervalMs : IdleIntervalMs;
+        IntervalMs = sessions.Count + broker.Groups.Silence.Count > 0 ? ActiveIntervalMs : IdleIntervalMs;
         if (_removal.IsCompleted)
         {
             LogRemoved();
 
             // Waiting for a slow commit would look like a pause of the process. If a proposal fails, a later round repeats it.
             _leaves = expired;
-            _removal = new ProposalBatch(ProposalBatch.Encode(expired)) { IsDetached = true };
+            BrokerCommand[] commands = broker.Supports(ClusterFeature.SilenceReports) && sessions.TakeReport() is { } report
+                ? [.. expired, report]
+                : [.. expired];
+            _removal = new ProposalBatch(ProposalBatch.Encode(commands)) { IsDetached = true };
             yield return _removal;
         }
     }

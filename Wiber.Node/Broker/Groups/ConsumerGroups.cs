@@ -25,6 +25,9 @@ internal sealed partial class ConsumerGroups
     private GroupTable _table = new();
     private ITopicPartitions _topics = new TopicPartitions(new TopicTable(0));
 
+    /// <summary>The members of the last <see cref="ReportSilence"/>. It is not a part of the replicated state.</summary>
+    public IReadOnlyList<(LogIndex JoinedAt, long SilentMs)> Silence { get; set; } = [];
+
     /// <summary>Members in <see cref="WaitForAssignmentAsync"/>.</summary>
     public int WaiterCount => _waiters.Count;
 
@@ -238,6 +241,7 @@ internal sealed partial class ConsumerGroups
         {
             _table = table;
             _topics = topics;
+            Silence = [];
         }
 
         _waiters.CompleteAll(_ => true);

@@ -4,8 +4,8 @@ namespace Wiber.Node.Broker.Groups;
 
 /// <summary>
 /// Sees which members of groups are alive. Heartbeats are not replicated: only the leader hears them, and only what follows from
-/// silence goes into the log. A new leader knows nothing of them, so it gives every member its whole session timeout again. To one
-/// that was itself held up, the time for which it was is no time: it could not hear anybody, but knows what it heard before.
+/// silence goes into the log. A member expires after its session timeout under one leader, or after twice that under successive
+/// leaders; see <see cref="ReportSilence"/>. Time without a leader, or with a stalled one, does not count.
 /// Thread-safe.
 /// </summary>
 /// <param name="groups">The groups.</param>
@@ -18,10 +18,17 @@ internal sealed class GroupSessions(ConsumerGroups groups, Func<long> nowMs, lon
     /// <summary>Members that one look gives up; the rest is found by the next one.</summary>
     public const int ExpiredMax = 1_000;
 
+    /// <summary>The time between two looks while there are members.</summary>
+    public const int LookIntervalMs = 250;
+
+    private const int ReportIntervalMs = 1_000;
+
     private readonly Lock _gate = new();
     private readonly Dictionary<(string Group, string Member), MemberSession> _sessions = [];
+    private readonly HashSet<(string Group, string Member)> _heard = [];
     private Term? _term;
     private long _lookedMs;
+    private long _reportDueMs;
 
     /// <summary>Members that are watched.</summary>
     public int Count
@@ -35,9 +42,7 @@ internal sealed class GroupSessions(ConsumerGroups groups, Func<long> nowMs, lon
         }
     }
 
-    /// <summary>
-    /// A member gave a sign of life. It counts only for a member that a look has found, whose time runs from then on.
-    /// </summary>
+    /// <summary>Records a heartbeat, even one that arrives before the first look of a term.</summary>
     public void NoteHeard(string group, string member)
     {
         lock (_gate)
@@ -45,6 +50,11 @@ internal sealed class GroupSessions(ConsumerGroups groups, Func<long> nowMs, lon
             if (_sessions.TryGetValue((group, member), out MemberSession? session))
             {
                 session.HeardMs = nowMs();
+            }
+
+            if (_heard.Count < GroupLimits.MembersMax)
+            {
+                _heard.Add((group, member));
             }
         }
     }
@@ -70,7 +80,7 @@ internal sealed class GroupSessions(ConsumerGroups groups, Func<long> nowMs, lon
             long now = nowMs();
             if (_term != term)
             {
-                _sessions.Clear();
+                BeginTerm(members, now);
             }
             else if (now - _lookedMs > pauseMsMax)
             {
@@ -89,7 +99,43 @@ internal sealed class GroupSessions(ConsumerGroups groups, Func<long> nowMs, lon
                 }
             }
 
+            _heard.Clear();
             return expired;
+        }
+    }
+
+    /// <summary>The report to propose after a look; null if the last one is still accurate enough.</summary>
+    public ReportSilence? TakeReport()
+    {
+        lock (_gate)
+        {
+            (LogIndex JoinedAt, long SilentMs)[] silent =
+            [
+                .. _sessions.Values.Where(session => session.InheritedMs is not null)
+                    .Select(session => (session.JoinedAt, SilentMs: session.InheritedMs!.Value + Math.Max(0, _lookedMs - session.HeardMs)))
+                    .OrderByDescending(each => each.SilentMs)
+                    .Take(ExpiredMax),
+            ];
+            if (_term is null || (silent.Length == groups.Silence.Count && (silent.Length == 0 || _lookedMs < _reportDueMs)))
+            {
+                return null;
+            }
+
+            _reportDueMs = _lookedMs + ReportIntervalMs;
+            return new ReportSilence(silent);
+        }
+    }
+
+    private void BeginTerm(IReadOnlyList<SessionMember> members, long now)
+    {
+        _sessions.Clear();
+        _reportDueMs = now;
+        ILookup<LogIndex, long> reported = groups.Silence.ToLookup(each => each.JoinedAt, each => each.SilentMs);
+        foreach (SessionMember member in members)
+        {
+            // The first look stands for one interval, or terms shorter than that would never add up.
+            _sessions[(member.Group, member.Member)] =
+                new MemberSession(member.JoinedAt, now) { InheritedMs = reported[member.JoinedAt].FirstOrDefault() + LookIntervalMs };
         }
     }
 
@@ -102,8 +148,14 @@ internal sealed class GroupSessions(ConsumerGroups groups, Func<long> nowMs, lon
             _sessions[key] = session;
         }
 
+        if (session.InheritedMs is not null && _heard.Contains(key))
+        {
+            session.InheritedMs = null;
+        }
+
         // A member that sends heartbeats keeps a revoked partition until its message in flight has finished, however long that takes.
-        return now - session.HeardMs > member.SessionTimeoutMs;
+        long silentMs = now - session.HeardMs;
+        return silentMs > member.SessionTimeoutMs || silentMs + session.InheritedMs > 2L * member.SessionTimeoutMs;
     }
 
     private void LeaveOut(long pauseMs, long now)
@@ -133,6 +185,9 @@ internal sealed class MemberSession(LogIndex joinedAt, long heardMs)
 
     /// <summary>When it was last heard of.</summary>
     public long HeardMs { get; set; } = heardMs;
+
+    /// <summary>How long earlier leaders waited for it; null once it has joined or sent a heartbeat in this term.</summary>
+    public long? InheritedMs { get; set; }
 
     /// <summary>Time in which the leader itself stood still does not count.</summary>
     public void LeaveOut(long pauseMs, long nowMs)

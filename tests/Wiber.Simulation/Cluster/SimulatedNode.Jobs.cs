@@ -35,7 +35,7 @@ internal sealed partial class SimulatedNode
         _sessions = new GroupSessions(Broker.Groups, () => NowMs, (long)GroupSessionWatch.PauseMax.TotalMilliseconds);
         if (_world.Mutant != Mutant.SilenceUnnoticed)
         {
-            StartLane(new GroupSessionWatch(_sessions, ReadStatus, NullLogger.Instance));
+            StartLane(new GroupSessionWatch(Broker, _sessions, ReadStatus, NullLogger.Instance));
         }
 
         if (_world.Mutant != Mutant.TransactionTimeoutIgnored)

@@ -183,6 +183,7 @@ internal sealed class LogModel
         RaiseVersion raise => Raise(raise),
         CompactPartitions compaction => Offsets.Apply(index, compaction),
         IndexKeys chunk => Offsets.Apply(index, chunk),
+        ReportSilence => new Expectation(ApplyStatus.Advanced),
         Reclaim => Offsets.Reclaim(index),
         ReserveProducerIds => ReserveIds(entry),
         _ => throw new SimulationException($"nobody expects a {command.GetType().Name} in entry {index}"),

@@ -145,6 +145,43 @@ public sealed class GroupSessionsTests
         Assert.Equal(0, _sessions.Count);
     }
 
+    [Theory]
+    [InlineData(0, 17)]
+    [InlineData(1_000, 4)]
+    public void Only_a_dead_member_expires_while_each_leader_is_killed_before_the_timeout(int termMs, int expectedTerms)
+    {
+        Join("dead", 2_000);
+        Join("live", 2_000);
+        IReadOnlyList<LeaveGroup> expired = [];
+        int terms = 0;
+        for (; expired.Count == 0 && terms < 100; terms++)
+        {
+            // An outage, then a new process that receives a heartbeat before its first look.
+            _nowMs += 60_000;
+            var leader = new GroupSessions(_bench.Groups, () => _nowMs, pauseMsMax: 1_000);
+            leader.NoteHeard("g", "live");
+            for (long endMs = _nowMs + termMs; _nowMs <= endMs; _nowMs += StepMs)
+            {
+                expired = leader.FindExpired(new Term(1));
+                _bench.Groups.Silence = leader.TakeReport()?.Members ?? _bench.Groups.Silence;
+            }
+        }
+
+        Assert.Equal(("dead", expectedTerms), (Assert.Single(expired).Member, terms));
+    }
+
+    [Fact]
+    public void A_heartbeat_withdraws_the_report_and_an_idle_group_then_writes_nothing()
+    {
+        _bench.Groups.Silence = [(Join("a", 1_000), 1_500)];
+        Assert.Empty(Pass(0));
+        _sessions.NoteHeard("g", "a");
+
+        Assert.Empty(Pass(1_000));
+        Assert.Empty(_bench.Groups.Silence = _sessions.TakeReport()!.Members);
+        Assert.Null(_sessions.TakeReport());
+    }
+
     private LogIndex Join(string member, int sessionTimeoutMs, string topic = "t") =>
         _bench.Apply(new JoinGroup("g", member, "", sessionTimeoutMs, [topic])).JoinedAt;
 

@@ -1,0 +1,54 @@
+using Wiber.Node.Raft;
+
+namespace Wiber.Node.Broker.Groups;
+
+/// <summary>
+/// Lists the members that have sent no heartbeat since an election, for the next leader. It replaces the previous report. Nodes keep
+/// it only in memory, because a lost report merely delays an expiry. Requires <see cref="ClusterFeature.SilenceReports"/>.
+/// <code>
+/// i32 count; per member: u64 entry of its join, i64 milliseconds for which leaders have waited for it
+/// </code>
+/// </summary>
+/// <param name="Members">Up to <see cref="GroupSessions.ExpiredMax"/>.</param>
+internal sealed record ReportSilence(IReadOnlyList<(LogIndex JoinedAt, long SilentMs)> Members) : BrokerCommand
+{
+    private const int MemberBytes = 16;
+
+    public override bool IsValid => Members.Count <= GroupSessions.ExpiredMax && Members.All(each => each.SilentMs >= 0);
+
+    private protected override BrokerCommandType Type => BrokerCommandType.ReportSilence;
+
+    private protected override int FieldBytes => sizeof(int) + (Members.Count * MemberBytes);
+
+    /// <summary>Returns null if the fields are incomplete or invalid.</summary>
+    public static ReportSilence? Read(ReadOnlySpan<byte> fields)
+    {
+        var reader = new FieldReader(fields);
+        var members = new (LogIndex, long)[reader.ReadCount(GroupSessions.ExpiredMax, MemberBytes)];
+        for (int i = 0; i < members.Length; i++)
+        {
+            members[i] = (reader.ReadIndex(), reader.ReadInt64());
+        }
+
+        var command = new ReportSilence(members);
+        return reader.IsWhole && command.IsValid ? command : null;
+    }
+
+    public ApplyOutcome Apply(LogEntry entry, AppliedState state)
+    {
+        state.Groups.Silence = Members;
+        return ApplyOutcome.Advanced(entry);
+    }
+
+    private protected override void WriteFields(Span<byte> target)
+    {
+        Invariant.Require(IsValid);
+        var writer = new FieldWriter(target);
+        writer.Write(Members.Count);
+        foreach ((LogIndex joinedAt, long silentMs) in Members)
+        {
+            writer.Write(joinedAt);
+            writer.Write(silentMs);
+        }
+    }
+}
