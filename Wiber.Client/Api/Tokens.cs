@@ -55,7 +55,7 @@ public sealed record NewToken
     /// <summary>Returns the reason why a text is not a valid name for a new token, or null.</summary>
     public static string? FindNameProblem(string name) =>
         ApiToken.IsWellFormed(name) ? "the token name looks like a token; specify a name, which is not secret"
-        : IdentityRule.FindProblem(name, lengthMax: 128) is { } problem ? $"invalid token name: it {problem}"
+        : IdentityRule.FindTokenProblem(name, lengthMax: 128) is { } problem ? $"invalid token name: it {problem}"
         : null;
 
     /// <summary>Returns the name only, because the request can include a secret.</summary>

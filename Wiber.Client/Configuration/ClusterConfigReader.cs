@@ -7,6 +7,7 @@ namespace Wiber.Client.Configuration;
 internal static class ClusterConfigReader
 {
     private const int TimeoutMsMax = 600_000;
+    private const int KafkaTimeoutMsMax = 24 * 3_600_000;
     private const int SyncIntervalMsMin = 100;
     private const int ClockMsMax = 3_600_000;
     private const int DriftPpmMax = 1_000;
@@ -16,7 +17,7 @@ internal static class ClusterConfigReader
     private static readonly string[] LimitKeys =
     [
         "connections_max", "streams_max", "request_bytes_max", "answer_bytes_max", "stream_bytes_max", "topics_max",
-        "partitions_max", "groups_max",
+        "partitions_max", "groups_max", "kafka_session_timeout_ms_min", "kafka_session_timeout_ms_max", "kafka_transaction_timeout_ms_max",
     ];
 
     public static ClusterConfig Load(string path, IReadOnlyList<SettingVariable> variables)
@@ -169,18 +170,30 @@ internal static class ClusterConfigReader
     private static LimitOptions ReadLimits(ConfigSection? section)
     {
         var limits = new LimitOptions();
-        return section is null ? limits : limits with
+        if (section is null)
+        {
+            return limits;
+        }
+
+        limits = limits with
         {
             ConnectionsMax = Number("connections_max", LimitOptions.ConnectionsCeiling) ?? limits.ConnectionsMax,
             StreamsMax = Number("streams_max", LimitOptions.ConnectionsCeiling) ?? limits.StreamsMax,
             RequestBytesMax = Bytes("request_bytes_max") ?? limits.RequestBytesMax,
             AnswerBytesMax = Bytes("answer_bytes_max") ?? limits.AnswerBytesMax,
             StreamBytesMax = Bytes("stream_bytes_max") ?? limits.StreamBytesMax,
+            KafkaSessionTimeoutMsMin = Timeout("kafka_session_timeout_ms_min") ?? limits.KafkaSessionTimeoutMsMin,
+            KafkaSessionTimeoutMsMax = Timeout("kafka_session_timeout_ms_max") ?? limits.KafkaSessionTimeoutMsMax,
+            KafkaTransactionTimeoutMsMax = Timeout("kafka_transaction_timeout_ms_max") ?? limits.KafkaTransactionTimeoutMsMax,
             TopicsMax = Number("topics_max", LimitOptions.TopicsCeiling) ?? limits.TopicsMax,
             PartitionsMax = Number("partitions_max", LimitOptions.PartitionsCeiling) ?? limits.PartitionsMax,
             GroupsMax = Number("groups_max", LimitOptions.GroupsCeiling) ?? limits.GroupsMax,
         };
+        return limits.KafkaSessionTimeoutMsMin <= limits.KafkaSessionTimeoutMsMax ? limits : throw section.Error(
+            "kafka_session_timeout_ms_min",
+            $"{limits.KafkaSessionTimeoutMsMin} exceeds kafka_session_timeout_ms_max ({limits.KafkaSessionTimeoutMsMax})");
 
+        int? Timeout(string key) => Number(key, KafkaTimeoutMsMax);
         int? Number(string key, int ceiling) => section.OptionalInteger(key, 1, ceiling);
         long? Bytes(string key) => section.OptionalLong(key, LimitOptions.BytesMin, long.MaxValue);
     }

@@ -64,6 +64,13 @@ public static class ClusterConfigWriter
             toml.Append($"topics_max = {config.Limits.TopicsMax}\n");
             toml.Append($"partitions_max = {config.Limits.PartitionsMax}\n");
             toml.Append($"groups_max = {config.Limits.GroupsMax}\n");
+            var defaults = new LimitOptions();
+            AppendNew("kafka_session_timeout_ms_min", config.Limits.KafkaSessionTimeoutMsMin, defaults.KafkaSessionTimeoutMsMin);
+            AppendNew("kafka_session_timeout_ms_max", config.Limits.KafkaSessionTimeoutMsMax, defaults.KafkaSessionTimeoutMsMax);
+            AppendNew("kafka_transaction_timeout_ms_max", config.Limits.KafkaTransactionTimeoutMsMax, defaults.KafkaTransactionTimeoutMsMax);
+
+            // Older nodes reject these keys.
+            void AppendNew(string key, int value, int otherwise) => toml.Append(value == otherwise ? "" : $"{key} = {value}\n");
         }
 
         if (config.Compatibility != new CompatibilityOptions())

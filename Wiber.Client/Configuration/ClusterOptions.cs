@@ -134,6 +134,15 @@ public sealed record LimitOptions
     /// <summary>Gets the maximum total size that a node buffers for slow stream readers. The default is 256 MiB.</summary>
     public long StreamBytesMax { get; init; } = 256 * 1024 * 1024;
 
+    /// <summary>Gets the lowest session timeout that a Kafka consumer may request. The default is one second.</summary>
+    public int KafkaSessionTimeoutMsMin { get; init; } = 1_000;
+
+    /// <summary>Gets the highest session timeout that a Kafka consumer may request. The default is 30 minutes.</summary>
+    public int KafkaSessionTimeoutMsMax { get; init; } = 30 * 60_000;
+
+    /// <summary>Gets the highest transaction timeout that a Kafka producer may request. The default is 15 minutes.</summary>
+    public int KafkaTransactionTimeoutMsMax { get; init; } = 15 * 60_000;
+
     /// <summary>Gets the maximum number of topics. The default and highest value is 10,000.</summary>
     public int TopicsMax { get; init; } = TopicsCeiling;
 

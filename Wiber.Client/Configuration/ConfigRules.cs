@@ -88,12 +88,17 @@ internal static class IdentityRule
     }
 
     /// <summary>What is wrong with an id; null if nothing is.</summary>
-    public static string? FindProblem(string value, int lengthMax = LengthMax)
+    public static string? FindProblem(string value) => FindProblem(value, LengthMax, "_ -");
+
+    /// <summary>The same for a token name. It is also a Kafka principal, which is often an email address.</summary>
+    public static string? FindTokenProblem(string value, int lengthMax = LengthMax) => FindProblem(value, lengthMax, "_ - . @");
+
+    private static string? FindProblem(string value, int lengthMax, string symbols)
     {
         bool valid = value.Length > 0 && value.Length <= lengthMax
             && char.IsAsciiLetterOrDigit(value[0])
-            && value.All(c => char.IsAsciiLetterOrDigit(c) || c is '_' or '-');
-        return valid ? null : $"must be 1 to {lengthMax} characters from A-Z a-z 0-9 _ - and begin with a letter or digit";
+            && value.All(c => char.IsAsciiLetterOrDigit(c) || (c != ' ' && symbols.Contains(c, StringComparison.Ordinal)));
+        return valid ? null : $"must be 1 to {lengthMax} characters from A-Z a-z 0-9 {symbols} and begin with a letter or digit";
     }
 }
 

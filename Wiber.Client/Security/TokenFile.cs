@@ -79,7 +79,7 @@ public static class TokenFile
             throw new SecurityFileException(path, $"token \"{entry.Name}\" needs at least one rule");
         }
 
-        if (IdentityRule.FindProblem(entry.Name) is { } problem)
+        if (IdentityRule.FindTokenProblem(entry.Name) is { } problem)
         {
             throw new SecurityFileException(path, $"\"{entry.Name}\" is not a valid token name: it {problem}");
         }
@@ -126,7 +126,7 @@ public static class TokenFile
                     break;
                 case [var name, var role, var hash, .. var rules]
                     when TryParseRole(role, out ApiRole known) && TryParseHash(hash, out byte[] bytes)
-                        && IdentityRule.FindProblem(name) is null && !tokens.Any(token => IsNamed(token, name)):
+                        && IdentityRule.FindTokenProblem(name) is null && !tokens.Any(token => IsNamed(token, name)):
                     tokens.Add(Complete(path, i + 1, new TokenEntry(name, known, bytes), rules, scram[hash]));
                     break;
                 default:

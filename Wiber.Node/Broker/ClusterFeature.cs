@@ -39,6 +39,9 @@ internal readonly record struct ClusterFeature(int Since)
 
     public static ClusterFeature Transactions => new(ClusterVersion.Archive);
 
+    /// <summary>A transaction's timeout can exceed 15 minutes.</summary>
+    public static ClusterFeature LongTransactions => new(ClusterVersion.Schedules);
+
     /// <summary>Queues and paused groups.</summary>
     public static ClusterFeature GroupModes => new(ClusterVersion.Archive);
 

@@ -163,10 +163,13 @@ internal sealed class ConfigsAnswer(NodeContext node, KafkaCluster cluster, Topi
     {
         string members = node.Loop.Status.Membership.Members.Count.ToString(CultureInfo.InvariantCulture);
         TopicOptions made = node.Settings.Topics;
+        LimitOptions limits = node.Cluster.Limits;
         (string Name, string Value, SettingType Type)[] all =
         [
             ("auto.create.topics.enable", made.AutoCreate ? "true" : "false", SettingType.Boolean),
             ("default.replication.factor", members, SettingType.Int),
+            ("group.max.session.timeout.ms", limits.KafkaSessionTimeoutMsMax.ToString(CultureInfo.InvariantCulture), SettingType.Int),
+            ("group.min.session.timeout.ms", limits.KafkaSessionTimeoutMsMin.ToString(CultureInfo.InvariantCulture), SettingType.Int),
             ("log.cleanup.policy", "delete", SettingType.List),
             ("log.retention.bytes", "-1", SettingType.Long),
             ("log.retention.ms", "-1", SettingType.Long),
@@ -174,6 +177,7 @@ internal sealed class ConfigsAnswer(NodeContext node, KafkaCluster cluster, Topi
             (TopicSetting.MinInSync, _edit.Majority.ToString(CultureInfo.InvariantCulture), SettingType.Int),
             ("num.partitions", made.Partitions.ToString(CultureInfo.InvariantCulture), SettingType.Int),
             ("offsets.topic.replication.factor", members, SettingType.Int),
+            ("transaction.max.timeout.ms", limits.KafkaTransactionTimeoutMsMax.ToString(CultureInfo.InvariantCulture), SettingType.Int),
         ];
         return all.Select(each => Make(each.Name, each.Value, each.Type, SetInFile, isReadOnly: true));
     }

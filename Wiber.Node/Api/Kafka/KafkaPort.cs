@@ -32,7 +32,7 @@ internal sealed class KafkaPort : IAsyncDisposable
         _metadata = new MetadataAnswer(node, cluster, publisher);
         router.Add(VersionsAnswer.Of(router, node.Broker));
         SaslLogin.AddTo(router);
-        new ScramCredentialsHandler(node.TokenChanges).AddTo(router);
+        new ScramCredentialsHandler(node.TokenChanges, hasTokens: node.Tokens is not null).AddTo(router);
         new AclHandler(node).AddTo(router);
 
         // Version 12 and below have topics by their names. Where ids would only add work, the versions end there.
@@ -49,12 +49,12 @@ internal sealed class KafkaPort : IAsyncDisposable
         router.Add<DescribeLogDirsRequest, DescribeLogDirsResponse>(
             DescribeLogDirsRequest.ApiKey, (1, 4), ClientAction.DescribeCluster, new LogDirsHandler(node).DescribeAsync);
         AddTopics(router, new TopicsAnswer(node, cluster, topicChanges, proposer));
-        AddMembership(router, new MembershipAnswer(_coordinator));
+        AddMembership(router, new MembershipAnswer(_coordinator, node.Cluster.Limits));
         AddGroups(
             router,
             new GroupOffsetsAnswer(node.Broker, _coordinator, proposer),
             new GroupsAnswer(node.Broker.Groups, _coordinator, proposer, cluster.FindCoordinatorAsync));
-        AddTransactions(router, node, new GroupOffsetsAnswer(node.Broker, _coordinator, proposer));
+        AddTransactions(router, node, cluster, new GroupOffsetsAnswer(node.Broker, _coordinator, proposer));
         AddConsumerProtocol(router, node);
         Meters = [.. router.Apis.Select(api => api.Meter)];
         Connections = new ConnectionServer(node, client => new KafkaSession(client, node, gate, router, eviction, logger));
@@ -105,10 +105,10 @@ internal sealed class KafkaPort : IAsyncDisposable
             DeleteRecordsRequest.ApiKey, (0, 2), ClientAction.ManageTopic, topics.DeleteRecordsAsync);
     }
 
-    private void AddTransactions(KafkaRouter router, NodeContext node, GroupOffsetsAnswer offsets)
+    private void AddTransactions(KafkaRouter router, NodeContext node, KafkaCluster cluster, GroupOffsetsAnswer offsets)
     {
         var handler = new TransactionHandler(node, _coordinator, offsets);
-        var tools = new TransactionTools(node, _coordinator);
+        var tools = new TransactionTools(node, cluster, _coordinator);
         router.Add<InitProducerIdRequest, InitProducerIdResponse>(
             InitProducerIdRequest.ApiKey, (0, 5), ClientAction.Publish, new ProducerAnswer(node.ProducerIds, handler).AnswerAsync);
         router.Add<AddPartitionsToTxnRequest, AddPartitionsToTxnResponse>(

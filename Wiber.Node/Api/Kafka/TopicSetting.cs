@@ -30,6 +30,7 @@ internal sealed record TopicSetting(string Name, SettingType Type, string Defaul
     public const string KeyHash = "key.hash";
     public const string MinInSync = "min.insync.replicas";
 
+    private const string MessageBytes = "max.message.bytes";
     private const string TimestampType = "message.timestamp.type";
     private const string Unlimited = "9223372036854775807";
 
@@ -73,7 +74,7 @@ internal sealed record TopicSetting(string Name, SettingType Type, string Defaul
         new("local.retention.bytes", SettingType.Long, "-2") { Min = -2 },
         new("local.retention.ms", SettingType.Long, "-2") { Min = -2 },
         new("max.compaction.lag.ms", SettingType.Long, Unlimited) { Min = 1 },
-        new("max.message.bytes", SettingType.Int, Text(MessageBatchLimits.PayloadBytesMax))
+        new(MessageBytes, SettingType.Int, Text(MessageBatchLimits.PayloadBytesMax))
         {
             Min = 1,
             Max = MessageBatchLimits.PayloadBytesMax + BatchHeadBytes,
@@ -142,6 +143,16 @@ internal sealed record TopicSetting(string Name, SettingType Type, string Defaul
 
     /// <summary>Whether a config corresponds to a setting of Wiber.</summary>
     public static bool IsNative(string name) => All.Any(each => each.Name == name && each.Change is not null);
+
+    /// <summary>
+    /// The limit on whole records that a Kafka client has set, unless Wiber's own API has replaced it. Wiber's limit and the default
+    /// apply only to payloads, which released programs rely on.
+    /// </summary>
+    public static int? FindRecordBytesMax(TopicConfig config) =>
+        int.TryParse(config.Kafka.Find(MessageBytes), CultureInfo.InvariantCulture, out int bytes)
+        && Math.Min(bytes, MessageBatchLimits.PayloadBytesMax) == config.MessageBytesMax
+            ? bytes
+            : null;
 
     public static string[] Split(string list) =>
         list.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);

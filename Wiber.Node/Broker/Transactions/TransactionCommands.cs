@@ -59,7 +59,7 @@ internal abstract record TransactionCommand(string Id) : BrokerCommand
 /// <param name="TimeoutMs">How long a transaction may be open.</param>
 internal sealed record InitTransactions(string Id, ProducerEpoch Producer, int TimeoutMs) : TransactionCommand(Id)
 {
-    public override bool IsValid => base.IsValid && TimeoutMs is > 0 and <= TransactionLimits.TimeoutMsMax;
+    public override bool IsValid => base.IsValid && TimeoutMs > 0;
 
     private protected override BrokerCommandType Type => BrokerCommandType.InitTransactions;
 

@@ -9,7 +9,7 @@ internal static class TransactionLimits
     /// <summary>The length of a transactional id, in UTF-8.</summary>
     public const int IdBytesMax = 1_024;
 
-    /// <summary>Kafka's default for <c>transaction.max.timeout.ms</c>.</summary>
+    /// <summary>The highest timeout without <see cref="ClusterFeature.LongTransactions"/>.</summary>
     public const int TimeoutMsMax = 15 * 60 * 1_000;
 
     /// <summary>A transactional id that was not used for this long is removed when another one is added.</summary>

@@ -1,3 +1,4 @@
+using Wiber.Client.Configuration;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Broker.Groups;
 
@@ -6,10 +7,8 @@ namespace Wiber.Node.Api.Kafka.Groups;
 /// <summary>
 /// Answers members of groups: JoinGroup, SyncGroup, Heartbeat and LeaveGroup. A join may wait for minutes, for the others.
 /// </summary>
-internal sealed class MembershipAnswer(GroupCoordinator coordinator)
+internal sealed class MembershipAnswer(GroupCoordinator coordinator, LimitOptions limits)
 {
-    private const int SessionTimeoutMsMin = 1_000;
-    private const int SessionTimeoutMsMax = 30 * 60_000;
     private const int InstanceIdBytesMax = 249;
     private const int ProtocolNameBytesMax = 249;
 
@@ -107,8 +106,9 @@ internal sealed class MembershipAnswer(GroupCoordinator coordinator)
         return new LeaveGroupResponse { Members = members };
     }
 
-    private static KafkaError? FindProblem(JoinGroupRequest request) =>
-        request.SessionTimeoutMs is < SessionTimeoutMsMin or > SessionTimeoutMsMax ? KafkaError.InvalidSessionTimeout
+    private KafkaError? FindProblem(JoinGroupRequest request) =>
+        request.SessionTimeoutMs < limits.KafkaSessionTimeoutMsMin || request.SessionTimeoutMs > limits.KafkaSessionTimeoutMsMax
+            ? KafkaError.InvalidSessionTimeout
         : request.GroupInstanceId is { } instance && !IsName(instance, InstanceIdBytesMax) ? KafkaError.InvalidRequest
         : request.Protocols.Count > ProtocolsMax ? KafkaError.InvalidRequest
         : !request.Protocols.All(protocol => IsName(protocol.Name, ProtocolNameBytesMax)) ? KafkaError.InvalidRequest

@@ -32,6 +32,7 @@ internal static class BatchEncoder
         var encoded = new List<EncodedBatch>(1);
         MessageBatchWriter messages = Begin(topic.Name, partition, numbers, batch);
         int largestValueBytes = 0;
+        int? recordBytesMax = TopicSetting.FindRecordBytesMax(topic.Config);
         foreach (RecordView record in batch)
         {
             if (messages.Count == MessageBatchLimits.MessagesMax)
@@ -45,6 +46,11 @@ internal static class BatchEncoder
             if (record.Key is null && topic.Config.Compaction is not null)
             {
                 throw MissingKeys(topic.Name, batch);
+            }
+
+            if (recordBytesMax is { } bytesMax)
+            {
+                RequireSize(record, bytesMax);
             }
 
             largestValueBytes = Math.Max(largestValueBytes, record.Value?.Length ?? 0);
@@ -93,6 +99,23 @@ internal static class BatchEncoder
         if (!messages.TryAdd(message, out MessageBatchError error))
         {
             throw KafkaProblems.Of(error);
+        }
+    }
+
+    private static void RequireSize(in RecordView record, int bytesMax)
+    {
+        int bytes = (record.Key?.Length ?? 0) + (record.Value?.Length ?? 0);
+        foreach (RecordHeader header in record.Headers)
+        {
+            bytes += header.Name.Length + (header.Value?.Length ?? 0);
+        }
+
+        if (bytes > bytesMax)
+        {
+            throw new KafkaException(
+                KafkaError.MessageTooLarge,
+                $"a record has {bytes} bytes of key, value and headers, but the topic's max.message.bytes is {bytesMax}; "
+                + "send a smaller record, or raise the limit");
         }
     }
 

@@ -11,7 +11,7 @@ using Upsertion = Wiber.Node.Api.Kafka.Protocol.AlterUserScramCredentialsRequest
 namespace Wiber.Node.Api.Kafka.Sasl;
 
 /// <summary>DescribeUserScramCredentials and AlterUserScramCredentials. A user is a token; a new one has no rights.</summary>
-internal sealed class ScramCredentialsHandler(TokenChanges tokens)
+internal sealed class ScramCredentialsHandler(TokenChanges tokens, bool hasTokens)
 {
     /// <summary>Each user costs a round of replication.</summary>
     private const int UsersMax = 1_000;
@@ -80,7 +80,9 @@ internal sealed class ScramCredentialsHandler(TokenChanges tokens)
         try
         {
             call.Require(null);
-            ILookup<string, ScramCredential> credentials = (await tokens.ReadAsync(call.Ended))
+
+            // Kafka without authentication has no users either, and librdkafka crashes on a top-level error.
+            ILookup<string, ScramCredential> credentials = (hasTokens ? await tokens.ReadAsync(call.Ended) : [])
                 .SelectMany(token => token.Scram, (token, credential) => (token.Name, Credential: credential))
                 .ToLookup(each => each.Name, each => each.Credential);
             IEnumerable<string> users = request.Users is { Count: > 0 } asked

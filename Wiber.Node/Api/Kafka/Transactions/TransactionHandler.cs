@@ -3,6 +3,7 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Groups;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Problems;
+using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Transactions;
 
@@ -30,7 +31,8 @@ internal sealed class TransactionHandler(NodeContext node, GroupCoordinator coor
     {
         var sent = new ProducerEpoch(request.ProducerId, request.ProducerEpoch);
         (KafkaError error, ProducerEpoch producer) =
-            request.TransactionTimeoutMs is <= 0 or > TransactionLimits.TimeoutMsMax
+            request.TransactionTimeoutMs <= 0 || request.TransactionTimeoutMs > node.Cluster.Limits.KafkaTransactionTimeoutMsMax
+            || (request.TransactionTimeoutMs > TransactionLimits.TimeoutMsMax && !node.Broker.Supports(ClusterFeature.LongTransactions))
                 ? Fail(KafkaError.InvalidTransactionTimeout)
             : (sent.ProducerId < 0) != (sent.Epoch < 0) ? Fail(KafkaError.InvalidRequest)
             : await ProposeAsync(

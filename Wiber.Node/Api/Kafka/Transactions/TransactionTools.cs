@@ -8,7 +8,7 @@ using Wiber.Node.Broker.Transactions;
 namespace Wiber.Node.Api.Kafka.Transactions;
 
 /// <summary>Handles the requests of operators' tools: ListTransactions, DescribeTransactions and DescribeProducers.</summary>
-internal sealed class TransactionTools(NodeContext node, GroupCoordinator coordinator)
+internal sealed class TransactionTools(NodeContext node, KafkaCluster cluster, GroupCoordinator coordinator)
 {
     private const long UsPerMs = 1_000;
 
@@ -61,8 +61,7 @@ internal sealed class TransactionTools(NodeContext node, GroupCoordinator coordi
 
     public async ValueTask<DescribeProducersResponse> DescribeProducersAsync(DescribeProducersRequest request, KafkaCall call)
     {
-        KafkaError error =
-            await coordinator.EnterAsync(call.Ended) == KafkaError.None ? KafkaError.None : KafkaError.NotLeaderOrFollower;
+        KafkaError error = await cluster.TryCatchUpAsync(call.Ended) ? KafkaError.None : KafkaError.NotLeaderOrFollower;
         Dictionary<(TopicPartition, long), long?> starts = node.Broker.Transactions.DescribeOpen()
             .SelectMany(open => open.Partitions.Select(each => ((each.Partition, open.Producer.ProducerId), each.FirstOffset)))
             .ToDictionary();

@@ -35,7 +35,7 @@ public sealed class GroupHandlerTests : IClassFixture<SingleNode>, IAsyncLifetim
         LogProposer proposer = node.Context.Proposer;
         var gate = new ReadGate(node.Context.Loop, node.Context.Leadership, node.Context.Applier, CancellationToken.None);
         _coordinator = new GroupCoordinator(node.Context.Broker, node.Context.Loop, proposer, gate, node.Context.OnFatal);
-        _membership = new MembershipAnswer(_coordinator);
+        _membership = new MembershipAnswer(_coordinator, node.Context.Cluster.Limits);
         _offsets = new GroupOffsetsAnswer(node.Context.Broker, _coordinator, proposer);
         _groups = new GroupsAnswer(node.Context.Broker.Groups, _coordinator, proposer, _ => new(Leader));
     }
