@@ -320,11 +320,12 @@ Describe 'Binding' {
         It 'keeps every setting of a topic' {
             $settings = @{
                 Partitions = 3; Retention = '36h'; RetentionBytes = 5GB; RetentionMessages = 7; MessageBytesMax = 999; Acks = 'Leader'
-                Compact = $true; TombstoneRetention = '2d'; CompactionLag = '1500ms'; KeyHash = 'Murmur2'
+                Compact = $true; TombstoneRetention = '2d'; CompactionLag = '1500ms'; KeyHash = 'Murmur2'; DeleteFinished = $false
             }
             Get-OwnParameter New-WiberTopic | Where-Object Name -NotIn Topic, Config, Token, RequestTimeout |
                 ForEach-Object Name | Should -BeIn @($settings.Keys)
-            $topics = @(New-WiberTopic all @settings; New-WiberTopic plain; New-WiberTopic keyed -Compact)
+            $topics = @(New-WiberTopic all @settings; New-WiberTopic plain; New-WiberTopic keyed -Compact; New-WiberTopic work -DeleteFinished)
+            $topics.DeleteFinished | Should -Be $false, $false, $false, $true
             $csv = $topics | ConvertTo-Csv
             foreach ($source in ($csv | ConvertFrom-Csv), $topics) {
                 $topics | Remove-WiberTopic -Confirm:$false

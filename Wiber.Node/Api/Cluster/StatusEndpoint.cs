@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Text.Json;
 using Wiber.Client.Api;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
@@ -12,11 +13,13 @@ namespace Wiber.Node.Api.Cluster;
 /// <summary><c>GET /v1/status</c>: what this node is and knows. Answered from memory, without asking anyone.</summary>
 internal sealed class StatusEndpoint(NodeContext node)
 {
+    private const int OvertakenMax = 20;
+
     private readonly long _started = Stopwatch.GetTimestamp();
 
-    public Task HandleAsync(HttpContext context) => JsonAnswer.WriteAsync(context.Response, Write);
+    public Task HandleAsync(HttpContext context) => JsonAnswer.WriteAsync(context.Response, json => Write(json, Caller.Of(context.Request)));
 
-    private void Write(Utf8JsonWriter json)
+    private void Write(Utf8JsonWriter json, Caller caller)
     {
         Node.Broker.LogHash applied = node.Broker.Applied;
         ReplicaStatus status = node.Loop.Status;
@@ -55,6 +58,7 @@ internal sealed class StatusEndpoint(NodeContext node)
         json.WriteEndObject();
         WriteCommitLatency(json, status);
         WriteIsolation(json);
+        WriteOvertaken(json, caller);
         WritePeers(json, status);
         WriteMembers(json, "members"u8, status.Membership.Members.Select(member => MemberDocument.Of(member, node.Addresses)));
         if (node.RetiredPeers.List(status.Membership, Environment.TickCount64) is { Length: > 0 } retired)
@@ -88,6 +92,18 @@ internal sealed class StatusEndpoint(NodeContext node)
         }
 
         json.WriteEndArray();
+    }
+
+    private void WriteOvertaken(Utf8JsonWriter json, Caller caller)
+    {
+        string[] groups =
+            [.. node.Broker.Groups.ListOvertaken().Where(group => caller.May(ClientAction.DescribeGroup, group)).Take(OvertakenMax)];
+        if (groups.Length > 0)
+        {
+            json.WriteStartArray("overtakenGroups"u8);
+            Array.ForEach(groups, json.WriteStringValue);
+            json.WriteEndArray();
+        }
     }
 
     private void WriteDisk(Utf8JsonWriter json)

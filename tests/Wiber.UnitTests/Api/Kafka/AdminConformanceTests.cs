@@ -100,7 +100,7 @@ public sealed class AdminConformanceTests(KafkaConformance kafka) : IClassFixtur
             [KafkaError.InvalidReplicaAssignment, KafkaError.UnknownTopicOrPartition],
             grown.Results.Select(each => (KafkaError)each.ErrorCode));
         Assert.Equal(KafkaError.TopicAlreadyExists, await kafka.TryCreateAsync(Topic("filled", 1), isDryRun: true));
-        Assert.Equal(KafkaError.InvalidConfig, await AlterAsync("filled", "cleanup.policy", "compact", isDryRun: true));
+        Assert.Equal(KafkaError.None, await AlterAsync("filled", "cleanup.policy", "compact", isDryRun: true));
         Assert.Equal(KafkaError.UnknownTopicOrPartition, await AlterAsync("missing", "segment.ms", "1", isDryRun: true));
         Assert.Equal(KafkaError.None, await AlterAsync("filled", "segment.ms", "1", isDryRun: true));
         Assert.Empty(await DescribeAsync("filled"));
@@ -164,6 +164,28 @@ public sealed class AdminConformanceTests(KafkaConformance kafka) : IClassFixtur
         }
 
         Assert.Equal(0, kafka.Node.Context.Broker.Groups.Count);
+    }
+
+    [Fact]
+    public async Task A_cluster_without_tokens_has_no_SCRAM_users()
+    {
+        DescribeUserScramCredentialsResponse users = await kafka.CallAsync<DescribeUserScramCredentialsResponse>(
+            DescribeUserScramCredentialsRequest.ApiKey, 0, new DescribeUserScramCredentialsRequest().Write);
+
+        Assert.Equal(0, users.ErrorCode);
+        Assert.Empty(users.Results);
+    }
+
+    [Fact]
+    public async Task The_key_counts_toward_the_size_limit_of_Kafka_but_not_toward_that_of_Wiber()
+    {
+        await kafka.CreateAsync("sized", 1, "max.message.bytes=100", "delete.finished=true");
+        Assert.Equal(0, (await kafka.ProduceAsync("sized", Batch([1, 1], valueBytes: 99))).ErrorCode);
+        Assert.Equal((short)KafkaError.MessageTooLarge, (await kafka.ProduceAsync("sized", Batch([1], valueBytes: 100))).ErrorCode);
+
+        using WiberClient client = kafka.CreateClient();
+        Assert.True((await client.AlterTopicAsync("sized", new TopicSettings { MessageBytesMax = 200 })).DeleteFinished);
+        Assert.Equal(0, (await kafka.ProduceAsync("sized", Batch([1], valueBytes: 200))).ErrorCode);
     }
 
     /// <summary>The partitions are those of Kafka's own test of murmur2, and of the check value of CRC-32.</summary>

@@ -62,9 +62,9 @@ public sealed class SaslTests(GuardedNode node) : IClassFixture<GuardedNode>
         int[] errors = await AlterAsync(new()
         {
             Upsertions =
-                [Upsert("ana"), Upsert("twice"), Upsert("twice"), Upsert("weak", iterations: 1), Upsert(""), Upsert("m", 9)],
+                [Upsert("ana@a.io"), Upsert("twice"), Upsert("twice"), Upsert("weak", iterations: 1), Upsert(""), Upsert("m", 9)],
         });
-        var describe = new DescribeUserScramCredentialsRequest { Users = [new() { Name = "ana" }, new() { Name = "weak" }] };
+        var describe = new DescribeUserScramCredentialsRequest { Users = [new() { Name = "ana@a.io" }, new() { Name = "weak" }] };
         DescribeUserScramCredentialsResponse users =
             await admin.CallAsync<DescribeUserScramCredentialsResponse>(
                 DescribeUserScramCredentialsRequest.ApiKey, 0, describe.Write);
@@ -72,13 +72,13 @@ public sealed class SaslTests(GuardedNode node) : IClassFixture<GuardedNode>
         Assert.Equal([0, 92, 93, 93, 33], errors);
         Assert.Equal([(2, 8192)], users.Results[0].CredentialInfos.Select(info => ((int)info.Mechanism, info.Iterations)));
         Assert.Equal(91, users.Results[1].ErrorCode);
-        Assert.True(await LogInAsync(Sha512, "ana", "pässword"));
-        Assert.False(await LogInAsync(Sha256, "ana", "pässword"));
-        Assert.Empty(node.Context.Broker.Tokens.Find("ana")!.Entry.Rights.Rules);
+        Assert.True(await LogInAsync(Sha512, "ana@a.io", "pässword"));
+        Assert.False(await LogInAsync(Sha256, "ana@a.io", "pässword"));
+        Assert.Empty(node.Context.Broker.Tokens.Find("ana@a.io")!.Entry.Rights.Rules);
 
-        var delete = new AlterUserScramCredentialsRequest { Deletions = [new() { Name = "ana", Mechanism = 2 }] };
+        var delete = new AlterUserScramCredentialsRequest { Deletions = [new() { Name = "ana@a.io", Mechanism = 2 }] };
         Assert.Equal((0, 91), ((await AlterAsync(delete))[0], (await AlterAsync(delete))[0]));
-        Assert.False(await LogInAsync(Sha512, "ana", "pässword"));
+        Assert.False(await LogInAsync(Sha512, "ana@a.io", "pässword"));
     }
 
     [Theory]

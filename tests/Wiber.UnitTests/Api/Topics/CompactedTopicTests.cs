@@ -15,7 +15,7 @@ public sealed class CompactedTopicTests(SingleNode node) : IClassFixture<SingleN
     private readonly WiberClient _client = new([node.Http.BaseAddress!]);
 
     public Task InitializeAsync() => TestCluster.WaitUntilAsync(
-        () => Task.FromResult(node.Context.Broker.ClusterVersion >= ClusterVersion.Archive), "the cluster version is raised");
+        () => Task.FromResult(node.Context.Broker.ClusterVersion == ClusterVersion.Newest), "the cluster version is raised");
 
     public Task DisposeAsync()
     {
@@ -24,7 +24,7 @@ public sealed class CompactedTopicTests(SingleNode node) : IClassFixture<SingleN
     }
 
     [Fact]
-    public async Task Altering_other_settings_keeps_compaction_and_disabling_it_is_rejected()
+    public async Task Altering_other_settings_keeps_compaction()
     {
         await _client.CreateTopicAsync(
             new NewTopic { Topic = "kept", CleanupPolicy = CleanupPolicies.Compact, CompactionLagMs = 5 });
@@ -34,21 +34,22 @@ public sealed class CompactedTopicTests(SingleNode node) : IClassFixture<SingleN
         Assert.Equal(
             ("compact", 86_400_000L, 5L), (altered.CleanupPolicy, altered.TombstoneRetentionMs, altered.CompactionLagMs));
         await AssertRejectedAsync("must have a key", () => _client.PublishAsync("kept", Keyless, partition: 1));
-        await AssertRejectedAsync(
-            "cannot be disabled", () => _client.AlterTopicAsync("kept", new() { CleanupPolicy = "delete" }));
+        await AssertRejectedAsync("cannot both", () => _client.AlterTopicAsync("kept", new() { DeleteFinished = true }));
         await AssertRejectedAsync("do not apply", () => _client.AlterTopicAsync("kept", new() { RetentionMs = 1000 }));
         await AssertRejectedAsync("not \"squash\"", () => _client.AlterTopicAsync("kept", new() { CleanupPolicy = "squash" }));
     }
 
     [Fact]
-    public async Task Compaction_can_be_enabled_only_for_a_topic_without_messages()
+    public async Task Compaction_can_be_enabled_and_disabled_for_a_topic_with_messages()
     {
-        var compact = new TopicSettings { CleanupPolicy = CleanupPolicies.Compact };
-        await _client.CreateTopicAsync(new NewTopic { Topic = "empty" });
-        await _client.PublishAsync("used", Keyless);
+        await _client.PublishAsync("used", [Keyed, Keyed]);
 
-        Assert.Equal("compact", (await _client.AlterTopicAsync("empty", compact)).CleanupPolicy);
-        await AssertRejectedAsync("because it has messages", () => _client.AlterTopicAsync("used", compact));
+        await _client.AlterTopicAsync("used", new() { CleanupPolicy = CleanupPolicies.Compact });
+        await TestCluster.WaitUntilAsync(() => Task.FromResult(node.Context.Broker.CountUnindexed("used") == 0), "the key index");
+        await _client.PublishAsync("used", Keyed with { ExpectedOffset = 1 });
+
+        await _client.AlterTopicAsync("used", new() { CleanupPolicy = CleanupPolicies.Delete });
+        await _client.PublishAsync("used", Keyless);
         await AssertRejectedAsync(
             "only to compacted topics", () => _client.AlterTopicAsync("used", new() { CompactionLagMs = 1 }));
     }

@@ -49,7 +49,8 @@ public sealed class TransactionStateTests
 
         AssertReads("before", "after");
         Apply(new ResetOffsets("g", [new PartitionOffset(default, 1)]));
-        Assert.Equal(1, _broker.Groups.DescribeGroup("g")!.Partitions[0].Lag);
+        GroupPartitionDescription described = _broker.Groups.DescribeGroup("g")!.Partitions[0];
+        Assert.Equal((4L, 2L, 1L), (described.EndOffset, described.Lag, described.Blocked));
     }
 
     [Theory]

@@ -1,0 +1,87 @@
+using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.Retention;
+using Wiber.Node.Broker.Topics;
+
+namespace Wiber.UnitTests.Broker.Retention;
+
+/// <summary>Retention counts the messages that groups have not finished, or keeps them.</summary>
+public sealed class GroupRetentionTests : IDisposable
+{
+    private static readonly TopicConfig Finished = TopicConfig.Default with { DeletesFinished = true };
+
+    private readonly SqliteBench _bench = new();
+
+    public GroupRetentionTests() => _bench.Publish([.. Enumerable.Repeat(new TestMessage("job"), 10)]);
+
+    private ConsumerGroups Groups => _bench.Broker.Groups;
+
+    public void Dispose() => _bench.Dispose();
+
+    [Fact]
+    public void Each_lost_message_is_counted_once_and_reported()
+    {
+        MoveTo("fast", 9);
+        MoveTo("slow", 2);
+        _bench.Apply(new JoinGroup("queue", "m", "", 1_000, ["t"]) { IsQueue = true });
+
+        _bench.Apply(new TrimPartitions([new(0, 0, 5)]));
+        Assert.Equal([("queue", "t", 5L), ("slow", "t", 3L)], Groups.Overtaken.TakeUnreported(0));
+        _bench.Apply(new TrimPartitions([new(0, 0, 7)]));
+
+        Assert.Empty(Groups.Overtaken.TakeUnreported(1_000));
+        Assert.Equal([2, 2], Groups.Overtaken.TakeUnreported(60_000).Select(each => each.Count));
+        Assert.Equal(["queue", "slow"], Groups.ListOvertaken());
+        Groups.Overtaken.TakeUnreported(25 * 3_600_000);
+        Assert.Empty(Groups.ListOvertaken());
+        _bench.Restart();
+        Assert.Equal([("queue", 7L), ("slow", 5L)], Groups.ListExpired(10));
+    }
+
+    [Fact]
+    public void Finished_messages_go_at_the_pace_of_the_slowest_group()
+    {
+        _bench.Apply(new AlterTopic("t", Finished));
+        _bench.Restart();
+        Assert.Null(Plan());
+
+        MoveTo("fast", 9);
+        MoveTo("slow", 4);
+        Assert.Equal(4, _bench.Apply(Plan()!).RemovedCount);
+
+        _bench.Apply(new DeleteGroup("slow"));
+        Assert.Equal(5, _bench.Apply(Plan()!).RemovedCount);
+        Assert.Empty(Groups.ListExpired(10));
+    }
+
+    [Fact]
+    public void A_trim_in_flight_respects_a_reset_and_a_new_group()
+    {
+        _bench.Apply(new AlterTopic("t", Finished));
+        MoveTo("g", 9);
+        TrimPartitions planned = Plan()!;
+
+        MoveTo("g", 3);
+        Assert.Equal(3, _bench.Apply(planned).RemovedCount);
+
+        MoveTo("g", 9);
+        _bench.Apply(new JoinGroup("new", "m", "", 1_000, ["t"]));
+        Assert.Equal(0, _bench.Apply(planned).RemovedCount);
+    }
+
+    [Fact]
+    public void Retention_limits_remove_only_finished_messages()
+    {
+        _bench.Apply(new AlterTopic("t", Finished with { RetentionMessages = 4 }));
+        MoveTo("g", 2);
+
+        Assert.Null(_bench.Broker.PlanRetention(_ => long.MaxValue));
+        Assert.Null(_bench.Broker.PlanLogRetention(new RetentionLimits(1, 1), _ => long.MaxValue, _bench.Broker.AppliedIndex));
+        Assert.Equal(2, _bench.Apply(Plan()!).RemovedCount);
+        MoveTo("g", 10);
+        Assert.Equal(4, _bench.Apply(Plan()!).RemovedCount);
+    }
+
+    private TrimPartitions? Plan() => _bench.Broker.PlanFinished(_ => 0);
+
+    private void MoveTo(string group, long offset) => _bench.Apply(new ResetOffsets(group, [new PartitionOffset(default, offset)]));
+}
