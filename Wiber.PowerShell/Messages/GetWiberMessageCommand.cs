@@ -157,7 +157,7 @@ public abstract class MessageReadCommand : ClusterCommand
     [Parameter]
     [NoScriptBlock]
     [ArgumentCompleter(typeof(KeyCompleter))]
-    [ValidateNotNullOrEmpty]
+    [ValidateNotNull]
     public object? Key { get; set; }
 
     /// <summary>Gets only the message with this ID.</summary>
@@ -228,7 +228,9 @@ public abstract class MessageReadCommand : ClusterCommand
         {
             Sender = Sender,
             Recipient = Recipient,
-            Key = key.Text,
+
+            // A value without text, such as @(), must not select all messages.
+            Key = Key is not null && key == default ? "" : key.Text,
             KeyBytes = key.Bytes,
             Id = Id,
             Headers = MessageTemplate.ReadHeaders(Headers),

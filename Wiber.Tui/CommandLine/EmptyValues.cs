@@ -23,7 +23,8 @@ internal static class EmptyValues
         }
     }
 
-    /// <summary>These values select nothing.</summary>
+    /// <summary>These values select nothing, or Apache Kafka's empty key, which a Wiber node rejects as a filter.</summary>
     public static bool MayBeEmpty(string command, string name) => name is "TEXT" or "PROGRAM" or "--token-file" or "--member"
-        || (command is "send" or "request" && name is "--key" or "--id" or "--sender" or "--recipient" or "--content-type");
+        || (command is "send" or "request" or "receive" or "history" && name is "--key" or "--key-base64")
+        || (command is "send" or "request" && name is "--id" or "--sender" or "--recipient" or "--content-type");
 }

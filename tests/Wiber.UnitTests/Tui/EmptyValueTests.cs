@@ -25,6 +25,7 @@ public sealed class EmptyValueTests
 
     [Theory]
     [InlineData("send", "chat", "", "--key", "")]
+    [InlineData("history", "chat", "--key", "")]
     [InlineData("run", "jobs", "--group", "g", "--", "echo", "")]
     public void Data_may_be_empty(params string[] args) => Assert.Empty(EmptyValues.Find(_root.Parse(args).CommandResult));
 
