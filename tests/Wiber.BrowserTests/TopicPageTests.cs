@@ -45,6 +45,14 @@ public sealed class TopicPageTests(DashboardFixture fixture) : DashboardTests(fi
 
         await Cluster.Client.PublishAsync("invoices", [OutgoingMessage.Text("one"), OutgoingMessage.Text("two")]);
         await Expect(section.Locator(".about dd").First).ToHaveTextAsync("2");
+        foreach ((string cleanup, string text) in ((string, string)[])[("compact", "latest per key"), ("finished", "until finished")])
+        {
+            await PressAsync(page, section.GetByRole(AriaRole.Button, new() { Name = "Settings" }));
+            await dialog.GetByLabel("Cleanup").SelectOptionAsync(cleanup);
+            await PressAsync(page, dialog.GetByRole(AriaRole.Button, new() { Name = "Save" }));
+            await Expect(section.Locator(".about")).ToContainTextAsync(text);
+        }
+
         await PressAsync(page, section.GetByRole(AriaRole.Button, new() { Name = "Empty" }));
         await PressAsync(page, dialog.GetByRole(AriaRole.Button, new() { Name = "Delete all messages" }));
         await Expect(section.Locator(".about dd").First).ToHaveTextAsync("0");

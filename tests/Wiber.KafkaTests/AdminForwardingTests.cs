@@ -17,6 +17,7 @@ public sealed class AdminForwardingTests
     private const short CreateTopics = 19;
     private const short DeleteRecords = 21;
     private const short SaslAuthenticate = 36;
+    private const short DescribeProducers = 61;
     private const short NotLeaderOrFollower = 6;
     private const short TopicAuthorizationFailed = 29;
 
@@ -37,6 +38,12 @@ public sealed class AdminForwardingTests
                 await CallAsync(node, security.Tokens[ApiRole.Write], CreateTopics, create, createError));
             Assert.Equal(0, await CallAsync(node, security.Tokens[ApiRole.Admin], CreateTopics, create, createError));
             deleteErrors.Add(await CallAsync(node, security.Tokens[ApiRole.Admin], DeleteRecords, delete, ^2));
+
+            // Partition 0 in the flexible encoding, after the tagged fields of the header.
+            byte[] describe = [0, 2, (byte)(node.Id.Length + 1), .. Encoding.ASCII.GetBytes(node.Id), 2, .. new byte[6]];
+            await TestCluster.WaitUntilAsync(
+                async () => await CallAsync(node, security.Tokens[ApiRole.Admin], DescribeProducers, describe, ^7) == 0,
+                $"{node.Id} to describe producers");
         }
 
         Assert.Equal<short>([0, NotLeaderOrFollower, NotLeaderOrFollower], deleteErrors.Order());

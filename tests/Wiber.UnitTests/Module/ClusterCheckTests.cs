@@ -130,6 +130,14 @@ public sealed class ClusterCheckTests
     }
 
     [Fact]
+    public void A_group_that_lost_messages_is_reported_once()
+    {
+        NodeAnswer[] nodes = [.. Three().Select(node => node with { OvertakenGroups = ["nightly"] })];
+
+        Assert.Equal(["Retention nightly"], Bad(nodes).Select(finding => $"{finding.Check} {finding.Target}"));
+    }
+
+    [Fact]
     public void Without_a_majority_nothing_can_be_stored()
     {
         NodeAnswer[] nodes = Three();
@@ -446,6 +454,7 @@ public sealed class ClusterCheckTests
         Health = node.Health,
         LogWriteMs = node.LogWriteMs,
         FailingJobs = node.FailingJobs,
+        OvertakenGroups = node.OvertakenGroups,
         RetiredMembers = node.Retired,
         CommitLatency = node.Latency,
         CertificateExpiresAt = node.CertificateExpiresAt,
@@ -483,6 +492,8 @@ public sealed class ClusterCheckTests
         public long? LogWriteMs { get; init; }
 
         public string? Health { get; init; }
+
+        public IReadOnlyList<string>? OvertakenGroups { get; init; }
 
         public IReadOnlyList<string>? FailingJobs { get; init; }
 

@@ -49,6 +49,9 @@ public sealed class ClusterConfigTests : IDisposable
         topics_max = 20
         partitions_max = 40
         groups_max = 10
+        kafka_session_timeout_ms_min = 100
+        kafka_session_timeout_ms_max = 200
+        kafka_transaction_timeout_ms_max = 300
 
         """;
 
@@ -62,6 +65,9 @@ public sealed class ClusterConfigTests : IDisposable
         TopicsMax = 20,
         PartitionsMax = 40,
         GroupsMax = 10,
+        KafkaSessionTimeoutMsMin = 100,
+        KafkaSessionTimeoutMsMax = 200,
+        KafkaTransactionTimeoutMsMax = 300,
     };
 
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("wiber-config-");
@@ -215,6 +221,7 @@ public sealed class ClusterConfigTests : IDisposable
     [InlineData("request_bytes_max = 8388608", "request_bytes_max = 8388607",
         "35: limits.request_bytes_max: 8388607 is out of range; it must be between 8388608 and 9223372036854775807")]
     [InlineData("topics_max = 20", "topics_max = 10001", "38: limits.topics_max: 10001 is out of range; it must be between 1 and 10000")]
+    [InlineData("ms_min = 100", "ms_min = 201", "41: limits.kafka_session_timeout_ms_min: 201 exceeds kafka_session_timeout_ms_max (200)")]
     [InlineData("groups_max", "group_max", "40: limits.group_max: unknown key; did you mean groups_max?")]
     [InlineData("data = \".wiber\"", "data = \"\"", "3: cluster.data: must be a non-empty path without NUL characters")]
     [InlineData("[cluster]", "[[cluster]]", "1: cluster: is an array of tables but must be a table; write [cluster]")]
