@@ -75,7 +75,7 @@ internal static class CommandReference
     private static string[] Row(Option option)
     {
         string names = string.Join(", ", option.Aliases.Order(StringComparer.Ordinal).Append(option.Name));
-        string value = option.ValueType == typeof(bool) ? "" : $" {option.HelpName ?? "VALUE"}";
+        string value = option.ValueType == typeof(bool) || option.ValueType == typeof(bool?) ? "" : $" {option.HelpName ?? "VALUE"}";
         string description = Describe(option, option.HasDefaultValue ? option.GetDefaultValue() : null);
         return [$"`{names}{value}`", option.Required ? $"{description} Required." : description];
     }
