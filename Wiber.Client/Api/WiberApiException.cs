@@ -192,6 +192,12 @@ public static class WiberErrorCodes
     /// <summary>The transaction is not open.</summary>
     public const string UnknownTransaction = "unknown_transaction";
 
+    /// <summary>The schedule does not exist.</summary>
+    public const string UnknownSchedule = "unknown_schedule";
+
+    /// <summary>A schedule with this name exists and has other settings.</summary>
+    public const string ScheduleExists = "schedule_exists";
+
     /// <summary>The member is not in the group, because it left or its session expired. It can rejoin.</summary>
     public const string UnknownMember = "unknown_member";
 

@@ -7,6 +7,7 @@ using Wiber.Node.Api.Groups.Queues;
 using Wiber.Node.Api.Ordering;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Reading;
+using Wiber.Node.Api.Schedules;
 using Wiber.Node.Api.Tokens;
 using Wiber.Node.Api.Topics;
 using Wiber.Node.Api.Transactions;
@@ -37,6 +38,7 @@ internal sealed class ClientRoutes(
         routes.MapGet("/v1/ordering", ordering.HandleStatusAsync);
         routes.MapPost("/v1/ordering/force", ordering.HandleForceAsync);
         MapTransactions(routes, publisher);
+        MapSchedules(routes, publisher);
     }
 
     public void MapTopics(IEndpointRouteBuilder routes, TopicChanges changes)
@@ -123,6 +125,17 @@ internal sealed class ClientRoutes(
         routes.MapGet("/readyz", health.HandleReadyAsync);
         routes.MapGet("/metrics", new MetricsEndpoint(node.Metrics).HandleAsync);
         routes.MapGet("/openapi.json", OpenApiEndpoint.HandleAsync);
+    }
+
+    private void MapSchedules(IEndpointRouteBuilder routes, Publisher publisher)
+    {
+        var schedules = new SchedulesEndpoint(node, publisher, gate);
+        routes.MapGet("/v1/schedules", ToLeader(WithoutQuery(schedules.HandleListAsync)));
+        routes.MapPut("/v1/schedules/{schedule}", ToLeader(WithoutQuery(schedules.HandlePutAsync)));
+        routes.MapDelete("/v1/schedules/{schedule}", ToLeader(WithoutQuery(schedules.HandleRemoveAsync)));
+        routes.MapPost("/v1/schedules/{schedule}/pause", ToLeader(WithoutQuery(schedules.HandlePauseAsync)));
+        routes.MapPost("/v1/schedules/{schedule}/resume", ToLeader(WithoutQuery(schedules.HandleResumeAsync)));
+        routes.MapPost("/v1/schedules/{schedule}/run", ToLeader(schedules.HandleRunAsync));
     }
 
     private void MapTransactions(IEndpointRouteBuilder routes, Publisher publisher)

@@ -5,6 +5,7 @@ using Wiber.Node.Broker.Filters;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Retention;
+using Wiber.Node.Broker.Schedules;
 using Wiber.Node.Broker.Tokens;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Broker.Transactions;
@@ -46,6 +47,7 @@ internal sealed class AppliedState
         Topics = BrokerRestore.Run(stored);
         Transactions = new TransactionTable(Topics, stored.Transactions);
         Ids = new MessageIdIndex(store, Changes.MessageIds);
+        Schedules = new ScheduleTable(stored.Schedules);
         Keys = new KeyIndex(store, Changes.Compaction.Keys);
         Groups = groups;
         groups.Restore(new TopicPartitions(Topics), stored.Groups);
@@ -59,6 +61,8 @@ internal sealed class AppliedState
     public MessageIdIndex Ids { get; }
 
     public KeyIndex Keys { get; }
+
+    public ScheduleTable Schedules { get; }
 
     public ConsumerGroups Groups { get; }
 
@@ -189,7 +193,7 @@ internal sealed class AppliedState
         }
 
         BrokerDelta delta = Changes.Freeze(_applied, _clusterVersion, LogBytes, _trim, Topics.NextNumber, _horizon, Groups);
-        delta = delta with { Tokens = _tokens == _frozenTokens ? null : _tokens };
+        delta = delta with { Tokens = _tokens == _frozenTokens ? null : _tokens, Schedules = Schedules.Freeze() };
         _frozenTokens = _tokens;
         _writing = Changes;
         Changes = new BrokerChanges();

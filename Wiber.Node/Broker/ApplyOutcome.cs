@@ -277,6 +277,15 @@ internal enum ApplyStatus
     /// <summary>The tokens or revocations would exceed their limit. Nothing is changed.</summary>
     TooManyTokens = 62,
 
+    /// <summary>The schedule is stored or removed.</summary>
+    ScheduleChanged = 70,
+
+    /// <summary>The schedule has changed since the proposer read it, or has published this occurrence. Nothing is changed.</summary>
+    ScheduleConflict = 71,
+
+    /// <summary>The schedules have reached their limit. Nothing is changed.</summary>
+    TooManySchedules = 72,
+
     /// <summary>A <see cref="TransactionCommand"/>; its result is in <see cref="ApplyOutcome.Transaction"/>.</summary>
     OfTransaction = 85,
 

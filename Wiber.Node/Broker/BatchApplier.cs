@@ -6,6 +6,7 @@ using Wiber.Client.Messages;
 using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Filters;
 using Wiber.Node.Broker.Partitions;
+using Wiber.Node.Broker.Schedules;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
 
@@ -61,6 +62,13 @@ internal sealed partial class BatchApplier(AppliedState state)
         if (!summary.HasAllKeys && topic.Config.Compaction is not null)
         {
             return Refuse(step, ApplyStatus.MissingKey, batch.Count);
+        }
+
+        if (ScheduledRun.IsIn(batch))
+        {
+            return ScheduledRun.Read(batch).TryAdvance(state.Schedules, entry)
+                ? Store(step, batch, summary)
+                : Refuse(step, ApplyStatus.ScheduleConflict, batch.Count);
         }
 
         if (batch.ExpectedOffset is not null && !partition.HasKeyIndex)
@@ -138,7 +146,7 @@ internal sealed partial class BatchApplier(AppliedState state)
     private ApplyOutcome Store(ApplyStep step, MessageBatchReader batch, BatchSummary summary)
     {
         PartitionState partition = step.Partition;
-        if (batch.ExpectedOffset is { } expected && IsConflict(step, batch, expected))
+        if (batch.ExpectedOffset is { } expected && !ScheduledRun.IsIn(batch) && IsConflict(step, batch, expected))
         {
             partition.NoteConflict();
             return Refuse(step, ApplyStatus.ConditionFailed, batch.Count);

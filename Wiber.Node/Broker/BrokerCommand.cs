@@ -9,6 +9,7 @@ using Wiber.Node.Broker.Groups.KafkaMembers;
 using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Retention.Legacy;
+using Wiber.Node.Broker.Schedules;
 using Wiber.Node.Broker.Tokens;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Broker.Transactions;
@@ -81,6 +82,8 @@ internal abstract record BrokerCommand
                 BrokerCommandType.PauseGroup => PauseGroup.Read(body[PrefixBytes..]),
                 >= BrokerCommandType.InitTransactions and <= BrokerCommandType.AbortTransaction =>
                     TransactionCommand.Read((BrokerCommandType)body[1], body[PrefixBytes..]),
+                >= BrokerCommandType.PutSchedule and <= BrokerCommandType.RemoveSchedule =>
+                    ScheduleCommand.Read((BrokerCommandType)body[1], body[PrefixBytes..]),
                 _ => null,
             }
             : null;
@@ -124,6 +127,9 @@ internal enum BrokerCommandType : byte
     PauseGroup = 32,
     PutToken = 60,
     RevokeToken = 61,
+    PutSchedule = 70,
+    PlanSchedule = 71,
+    RemoveSchedule = 72,
     InitTransactions = 85,
     AddToTransaction = 86,
     StageOffsets = 87,
@@ -153,6 +159,7 @@ internal sealed class CommandApplier(AppliedState state)
             IndexKeys keys => keys.Apply(entry, state),
             CompactPartitions compact => compact.Apply(entry, state),
             TokenCommand token => token.Apply(entry, state),
+            ScheduleCommand schedule => schedule.Apply(entry, state),
             CreateTopic create => _topics.Apply(entry, create),
             AlterTopic alter => _topics.Apply(entry, alter),
             DeleteTopic delete => _topics.Apply(entry, delete),

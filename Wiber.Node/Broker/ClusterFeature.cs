@@ -71,5 +71,7 @@ internal readonly record struct ClusterFeature(int Since)
     /// <summary>One command stores a token and revokes the file tokens that it replaces.</summary>
     public static ClusterFeature TokenReplacement => new(ClusterVersion.Conditions);
 
+    public static ClusterFeature Schedules => new(ClusterVersion.Schedules);
+
     public bool IsIn(int clusterVersion) => clusterVersion >= Since;
 }

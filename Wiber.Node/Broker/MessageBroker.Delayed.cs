@@ -4,12 +4,19 @@ using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Reading;
+using Wiber.Node.Broker.Schedules;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker;
 
 internal sealed partial class MessageBroker
 {
+    /// <summary>The schedules, as of the last entry applied.</summary>
+    public ScheduleTable Schedules => _state.Schedules;
+
+    /// <summary>A value that changes after each deletion of a topic, from cluster version 2 on.</summary>
+    public ulong TopicDeletionMark => _state.Horizon.DeletionId;
+
     /// <summary>
     /// The first offset, at or after one, of a delayed message that is still waiting; or the end of their partition.
     /// </summary>
@@ -35,11 +42,15 @@ internal sealed partial class MessageBroker
             : null;
 
     /// <summary>
-    /// Whether the topic that a delayed message was sent to was deleted. A topic that was created after the message is another
-    /// topic.
+    /// The number of the topic that a delayed message was sent to, or null if that topic was deleted. A topic that was created
+    /// after the message is another topic.
     /// </summary>
-    public bool HasLostTarget(StoredMessage waiting, PlannedDelivery planned) =>
-        _state.Topics.Find(planned.Topic) is not { } topic
-        || topic.Partitions[0].CreatedAt > waiting.Entry.Index
-        || planned.Partition >= topic.Partitions.Count;
+    public int? FindTarget(StoredMessage waiting, PlannedDelivery planned) =>
+        _state.Topics.Find(planned.Topic) is { } topic
+        && topic.Partitions[0].CreatedAt <= waiting.Entry.Index
+        && (planned.Partition ?? 0) < topic.Partitions.Count
+            ? topic.Number
+            : null;
+
+    public bool HasLostTarget(StoredMessage waiting, PlannedDelivery planned) => FindTarget(waiting, planned) is null;
 }

@@ -11,6 +11,7 @@ using Wiber.Node.Broker.Groups.Classic;
 using Wiber.Node.Broker.Groups.KafkaMembers;
 using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Broker.Retention;
+using Wiber.Node.Broker.Schedules;
 using Wiber.Node.Broker.Tokens;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Broker.Transactions;
@@ -43,10 +44,17 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
             or CompleteRebalance or RemoveClassicMembers or ReplaceClassicMember or CommitClassicOffsets or UpdateKafkaMember =>
             new(caller, ClientAction.Consume, ((GroupCommand)command).Group),
         TransactionCommand transaction => new(caller, ClientAction.Transact, transaction.Id),
+        ScheduleCommand change when change is not PutSchedule { IsNew: true } && broker.Schedules.Find(change.Name) is { } known =>
+            OperationOn(caller, known),
+        ScheduleCommand => new(caller, ClientAction.Publish, (command as PutSchedule)?.Definition.Topic),
         Reclaim or TokenCommand => new(caller, ClientAction.ManageCluster),
         ReserveProducerIds => new(caller, ClientAction.Publish),
         _ => new(caller, ClientAction.None),
     };
+
+    /// <summary>Changing a schedule counts as publishing for its owner, and as managing its topic for other callers.</summary>
+    public static Operation OperationOn(in Caller caller, StoredSchedule schedule) => new(
+        caller, caller.Grant?.Name == schedule.Definition.Owner ? ClientAction.Publish : ClientAction.ManageTopic, schedule.Definition.Topic);
 
     /// <summary>
     /// Authorizes what a command does beyond its operation: a group command needs the right to read its topics, and a change of
@@ -60,6 +68,7 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
             AlterTopic alter when broker.FindTopic(alter.Name) is { } known
                 && known.Config.Partitions != alter.Config.Partitions =>
                 (ClientAction.GrowTopic, [alter.Name]),
+            PutSchedule put => (ClientAction.Publish, [put.Definition.Topic]),
             _ when grant.Rights.AllowsEvery(AccessOperation.Read, ResourceKind.Topic) => (ClientAction.ReadTopic, []),
             JoinGroup join => (ClientAction.ReadTopic, join.Topics),
             OffsetsCommand commit => (ClientAction.ReadTopic, NamesOf(commit.Offsets.Select(each => each.Partition))),

@@ -143,6 +143,15 @@ internal static class ProblemCode
     /// <summary>404: the transaction is not open.</summary>
     public const string UnknownTransaction = "unknown_transaction";
 
+    /// <summary>The schedule does not exist.</summary>
+    public const string UnknownSchedule = "unknown_schedule";
+
+    /// <summary>A schedule with this name exists and has other settings.</summary>
+    public const string ScheduleExists = "schedule_exists";
+
+    /// <summary>The cluster has reached its limit of schedules.</summary>
+    public const string TooManySchedules = "too_many_schedules";
+
     /// <summary>409: another producer has taken over the transactional id.</summary>
     public const string ProducerFenced = "producer_fenced";
 

@@ -27,12 +27,7 @@ internal static class MessageJsonWriter
             json.WriteBoolean("idIsExplicit"u8, true);
         }
 
-        WriteKey(json, message);
-        WriteField(json, "sender"u8, message, MessageFields.Sender, message.Sender);
-        WriteField(json, "recipient"u8, message, MessageFields.Recipient, message.Recipient);
-        HeadersJsonWriter.Write(json, message);
-        WriteField(json, "contentType"u8, message, MessageFields.ContentType, message.ContentType);
-        PayloadJson.Write(json, message);
+        WriteContent(json, message);
         json.WriteString("timestamp"u8, JsonText.Time(stored.TimestampUs));
         JsonText.WriteMilliseconds(json, "timestampBoundMs"u8, stored.BoundUs);
         JsonText.WriteTime(json, "clientTimestamp"u8, message.ClientTimestampUs);
@@ -47,6 +42,17 @@ internal static class MessageJsonWriter
         json.WriteString("hlc"u8, StoredMessageFrame.ToText(stored.HybridTime));
         json.WriteNumber("term"u8, stored.Term.Value);
         json.WriteEndObject();
+    }
+
+    /// <summary>Writes the fields that do not depend on where and when a message is stored.</summary>
+    public static void WriteContent(Utf8JsonWriter json, in MessageView message)
+    {
+        WriteKey(json, message);
+        WriteField(json, "sender"u8, message, MessageFields.Sender, message.Sender);
+        WriteField(json, "recipient"u8, message, MessageFields.Recipient, message.Recipient);
+        HeadersJsonWriter.Write(json, message);
+        WriteField(json, "contentType"u8, message, MessageFields.ContentType, message.ContentType);
+        PayloadJson.Write(json, message);
     }
 
     private static void WriteField(

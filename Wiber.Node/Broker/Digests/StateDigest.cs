@@ -42,6 +42,7 @@ internal sealed record StateDigest(LogIndex Index, uint Turn, DigestSlice Slice,
             .Add(DigestHash.Sum(
                 state.Transactions.Producers.Where(producer => slice.Contains(DigestHash.Of(producer.Current.ProducerId).Value)),
                 producer => DigestHash.Of().AddBytes(TransactionChanges.Encode(producer))))
+            .Add(state.Schedules.Hash(slice))
             .AddBytes(slice.Number == 0 ? TokenCodec.Encode(state.Tokens) : []);
         return new StateDigest(state.Applied.Index, turn, slice, hash.Value, Array.ConvertAll(topics, HashRetention));
     }
@@ -62,6 +63,7 @@ internal sealed record StateDigest(LogIndex Index, uint Turn, DigestSlice Slice,
         + state.Groups.All.Sum(GroupHash.CountRows)
         + state.Transactions.Producers.Count
         + state.Transactions.Open.Sum(open => (long)open.RangeCount + open.Partitions.Count + (open.StagedBytes / BytesPerRow))
+        + state.Schedules.CountDigestRows()
         + state.Tokens.Revoked.Count
         + (state.Tokens.Tokens.Sum(token => token.Bytes) / BytesPerRow);
 

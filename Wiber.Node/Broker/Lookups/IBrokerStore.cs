@@ -2,6 +2,7 @@ using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Filters;
 using Wiber.Node.Broker.Retention;
+using Wiber.Node.Broker.Schedules;
 using Wiber.Node.Broker.Snapshots;
 using Wiber.Node.Broker.Tokens;
 using Wiber.Node.Broker.Transactions;
@@ -134,6 +135,8 @@ internal sealed record BrokerState(
     /// <summary>The API tokens.</summary>
     public TokenState Tokens { get; init; } = TokenState.Empty;
 
+    public IReadOnlyList<StoredSchedule> Schedules { get; init; } = [];
+
     /// <summary>The last <see cref="Archiving.Reclaim"/>; 0 if there was none.</summary>
     public LogIndex ReclaimRequestedAt { get; init; }
 }
@@ -196,6 +199,8 @@ internal sealed record BrokerDelta(
 
     /// <summary>All API tokens; null if they have not changed.</summary>
     public TokenState? Tokens { get; init; }
+
+    public IReadOnlyList<ScheduleRow> Schedules { get; init; } = [];
 
     /// <inheritdoc cref="BrokerState.ReclaimRequestedAt"/>
     public LogIndex ReclaimRequestedAt { get; init; }

@@ -180,6 +180,7 @@ internal sealed class SqliteDeltaWriter : IDisposable
         }
 
         SqliteTokens.Write(_connection, delta.Tokens);
+        SqliteSchedules.Write(_connection, delta.Schedules);
         WriteProducers(delta);
         _recordProducers.Write(delta);
         _transactions.Write(delta.Transactions);

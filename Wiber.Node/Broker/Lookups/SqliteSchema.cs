@@ -99,6 +99,7 @@ internal static class SqliteSchema
         connection.Execute(SqliteClassicGroups.Tables);
         connection.Execute(SqliteKafkaMembers.Tables);
         connection.Execute(SqliteTokens.Tables);
+        connection.Execute(SqliteSchedules.Tables);
         connection.Execute(SqliteCompactionTables.Tables);
         connection.Execute(TrieTables.Schema(TrieTables.Keys));
         connection.Execute(SqliteIds.Tables);

@@ -1,4 +1,5 @@
 using Wiber.Client.Security;
+using Wiber.Node.Broker.Schedules;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Tokens;
@@ -24,6 +25,11 @@ internal abstract record TokenCommand : BrokerCommand
     public ApplyOutcome Apply(LogEntry entry, AppliedState state)
     {
         (ApplyStatus status, state.Tokens) = state.Tokens.Apply(this, entry.Index);
+        if (this is RevokeToken revoked && status == ApplyStatus.TokenChanged)
+        {
+            state.Schedules.Pause(schedule => schedule.Owner == revoked.Name, ScheduleState.OwnerRevoked, entry.Index);
+        }
+
         return ApplyOutcome.OfCommand(entry, status, "");
     }
 

@@ -1,4 +1,5 @@
 using Wiber.Node.Broker.Partitions;
+using Wiber.Node.Broker.Schedules;
 using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Raft;
 
@@ -70,6 +71,7 @@ internal sealed class TopicApplier(AppliedState state)
         new TransactionApplier(state, entry).RemoveTopic(topic);
         state.Topics.Delete(topic);
         state.NoteTopicDeletion(entry);
+        state.Schedules.Pause(schedule => schedule.Topic == topic.Name, ScheduleState.TopicDeleted, entry.Index);
         state.Changes.Delete(topic);
         ulong groupDigest =
             state.Groups.ApplyTopicDeletion(topic.Number, entry.Index, state.Changes.Groups, state.ClusterVersion);

@@ -14,11 +14,18 @@ internal sealed class DelaySchedule(MessageBroker broker)
 {
     private const int PageMessagesMax = 1_000;
     private const int PageBytesMax = 4 * 1024 * 1024;
+    private const int NoTarget = -1;
 
     /// <summary>Places of messages that are gone may be as many as the others, and so many more.</summary>
     private const int GoneMax = 10_000;
 
-    private readonly PriorityQueue<long, (long DueUs, long Offset)> _places = new();
+    /// <summary>Each element is the number of the target topic.</summary>
+    private readonly PriorityQueue<int, (long DueUs, long Offset)> _places = new();
+
+    /// <summary>Messages of deleted topics. They have their own queue, so that millions of them do not hold up other deliveries.</summary>
+    private readonly PriorityQueue<int, (long DueUs, long Offset)> _orphans = new();
+    private readonly HashSet<int> _targets = [];
+    private ulong _deletionMark;
     private int? _topicNumber;
     private long _nextOffset;
 
@@ -26,6 +33,8 @@ internal sealed class DelaySchedule(MessageBroker broker)
 
     /// <summary>When the next one is due, microseconds since 1970; nothing if none waits.</summary>
     public long? NextDueUs => _places.TryPeek(out _, out (long DueUs, long) first) ? first.DueUs : null;
+
+    public bool HasOrphans => _orphans.Count > 0;
 
     /// <summary>Takes in what came since the last time.</summary>
     public void TakeIn()
@@ -35,6 +44,7 @@ internal sealed class DelaySchedule(MessageBroker broker)
         {
             (_topicNumber, _nextOffset) = (topic?.Number, 0);
             _places.Clear();
+            _orphans.Clear();
         }
 
         if (topic?.Partitions[0] is not { } partition)
@@ -49,8 +59,7 @@ internal sealed class DelaySchedule(MessageBroker broker)
             {
                 if (PlannedDelivery.Find(stored.Open().Headers.ToArray(), out _) is { } planned)
                 {
-                    long dueUs = (planned.Time.UtcTicks - DateTime.UnixEpoch.Ticks) / TimeSpan.TicksPerMicrosecond;
-                    Put(new DuePlace(stored.Offset, dueUs));
+                    Add(stored, planned);
                     ShortIds.NoteCopy(stored, planned.Id);
                 }
             }
@@ -63,36 +72,81 @@ internal sealed class DelaySchedule(MessageBroker broker)
             _nextOffset = page.NextOffset;
         }
 
-        if (_places.Count > (2 * partition.MessageCount) + GoneMax)
+        FindOrphans();
+        if (_places.Count + _orphans.Count > (2 * partition.MessageCount) + GoneMax)
         {
-            RemoveGone(topic.Number, partition.FirstOffset);
+            RemoveGone(_places, topic);
+            RemoveGone(_orphans, topic);
         }
     }
 
     /// <summary>Adds a place, or gives one back that could not be delivered.</summary>
-    public void Put(DuePlace place) => _places.Enqueue(place.Offset, (place.DueUs, place.Offset));
+    public void Put(DuePlace place) => _places.Enqueue(place.Target, (place.DueUs, place.Offset));
 
     /// <summary>Takes the next one that is due, if there is one. The message may be gone.</summary>
     public bool TryTakeDue(long nowUs, out DuePlace place)
     {
-        bool isDue = _places.TryPeek(out _, out (long DueUs, long Offset) first) && first.DueUs <= nowUs;
-        place = isDue ? new DuePlace(first.Offset, first.DueUs) : default;
+        bool isDue = _places.TryPeek(out int target, out (long DueUs, long Offset) first) && first.DueUs <= nowUs;
+        place = isDue ? new DuePlace(first.Offset, first.DueUs, target) : default;
         return isDue && _places.TryDequeue(out _, out _);
     }
 
-    private void RemoveGone(int topicNumber, long firstOffset)
+    /// <summary>Takes the next waiting messages whose topic was deleted.</summary>
+    public List<DuePlace> TakeOrphans()
     {
-        (long, (long, long Offset))[] left =
-        [
-            .. _places.UnorderedItems.Where(each =>
-                each.Element >= firstOffset && !broker.IsDeleted(PlannedDelivery.WaitingTopic, topicNumber, 0, each.Element)),
-        ];
+        List<DuePlace> taken = [];
+        TopicDescription? topic = broker.FindTopic(PlannedDelivery.WaitingTopic);
+        while (taken.Count < PageMessagesMax && _orphans.TryDequeue(out _, out (long, long Offset) first))
+        {
+            if (topic is not null && topic.Number == _topicNumber && IsWaiting(topic, first.Offset))
+            {
+                taken.Add(new DuePlace(first.Offset, DueUs: 0, NoTarget));
+            }
+        }
+
+        return taken;
+    }
+
+    private void Add(StoredMessage stored, PlannedDelivery planned)
+    {
+        if (broker.FindTarget(stored, planned) is { } target)
+        {
+            _targets.Add(target);
+            Put(new DuePlace(stored.Offset, (planned.Time.UtcTicks - DateTime.UnixEpoch.Ticks) / TimeSpan.TicksPerMicrosecond, target));
+        }
+        else
+        {
+            _orphans.Enqueue(NoTarget, (0, stored.Offset));
+        }
+    }
+
+    private void FindOrphans()
+    {
+        (ulong before, _deletionMark) = (_deletionMark, broker.TopicDeletionMark);
+        if (before == _deletionMark || _targets.RemoveWhere(target => broker.FindTopicName(target) is null) == 0)
+        {
+            return;
+        }
+
+        (int Target, (long, long Offset) Place)[] all = [.. _places.UnorderedItems];
         _places.Clear();
-        _places.EnqueueRange(left);
+        _places.EnqueueRange(all.Where(each => _targets.Contains(each.Target)));
+        _orphans.EnqueueRange(all.Where(each => !_targets.Contains(each.Target)).Select(each => (NoTarget, (0L, each.Place.Offset))));
+    }
+
+    private bool IsWaiting(TopicDescription topic, long offset) =>
+        offset >= topic.Partitions[0].FirstOffset && !broker.IsDeleted(topic.Name, topic.Number, 0, offset);
+
+    private void RemoveGone(PriorityQueue<int, (long DueUs, long Offset)> queue, TopicDescription topic)
+    {
+        (int, (long, long))[] left = [.. queue.UnorderedItems.Where(each => IsWaiting(topic, each.Priority.Offset))];
+        queue.Clear();
+        queue.EnqueueRange(left);
     }
 }
 
 /// <summary>Where a message waits, and for when.</summary>
 /// <param name="Offset">Its offset in the topic of those that wait.</param>
 /// <param name="DueUs">When it is due, microseconds since 1970.</param>
-internal readonly record struct DuePlace(long Offset, long DueUs);
+/// <param name="Target">The number of the topic that it is for.</param>
+internal readonly record struct DuePlace(long Offset, long DueUs, int Target);

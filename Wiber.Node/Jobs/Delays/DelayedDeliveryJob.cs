@@ -9,6 +9,7 @@ namespace Wiber.Node.Jobs.Delays;
 /// <summary>
 /// On the leader, delivers messages when their time has come. A message is first stored in its topic and then removed from those that
 /// wait. Whoever leads next begins with those that are left: what was stored already is a duplicate then.
+/// It also publishes the occurrences of schedules.
 /// </summary>
 internal sealed class DelayedDeliveryJob(
     MessageBroker broker, Func<ReplicaStatus> status, DelayedDelivery delays, DiskBudget disk, ILogger logger) : IJob
@@ -25,6 +26,7 @@ internal sealed class DelayedDeliveryJob(
     private readonly DelaySchedule _schedule = new(broker);
     private readonly WaitingMessages _waiting = new(broker);
     private readonly DelayRenewal _renewal = new(broker);
+    private readonly DueSchedules _recurring = new(broker, disk, logger);
     private Term _ledTerm;
     private LogIndex _inDoubtThrough;
     private bool _needsRetry;
@@ -32,6 +34,11 @@ internal sealed class DelayedDeliveryJob(
     public string Name => "delayed_delivery";
 
     public int IntervalMs { get; private set; }
+
+    /// <summary>When there is work next. Removing orphans frees space, so it continues while a disk is full.</summary>
+    private long NextDueUs => _schedule.HasOrphans && !disk.IsDepleted
+        ? 0
+        : Math.Min((disk.HasReserve ? _schedule.NextDueUs : null) ?? long.MaxValue, _recurring.NextDueUs ?? long.MaxValue);
 
     public IEnumerable<ProposalBatch> Run(long nowMs)
     {
@@ -42,7 +49,9 @@ internal sealed class DelayedDeliveryJob(
         try
         {
             // Checked first, so that the schedule includes every entry that the check waits for.
-            isReady = status().Role == Role.Leader && broker.FindTopic(PlannedDelivery.WaitingTopic) is not null && IsReady();
+            isReady = status().Role == Role.Leader
+                && (broker.FindTopic(PlannedDelivery.WaitingTopic) is not null || _recurring.NextDueUs is not null)
+                && IsReady();
 
             // This can take long after a restart, so it runs outside the hold.
             _schedule.TakeIn();
@@ -55,24 +64,26 @@ internal sealed class DelayedDeliveryJob(
         }
 
         using IDisposable? turn = delays.TryHold();
-        if (turn is null || _schedule.NextDueUs is null || status().Role != Role.Leader || !disk.HasReserve)
+        if (turn is null || NextDueUs == long.MaxValue || status().Role != Role.Leader)
         {
             yield break;
         }
 
         _needsRetry = !isReady || status().Term != _ledTerm;
-        foreach (ProposalBatch batch in _needsRetry ? [] : _renewal.Run(nowMs, delays.Now.TimeUs).Concat(Deliver()))
+        bool hasProposed = false;
+        foreach (ProposalBatch batch in _needsRetry ? [] : Plan(nowMs))
         {
+            hasProposed = true;
             yield return batch;
             if (!batch.IsApplied)
             {
-                _inDoubtThrough = status().LastIndex;
+                (_inDoubtThrough, _needsRetry) = (status().LastIndex, true);
             }
         }
 
         // Timers count whole milliseconds, and must not fire early.
-        double dueMs = Math.Ceiling(((_schedule.NextDueUs ?? long.MaxValue) - startedUs) / 1_000.0);
-        IntervalMs = _needsRetry ? RetryIntervalMs : (int)Math.Clamp(dueMs, 0, IdleIntervalMs);
+        double dueMs = Math.Ceiling((NextDueUs - startedUs) / 1_000.0);
+        IntervalMs = _needsRetry || (dueMs <= 0 && !hasProposed) ? RetryIntervalMs : (int)Math.Clamp(dueMs, 0, IdleIntervalMs);
     }
 
     /// <summary>
@@ -90,6 +101,31 @@ internal sealed class DelayedDeliveryJob(
         return _ledTerm == term
             && broker.AppliedIndex >= LogIndex.Min(_inDoubtThrough, status().LastIndex)
             && delays.Now.BoundUs is not null;
+    }
+
+    private IEnumerable<ProposalBatch> Plan(long nowMs)
+    {
+        IEnumerable<ProposalBatch> deliveries =
+            _schedule.NextDueUs is not null && disk.HasReserve ? _renewal.Run(nowMs, delays.Now.TimeUs).Concat(Deliver()) : [];
+        return deliveries.Concat(_recurring.Run(delays.Now.TimeUs)).Concat(DropOrphans());
+    }
+
+    private IEnumerable<ProposalBatch> DropOrphans()
+    {
+        List<DuePlace> orphans = _schedule.HasOrphans && !disk.IsDepleted ? _schedule.TakeOrphans() : [];
+        LogDropped(orphans);
+        foreach (ProposalBatch removal in Remove(orphans, delays.Now.TimeUs))
+        {
+            yield return removal;
+        }
+    }
+
+    private void LogDropped(List<DuePlace> places)
+    {
+        if (places.Count > 0)
+        {
+            logger.LogWarning("DELAY -> dropped {Count} delayed messages because their target topics were deleted", places.Count);
+        }
     }
 
     private DeliveryRound TakeDue(long nowUs)
@@ -126,11 +162,7 @@ internal sealed class DelayedDeliveryJob(
         var delivery = new ProposalBatch(proposals) { IsAtomic = true };
         yield return delivery;
         List<DuePlace> done = round.Homeless;
-        if (done.Count > 0)
-        {
-            logger.LogWarning("DELAY -> dropped {Count} delayed messages because their target topics were deleted", done.Count);
-        }
-
+        LogDropped(done);
         Postpone(round.TooLarge, nowUs, ApplyStatus.MessageTooLarge);
         Postpone(round.Keyless, nowUs, ApplyStatus.MissingKey);
         foreach ((DeliveryPart part, ProposalResult result) in parts.Zip(delivery.Results))
@@ -151,6 +183,14 @@ internal sealed class DelayedDeliveryJob(
             }
         }
 
+        foreach (ProposalBatch removal in Remove(done, nowUs))
+        {
+            yield return removal;
+        }
+    }
+
+    private IEnumerable<ProposalBatch> Remove(List<DuePlace> done, long nowUs)
+    {
         if (done.Count == 0)
         {
             yield break;

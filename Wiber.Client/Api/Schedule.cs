@@ -1,0 +1,77 @@
+using System.Text.Json;
+
+namespace Wiber.Client.Api;
+
+/// <summary>Represents a schedule, which publishes a message at each occurrence of a cron expression.</summary>
+public sealed class Schedule
+{
+    internal Schedule(JsonElement json) => Json = json;
+
+    /// <summary>Gets the name, which is unique in the cluster.</summary>
+    public string Name => Text("name")!;
+
+    /// <summary>Gets the cron expression.</summary>
+    public string Cron => Text("cron")!;
+
+    /// <summary>Gets the name of the time zone in which <see cref="Cron"/> is evaluated.</summary>
+    public string TimeZone => Text("timeZone")!;
+
+    /// <summary>Gets the topic.</summary>
+    public string Topic => Text("topic")!;
+
+    /// <summary>Gets what is published after downtime.</summary>
+    public MissedRuns Missed => Enum.Parse<MissedRuns>(Text("missed")!, ignoreCase: true);
+
+    /// <summary>Gets a value indicating whether the schedule is paused.</summary>
+    public bool Paused => Json.GetProperty("paused").GetBoolean();
+
+    /// <summary>Gets the next occurrence in UTC, or null if the schedule is paused.</summary>
+    public DateTimeOffset? NextRun => Time("nextRun");
+
+    /// <summary>Gets the time of the last message in UTC, or null if the schedule has not run yet.</summary>
+    public DateTimeOffset? LastRun => Time("lastRun");
+
+    /// <summary>Gets the name of the token that created the schedule, or null if there is none or the caller may not see it.</summary>
+    public string? Owner => Text("owner");
+
+    /// <summary>Gets the reason why the schedule cannot publish, or null.</summary>
+    public string? Error => Text("error");
+
+    /// <summary>Gets the message in the form of the HTTP API, or null if the caller may not read the topic.</summary>
+    public JsonElement? Message => Json.TryGetProperty("message", out JsonElement message) ? message : null;
+
+    internal JsonElement Json { get; }
+
+    private string? Text(string name) => Json.GetProperty(name).GetString();
+
+    private DateTimeOffset? Time(string name) => Text(name) is null ? null : Json.GetProperty(name).GetDateTimeOffset();
+}
+
+/// <summary>Specifies the optional settings of a new <see cref="Schedule"/>.</summary>
+public sealed class ScheduleOptions
+{
+    /// <summary>Gets the IANA or Windows name of the time zone. Null means UTC.</summary>
+    public string? TimeZone { get; init; }
+
+    /// <summary>Gets what is published after downtime. The default is <see cref="MissedRuns.Once"/>.</summary>
+    public MissedRuns Missed { get; init; }
+
+    /// <summary>Gets a value indicating whether the schedule starts paused.</summary>
+    public bool Paused { get; init; }
+
+    /// <summary>Gets a value indicating whether to replace a schedule that has the same name and other settings.</summary>
+    public bool Replace { get; init; }
+}
+
+/// <summary>Specifies what a <see cref="Schedule"/> publishes if it is more than a minute late.</summary>
+public enum MissedRuns
+{
+    /// <summary>One message, for the latest occurrence.</summary>
+    Once,
+
+    /// <summary>One message for each occurrence, in order.</summary>
+    All,
+
+    /// <summary>No message for the occurrences that were missed.</summary>
+    None,
+}

@@ -1,0 +1,45 @@
+using Wiber.Node.Api.Problems;
+using Wiber.Node.Api.Publishing;
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.Schedules;
+
+namespace Wiber.Node.Api.Schedules;
+
+/// <summary>The errors of requests about schedules.</summary>
+internal static class ScheduleProblems
+{
+    public static ProblemException InvalidName(string name) => new(Problem.InvalidArgument(
+        $"\"{name}\" is not a valid schedule name; use 1 to {ScheduleCommand.NameCharsMax} ASCII letters, digits, '.', '_' or '-'"));
+
+    public static ProblemException Unknown(string name) =>
+        new(new Problem(StatusCodes.Status404NotFound, ProblemCode.UnknownSchedule, $"schedule \"{name}\" does not exist"));
+
+    public static ProblemException Exists(string name, bool isVisible) => new(new Problem(
+        StatusCodes.Status409Conflict,
+        ProblemCode.ScheduleExists,
+        isVisible
+            ? $"schedule \"{name}\" exists with other settings; replace it (--force), or choose another name"
+            : $"the schedule name \"{name}\" is taken; choose another name"));
+
+    public static ProblemException NotUpgraded() => new(Problem.NotReady(
+        "schedules are not available because not all nodes are upgraded yet; upgrade and start all nodes, then retry"));
+
+    /// <exception cref="ProblemException">The command or the run was rejected.</exception>
+    public static void RequireDone(string name, ApplyOutcome outcome)
+    {
+        Problem? problem = outcome.Status switch
+        {
+            ApplyStatus.ScheduleChanged => null,
+            ApplyStatus.ScheduleConflict => Problem.NotReady($"schedule \"{name}\" was changed by another request; retry this one"),
+            ApplyStatus.TooManySchedules => new Problem(
+                StatusCodes.Status409Conflict,
+                ProblemCode.TooManySchedules,
+                $"the cluster has reached its limit of {ScheduleTable.SchedulesMax} schedules; remove unused ones"),
+            _ => PublishProblems.Of(outcome),
+        };
+        if (problem is not null)
+        {
+            throw new ProblemException(problem);
+        }
+    }
+}

@@ -1,0 +1,166 @@
+using Wiber.Node.Api.Admission;
+using Wiber.Node.Api.Json;
+using Wiber.Node.Api.Problems;
+using Wiber.Node.Api.Publishing;
+using Wiber.Node.Api.Reading;
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.Schedules;
+using Wiber.Node.Broker.Topics;
+using Wiber.Node.Jobs.Delays;
+using Wiber.Node.Raft;
+
+namespace Wiber.Node.Api.Schedules;
+
+/// <summary>Serves <c>/v1/schedules</c> on the leader. Every request can be repeated safely.</summary>
+internal sealed class SchedulesEndpoint(NodeContext node, Publisher publisher, ReadGate gate)
+{
+    private const int RunIdCharsMax = 64;
+
+    private long NowUs => node.Delays.Now is { BoundUs: not null } now
+        ? now.TimeUs
+        : throw new ProblemException(Problem.NotReady("this node cannot plan a run until its clock is synchronized; retry shortly"));
+
+    public async Task HandleListAsync(HttpContext context)
+    {
+        node.Leadership.Require(context.Request);
+        await gate.ConfirmAsync(context.RequestAborted);
+        await new ScheduleJsonWriter(node.Broker, Caller.Of(context.Request)).WriteAllAsync(context.Response);
+    }
+
+    public async Task HandlePutAsync(HttpContext context)
+    {
+        var caller = Caller.Of(context.Request);
+        ScheduleRequest wanted = await ScheduleRequest.ReadAsync(context.Request);
+        node.Admission.Require(new Operation(caller, ClientAction.Publish, wanted.Topic));
+        (string name, StoredSchedule? old) = await FindAsync(context);
+        ScheduleDefinition definition = wanted.ToDefinition(old?.Definition.Owner ?? caller.Grant?.Name ?? "");
+        if (old is not null)
+        {
+            if (!IsVisible(caller, old))
+            {
+                throw ScheduleProblems.Exists(name, isVisible: false);
+            }
+
+            // Authorized first, because the comparison reveals the message.
+            node.Admission.Require(CommandRules.OperationOn(caller, old));
+            if (!wanted.Replace && !(old.Definition.HasEffectOf(definition) && !(wanted.Paused && old.IsActive)))
+            {
+                throw ScheduleProblems.Exists(name, isVisible: true);
+            }
+        }
+
+        // A deployment that declares its schedules again must not undo an operator's pause.
+        ScheduleState state = wanted.Paused || old?.State == ScheduleState.Paused ? ScheduleState.Paused : ScheduleState.Active;
+        await PutAsync(context, new PutSchedule(name, old?.Version ?? LogIndex.Zero, state, FindNext(definition), definition));
+        context.Response.StatusCode = old is null ? StatusCodes.Status201Created : StatusCodes.Status200OK;
+        await RespondAsync(context, name);
+    }
+
+    public async Task HandlePauseAsync(HttpContext context)
+    {
+        StoredSchedule schedule = await RequireAsync(context);
+        await ProposeAsync(context, new PlanSchedule(schedule.Name, schedule.Version, ScheduleState.Paused, schedule.NextUs));
+        await RespondAsync(context, schedule.Name);
+    }
+
+    public async Task HandleResumeAsync(HttpContext context)
+    {
+        (string name, ScheduleDefinition definition, LogIndex version, _, _, _) = await RequireAsync(context);
+        await PutAsync(context, new PutSchedule(name, version, ScheduleState.Active, FindNext(definition), definition));
+        await RespondAsync(context, name);
+    }
+
+    public async Task HandleRemoveAsync(HttpContext context)
+    {
+        StoredSchedule schedule = await RequireAsync(context);
+        await ProposeAsync(context, new RemoveSchedule(schedule.Name, schedule.Version));
+        context.Response.StatusCode = StatusCodes.Status204NoContent;
+    }
+
+    public async Task HandleRunAsync(HttpContext context)
+    {
+        Query.AllowOnly(context.Request, "id");
+        string runId = Query.Text(context.Request, "id") ?? Guid.NewGuid().ToString("N");
+        if (runId.Length > RunIdCharsMax || !ScheduleCommand.IsName(runId))
+        {
+            throw new ProblemException(Problem.InvalidArgument($"id must have 1 to {RunIdCharsMax} ASCII letters, digits, '.', '_' or '-'"));
+        }
+
+        var caller = Caller.Of(context.Request);
+        StoredSchedule schedule = await RequireAsync(context);
+        TopicDescription topic = await publisher.FindTopicAsync(schedule.Definition.Topic, caller);
+        var run = new EncodedBatch(
+            ScheduledRun.Encode(schedule, topic.Config, NowUs, ScheduledRun.OnRequest, runId),
+            schedule.Definition.OpenMessage().Payload.Length);
+        PublishResult result = await node.Proposer.ProposeAsync([new PendingBatch(AdmittedBatch.Admit(node.Admission, caller, topic, run))]);
+        IReadOnlyList<ApplyOutcome> outcomes = PublishProblems.RequireApplied(node.Leadership, result, context.Request);
+        ScheduleProblems.RequireDone(schedule.Name, outcomes[0]);
+        await PublishAnswer.WriteAsync(context.Response, node.Broker, outcomes, [new MessagePart(0, 0)], AnswerShape.Single);
+    }
+
+    private static bool IsVisible(Caller caller, StoredSchedule schedule) => caller.May(ClientAction.DescribeTopic, schedule.Definition.Topic);
+
+    private async Task<(string Name, StoredSchedule? Schedule)> FindAsync(HttpContext context)
+    {
+        string name = (string)context.Request.RouteValues["schedule"]!;
+        node.Leadership.Require(context.Request);
+        await gate.ConfirmAsync(context.RequestAborted);
+        return !ScheduleCommand.IsName(name) ? throw ScheduleProblems.InvalidName(name)
+            : !node.Broker.Supports(ClusterFeature.Schedules) ? throw ScheduleProblems.NotUpgraded()
+            : (name, node.Broker.Schedules.Find(name));
+    }
+
+    /// <summary>Finds a schedule that the caller may change. A denial would name the topic, so a hidden schedule counts as unknown.</summary>
+    private async Task<StoredSchedule> RequireAsync(HttpContext context)
+    {
+        var caller = Caller.Of(context.Request);
+        (string name, StoredSchedule? schedule) = await FindAsync(context);
+        if (schedule is null || !IsVisible(caller, schedule))
+        {
+            throw ScheduleProblems.Unknown(name);
+        }
+
+        node.Admission.Require(CommandRules.OperationOn(caller, schedule));
+        return schedule;
+    }
+
+    private long FindNext(ScheduleDefinition definition)
+    {
+        try
+        {
+            return new CronCalendar(definition.Cron, definition.TimeZone).FindNext(NowUs) is < StoredSchedule.NeverUs and var nextUs
+                ? nextUs
+                : throw new ProblemException(Problem.InvalidArgument($"invalid cron expression \"{definition.Cron}\": no date matches it"));
+        }
+        catch (FormatException error)
+        {
+            throw new ProblemException(Problem.InvalidArgument(error.Message));
+        }
+    }
+
+    /// <summary>Creates a missing topic, but not for a command that admission would reject.</summary>
+    private async Task PutAsync(HttpContext context, PutSchedule command)
+    {
+        var caller = Caller.Of(context.Request);
+        node.Proposer.Validate(command, caller);
+        TopicDescription topic = await publisher.FindTopicAsync(command.Definition.Topic, caller);
+        if (ScheduledRun.FindProblem(command.Definition, topic.Config) is { } problem)
+        {
+            throw new ProblemException(Problem.InvalidMessage(problem));
+        }
+
+        await ProposeAsync(context, command);
+        node.Delays.Wake();
+    }
+
+    private async Task ProposeAsync(HttpContext context, ScheduleCommand command) =>
+        ScheduleProblems.RequireDone(command.Name, await node.Proposer.ProposeAsync(command, context.Request));
+
+    private Task RespondAsync(HttpContext context, string name)
+    {
+        var caller = Caller.Of(context.Request);
+        return node.Broker.Schedules.Find(name) is { } schedule && IsVisible(caller, schedule)
+            ? JsonAnswer.WriteAsync(context.Response, json => new ScheduleJsonWriter(node.Broker, caller).Write(json, schedule))
+            : throw ScheduleProblems.Unknown(name);
+    }
+}

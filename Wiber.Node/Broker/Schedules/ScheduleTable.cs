@@ -1,0 +1,122 @@
+using Wiber.Node.Broker.Digests;
+using Wiber.Node.Raft;
+
+namespace Wiber.Node.Broker.Schedules;
+
+/// <summary>The schedules, by name and by next occurrence. The applying thread changes them, and any thread can read them.</summary>
+internal sealed class ScheduleTable
+{
+    public const int SchedulesMax = 10_000;
+
+    private static readonly Comparer<StoredSchedule> ByNextRun = Comparer<StoredSchedule>.Create((left, right) =>
+        left.NextUs == right.NextUs ? string.CompareOrdinal(left.Name, right.Name) : left.NextUs.CompareTo(right.NextUs));
+
+    private readonly Lock _gate = new();
+    private readonly Dictionary<string, StoredSchedule> _byName;
+    private readonly SortedSet<StoredSchedule> _active;
+    private readonly HashSet<string> _changed = [];
+
+    public ScheduleTable(IReadOnlyList<StoredSchedule> stored)
+    {
+        _byName = stored.ToDictionary(schedule => schedule.Name);
+        _active = new SortedSet<StoredSchedule>(stored.Where(schedule => schedule.IsActive), ByNextRun);
+    }
+
+    public int Count
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _byName.Count;
+            }
+        }
+    }
+
+    /// <summary>The earliest next occurrence; null if no schedule is active.</summary>
+    public long? NextDueUs
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _active.Min?.NextUs;
+            }
+        }
+    }
+
+    public StoredSchedule? Find(string name)
+    {
+        lock (_gate)
+        {
+            return _byName.GetValueOrDefault(name);
+        }
+    }
+
+    public StoredSchedule[] ToArray()
+    {
+        lock (_gate)
+        {
+            return [.. _byName.Values];
+        }
+    }
+
+    /// <summary>Returns the schedules that are due, the most overdue first.</summary>
+    public StoredSchedule[] FindDue(long nowUs)
+    {
+        lock (_gate)
+        {
+            return [.. _active.TakeWhile(schedule => schedule.NextUs <= nowUs)];
+        }
+    }
+
+    /// <summary>Stores a schedule, or removes it if it is null.</summary>
+    public void Set(string name, StoredSchedule? schedule)
+    {
+        lock (_gate)
+        {
+            if (_byName.Remove(name, out StoredSchedule? old))
+            {
+                _active.Remove(old);
+            }
+
+            if (schedule is not null)
+            {
+                _byName.Add(name, schedule);
+            }
+
+            if (schedule is { IsActive: true })
+            {
+                _active.Add(schedule);
+            }
+        }
+
+        _changed.Add(name);
+    }
+
+    /// <summary>Pauses the selected schedules. The new version also rejects their runs and resumptions that are in flight.</summary>
+    public void Pause(Func<ScheduleDefinition, bool> isSelected, ScheduleState reason, LogIndex index)
+    {
+        foreach (StoredSchedule schedule in ToArray().Where(each => isSelected(each.Definition)))
+        {
+            Set(schedule.Name, schedule with { Version = index, State = schedule.IsActive ? reason : schedule.State });
+        }
+    }
+
+    /// <summary>Takes the changes since the last checkpoint.</summary>
+    public ScheduleRow[] Freeze()
+    {
+        ScheduleRow[] rows = [.. _changed.Select(name => new ScheduleRow(name, Find(name)))];
+        _changed.Clear();
+        return rows;
+    }
+
+    public long CountDigestRows() => ToArray().Sum(schedule => 1L + (schedule.Definition.Batch.Length / StateDigest.BytesPerRow));
+
+    public DigestHash Hash(DigestSlice slice) => DigestHash.Sum(
+        ToArray().Where(schedule => slice.Contains(DigestHash.Of().Add(schedule.Name).Value)),
+        schedule => DigestHash.Of().AddBytes(schedule.Encode()));
+}
+
+/// <summary>A change for the state store. A null schedule was removed.</summary>
+internal sealed record ScheduleRow(string Name, StoredSchedule? Schedule);

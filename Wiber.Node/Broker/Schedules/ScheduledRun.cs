@@ -1,0 +1,80 @@
+using System.Globalization;
+using Wiber.Client.Messages;
+using Wiber.Node.Broker.Reading;
+using Wiber.Node.Broker.Topics;
+using Wiber.Node.Raft;
+
+namespace Wiber.Node.Broker.Schedules;
+
+/// <summary>
+/// One log entry that both publishes a schedule's message and advances the schedule. Two entries would not do: a failover can
+/// separate them, and a topic forgets the id of a message that retention has removed.
+/// </summary>
+/// <remarks>
+/// The entry is a conditional batch. Its expected offset is the complement of the schedule's version, which is below -1 and
+/// therefore cannot come from a client. It has no producer, and its sequence field holds the next occurrence.
+/// </remarks>
+/// <param name="Name">The schedule.</param>
+/// <param name="Version">The version that the leader read.</param>
+/// <param name="NextUs">The occurrence after this one, or <see cref="OnRequest"/>.</param>
+internal readonly record struct ScheduledRun(string Name, LogIndex Version, long NextUs)
+{
+    public const int HeaderCount = 2;
+
+    /// <summary>Marks an extra run, which leaves the next occurrence as it is.</summary>
+    public const long OnRequest = 0;
+
+    private const string NameHeader = "wiber-schedule";
+    private const string TimeHeader = "wiber-schedule-time";
+
+    public static bool IsIn(in MessageBatchReader batch) => batch.ExpectedOffset < -1;
+
+    public static ScheduledRun Read(MessageBatchReader batch)
+    {
+        batch.MoveNext();
+        string? name = batch.Current.Headers.ToArray() is [.., { Name: NameHeader } header, _] ? header.FindText() : null;
+        return new ScheduledRun(name ?? "", new LogIndex((ulong)~batch.ExpectedOffset!.Value), unchecked((long)batch.Sequence));
+    }
+
+    /// <summary>The reason why a topic would reject a schedule's message, or null.</summary>
+    public static string? FindProblem(ScheduleDefinition definition, TopicConfig config)
+    {
+        MessageView message = definition.OpenMessage();
+        return message.Payload.Length > config.MessageBytesMax
+            ? $"the payload has {message.Payload.Length} bytes, but topic \"{definition.Topic}\" accepts only {config.MessageBytesMax}"
+            : config.Compaction is not null && !message.Has(MessageFields.Key)
+                ? $"topic \"{definition.Topic}\" is compacted, so the message needs a key"
+                : null;
+    }
+
+    /// <param name="schedule">The schedule.</param>
+    /// <param name="config">The settings of its topic.</param>
+    /// <param name="dueUs">The occurrence to publish.</param>
+    /// <param name="nextUs">See <see cref="NextUs"/>.</param>
+    /// <param name="runId">Replaces the time in the message id.</param>
+    public static Proposal Encode(StoredSchedule schedule, TopicConfig config, long dueUs, long nextUs, string? runId = null)
+    {
+        string time = DateTime.UnixEpoch.AddTicks(dueUs * TimeSpan.TicksPerMicrosecond).ToString("s", CultureInfo.InvariantCulture) + "Z";
+        string id = $"{schedule.Name}@{runId ?? time}";
+        MessageView message = schedule.Definition.OpenMessage();
+        MessageHeader[] headers = [.. message.Headers.ToArray(), new(NameHeader, schedule.Name), new(TimeHeader, time)];
+        MessageContent content = StoredContent.With(message, id, headers);
+        int partition = KeyPartition.Of(content.Key.IsPresent ? content.Key : content.Id, config.Partitions, config.KeyHash);
+        var writer = new MessageBatchWriter();
+        writer.Begin(schedule.Definition.Topic, partition, sequence: (ulong)nextUs, chosenOutOf: config.Partitions);
+        Invariant.Require(writer.TryAdd(content, out _));
+        return Proposal.Of(EntryKind.Messages, BatchCondition.Add(writer.Body.Span, ~(long)schedule.Version.Value));
+    }
+
+    /// <summary>Records the run. Returns false if the schedule has changed, or has already published this occurrence.</summary>
+    public bool TryAdvance(ScheduleTable schedules, LogEntry entry)
+    {
+        if (schedules.Find(Name) is not { } schedule || schedule.Version != Version || (NextUs != OnRequest && NextUs <= schedule.NextUs))
+        {
+            return false;
+        }
+
+        schedules.Set(Name, schedule with { NextUs = Math.Max(NextUs, schedule.NextUs), LastUs = entry.Header.TimestampUs });
+        return true;
+    }
+}

@@ -1,0 +1,115 @@
+using Wiber.Client.Api;
+using Wiber.Client.Messages;
+using Wiber.Node.Raft;
+
+namespace Wiber.Node.Broker.Schedules;
+
+/// <summary>A schedule in the replicated state. Times are microseconds since 1970.</summary>
+/// <param name="Name">Its name, which is unique in the cluster.</param>
+/// <param name="Definition">What it publishes, and when.</param>
+/// <param name="Version">The last command that changed it. Runs keep the version, so they cannot starve a command.</param>
+/// <param name="State">Whether it runs.</param>
+/// <param name="NextUs">Its next occurrence, as a leader computed it. It has no meaning unless the schedule is active.</param>
+/// <param name="LastUs">The timestamp of the last message that it published, or 0.</param>
+internal sealed record StoredSchedule(
+    string Name, ScheduleDefinition Definition, LogIndex Version, ScheduleState State, long NextUs, long LastUs)
+{
+    /// <summary>The occurrence after the last one: the start of the year 2400, within the range of Cronos.</summary>
+    public const long NeverUs = 13_569_465_600_000_000;
+
+    public bool IsActive => State == ScheduleState.Active;
+
+    /// <summary>Reads the result of <see cref="Encode"/>; null if it is corrupt.</summary>
+    public static StoredSchedule? Decode(ReadOnlySpan<byte> bytes)
+    {
+        var reader = new FieldReader(bytes);
+        var schedule = new StoredSchedule(
+            reader.ReadText(),
+            ScheduleDefinition.Read(ref reader),
+            reader.ReadIndex(),
+            (ScheduleState)reader.ReadByte(),
+            reader.ReadInt64(),
+            reader.ReadInt64());
+        return reader.IsWhole && schedule.Definition.IsValid ? schedule : null;
+    }
+
+    public byte[] Encode()
+    {
+        var counter = FieldWriter.Counting();
+        Write(ref counter);
+        byte[] bytes = new byte[counter.Bytes];
+        var writer = new FieldWriter(bytes);
+        Write(ref writer);
+        return bytes;
+    }
+
+    private void Write(ref FieldWriter writer)
+    {
+        writer.Write(Name);
+        Definition.Write(ref writer);
+        writer.Write(Version);
+        writer.Write((byte)State);
+        writer.Write(NextUs);
+        writer.Write(LastUs);
+    }
+}
+
+/// <summary>Whether a schedule runs, or why it is paused. The numbers are in the log: never change one.</summary>
+internal enum ScheduleState : byte
+{
+    Active = 0,
+    Paused = 1,
+    TopicDeleted = 2,
+    OwnerRevoked = 3,
+
+    /// <summary>The leader could not publish an occurrence.</summary>
+    Failed = 4,
+}
+
+/// <summary>The part of a schedule that its creator specifies.</summary>
+/// <param name="Cron">The cron expression. Only the leader evaluates it, because nodes may have different zone rules.</param>
+/// <param name="TimeZone">The IANA or Windows name of its time zone.</param>
+/// <param name="Missed">What to publish after downtime.</param>
+/// <param name="Topic">The topic.</param>
+/// <param name="Batch">The message, as a batch of one.</param>
+/// <param name="Owner">The name of the creator's token; empty without tokens.</param>
+internal sealed record ScheduleDefinition(string Cron, string TimeZone, MissedRuns Missed, string Topic, byte[] Batch, string Owner)
+{
+    public const int TextCharsMax = 512;
+
+    /// <summary>All schedules are in memory.</summary>
+    public const int BatchBytesMax = 8 * 1024;
+
+    public const int HeadersMax = MessageBatchLimits.WideHeadersMax - ScheduledRun.HeaderCount;
+
+    public bool IsValid => Math.Max(Math.Max(Cron.Length, TimeZone.Length), Owner.Length) <= TextCharsMax
+        && Enum.IsDefined(Missed)
+        && TopicName.TryValidate(Topic, out _)
+        && Batch.Length <= BatchBytesMax
+        && MessageBatchValidator.TryValidate(Batch, out _, out _)
+        && OpenMessage().Headers.Remaining <= HeadersMax;
+
+    public static ScheduleDefinition Read(ref FieldReader reader) =>
+        new(reader.ReadText(), reader.ReadText(), (MissedRuns)reader.ReadByte(), reader.ReadText(), reader.ReadBytes(), reader.ReadText());
+
+    public MessageView OpenMessage()
+    {
+        Invariant.Require(MessageBatchReader.TryOpen(Batch, out MessageBatchReader batch, out _) && batch.MoveNext());
+        return batch.Current;
+    }
+
+    public bool HasTimesOf(ScheduleDefinition other) => Cron == other.Cron && TimeZone == other.TimeZone;
+
+    public bool HasEffectOf(ScheduleDefinition other) =>
+        HasTimesOf(other) && Missed == other.Missed && Topic == other.Topic && Batch.AsSpan().SequenceEqual(other.Batch);
+
+    public void Write(ref FieldWriter writer)
+    {
+        writer.Write(Cron);
+        writer.Write(TimeZone);
+        writer.Write((byte)Missed);
+        writer.Write(Topic);
+        writer.Write(Batch);
+        writer.Write(Owner);
+    }
+}
