@@ -77,6 +77,7 @@ public sealed class CutoverCheck
         }
 
         await CheckGroupsAsync(before.Select(each => each.Topic).ToHashSet(), cancellationToken).ConfigureAwait(false);
+        await SourceSchedules.CheckAsync(_context, _reasons.Add, cancellationToken).ConfigureAwait(false);
 
         // In this order, a delayed message is found either while it waits or as a new message of its topic.
         await quiet.ConfigureAwait(false);

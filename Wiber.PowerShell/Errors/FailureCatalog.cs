@@ -121,6 +121,8 @@ internal static class FailureCatalog
         [WiberErrorCodes.UnknownNode] = new("UnknownNode", ErrorCategory.ObjectNotFound, "Run Get-WiberNode to list the nodes."),
         [WiberErrorCodes.LocalOnly] = new(
             "LocalOnly", ErrorCategory.PermissionDenied, "Run the command on the node's own machine."),
+        [WiberErrorCodes.UnknownSchedule] = new("UnknownSchedule", ErrorCategory.ObjectNotFound, "Run Get-WiberSchedule to list the schedules."),
+        [WiberErrorCodes.ScheduleExists] = new("ScheduleExists", ErrorCategory.ResourceExists, "Use -Force to replace the schedule."),
         [WiberErrorCodes.UnknownTransaction] = new(
             "UnknownTransaction", ErrorCategory.ObjectNotFound, "Run Get-WiberTransaction to list the open transactions."),
         [WiberErrorCodes.TokenExists] = new(

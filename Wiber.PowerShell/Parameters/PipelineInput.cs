@@ -86,6 +86,7 @@ internal sealed class PipelineInput
         "Id" => ObjectKind.Node,
         "Topic" => ObjectKind.Topic,
         "Group" => ObjectKind.Group,
+        "Name" when selector.DeclaringType!.Namespace == "Wiber.PowerShell.Schedules" => ObjectKind.Schedule,
         "Name" => ObjectKind.Token,
         _ => ObjectKind.Other,
     };
@@ -96,6 +97,7 @@ internal sealed class PipelineInput
             "Wiber.PowerShell.Cluster.WiberCluster" => ObjectKind.Cluster,
             "Wiber.PowerShell.Nodes.WiberNode" => ObjectKind.Node,
             "Wiber.PowerShell.Topics.WiberTopic" => ObjectKind.Topic,
+            "Wiber.PowerShell.Schedules.WiberSchedule" => ObjectKind.Schedule,
             "Wiber.PowerShell.Groups.WiberConsumerGroup" => ObjectKind.Group,
             "Wiber.PowerShell.Handlers.WiberHandler" => ObjectKind.Handler,
             "Wiber.PowerShell.Tokens.WiberToken" or "Wiber.PowerShell.Tokens.WiberNewToken" => ObjectKind.Token,
@@ -111,6 +113,7 @@ internal enum ObjectKind
     Node,
     Topic,
     Group,
+    Schedule,
     Handler,
     Token,
 }

@@ -1,0 +1,92 @@
+using System.Management.Automation;
+using Wiber.Client.Api;
+using Wiber.PowerShell.Completion;
+using Wiber.PowerShell.Connection;
+using Wiber.PowerShell.Messages;
+using Wiber.PowerShell.Parameters;
+
+namespace Wiber.PowerShell.Schedules;
+
+/// <summary>Creates a schedule that publishes a message by cron expression.</summary>
+/// <remarks>
+/// The cluster publishes the message exactly once per occurrence, with the ID NAME@TIME. The cmdlet also succeeds if the schedule
+/// exists with the same settings.
+/// </remarks>
+/// <example>
+/// <code>New-WiberSchedule nightly '0 2 * * *' imports start -TimeZone Europe/Berlin</code>
+/// Publishes a message every night at 2:00 Berlin time.
+/// </example>
+/// <example>
+/// <code>New-WiberSchedule weekly '0 6 * * MON' reports @{ Days = 7 } -Missed All -Force</code>
+/// Creates or replaces a schedule that makes up for every missed run.
+/// </example>
+[Cmdlet(VerbsCommon.New, "WiberSchedule", SupportsShouldProcess = true)]
+[OutputType(typeof(WiberSchedule))]
+public sealed class NewWiberScheduleCommand : AnswerCommand
+{
+    /// <summary>Specifies the name of the schedule.</summary>
+    [Parameter(Mandatory = true, Position = 0)]
+    [ArgumentCompleter(typeof(ScheduleCompleter))]
+    [NoScriptBlock]
+    public string Name { get; set; } = "";
+
+    /// <summary>Specifies the cron expression: minute, hour, day, month and weekday, optionally after the second.</summary>
+    [Parameter(Mandatory = true, Position = 1)]
+    [ArgumentCompleter(typeof(NoCompleter))]
+    [NoScriptBlock]
+    public string Cron { get; set; } = "";
+
+    /// <summary>Specifies the topic. It is created if it does not exist.</summary>
+    [Parameter(Mandatory = true, Position = 2)]
+    [ArgumentCompleter(typeof(TopicCompleter))]
+    [NoScriptBlock]
+    public string Topic { get; set; } = "";
+
+    /// <summary>Specifies the payload: a string, a byte array or an object. Default: an empty string.</summary>
+    [Parameter(Position = 3)]
+    [ArgumentCompleter(typeof(NoCompleter))]
+    [NoScriptBlock]
+    [ValidateNotNull]
+    public object Payload { get; set; } = "";
+
+    /// <summary>Specifies the IANA or Windows name of the time zone, such as (Get-TimeZone).Id. Default: UTC.</summary>
+    [Parameter]
+    [ArgumentCompleter(typeof(NoCompleter))]
+    [NoScriptBlock]
+    [ValidateNotNullOrEmpty]
+    public string? TimeZone { get; set; }
+
+    /// <summary>Specifies what to publish after downtime: the latest missed run (Once), All of them, or None.</summary>
+    [Parameter]
+    public MissedRuns Missed { get; set; }
+
+    /// <summary>Specifies the key, as a string or a byte array.</summary>
+    [Parameter]
+    [ArgumentCompleter(typeof(KeyCompleter))]
+    [NoScriptBlock]
+    public object? Key { get; set; }
+
+    /// <summary>Serializes every value as JSON, including strings and numbers. Objects are sent with their properties.</summary>
+    [Parameter]
+    public SwitchParameter AsJson { get; set; }
+
+    /// <summary>Creates the schedule paused.</summary>
+    [Parameter]
+    public SwitchParameter Paused { get; set; }
+
+    /// <summary>Replaces a schedule that has the same name and other settings.</summary>
+    [Parameter]
+    public SwitchParameter Force { get; set; }
+
+    internal override void ProcessInput() => Guard(Name, () =>
+    {
+        OutgoingMessage message = Make("", AsJson, (MessageTemplate.PayloadParameter, Payload), (nameof(Key), Key))!;
+        ClusterConnection connection = Connect();
+        if (ShouldProcess($"schedule {Name}, cluster of {connection.ConfigOrAddresses}", "Create"))
+        {
+            var options = new ScheduleOptions { TimeZone = TimeZone, Missed = Missed, Paused = Paused, Replace = Force };
+            Schedule schedule = Await(token => connection.Client.CreateScheduleAsync(Name, Cron, Topic, message, options, token));
+            WriteObject(new WiberSchedule(schedule, connection.ConfigOrAddresses));
+        }
+    });
+}

@@ -1,0 +1,50 @@
+using Wiber.Client.Api;
+
+namespace Wiber.PowerShell.Schedules;
+
+/// <summary>A schedule, which publishes a message at each occurrence of a cron expression.</summary>
+public sealed class WiberSchedule
+{
+    private readonly Schedule _schedule;
+
+    internal WiberSchedule(Schedule schedule, string config) => (_schedule, Config) = (schedule, config);
+
+    /// <summary>The name.</summary>
+    public string Name => _schedule.Name;
+
+    /// <summary>The cron expression.</summary>
+    public string Cron => _schedule.Cron;
+
+    /// <summary>The time zone of the cron expression.</summary>
+    public string TimeZone => _schedule.TimeZone;
+
+    /// <summary>The topic.</summary>
+    public string Topic => _schedule.Topic;
+
+    /// <summary>What is published after downtime.</summary>
+    public MissedRuns Missed => _schedule.Missed;
+
+    /// <summary>Whether the schedule is paused.</summary>
+    public bool Paused => _schedule.Paused;
+
+    /// <summary>The next occurrence, or null if the schedule is paused.</summary>
+    public DateTimeOffset? NextRun => _schedule.NextRun;
+
+    /// <summary>The time of the last message, or null.</summary>
+    public DateTimeOffset? LastRun => _schedule.LastRun;
+
+    /// <summary>The token that created the schedule, or null.</summary>
+    public string? Owner => _schedule.Owner;
+
+    /// <summary>The reason why the schedule cannot publish, or null.</summary>
+    public string? Error => _schedule.Error;
+
+    /// <summary>The message as JSON, or null if the token may not read the topic.</summary>
+    public string? Message => _schedule.Message?.GetRawText();
+
+    /// <summary>The cluster, as -Config takes it: its file, or the addresses of its nodes.</summary>
+    public string Config { get; }
+
+    /// <summary>Returns the name.</summary>
+    public override string ToString() => Name;
+}

@@ -1,0 +1,190 @@
+using System.CommandLine;
+using System.Globalization;
+using Wiber.Client;
+using Wiber.Client.Api;
+using Wiber.Tui.CommandLine;
+using Wiber.Tui.Formatting;
+
+namespace Wiber.Tui.Verbs;
+
+/// <summary><c>wiber schedule</c>: manages the schedules that publish messages by cron expression.</summary>
+internal static class ScheduleVerb
+{
+    public static Verb Create(CommandRunner runner)
+    {
+        var verb = new Verb("schedule", "Publish messages on a cron schedule.", """
+            The cluster publishes a schedule's message exactly once per occurrence. Without a subcommand, lists the schedules.
+
+            Examples:
+              wiber schedule create nightly "0 2 * * *" imports start --time-zone Europe/Berlin
+              wiber schedule
+            """);
+        var list = new Verb("list", "List the schedules with their next and last runs.", """
+            Times are in UTC. With --json: {"schedules": [{"name", "cron", "timeZone", "topic", "missed", "paused", "nextRun",
+            "lastRun", "owner", "error", "message"}]}.
+
+            Examples:
+              wiber schedule list
+            """);
+        runner.Bind(verb, ListAsync);
+        runner.Bind(list, ListAsync);
+        verb.Subcommands.Add(list);
+        verb.Subcommands.Add(CreateCreate(runner));
+        verb.Subcommands.Add(CreateChange(
+            runner,
+            "pause",
+            "Pause a schedule.",
+            "The schedule publishes no occurrence until you resume it.",
+            async (context, client, name) => Print(context, await client.PauseScheduleAsync(name, context.CancellationToken))));
+        verb.Subcommands.Add(CreateChange(
+            runner,
+            "resume",
+            "Resume a paused schedule.",
+            "The occurrences during the pause are skipped.",
+            async (context, client, name) => Print(context, await client.ResumeScheduleAsync(name, context.CancellationToken))));
+        verb.Subcommands.Add(CreateChange(
+            runner, "run", "Publish a schedule's message now.", "The schedule may be paused. Its next run does not change.", RunAsync));
+        verb.Subcommands.Add(CreateRemove(runner));
+        return verb;
+    }
+
+    private static Verb CreateCreate(CommandRunner runner)
+    {
+        var verb = new Verb("create", "Create a schedule.", """
+            The command also succeeds if the schedule exists with the same settings. Each message has the ID NAME@TIME, and the
+            headers wiber-schedule and wiber-schedule-time.
+
+            Examples:
+              wiber schedule create nightly "0 2 * * *" imports start --time-zone Europe/Berlin
+              wiber schedule create probe "*/10 * * * * *" probes --missed none
+            """);
+        Argument<string> name = NameArgument();
+        var cron = new Argument<string>("CRON")
+        {
+            Description = "The cron expression, in quotes: minute, hour, day, month and weekday, optionally after the second.",
+        };
+        var topic = new Argument<string>("TOPIC") { Description = "The topic. It is created if it does not exist." };
+        var text = new Argument<string?>("TEXT") { Description = "The payload. Default: empty.", Arity = ArgumentArity.ZeroOrOne };
+        var zone = new Option<string?>("--time-zone", "-z")
+        {
+            Description = "The IANA or Windows name of the time zone. Default: UTC.",
+            HelpName = "ZONE",
+        };
+        var missed = new Option<string?>("--missed")
+        {
+            Description = "What to publish after downtime: the latest missed run (once), all of them, or none. Default: once.",
+        };
+        missed.AcceptOnlyFromAmong("once", "all", "none");
+        var paused = new Option<bool>("--paused") { Description = "Create the schedule paused." };
+        var force = new Option<bool>("--force") { Description = "Replace a schedule that has the same name and other settings." };
+        var send = new SendOptions();
+        Array.ForEach<Argument>([name, cron, topic, text], verb.Arguments.Add);
+        Array.ForEach<Option>([zone, missed, send.Key, send.ContentType, send.Headers, paused, force], verb.Options.Add);
+        runner.Bind(verb, async context =>
+        {
+            ParseResult given = context.Arguments;
+            OutgoingMessage message = OutgoingMessage.Text(given.GetValue(text) ?? "") with
+            {
+                Key = given.GetValue(send.Key),
+                ContentType = given.GetValue(send.ContentType),
+                Headers = given.GetValue(send.Headers),
+            };
+            var options = new ScheduleOptions
+            {
+                TimeZone = given.GetValue(zone),
+                Missed = Enum.Parse<MissedRuns>(given.GetValue(missed) ?? "once", ignoreCase: true),
+                Paused = given.GetValue(paused),
+                Replace = given.GetValue(force),
+            };
+            using WiberClient client = await context.ConnectAsync();
+            Print(context, await client.CreateScheduleAsync(
+                given.GetRequiredValue(name),
+                given.GetRequiredValue(cron),
+                given.GetRequiredValue(topic),
+                message,
+                options,
+                context.CancellationToken));
+            return ExitCode.Done;
+        });
+        return verb;
+    }
+
+    private static Verb CreateRemove(CommandRunner runner)
+    {
+        var yes = new Option<bool>("--yes", "-y") { Description = "Do not ask for confirmation." };
+        Verb verb = CreateChange(
+            runner,
+            "remove",
+            "Remove a schedule.",
+            "The messages that it has published stay. Asks for confirmation unless you specify --yes.",
+            (context, client, name) =>
+            {
+                Confirmation.Require(context, context.Arguments.GetValue(yes), $"Remove schedule {name}?");
+                return client.RemoveScheduleAsync(name, context.CancellationToken);
+            });
+        verb.Options.Add(yes);
+        return verb;
+    }
+
+    private static Verb CreateChange(
+        CommandRunner runner, string word, string summary, string details, Func<CommandContext, WiberClient, string, Task> change)
+    {
+        var verb = new Verb(word, summary, $"""
+            {details}
+
+            Examples:
+              wiber schedule {word} nightly
+            """);
+        Argument<string> name = NameArgument();
+        verb.Arguments.Add(name);
+        runner.Bind(verb, async context =>
+        {
+            using WiberClient client = await context.ConnectAsync();
+            await change(context, client, context.Arguments.GetRequiredValue(name));
+            return ExitCode.Done;
+        });
+        return verb;
+    }
+
+    private static Argument<string> NameArgument() => new("NAME") { Description = "The name of the schedule." };
+
+    private static async Task<int> ListAsync(CommandContext context)
+    {
+        using WiberClient client = await context.ConnectAsync();
+        IReadOnlyList<Schedule> all = await client.GetSchedulesAsync(context.CancellationToken);
+        context.Output.WriteLine(
+            context.IsJson ? $"{{\"schedules\":[{string.Join(',', all.Select(each => each.Json.GetRawText()))}]}}"
+            : all.Count == 0 ? "no schedules"
+            : ToTable(context, all));
+        return ExitCode.Done;
+    }
+
+    private static async Task RunAsync(CommandContext context, WiberClient client, string name)
+    {
+        PublishAnswer run = await client.RunScheduleAsync(name, context.CancellationToken);
+        context.Output.WriteLine(context.IsJson ? JsonLine.Of(run) : $"{run.Topic}[{run.Partition}]@{run.Offset}");
+    }
+
+    private static void Print(CommandContext context, Schedule schedule) =>
+        context.Output.WriteLine(context.IsJson ? schedule.Json.GetRawText() : ToTable(context, [schedule]));
+
+    private static string ToTable(CommandContext context, IReadOnlyList<Schedule> schedules)
+    {
+        var table = new TextTable("name", "cron", "time zone", "topic", "missed", "next run", "last run");
+        foreach (Schedule schedule in schedules)
+        {
+            table.Add(
+                new Cell(schedule.Name),
+                new Cell(schedule.Cron),
+                new Cell(schedule.TimeZone),
+                new Cell(schedule.Topic),
+                new Cell(schedule.Missed.ToString().ToLowerInvariant()),
+                new Cell(schedule.NextRun?.ToString("u", CultureInfo.InvariantCulture) ?? "paused"),
+                new Cell(schedule.LastRun?.ToString("u", CultureInfo.InvariantCulture) ?? "-"));
+        }
+
+        IEnumerable<string> errors =
+            schedules.Where(each => each.Error is not null).Select(each => $"schedule {each.Name} cannot run: {each.Error}");
+        return string.Join(context.Output.NewLine, table.Lines(context.Palette).Concat(errors));
+    }
+}
