@@ -1,3 +1,4 @@
+using System.Globalization;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
@@ -33,6 +34,7 @@ public sealed class BackupTests : IDisposable
         await saved.Client.CreateTopicAsync(new NewTopic { Topic = "shared", Partitions = 2 });
         await saved.Client.PublishAsync("shared", OutgoingMessage.Text("first"), partition: 1);
         await CommitAsync(saved, 1);
+        Schedule schedule = await saved.Client.CreateScheduleAsync("tick", "* * * * * *", "ticks", "x", new() { Missed = MissedRuns.All });
         await using PublishLoad load = PublishLoad.Start(saved, Topic, publishers: 4, messagesPerSecond: 400);
         await load.WaitForMoreAsync(200);
         PublishRecord[] before = [.. load.Acknowledged];
@@ -65,6 +67,15 @@ public sealed class BackupTests : IDisposable
 
         GroupDescription group = await restored.Client.GetGroupAsync("crew");
         Assert.Equal(1, Assert.Single(group.Partitions, each => each.Partition == 1).Offset);
+
+        // The schedule continues, and runs once for every second.
+        DateTimeOffset now = DateTimeOffset.UtcNow;
+        await TestCluster.WaitUntilAsync(async () => (await restored.Client.GetSchedulesAsync())[0].LastRun > now, "a run");
+        await restored.Client.PauseScheduleAsync("tick");
+        IReadOnlyList<Message> runs = await restored.ReadAllAsync(await restored.WaitForLeaderAsync(), "ticks");
+        DateTimeOffset[] times = [.. runs.Select(run => DateTimeOffset.Parse(run.Headers["wiber-schedule-time"], CultureInfo.InvariantCulture))];
+        Assert.True(times[0] <= schedule.NextRun);
+        Assert.Equal(times.Select((_, second) => times[0].AddSeconds(second)), times);
         await AssertSurvivesAsync(restored);
     }
 

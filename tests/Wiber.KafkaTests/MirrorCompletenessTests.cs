@@ -44,6 +44,28 @@ public sealed class MirrorCompletenessTests(MirrorClusters clusters)
     }
 
     [Fact]
+    public async Task A_schedule_prevents_the_cutover_until_it_has_moved()
+    {
+        const string Rarely = "0 0 29 2 MON";
+        string topic = await clusters.CreateTopicAsync("1");
+        await CopyAsync(clusters.SideA(), clusters.SideB(), topic);
+        foreach (string state in (string[])["running", "lost", "moved", "changed"])
+        {
+            await A.CreateScheduleAsync($"{topic}-{state}", Rarely, topic, "x", new() { Paused = state != "running" });
+        }
+
+        await B.CreateScheduleAsync($"{topic}-moved", Rarely, topic, "x");
+        await B.CreateScheduleAsync($"{topic}-changed", Rarely, topic, "y");
+
+        CutoverReport report = await CutoverCheck.RunAsync(clusters.SideA(), clusters.SideB(), [topic], compare: false);
+
+        Assert.Contains("-running\" still runs on the source", Assert.Single(report.Reasons), StringComparison.Ordinal);
+        Assert.Equal(
+            [$"schedule \"{topic}-changed\" has other settings on the target", $"schedule \"{topic}-lost\" is missing on the target"],
+            report.Warnings);
+    }
+
+    [Fact]
     public async Task Unread_copies_that_expired_on_the_target_prevent_the_cutover()
     {
         string topic = await clusters.CreateTopicAsync("1", "2", "3");

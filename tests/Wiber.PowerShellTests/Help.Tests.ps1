@@ -78,6 +78,8 @@ BeforeAll {
                 Copy-Item (Start-WiberCluster -Ephemeral -Nodes 1 -Timeout 60 -PassThru).Config target.toml
                 Connect-WiberCluster -Config $cluster.Config
             }
+            { $_ -like '*-WiberSchedule' } { New-WiberSchedule nightly '0 2 * * *' imports start -TimeZone Europe/Berlin | Out-Null }
+            'Test-WiberMirror' { Get-WiberSchedule | Remove-WiberSchedule -Confirm:$false }
             'Resume-WiberNode' { Suspend-WiberNode n3 }
             'Connect-WiberNode' { Disconnect-WiberNode n1 -From n2 }
             'Start-WiberNode' { Stop-WiberNode n3 -Force }

@@ -145,3 +145,26 @@ Describe 'A delayed message' {
         $refused[0].FullyQualifiedErrorId | Should -BeLike 'InvalidArgument,*'
     }
 }
+
+Describe 'A schedule' {
+    It 'is created, run, paused, resumed and removed' {
+        $created = New-WiberSchedule leap '0 9 29 2 MON' leaps @{ Payload = 1; Days = 7 } -TimeZone 'Tokyo Standard Time' -Key k
+        $created.NextRun.UtcDateTime.ToString('MM-dd HH') | Should -Be '02-29 00'
+        $run = $created | Start-WiberSchedule -PassThru
+        $message = Get-WiberMessage leaps -AsJson
+        $message.Id, $message.Key, $message.Payload.Days | Should -Be $run.Id, 'k', 7
+        Get-WiberSchedule lea* | Suspend-WiberSchedule -PassThru | Out-String -Width 200 | Should -Match 'leaps +paused'
+        (Resume-WiberSchedule leap -PassThru).NextRun | Should -Be $created.NextRun
+        Remove-WiberSchedule leap -Confirm:$false
+        { Get-WiberSchedule leap -ErrorAction Stop } | Should -Throw -ErrorId '*UnknownSchedule*'
+    }
+
+    It 'is not mistaken for its topic, and reports that the topic was deleted' {
+        $schedule = New-WiberSchedule twin '0 9 29 2 MON' twin -TimeZone Europe/Berlin
+        { $schedule | Remove-WiberTopic -Confirm:$false -ErrorAction Stop } | Should -Throw '*does not name a topic*'
+        { Get-WiberTopic twin | Remove-WiberSchedule -Confirm:$false -ErrorAction Stop } | Should -Throw
+        Remove-WiberTopic twin -Confirm:$false
+        (Get-WiberSchedule twin -WarningVariable warnings -WarningAction SilentlyContinue).Paused | Should -BeTrue
+        "$warnings" | Should -Match 'topic was deleted'
+    }
+}

@@ -56,6 +56,10 @@ public sealed class ConsoleTests(WindowsBuild windows) : IClassFixture<WindowsBu
         await SucceedAsync("one\r\ntwo\r\n", "send", "chat");
         Assert.Equal([Hello, "one", "two"], await ReceiveAsync());
         Assert.Contains("all 3 nodes respond", await SucceedAsync(null, "doctor"), StringComparison.Ordinal);
+        Assert.Contains(
+            "-02-29 08:00:00Z",
+            await SucceedAsync(null, "schedule", "create", "leap", "0 9 29 2 MON", "chat", "--time-zone", "Europe/Berlin"),
+            StringComparison.Ordinal);
 
         await SucceedAsync(null, "kill", leader);
         await SucceedAsync(null, "send", "chat", "three");

@@ -1,3 +1,4 @@
+using Wiber.Client.Messages;
 using Wiber.Client.Security;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Archiving;
@@ -8,6 +9,7 @@ using Wiber.Node.Broker.Groups.KafkaMembers;
 using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Retention.Legacy;
+using Wiber.Node.Broker.Schedules;
 using Wiber.Node.Broker.Tokens;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Broker.Transactions;
@@ -80,10 +82,21 @@ internal static class SampleCommands
             FileHashes = [new string('B', 2 * ApiToken.HashBytes)],
         },
         new RevokeToken("shop", [new string('A', 2 * ApiToken.HashBytes)]),
+        new PutSchedule("nightly", LogIndex.Zero, ScheduleState.Active, 1_000_000, CreateSchedule()),
+        new PlanSchedule("nightly", new LogIndex(9), ScheduleState.Paused, 0),
+        new RemoveSchedule("nightly", new LogIndex(9)),
         new InitTransactions("teller", Producer, 60_000),
         new AddToTransaction("teller", Producer, [Partition]),
         new StageOffsets("teller", Producer, true, KafkaCommit),
         new EndTransaction("teller", Producer, true, false),
         new AbortTransaction("teller", new LogIndex(30)),
     ];
+
+    private static ScheduleDefinition CreateSchedule()
+    {
+        var writer = new MessageBatchWriter();
+        writer.Begin("orders");
+        writer.TryAdd(new MessageContent { Payload = "start" }, out _);
+        return new ScheduleDefinition("0 2 * * *", "UTC", default, "orders", writer.Body.ToArray(), "shop");
+    }
 }

@@ -40,6 +40,7 @@ internal sealed class ClientOracle(IReadOnlyList<string> topics, LogModel model)
     /// <summary>A tombstone has no payload, so its number is in the sender field.</summary>
     public static ulong NumberOf(in MessageView message) => message.IsPayloadNull
         ? ulong.Parse(message.Sender, CultureInfo.InvariantCulture)
+        : Ascii.Equals(message.Key, ScheduleModel.Name) ? ScheduleModel.NumberOf(ScheduleModel.ReadDueUs(message))
         : BinaryPrimitives.ReadUInt64LittleEndian(message.Payload);
 
     /// <summary>A client sends a message for the first time.</summary>

@@ -1,10 +1,13 @@
 using Wiber.Client.Api;
+using Wiber.Client.Messages;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Retention.Legacy;
+using Wiber.Node.Broker.Schedules;
 using Wiber.Node.Jobs;
 using Wiber.Node.Raft;
+using Wiber.Simulation.Checks.Models;
 using Wiber.Simulation.Runs;
 
 namespace Wiber.Simulation.Cluster;
@@ -14,6 +17,16 @@ internal static class JobMutants
 {
     public static void Change(Mutant mutant, ProposalBatch batch, MessageBroker broker)
     {
+        if (mutant == Mutant.ScheduleSkipsOccurrence
+            && batch.Proposals is [{ Kind: EntryKind.Messages } only]
+            && MessageBatchReader.TryOpen(only.Record.Span.Slice(LogRecordHeader.Bytes, only.BodyBytes), out MessageBatchReader run, out _)
+            && ScheduledRun.IsIn(run)
+            && broker.Schedules.Find(ScheduleModel.Name) is { IsActive: true } schedule)
+        {
+            batch.Proposals[0] = ScheduledRun.Encode(
+                schedule, broker.FindConfig(ScheduleModel.Name)!, schedule.NextUs, schedule.NextUs + (2 * ScheduleModel.PeriodUs));
+        }
+
         if (mutant is Mutant.TrimCutsOneTooMany or Mutant.DelayedRemovedUndelivered
             && batch.Proposals is [.., { Kind: EntryKind.Command } last]
             && BrokerCommand.TryDecode(last.Record.Span.Slice(LogRecordHeader.Bytes, last.BodyBytes), out BrokerCommand? command))

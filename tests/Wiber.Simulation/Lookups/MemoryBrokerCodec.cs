@@ -37,6 +37,7 @@ internal static class MemoryBrokerCodec
         writer.WriteAll(contents.Producers.Values, row => Write(writer, row));
         MemoryRecordProducerCodec.Write(writer, contents);
         MemoryTransactionCodec.Write(writer, contents);
+        contents.Schedules.Write(writer);
         writer.WriteAll(contents.FieldFilters.Values, row => Write(writer, row));
         writer.WriteAll(contents.OpenBlocks.Values, row => Write(writer, row));
         MemoryCompactionCodec.Write(writer, contents);
@@ -107,6 +108,7 @@ internal static class MemoryBrokerCodec
         });
         MemoryRecordProducerCodec.Read(reader, contents);
         MemoryTransactionCodec.Read(reader, contents);
+        contents.Schedules.Read(reader);
         ReadAll(reader, () =>
         {
             var row = new FieldFilterRow(

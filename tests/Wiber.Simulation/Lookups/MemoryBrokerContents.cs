@@ -51,6 +51,8 @@ internal sealed class MemoryBrokerContents
 
     public LogIndex ReclaimRequestedAt { get; set; }
 
+    public MemorySchedules Schedules { get; } = new();
+
     public SortedDictionary<(int Topic, int Partition, long Block), LiveBlockRow> LiveBlocks { get; } = [];
 
     public Dictionary<TransactionRowKey, TransactionRow> Transactions { get; } = [];
@@ -107,6 +109,7 @@ internal sealed class MemoryBrokerContents
         ApplyFilters(delta);
         ApplyCompaction(delta.Compaction);
         ReclaimRequestedAt = delta.ReclaimRequestedAt;
+        Schedules.Apply(delta.Schedules);
         if (delta.Trims.Count > 0)
         {
             RemoveTrimmed(delta.Trims.ToDictionary(trim => (trim.Topic, trim.Partition)));
@@ -132,6 +135,7 @@ internal sealed class MemoryBrokerContents
     {
         Transactions = [.. Transactions.Values],
         ReclaimRequestedAt = ReclaimRequestedAt,
+        Schedules = Schedules.ToArray(),
     };
 
     private void ApplyCompaction(CompactionChanges changes)

@@ -227,6 +227,9 @@ public enum Mutant
     /// <summary>After a delivery, the leader also removes the next delayed message.</summary>
     DelayedRemovedUndelivered,
 
+    /// <summary>A run of a schedule plans the occurrence after the next.</summary>
+    ScheduleSkipsOccurrence,
+
     /// <summary>Nodes treat all digests as those of another version.</summary>
     DigestsIgnored,
 

@@ -51,6 +51,7 @@ public sealed class SimulationRun
     private readonly List<TransactionalClient> _transactional = [];
     private readonly List<ConditionalWriter> _conditional = [];
     private readonly DelayedProducer? _delayed;
+    private readonly ScheduleClient? _scheduler;
     private readonly FillingProducer? _filler;
     private readonly TopicKeeper? _keeper;
     private readonly LogModel _model = new();
@@ -154,6 +155,7 @@ public sealed class SimulationRun
         }
 
         _delayed = options.Seed % 3 == 2 ? new DelayedProducer(_world, DelayedClient, _nodes, _model.Topics) : null;
+        _scheduler = options.Seed % 6 == 5 ? new ScheduleClient(_world, _nodes, _model.Schedule) : null;
         _keeper = new TopicKeeper(_world, _nodes);
     }
 
@@ -208,6 +210,7 @@ public sealed class SimulationRun
             () => _clients.All(client => client.IsIdle)
                 && _producers.All(producer => producer.IsIdle)
                 && _delayed is not { IsIdle: false }
+                && _scheduler is not { IsIdle: false }
                 && (members = FindMembersAtRest()) is not null,
             "all members at rest");
 
@@ -238,6 +241,7 @@ public sealed class SimulationRun
         _world.Tally.Add("changes of members", _checker.MembershipChanges);
         _world.Tally.Add("reverted voters demoted", _checker.Demotions);
         _world.Tally.Add("trims", _model.Offsets.Trims);
+        _world.Tally.Add("scheduled runs", _model.Schedule.Runs);
         _world.Tally.Add("topics", _model.Topics.All.Count);
     }
 
@@ -255,6 +259,7 @@ public sealed class SimulationRun
         _transactional.ForEach(client => client.Step());
         _conditional.ForEach(writer => writer.Step());
         _delayed?.Step();
+        _scheduler?.Step();
         _filler?.Step();
         _keeper?.Step();
         while (_world.Events.RunNext(_tick * World.TickUs))

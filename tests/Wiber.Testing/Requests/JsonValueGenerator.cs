@@ -153,6 +153,8 @@ internal sealed class JsonValueGenerator(JsonNode document, NodeConfig someNode,
     {
         "topic" or "topics" => episode.Topic,
         "deadTopic" => $"{episode.Topic}.dead",
+        "cron" => "0 0 29 2 *",
+        "timeZone" => "Europe/Berlin",
         "group" or "groups" => episode.Group,
         "transactionalId" or "transactionalIds" => episode.TransactionalId,
         "name" => episode.User,

@@ -83,6 +83,13 @@ public sealed class ParityTests
         ["token list"] = "Get-WiberToken",
         ["token revoke"] = "Revoke-WiberToken",
         ["mirror"] = "Sync-WiberMirror --from=Config --check-cutover=Test-WiberMirror",
+        ["schedule"] = "Get-WiberSchedule",
+        ["schedule list"] = "Get-WiberSchedule",
+        ["schedule create"] = "New-WiberSchedule TEXT=Payload",
+        ["schedule pause"] = "Suspend-WiberSchedule",
+        ["schedule resume"] = "Resume-WiberSchedule",
+        ["schedule run"] = "Start-WiberSchedule",
+        ["schedule remove"] = "Remove-WiberSchedule",
         ["transactions"] = "Get-WiberTransaction",
         ["transactions abort"] = "Stop-WiberTransaction ID=TransactionalId",
     };

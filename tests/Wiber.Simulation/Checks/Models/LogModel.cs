@@ -4,6 +4,7 @@ using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Retention.Legacy;
+using Wiber.Node.Broker.Schedules;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Raft;
@@ -30,7 +31,8 @@ internal sealed class LogModel
         _groups = new GroupModel(Topics);
         _transactions = new TransactionModel(Topics, _groups);
         _finished = new FinishedModel(Topics);
-        Messages = new MessageModel(Topics, _transactions);
+        Schedule = new ScheduleModel(Topics);
+        Messages = new MessageModel(Topics, _transactions, Schedule);
         Queue = new QueueModel(Topics);
     }
 
@@ -39,6 +41,8 @@ internal sealed class LogModel
     public MessageModel Messages { get; }
 
     public OffsetModel Offsets { get; }
+
+    public ScheduleModel Schedule { get; }
 
     public QueueModel Queue { get; }
 
@@ -75,6 +79,7 @@ internal sealed class LogModel
         LogIndex reclaim = Offsets.ReclaimAt(broker.AppliedIndex);
         Check.That(broker.ReclaimRequestedAt == reclaim, $"{node} does not know the reclaim at entry {reclaim}");
         _groups.CheckState(node, broker.AppliedIndex, broker.Groups);
+        Schedule.CheckState(node, broker);
     }
 
     /// <summary>Somebody was told what became of an entry.</summary>
@@ -175,12 +180,13 @@ internal sealed class LogModel
         TrimPartitions trim => Offsets.Apply(index, trim),
         CreateTopic create => ChangeTopics(_topics.Apply(index, create)),
         AlterTopic alter => ChangeTopics(_topics.Apply(index, alter)),
-        DeleteTopic delete => NoteOldProducers(entry, ChangeTopics(_topics.Apply(index, delete))),
+        DeleteTopic delete => NoteDeletion(entry, delete.Name, ChangeTopics(_topics.Apply(index, delete))),
         DeleteMessage delete => _topics.Apply(index, delete),
         GroupCommand { Group: QueueModel.Name } queue => Queue.Apply(index, queue),
         GroupCommand group => _groups.Apply(index, group),
         TransactionCommand transaction => _transactions.Apply(entry, transaction),
         RaiseVersion raise => Raise(raise),
+        ScheduleCommand schedule => Schedule.Apply(index, schedule),
         CompactPartitions compaction => Offsets.Apply(index, compaction),
         IndexKeys chunk => Offsets.Apply(index, chunk),
         ReportSilence => new Expectation(ApplyStatus.Advanced),
@@ -203,11 +209,12 @@ internal sealed class LogModel
         return new Expectation(ApplyStatus.ProducerIdsReserved);
     }
 
-    private Expectation NoteOldProducers(LogEntry entry, Expectation expected)
+    private Expectation NoteDeletion(LogEntry entry, string topic, Expectation expected)
     {
         if (expected.Status == ApplyStatus.TopicDeleted)
         {
             Topics.OldProducers.Set(entry.Index, ProducerIdBlock.Of(entry).First);
+            Schedule.NoteTopicDeletion(entry.Index, topic);
         }
 
         return expected;

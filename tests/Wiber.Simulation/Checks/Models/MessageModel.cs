@@ -2,6 +2,7 @@ using System.Text;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Duplicates;
+using Wiber.Node.Broker.Schedules;
 using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Raft;
 
@@ -12,7 +13,7 @@ namespace Wiber.Simulation.Checks.Models;
 /// payload. A batch with a producer's sequence is stored once, and so is one whose messages the producer numbered; a message with
 /// an id is stored once in all of a topic, and again only if retention has removed it since.
 /// </summary>
-internal sealed class MessageModel(ModelTopics topics, TransactionModel transactions)
+internal sealed class MessageModel(ModelTopics topics, TransactionModel transactions, ScheduleModel schedule)
 {
     private readonly HashSet<ulong> _stored = [];
     private readonly HashSet<LogIndex> _conflicts = [];
@@ -49,6 +50,13 @@ internal sealed class MessageModel(ModelTopics topics, TransactionModel transact
             }
 
             return ApplyNumbers(entry.Index, topic, partition, batch, numbers);
+        }
+
+        if (ScheduledRun.IsIn(batch))
+        {
+            return schedule.ApplyRun(entry.Index, batch)
+                ? new Expectation(ApplyStatus.Stored, topic, StoreNew(entry.Index, topic, batch))
+                : new Expectation(ApplyStatus.ScheduleConflict, topic);
         }
 
         if (batch.ExpectedOffset is not null && !partition.Keys.IsIndexed)

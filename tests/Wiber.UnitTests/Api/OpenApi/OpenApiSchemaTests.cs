@@ -22,7 +22,10 @@ public sealed partial class OpenApiSchemaTests(SingleNode node) : IClassFixture<
     // What the client library has no property for: it reads the first as raw JSON, ignores the second, and reads or writes the
     // others by hand.
     private static readonly string[] WithoutType =
-        ["PeerStatus", "ProducerEpoch", "ControlResponse", nameof(OutgoingMessage), nameof(MessageHeader), nameof(PublishSummary)];
+    [
+        "PeerStatus", "ProducerEpoch", "ControlResponse", nameof(OutgoingMessage), nameof(MessageHeader), nameof(PublishSummary),
+        nameof(Schedule), "NewSchedule", "ScheduleList",
+    ];
 
     // What nodes send and the client library does not read.
     private static readonly Dictionary<string, string[]> NodeOnly = new()

@@ -125,6 +125,7 @@ public sealed partial class AccessRulesTests(GuardedNode node) : IClassFixture<G
         "GET /v1/backup" or "GET /v1/tokens" or "GET /v1/clients" or "GET /v1/nodes/{id}/log" => ApiRole.Admin,
         _ when route.StartsWith("GET ", StringComparison.Ordinal) => ApiRole.Monitor,
         _ when route.Contains("/members/", StringComparison.Ordinal) => ApiRole.Write,
+        _ when route.Contains("/schedules/", StringComparison.Ordinal) => ApiRole.Write,
         _ => ApiRole.Admin,
     };
 

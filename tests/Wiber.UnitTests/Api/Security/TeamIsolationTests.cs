@@ -27,7 +27,7 @@ public sealed partial class TeamIsolationTests(TwoTeamsNode node) : IClassFixtur
 {
     /// <summary>Routes that list the bank's resources to an admin.</summary>
     private static readonly string[] Lists =
-        ["GET /v1/topics", "GET /v1/groups", "GET /v1/transactions", "GET /metrics", "GET /status"];
+        ["GET /v1/topics", "GET /v1/groups", "GET /v1/transactions", "GET /v1/schedules", "GET /metrics", "GET /status"];
 
     /// <summary>Routes about the nodes, and those whose topics are in the body, which have tests of their own.</summary>
     private static readonly string[] OfAnyTeam =
@@ -37,6 +37,8 @@ public sealed partial class TeamIsolationTests(TwoTeamsNode node) : IClassFixtur
         "GET /clock", "GET /time/stats", "GET /ordering/status", "POST /time/correct", "POST /request_vote",
         "POST /append_entries", "POST /v1/topics", "POST /v1/batches", "GET /v1/publish", "GET /v1/certificate",
         "GET /v1/token", "DELETE /v1/transactions/{number}",
+        "PUT /v1/schedules/{schedule}", "DELETE /v1/schedules/{schedule}", "POST /v1/schedules/{schedule}/pause",
+        "POST /v1/schedules/{schedule}/resume", "POST /v1/schedules/{schedule}/run",
     ];
 
     private IEnumerable<string> Routes => node.AllRoutes.Where(route => !route.StartsWith("OPTIONS ", StringComparison.Ordinal));
@@ -77,6 +79,7 @@ public sealed partial class TeamIsolationTests(TwoTeamsNode node) : IClassFixtur
 
     [Theory]
     [InlineData("POST /v1/topics", """{"topic":"TOPIC"}""")]
+    [InlineData("PUT /v1/schedules/a", """{"cron":"@daily","topic":"TOPIC","message":{"payload":""}}""")]
     [InlineData("PUT /v1/groups/shop-a/members/m", """{"topics":["shop.orders","TOPIC"]}""")]
     [InlineData("PUT /v1/groups/shop-b/members/m", """{"topics":["TOPIC"],"queue":true}""")]
     [InlineData("POST /v1/groups/shop-a/commits", """{"offsets":[{"topic":"TOPIC","partition":0,"offset":0}]}""")]

@@ -20,6 +20,10 @@ public sealed class TwoTeamsNode : GuardedNode, IAsyncLifetime
     public const string Secret = "pin-4711";
     public const string Topic = "bank.accounts";
     public const string BankGroup = "bank-billing";
+    public const string BankSchedule = "bank-interest";
+
+    /// <summary>Due once in 28 years.</summary>
+    public const string RareCron = "0 0 29 2 MON";
 
     /// <summary>A group that the shop may use, and in which a member consumes the bank's topic.</summary>
     public const string SharedGroup = "shop-shared";
@@ -55,6 +59,7 @@ public sealed class TwoTeamsNode : GuardedNode, IAsyncLifetime
             ReplyAddress.RepliesTopic,
             secret with { Headers = new Dictionary<string, string> { [ReplyHeaders.CorrelationId] = "1" } });
         DelayedOffset = (await admin.PublishAsync(Topic, secret with { Id = null, Delay = TimeSpan.FromDays(1) })).Offset!.Value;
+        await admin.CreateScheduleAsync(BankSchedule, RareCron, Topic, secret with { Id = null });
         foreach (string group in (string[])[BankGroup, SharedGroup, SharedQueue])
         {
             var join = new GroupJoin { Topics = [Topic], SessionTimeoutMs = 300_000, Queue = group == SharedQueue };

@@ -1,0 +1,121 @@
+using System.Net.Http.Json;
+using System.Text.Json;
+using Wiber.Client;
+using Wiber.Client.Api;
+using Wiber.Client.Security;
+using Wiber.Testing;
+using Wiber.UnitTests.Api.OpenApi;
+using Wiber.UnitTests.Api.Security;
+
+namespace Wiber.UnitTests.Api.Schedules;
+
+/// <summary>Schedules through the client library, on a node with tokens.</summary>
+public sealed class SchedulesEndpointTests(TwoTeamsNode node) : IClassFixture<TwoTeamsNode>, IDisposable
+{
+    private const string Rarely = TwoTeamsNode.RareCron;
+
+    private readonly WiberClient _admin = node.ClientOf(node.TokenOf(ApiRole.Admin));
+
+    public void Dispose() => _admin.Dispose();
+
+    [Fact]
+    public async Task A_schedule_publishes_its_message_until_it_is_paused()
+    {
+        OutgoingMessage sent = OutgoingMessage.Json("""{"a":1}"""u8.ToArray()) with
+        {
+            Key = "k",
+            Headers = new Dictionary<string, string> { ["trace"] = "7" },
+        };
+        await _admin.CreateScheduleAsync("tick", "* * * * * *", "ticks", sent, new() { TimeZone = "Tokyo Standard Time" });
+        await TestCluster.WaitUntilAsync(async () => (await _admin.GetTopicAsync("ticks")).MessageCount > 0, "a run");
+
+        Schedule paused = await _admin.PauseScheduleAsync("tick");
+
+        Message run = (await _admin.FetchAsync("ticks", FetchStart.Earliest)).Messages[^1];
+        Assert.Equal(
+            ($"tick@{run.Headers["wiber-schedule-time"]}", "k", "7", "tick", """{"a":1}"""),
+            (run.Id, run.Key, run.Headers["trace"], run.Headers["wiber-schedule"], run.GetText()));
+        Assert.Equal((true, null, run.Timestamp), (paused.Paused, paused.NextRun, paused.LastRun));
+        JsonElement list = await node.Http.GetFromJsonAsync<JsonElement>("/v1/schedules");
+        Assert.Empty(new SchemaCheck(node.Document).FindProblems(list, node.Document.AnswerSchema("GET /v1/schedules", 200)));
+    }
+
+    [Fact]
+    public async Task Requests_can_be_repeated()
+    {
+        Schedule created = await _admin.CreateScheduleAsync("twice", Rarely, "twice", "a");
+        for (int i = 0; i < 2; i++)
+        {
+            using HttpResponseMessage response = await node.Http.PostAsync("/v1/schedules/twice/run?id=7", null);
+            response.EnsureSuccessStatusCode();
+        }
+
+        Assert.Equal(1, (await _admin.GetTopicAsync("twice")).MessageCount);
+        Assert.Equal(created.NextRun, (await _admin.CreateScheduleAsync("twice", Rarely, "twice", "a")).NextRun);
+        await FailsAsync(WiberErrorCodes.ScheduleExists, _admin.CreateScheduleAsync("twice", Rarely, "twice", "b"));
+        await _admin.PauseScheduleAsync("twice");
+        Assert.True((await _admin.CreateScheduleAsync("twice", Rarely, "twice", "b", new() { Replace = true })).Paused);
+        await _admin.RemoveScheduleAsync("twice");
+        await FailsAsync(WiberErrorCodes.UnknownSchedule, _admin.RunScheduleAsync("twice"));
+    }
+
+    [Theory]
+    [InlineData("61 * * * *", "UTC", "Minutes")]
+    [InlineData("0 2 * *", "UTC", "but found 4")]
+    [InlineData("", "UTC", "but found 0")]
+    [InlineData("@often", "UTC", "@often")]
+    [InlineData("H 2 * * *", "UTC", "jitter")]
+    [InlineData("0 0 30 2 *", "Europe/Berlin", "no date matches")]
+    [InlineData("0 2 * * *\0x", "UTC", "control characters")]
+    [InlineData("0 2 * * *", "Europe/Bonn", "unknown time zone \"Europe/Bonn\"")]
+    public async Task A_bad_expression_or_zone_is_rejected_with_the_cause(string cron, string zone, string cause)
+    {
+        string detail = await FailsAsync("invalid_argument", _admin.CreateScheduleAsync("bad", cron, "bad", "x", new() { TimeZone = zone }));
+
+        Assert.Contains(cause, detail, StringComparison.Ordinal);
+        Assert.Null(node.Context.Broker.FindTopic("bad"));
+    }
+
+    [Fact]
+    public async Task A_message_that_could_not_be_published_is_rejected()
+    {
+        await _admin.CreateTopicAsync(new NewTopic { Topic = "values", CleanupPolicy = CleanupPolicies.Compact });
+
+        await FailsAsync("invalid_message", _admin.CreateScheduleAsync("bad", Rarely, "values", "no key"));
+        await FailsAsync("too_large", _admin.CreateScheduleAsync("bad", Rarely, "bad", new string('x', 9_000)));
+        await FailsAsync("invalid_argument", _admin.CreateScheduleAsync("bad", Rarely, "bad", OutgoingMessage.Text("x") with { Id = "1" }));
+        await FailsAsync("invalid_argument", _admin.CreateScheduleAsync("bad", Rarely, PlannedDelivery.WaitingTopic, "x"));
+        await FailsAsync("invalid_argument", _admin.CreateScheduleAsync("a b", Rarely, "bad", "x"));
+    }
+
+    [Fact]
+    public async Task Only_the_owner_and_the_admins_of_its_topic_control_a_schedule()
+    {
+        const string Foreign = TwoTeamsNode.BankSchedule;
+        using WiberClient shop = node.ClientOf(node.TeamToken);
+        using WiberClient writer = node.ClientOf(node.TokenOf(ApiRole.Write));
+        await writer.CreateScheduleAsync("own", Rarely, "shop.orders", "x");
+        await writer.PauseScheduleAsync("own");
+        await shop.ResumeScheduleAsync("own");
+        var replace = new ScheduleOptions { Replace = true };
+
+        Assert.Equal(["own"], (await shop.GetSchedulesAsync()).Select(each => each.Name));
+        await FailsAsync("forbidden", shop.CreateScheduleAsync("own", Rarely, TwoTeamsNode.Topic, "x", replace));
+        await FailsAsync("schedule_exists", shop.CreateScheduleAsync(Foreign, Rarely, "shop.orders", "x", replace));
+        await FailsAsync("forbidden", writer.CreateScheduleAsync(Foreign, Rarely, "shop.orders", "x", replace));
+        foreach ((WiberClient client, string code) in new[] { (shop, "unknown_schedule"), (writer, "forbidden") })
+        {
+            await FailsAsync(code, client.PauseScheduleAsync(Foreign));
+            await FailsAsync(code, client.ResumeScheduleAsync(Foreign));
+            await FailsAsync(code, client.RunScheduleAsync(Foreign));
+            await FailsAsync(code, client.RemoveScheduleAsync(Foreign));
+        }
+    }
+
+    private static async Task<string> FailsAsync(string code, Task call)
+    {
+        WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(() => call);
+        Assert.Equal(code, error.Code);
+        return error.Detail;
+    }
+}
