@@ -17,6 +17,26 @@ public sealed partial class WiberClient
         return Read(answer, WiberJsonContext.Default.GroupList).Groups;
     }
 
+    /// <summary>Lists some of the groups whose name contains a text, those in use first.</summary>
+    internal async Task<IReadOnlyList<GroupSummary>> FindGroupsAsync(string? contains, int limit, CancellationToken cancellationToken)
+    {
+        string text = contains ?? "";
+        IReadOnlyList<GroupSummary> groups;
+        try
+        {
+            string path = string.Create(CultureInfo.InvariantCulture, $"/v1/groups?limit={limit}&contains={Uri.EscapeDataString(text)}");
+            byte[] response = await _sender.SendAsync(Get(path, TimeSpan.Zero), cancellationToken).ConfigureAwait(false);
+            groups = Read(response, WiberJsonContext.Default.GroupList).Groups;
+        }
+        catch (WiberApiException error) when (error.Code == "invalid_argument")
+        {
+            // Release 0.3.0 rejects the parameters.
+            groups = await GetGroupsAsync(cancellationToken).ConfigureAwait(false);
+        }
+
+        return [.. groups.Where(group => group.Group.Contains(text, StringComparison.OrdinalIgnoreCase)).Take(limit)];
+    }
+
     /// <summary>Describes a consumer group, including its members, offsets and lag.</summary>
     /// <exception cref="WiberApiException">The group does not exist, or no node responded in time.</exception>
     public async Task<GroupDescription> GetGroupAsync(string group, CancellationToken cancellationToken = default)

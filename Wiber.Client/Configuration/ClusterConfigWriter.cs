@@ -63,7 +63,11 @@ public static class ClusterConfigWriter
             toml.Append($"stream_bytes_max = {config.Limits.StreamBytesMax}\n");
             toml.Append($"topics_max = {config.Limits.TopicsMax}\n");
             toml.Append($"partitions_max = {config.Limits.PartitionsMax}\n");
-            toml.Append($"groups_max = {config.Limits.GroupsMax}\n");
+            if (config.Limits.GroupsMax != LimitOptions.GroupsCeiling)
+            {
+                // Release 0.3.0 would reject the default.
+                toml.Append($"groups_max = {config.Limits.GroupsMax}\n");
+            }
             var defaults = new LimitOptions();
             AppendNew("kafka_session_timeout_ms_min", config.Limits.KafkaSessionTimeoutMsMin, defaults.KafkaSessionTimeoutMsMin);
             AppendNew("kafka_session_timeout_ms_max", config.Limits.KafkaSessionTimeoutMsMax, defaults.KafkaSessionTimeoutMsMax);

@@ -112,7 +112,7 @@ public sealed record LimitOptions
     public const int PartitionsCeiling = 50_000;
 
     /// <summary>The highest allowed limit on consumer groups.</summary>
-    public const int GroupsCeiling = 1_000;
+    public const int GroupsCeiling = 100_000;
 
     /// <summary>The highest allowed limit on connections and on streams.</summary>
     public const int ConnectionsCeiling = 100_000;
@@ -149,7 +149,7 @@ public sealed record LimitOptions
     /// <summary>Gets the maximum number of partitions across all topics. The default and highest value is 50,000.</summary>
     public int PartitionsMax { get; init; } = PartitionsCeiling;
 
-    /// <summary>Gets the maximum number of consumer groups. The default and highest value is 1,000.</summary>
+    /// <summary>Gets the maximum number of consumer groups. The default and highest value is 100,000.</summary>
     public int GroupsMax { get; init; } = GroupsCeiling;
 }
 

@@ -61,7 +61,7 @@ internal sealed class ClientRoutes(
         var letters = new DeadLetterWriter(node.Broker, node.Leadership, publisher);
         var attempts = new AttemptsEndpoint(node.Broker, node.Leadership, proposer, gate, letters);
         var leases = new LeasesEndpoint(node, gate, letters);
-        routes.MapGet("/v1/groups", WithoutQuery(groups.HandleListAsync));
+        routes.MapGet("/v1/groups", groups.HandleListAsync);
         routes.MapGet("/v1/groups/{group}", WithoutQuery(groups.HandleOneAsync));
         routes.MapDelete("/v1/groups/{group}", ToLeader(WithoutQuery(groups.HandleDeleteAsync)));
         routes.MapPost("/v1/groups/{group}/commits", ToLeader(WithoutQuery(groups.HandleCommitAsync)));

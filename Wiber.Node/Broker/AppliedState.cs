@@ -51,6 +51,7 @@ internal sealed class AppliedState
         Keys = new KeyIndex(store, Changes.Compaction.Keys);
         Groups = groups;
         groups.Restore(new TopicPartitions(Topics), stored.Groups);
+        groups.SetLimit(_clusterVersion);
         Filters = new BlockFilterBuilder(store);
     }
 
@@ -154,6 +155,7 @@ internal sealed class AppliedState
         lock (_gate)
         {
             _clusterVersion = Math.Max(_clusterVersion, command.Version);
+            Groups.SetLimit(_clusterVersion);
 
             // Two leaders may ask for the same, and producers may have begun between the two.
             if (_horizon.RaisedAt <= command.RestoredTo)

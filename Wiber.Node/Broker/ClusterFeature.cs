@@ -73,5 +73,11 @@ internal readonly record struct ClusterFeature(int Since)
 
     public static ClusterFeature Schedules => new(ClusterVersion.Schedules);
 
+    /// <summary>The limit on groups is 100,000 instead of 1,000.</summary>
+    public static ClusterFeature ManyGroups => new(ClusterVersion.Schedules);
+
+    /// <summary>The offset index of a slow partition grows with the logarithm of its age.</summary>
+    public static ClusterFeature GeometricIndex => new(ClusterVersion.Schedules);
+
     public bool IsIn(int clusterVersion) => clusterVersion >= Since;
 }

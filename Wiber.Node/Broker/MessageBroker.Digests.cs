@@ -54,8 +54,9 @@ internal sealed partial class MessageBroker
     /// <summary>The <see cref="StateDigest.HashRetention"/> of a topic; null if it was deleted.</summary>
     public long? HashRetention(int topic) => _state.Topics.Find(topic) is { } found ? StateDigest.HashRetention(found) : null;
 
-    /// <summary>The <see cref="StateDigest.HashRetention"/> of all topics.</summary>
-    public IEnumerable<long> HashRetention() => _state.Topics.ToArray().Select(StateDigest.HashRetention);
+    /// <summary>Whether every topic has the <see cref="StateDigest.HashRetention"/> that is given for its number.</summary>
+    public bool MatchesRetention(IReadOnlyDictionary<int, long> hashes) => Array.TrueForAll(
+        _state.Topics.ToArray(), topic => hashes.TryGetValue(topic.Number, out long hash) && hash == StateDigest.HashRetention(topic));
 
     private void DigestIfDue(LogEntry entry)
     {

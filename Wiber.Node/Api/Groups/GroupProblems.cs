@@ -38,9 +38,10 @@ internal static class GroupProblems
         return new Problem(http, CodeOf(status), Describe(status, group, member));
     }
 
-    public static Problem TooManyGroups(int max) => new(
+    public static Problem TooManyGroups(int max, int configuredMax) => new(
         StatusCodes.Status409Conflict, ProblemCode.TooManyInGroup,
-        $"the cluster has reached its limit of {max} consumer groups; delete unused groups");
+        $"the cluster has reached its limit of {max} consumer groups; delete unused groups"
+        + (max < configuredMax ? ", or upgrade all nodes" : max < GroupLimits.GroupsMax ? ", or raise limits.groups_max" : ""));
 
     public static Problem Invalid(string detail) => Problem.InvalidArgument(detail);
 
@@ -86,7 +87,7 @@ internal static class GroupProblems
         GroupStatus.OffsetOutOfRange => "an offset in the request is past the end of its partition",
         GroupStatus.UnknownPartition => "a partition in the request does not exist",
         GroupStatus.NotOwner => "a partition in the request is not assigned to this member",
-        GroupStatus.TooManyGroups => TooManyGroups(GroupLimits.GroupsMax).Detail,
+        GroupStatus.TooManyGroups => "the cluster has reached its limit of consumer groups; delete unused groups",
         GroupStatus.TooManyMembers =>
             $"the member limit is reached: {GroupLimits.MembersPerGroup} members per group and {GroupLimits.MembersMax} in all groups; "
             + "stop some consumers",

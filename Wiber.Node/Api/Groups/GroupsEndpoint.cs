@@ -28,16 +28,15 @@ internal sealed class GroupsEndpoint(MessageBroker broker, Leadership leadership
 {
     public async Task HandleListAsync(HttpContext context)
     {
+        Query.AllowOnly(context.Request, "contains", "limit");
+        string text = Query.Text(context.Request, "contains") ?? "";
+        var limit = (int?)Query.Number(context.Request, "limit", 1, int.MaxValue);
         await gate.RequireCompleteListAsync(context.RequestAborted);
         var caller = Caller.Of(context.Request);
-        var list = new GroupList
-        {
-            Groups =
-            [
-                .. broker.Groups.ListGroups().Where(each => caller.May(ClientAction.DescribeGroup, each.Name))
-                    .Select(GroupDocuments.Of),
-            ],
-        };
+        IEnumerable<string> names = (limit is null ? broker.Groups.ListNames() : broker.Groups.ListByActivity())
+            .Where(name => name.Contains(text, StringComparison.OrdinalIgnoreCase) && caller.May(ClientAction.DescribeGroup, name))
+            .Take(limit ?? int.MaxValue);
+        var list = new GroupList { Groups = [.. broker.Groups.Summarize(names).Select(GroupDocuments.Of)] };
         await context.Response.WriteAsJsonAsync(
             list, WiberJsonContext.Default.GroupList, cancellationToken: context.RequestAborted);
     }

@@ -89,8 +89,10 @@ internal sealed class ClusterLimits(LimitOptions options, MessageBroker broker)
     [
         ("topics", broker.TopicCount, options.TopicsMax),
         ("partitions", broker.PartitionCount, options.PartitionsMax),
-        ("groups", broker.Groups.Count, options.GroupsMax),
+        ("groups", broker.Groups.Count, GroupsMax),
     ];
+
+    private int GroupsMax => Math.Min(options.GroupsMax, broker.Groups.CountMax);
 
     /// <exception cref="ProblemException">The command would make more of something than there may be.</exception>
     public void Require(BrokerCommand command)
@@ -102,7 +104,7 @@ internal sealed class ClusterLimits(LimitOptions options, MessageBroker broker)
                 FindRefusal(alter.Config.Partitions - topic.Partitions.Count, newTopics: 0),
             JoinGroup or ResetOffsets or CommitOffsets or CompleteRebalance or CommitClassicOffsets or UpdateKafkaMember
                 when IsNewGroup(((GroupCommand)command).Group) =>
-                broker.Groups.Count >= options.GroupsMax ? GroupProblems.TooManyGroups(options.GroupsMax) : null,
+                broker.Groups.Count >= GroupsMax ? GroupProblems.TooManyGroups(GroupsMax, options.GroupsMax) : null,
             _ => null,
         };
         if (refusal is not null)

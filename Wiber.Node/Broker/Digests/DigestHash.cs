@@ -5,6 +5,9 @@ namespace Wiber.Node.Broker.Digests;
 /// <summary>A 64-bit hash of values in their order. The hashes of an unordered collection are summed.</summary>
 internal readonly record struct DigestHash(long Value)
 {
+    /// <summary>Selects a shard with other bits than those that select a slice.</summary>
+    public long ShardKey => Value >>> 32;
+
     public static DigestHash Of(params ReadOnlySpan<long> values) => default(DigestHash).Add(values);
 
     public static DigestHash Sum<T>(IEnumerable<T> items, Func<T, DigestHash> hash)

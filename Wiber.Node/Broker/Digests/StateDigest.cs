@@ -1,5 +1,6 @@
 using System.Numerics;
 using Wiber.Node.Broker.Duplicates;
+using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Broker.Tokens;
 using Wiber.Node.Broker.Topics;
@@ -14,13 +15,13 @@ namespace Wiber.Node.Broker.Digests;
 /// </summary>
 /// <param name="Index">The last applied entry.</param>
 /// <param name="Turn">Selects the slice. Digests with the same index and turn are comparable.</param>
-/// <param name="Slice">What it covers beside all topics and partition bounds.</param>
+/// <param name="Slice">What it covers beside the topics and partition bounds of its shard.</param>
 /// <param name="Hash">The hash.</param>
-/// <param name="Topics">The <see cref="HashRetention"/> of each topic.</param>
-internal sealed record StateDigest(LogIndex Index, uint Turn, DigestSlice Slice, long Hash, IReadOnlyList<long> Topics)
+/// <param name="Topics">The <see cref="HashRetention"/> of each topic in the shard, by the topic's number.</param>
+internal sealed record StateDigest(LogIndex Index, uint Turn, DigestSlice Slice, long Hash, IReadOnlyDictionary<int, long> Topics)
 {
     /// <summary>Raise it whenever the same entries get another digest. Nodes compare only digests of one version.</summary>
-    public const int Version = 1;
+    public const int Version = 2;
 
     /// <summary>Applying waits for a digest, so a larger state is hashed in slices.</summary>
     public const int RowsPerSlice = 8_192;
@@ -28,24 +29,48 @@ internal sealed record StateDigest(LogIndex Index, uint Turn, DigestSlice Slice,
     /// <summary>Encoded data counts as one row for this many bytes.</summary>
     public const int BytesPerRow = 64;
 
+    /// <summary>A digest visits about this many partitions, groups and transactional ids each.</summary>
+    public const int ObjectsPerShard = 4_096;
+
+    /// <summary>Identifies the topics, groups and transactional ids that the digest covers.</summary>
+    public DigestSlice Shard { get; private init; }
+
+    /// <summary>The topic numbers that the digest covers.</summary>
+    public DigestSlice TopicShard { get; private init; }
+
+    public bool IsPartial => Shard.Count > 1 || Slice.Count > 1;
+
     /// <summary>No entry may be applied during the call.</summary>
     public static StateDigest Of(AppliedState state, uint turn, int rowsPerSlice)
     {
-        TopicState[] topics = state.Topics.ToArray();
+        DigestSlice ShardOf(int objects) => Select(turn, objects / ObjectsPerShard);
 
-        // A power of two rarely changes, so successive turns reach every slice.
-        uint slices = BitOperations.RoundUpToPowerOf2((uint)(CountRows(state, topics) / rowsPerSlice) + 1);
-        var slice = new DigestSlice((int)(turn % slices), (int)slices);
+        DigestSlice shard = ShardOf(Math.Max(state.Topics.PartitionCount, Math.Max(state.Groups.Count, state.Transactions.Producers.Count)));
+        DigestSlice topicShard = ShardOf(state.Topics.PartitionCount);
+        TopicState[] topics = Array.FindAll(state.Topics.ToArray(), topic => topicShard.Contains(topic.Number));
+        List<ConsumerGroup> groups = state.Groups.FindShard(ShardOf(state.Groups.Count));
+        List<TransactionalProducer> producers = state.Transactions.FindShard(ShardOf(state.Transactions.Producers.Count));
+
+        long rows = CountRows(state, topics) + groups.Sum(GroupHash.CountRows) + producers.Count;
+        DigestSlice slice = Select(turn / (uint)shard.Count, rows / rowsPerSlice);
         DigestHash hash = HashCluster(state)
             .Add(DigestHash.Sum(topics, topic => HashTopic(topic, slice)))
-            .Add(DigestHash.Sum(state.Groups.All, group => GroupHash.Of(group, slice)))
+            .Add(DigestHash.Sum(groups, group => GroupHash.Of(group, slice)))
             .Add(DigestHash.Sum(
-                state.Transactions.Producers.Where(producer => slice.Contains(DigestHash.Of(producer.Current.ProducerId).Value)),
+                producers.Where(producer => slice.Contains(DigestHash.Of(producer.Current.ProducerId).Value)),
                 producer => DigestHash.Of().AddBytes(TransactionChanges.Encode(producer))))
             .Add(state.Schedules.Hash(slice))
             .AddBytes(slice.Number == 0 ? TokenCodec.Encode(state.Tokens) : []);
-        return new StateDigest(state.Applied.Index, turn, slice, hash.Value, Array.ConvertAll(topics, HashRetention));
+        return new StateDigest(state.Applied.Index, turn, slice, hash.Value, topics.ToDictionary(topic => topic.Number, HashRetention))
+        {
+            Shard = shard,
+            TopicShard = topicShard,
+        };
     }
+
+    /// <summary>Whether this digest covers the same part as an earlier one, or that part no longer exists.</summary>
+    public bool Supersedes(StateDigest earlier) => earlier.Shard.Count != Shard.Count
+        || (earlier.Shard == Shard && (earlier.Slice == Slice || earlier.Slice.Count != Slice.Count));
 
     /// <summary>Hashes a topic's identity and the settings that decide which of its messages are removed. Thread-safe.</summary>
     public static long HashRetention(TopicState topic)
@@ -58,10 +83,15 @@ internal sealed record StateDigest(LogIndex Index, uint Turn, DigestSlice Slice,
             : hash.Value;
     }
 
+    private static DigestSlice Select(uint turn, long fullParts)
+    {
+        // A power of two rarely changes, so successive turns reach every part.
+        uint count = BitOperations.RoundUpToPowerOf2((uint)fullParts + 1);
+        return new DigestSlice((int)(turn % count), (int)count);
+    }
+
     private static long CountRows(AppliedState state, TopicState[] topics) =>
         topics.Sum(topic => topic.Partitions.Sum(partition => partition.DigestRows))
-        + state.Groups.All.Sum(GroupHash.CountRows)
-        + state.Transactions.Producers.Count
         + state.Transactions.Open.Sum(open => (long)open.RangeCount + open.Partitions.Count + (open.StagedBytes / BytesPerRow))
         + state.Schedules.CountDigestRows()
         + state.Tokens.Revoked.Count

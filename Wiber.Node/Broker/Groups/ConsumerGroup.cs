@@ -23,6 +23,9 @@ internal sealed class ConsumerGroup(string name)
 
     public string Name { get; } = name;
 
+    /// <summary>The table that indexes the group's topics; null before the group is added and after it is removed.</summary>
+    public GroupTable? Table { get; set; }
+
     /// <summary>How often the ownership of partitions changed.</summary>
     public long Generation { get; set; }
 
@@ -112,9 +115,10 @@ internal sealed class ConsumerGroup(string name)
         Set(_offsets, partition, committed);
     }
 
-    private static void Set<T>(Dictionary<TopicPartition, T> values, TopicPartition partition, T? value)
+    private void Set<T>(Dictionary<TopicPartition, T> values, TopicPartition partition, T? value)
         where T : struct
     {
+        int before = values.Count;
         if (value is null)
         {
             values.Remove(partition);
@@ -122,6 +126,11 @@ internal sealed class ConsumerGroup(string name)
         else
         {
             values[partition] = value.Value;
+        }
+
+        if (values.Count != before)
+        {
+            Table?.CountRow(this, partition.Topic, values.Count - before);
         }
     }
 

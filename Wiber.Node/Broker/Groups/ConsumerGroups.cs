@@ -1,3 +1,4 @@
+using Wiber.Node.Broker.Digests;
 using Wiber.Node.Broker.Groups.Classic;
 using Wiber.Node.Broker.Groups.KafkaMembers;
 using Wiber.Node.Broker.Groups.Queues;
@@ -19,6 +20,8 @@ namespace Wiber.Node.Broker.Groups;
 /// </summary>
 internal sealed partial class ConsumerGroups
 {
+    private const int GroupsPerLock = 256;
+
     private readonly Lock _gate = new();
     private readonly ProgressWaiters<(string Group, string Member)> _waiters = new();
     private readonly ProgressWaiters<string> _queueWaiters = new();
@@ -31,8 +34,8 @@ internal sealed partial class ConsumerGroups
     /// <summary>Members in <see cref="WaitForAssignmentAsync"/>.</summary>
     public int WaiterCount => _waiters.Count;
 
-    /// <summary>In no particular order. For the applying thread, or while it waits.</summary>
-    public IReadOnlyCollection<ConsumerGroup> All => _table.Groups;
+    /// <summary>The limit on groups at the current cluster version.</summary>
+    public int CountMax => Read(_ => _table.CountMax);
 
     /// <summary>How many groups there are.</summary>
     public int Count
@@ -89,11 +92,34 @@ internal sealed partial class ConsumerGroups
     public GroupMember? FindKafkaMember(string group, string id, string? instanceId = null) =>
         Read(_ => _table.Find(group)?.FindKafkaMember(id, instanceId));
 
+    /// <summary>For the applying thread.</summary>
+    public void SetLimit(int clusterVersion) =>
+        _table.CountMax = ClusterFeature.ManyGroups.IsIn(clusterVersion) ? GroupLimits.GroupsMax : GroupLimits.LegacyGroupsMax;
+
+    /// <summary>The groups that one digest covers. For the applying thread, or while it waits.</summary>
+    public List<ConsumerGroup> FindShard(DigestSlice shard) => _table.FindShard(shard);
+
     /// <summary>All groups by name.</summary>
-    public IReadOnlyList<GroupSummary> ListGroups() => Read(reader => reader.List());
+    public IReadOnlyList<GroupSummary> ListGroups() => [.. Summarize(ListNames())];
+
+    /// <summary>Summarizes the groups that still exist. It releases the lock between chunks, so that applying continues.</summary>
+    public IEnumerable<GroupSummary> Summarize(IEnumerable<string> names) =>
+        names.Chunk(GroupsPerLock).SelectMany(chunk => Read(reader => reader.List(chunk)));
 
     /// <summary>The names of all groups, in order.</summary>
-    public IReadOnlyList<string> ListNames() => Read(reader => reader.ListNames());
+    public IReadOnlyList<string> ListNames() => Read(_ => _table.Names);
+
+    /// <summary>The names of the groups with members, then of queues and paused groups, then of the rest.</summary>
+    public IEnumerable<string> ListByActivity()
+    {
+        string[] inUse = [.. NamesOf(table => table.Active).Union(ListQueues()).Union(ListPaused())];
+        HashSet<string> listed = [.. inUse];
+        return inUse.Concat(ListNames().Where(name => !listed.Contains(name)));
+    }
+
+    public IReadOnlyList<string> ListQueues() => NamesOf(table => table.Queues);
+
+    public IReadOnlyList<string> ListPaused() => NamesOf(table => table.Paused);
 
     /// <summary>A group, or nothing if there is none of that name.</summary>
     public GroupDescription? DescribeGroup(string group) => Read(reader => reader.Describe(group));
@@ -181,11 +207,11 @@ internal sealed partial class ConsumerGroups
     {
         lock (_gate)
         {
-            return [.. _table.Groups.Where(group => group.Classic is { Members.Count: > 0 }).Select(group => group.Name)];
+            return [.. _table.Active.Where(group => group.Classic is { Members.Count: > 0 }).Select(group => group.Name)];
         }
     }
 
-    /// <summary>Groups of Kafka clients that nobody has used for long, to be proposed; the first hundred.</summary>
+    /// <summary>Groups of Kafka clients that nobody has used for long, to be proposed; the first 10,000.</summary>
     /// <param name="expiredUs">The latest time of entries that are so old.</param>
     /// <param name="withoutOffsetsUs">The same for groups without offsets.</param>
     public IReadOnlyList<ExpireGroup> ListUnused(long expiredUs, long withoutOffsetsUs = long.MinValue)
@@ -198,7 +224,7 @@ internal sealed partial class ConsumerGroups
                     .Where(group => group.Classic is { Members.Count: 0 } classic
                         && classic.UsedUs <= (group.Offsets.Count == 0 ? withoutOffsetsUs : expiredUs))
                     .Select(group => new ExpireGroup(group.Name, group.Classic!.UsedUs))
-                    .Take(100),
+                    .Take(10_000),
             ];
         }
     }
@@ -256,6 +282,7 @@ internal sealed partial class ConsumerGroups
         {
             step = new GroupStep(_table, _topics, at, changes, timestampUs) { ClusterVersion = clusterVersion };
             change(new GroupApplier(step));
+            _table.EndEdits();
         }
 
         var digest = default(GroupDigest);
@@ -281,6 +308,9 @@ internal sealed partial class ConsumerGroups
             return isOther ? long.MaxValue : found!.AssignedGeneration;
         }
     }
+
+    private string[] NamesOf(Func<GroupTable, IEnumerable<ConsumerGroup>> select) =>
+        [.. Read(_ => select(_table).ToArray()).Select(group => group.Name).Order(StringComparer.Ordinal)];
 
     private T Read<T>(Func<GroupReader, T> read)
     {

@@ -36,7 +36,7 @@ internal sealed class GroupApplier(GroupStep step)
     /// <summary>A topic of this name is there now or has more partitions.</summary>
     public void ApplyTopicChange(string topic)
     {
-        foreach (ConsumerGroup group in SortedGroups().Where(group => group.IsSubscribed(topic)))
+        foreach (ConsumerGroup group in Sort(step.Table.Active.Where(group => group.IsSubscribed(topic))))
         {
             GroupEdit edit = step.Edit(group);
             if (group.Queue is not null)
@@ -52,15 +52,10 @@ internal sealed class GroupApplier(GroupStep step)
     /// <summary>A topic is gone: so are the ownership of its partitions and the offsets in them.</summary>
     public void ApplyTopicDeletion(int topic)
     {
-        foreach (ConsumerGroup group in SortedGroups())
+        foreach (ConsumerGroup group in Sort(step.Table.ReadersOf(topic)))
         {
             TopicPartition[] owned = OfTopic(group.Ownerships.Keys, topic);
             TopicPartition[] committed = OfTopic(group.Offsets.Keys, topic);
-            if (owned.Length + committed.Length == 0)
-            {
-                continue;
-            }
-
             GroupEdit edit = step.Edit(group);
             Array.ForEach(owned, edit.RemoveOwnership);
             Array.ForEach(committed, partition => edit.SetOffset(partition, null));
@@ -75,7 +70,7 @@ internal sealed class GroupApplier(GroupStep step)
     private static TopicPartition[] OfTopic(IEnumerable<TopicPartition> partitions, int topic) =>
         [.. partitions.Where(partition => partition.Topic == topic).Order()];
 
-    private ConsumerGroup[] SortedGroups() => [.. step.Table.Groups.OrderBy(group => group.Name, StringComparer.Ordinal)];
+    private static ConsumerGroup[] Sort(IEnumerable<ConsumerGroup> groups) => [.. groups.OrderBy(group => group.Name, StringComparer.Ordinal)];
 }
 
 /// <summary>What one entry works on: it finds groups and keeps account of those that it changes.</summary>
@@ -115,6 +110,7 @@ internal sealed class GroupStep(GroupTable table, ITopicPartitions topics, LogIn
 
     public GroupEdit Edit(ConsumerGroup group)
     {
+        Table.BeginEdit(group);
         var edit = new GroupEdit(group, At, changes);
         _edits.Add(edit);
         return edit;
@@ -161,7 +157,7 @@ internal sealed class GroupStep(GroupTable table, ITopicPartitions topics, LogIn
         GroupStatus? problem = group is { IsActive: true } ? GroupStatus.GroupActive
             : group is not null ? null
             : !isNewAllowed ? GroupStatus.UnknownGroup
-            : Table.Groups.Count >= GroupLimits.GroupsMax ? GroupStatus.TooManyGroups
+            : Table.IsFull ? GroupStatus.TooManyGroups
             : null;
         edit = problem is null ? Edit(group ?? new ConsumerGroup(command.Group)) : null;
         if (edit?.Group.Classic is { } classic)

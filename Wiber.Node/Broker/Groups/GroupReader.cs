@@ -7,10 +7,9 @@ namespace Wiber.Node.Broker.Groups;
 /// <summary>Describes groups. The table must not change meanwhile.</summary>
 internal sealed class GroupReader(GroupTable table, ITopicPartitions topics)
 {
-    public GroupSummary[] List() =>
+    public GroupSummary[] List(IEnumerable<string> names) =>
     [
-        .. table.Groups
-            .OrderBy(group => group.Name, StringComparer.Ordinal)
+        .. names.Select(table.Find).OfType<ConsumerGroup>()
             .Select(group => new GroupSummary(
                 group.Name,
                 FindPhase(group),
@@ -24,8 +23,6 @@ internal sealed class GroupReader(GroupTable table, ITopicPartitions topics)
                 UsesConsumerProtocol = group.UsesConsumerProtocol,
             }),
     ];
-
-    public string[] ListNames() => [.. table.Groups.Select(group => group.Name).Order(StringComparer.Ordinal)];
 
     public GroupDescription? Describe(string name) => table.Find(name) is { } group
         ? Describe(group, group.Classic is { } classic ? new ClassicReader(classic, topics).FindOwnerships() : group.Ownerships)

@@ -208,7 +208,7 @@ internal readonly record struct SessionMember(string Group, string Member, LogIn
     public static IReadOnlyList<SessionMember> List(GroupTable table)
     {
         var members = new List<SessionMember>(table.MemberCount);
-        foreach (ConsumerGroup group in table.Groups.OrderBy(group => group.Name, StringComparer.Ordinal))
+        foreach (ConsumerGroup group in table.Active.OrderBy(group => group.Name, StringComparer.Ordinal))
         {
             members.AddRange(group.Members.Values
                 .OrderBy(member => member.Name, StringComparer.Ordinal)

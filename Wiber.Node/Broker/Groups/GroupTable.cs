@@ -1,37 +1,72 @@
+using System.Collections.Immutable;
+using System.Runtime.InteropServices;
 using Wiber.Client.Configuration;
+using Wiber.Node.Broker.Digests;
 using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Groups;
 
-/// <summary>The groups by name, and how much of everything there is in all of them.</summary>
+/// <summary>
+/// The groups by name, with running totals and indexes, so that no command visits the idle ones. A group in the table may change
+/// only between <see cref="BeginEdit"/> and <see cref="EndEdits"/>.
+/// </summary>
 internal sealed class GroupTable
 {
     private readonly Dictionary<string, ConsumerGroup> _groups = new(StringComparer.Ordinal);
+    private readonly ImmutableSortedSet<string>.Builder _names = ImmutableSortedSet.CreateBuilder<string>(StringComparer.Ordinal);
+    private readonly Dictionary<ConsumerGroup, DigestHash> _nameHashes = [];
+    private readonly HashSet<ConsumerGroup> _active = [];
+    private readonly HashSet<ConsumerGroup> _queues = [];
+    private readonly HashSet<ConsumerGroup> _paused = [];
+
+    /// <summary>For each topic, the number of offsets and ownerships that each group has in it.</summary>
+    private readonly Dictionary<int, Dictionary<ConsumerGroup, int>> _readers = [];
+
+    private HashSet<ConsumerGroup> _editing = [];
+
+    /// <summary>The totals of the groups that are not being edited.</summary>
+    private GroupTotals _settled;
 
     /// <summary>In no particular order.</summary>
     public IReadOnlyCollection<ConsumerGroup> Groups => _groups.Values;
 
-    public int MemberCount => _groups.Values.Sum(group => group.Members.Count + (group.Classic?.Members.Count ?? 0));
+    /// <summary>A snapshot of the names, which can be read without the lock.</summary>
+    public ImmutableSortedSet<string> Names => _names.ToImmutable();
+
+    /// <summary>The groups that had members after the last edit, in no particular order.</summary>
+    public IReadOnlyCollection<ConsumerGroup> Active => _active;
+
+    public IReadOnlyCollection<ConsumerGroup> Queues => _queues;
+
+    public IReadOnlyCollection<ConsumerGroup> Paused => _paused;
+
+    public int CountMax { get; set; } = GroupLimits.LegacyGroupsMax;
+
+    public bool IsFull => _groups.Count >= CountMax;
+
+    public int MemberCount => Totals.Members;
 
     /// <summary>Bytes of what Kafka clients say of themselves and get.</summary>
-    public long ClassicBytes => _groups.Values.Sum(group => group.Classic?.DataBytes ?? 0);
+    public long ClassicBytes => Totals.ClassicBytes;
 
-    public long OwnershipCount => _groups.Values.Sum(group => (long)group.Ownerships.Count);
+    public long OwnershipCount => Totals.Ownerships;
 
-    public int OffsetCount => _groups.Values.Sum(group => group.Offsets.Count);
+    public int OffsetCount => Totals.Offsets;
 
     /// <summary>Topics of each member of each group, added up.</summary>
-    public int SubscriptionCount => _groups.Values.Sum(group => group.SubscriptionCount);
+    public int SubscriptionCount => Totals.Subscriptions;
 
     /// <summary>Bytes of what is kept with the offsets.</summary>
-    public long MetadataBytes => _groups.Values.Sum(group => group.MetadataBytes);
+    public long MetadataBytes => Totals.MetadataBytes;
+
+    private GroupTotals Totals => _editing.Aggregate(_settled, static (totals, group) => totals.Add(group, 1));
 
     /// <summary>The number of further jobs that a queue can track.</summary>
     public int FindJobCapacity(JobQueue queue)
     {
-        int shared = QueueLimits.JobsMax - _groups.Values.Sum(group => group.Queue?.Count ?? 0);
+        int shared = QueueLimits.JobsMax - Totals.Jobs;
         return Math.Clamp(Math.Max(shared, QueueLimits.JobsPerQueueMin - queue.Count), 0, QueueLimits.JobsPerQueue - queue.Count);
     }
 
@@ -47,9 +82,83 @@ internal sealed class GroupTable
 
     public ConsumerGroup? Find(string group) => _groups.GetValueOrDefault(group);
 
-    public void Add(ConsumerGroup group) => _groups.Add(group.Name, group);
+    /// <summary>The groups that have an offset or an assigned partition in a topic, in no particular order.</summary>
+    public IReadOnlyCollection<ConsumerGroup> ReadersOf(int topic) =>
+        _readers.TryGetValue(topic, out Dictionary<ConsumerGroup, int>? readers) ? readers.Keys : Array.Empty<ConsumerGroup>();
 
-    public void Remove(ConsumerGroup group) => _groups.Remove(group.Name);
+    public List<ConsumerGroup> FindShard(DigestSlice shard)
+    {
+        List<ConsumerGroup> found = [];
+        foreach ((ConsumerGroup group, DigestHash name) in _nameHashes)
+        {
+            if (shard.Contains(name.ShardKey))
+            {
+                found.Add(group);
+            }
+        }
+
+        return found;
+    }
+
+    /// <summary>Adds a group, and begins its edit.</summary>
+    public void Add(ConsumerGroup group)
+    {
+        _groups.Add(group.Name, group);
+        _names.Add(group.Name);
+        _nameHashes.Add(group, DigestHash.Of().Add(group.Name));
+        _editing.Add(group);
+        group.Table = this;
+        CountRows(group, 1);
+    }
+
+    public void Remove(ConsumerGroup group)
+    {
+        if (group.Table != this)
+        {
+            return;
+        }
+
+        BeginEdit(group);
+        CountRows(group, -1);
+        group.Table = null;
+        _groups.Remove(group.Name);
+        _names.Remove(group.Name);
+        _nameHashes.Remove(group);
+        Array.ForEach([_editing, _active, _queues, _paused], set => set.Remove(group));
+    }
+
+    public void BeginEdit(ConsumerGroup group)
+    {
+        if (group.Table == this && _editing.Add(group))
+        {
+            _settled = _settled.Add(group, -1);
+        }
+    }
+
+    public void EndEdits()
+    {
+        foreach (ConsumerGroup group in _editing)
+        {
+            _settled = _settled.Add(group, 1);
+            _ = group.IsActive ? _active.Add(group) : _active.Remove(group);
+            _ = group.Queue is not null ? _queues.Add(group) : _queues.Remove(group);
+            _ = group.IsPaused ? _paused.Add(group) : _paused.Remove(group);
+        }
+
+        // Clearing would cost the capacity of the largest edit so far.
+        _editing = [];
+    }
+
+    /// <summary>Records that a group has gained (1) or lost (-1) an offset or an ownership in a topic.</summary>
+    public void CountRow(ConsumerGroup group, int topic, int change)
+    {
+        Dictionary<ConsumerGroup, int> readers = CollectionsMarshal.GetValueRefOrAddDefault(_readers, topic, out _) ??= [];
+        int rows = readers[group] = readers.GetValueOrDefault(group) + change;
+        if (rows == 0 && readers.Remove(group) && readers.Count == 0)
+        {
+            _readers.Remove(topic);
+        }
+    }
 
     /// <summary>Puts a stored state back in place.</summary>
     public static GroupTable Restore(GroupRows rows)
@@ -90,7 +199,16 @@ internal sealed class GroupTable
             queue.Restore(jobs.Select(row => (row.Id, row.State)));
         }
 
+        table.EndEdits();
         return table;
+    }
+
+    private void CountRows(ConsumerGroup group, int change)
+    {
+        foreach (TopicPartition partition in group.Offsets.Keys.Concat(group.Ownerships.Keys))
+        {
+            CountRow(group, partition.Topic, change);
+        }
     }
 
     private ConsumerGroup Get(string name)
@@ -101,11 +219,29 @@ internal sealed class GroupTable
     }
 }
 
+/// <summary>The use of the limits that all groups share.</summary>
+internal readonly record struct GroupTotals(
+    int Members, long ClassicBytes, long Ownerships, int Offsets, int Subscriptions, long MetadataBytes, int Jobs)
+{
+    /// <summary>Adds a group's use if the sign is 1, and subtracts it if the sign is -1.</summary>
+    public GroupTotals Add(ConsumerGroup group, int sign) => new(
+        Members + (sign * (group.Members.Count + (group.Classic?.Members.Count ?? 0))),
+        ClassicBytes + (sign * (group.Classic?.DataBytes ?? 0)),
+        Ownerships + (sign * group.Ownerships.Count),
+        Offsets + (sign * group.Offsets.Count),
+        Subscriptions + (sign * group.SubscriptionCount),
+        MetadataBytes + (sign * group.MetadataBytes),
+        Jobs + (sign * (group.Queue?.Count ?? 0)));
+}
+
 /// <summary>The bounds of consumer groups. All are replicated: they must be the same on every node.</summary>
 internal static class GroupLimits
 {
     /// <summary>Groups in the cluster.</summary>
     public const int GroupsMax = LimitOptions.GroupsCeiling;
+
+    /// <summary>Groups in a cluster without <see cref="ClusterFeature.ManyGroups"/>.</summary>
+    public const int LegacyGroupsMax = 1_000;
 
     /// <summary>Members of one group.</summary>
     public const int MembersPerGroup = 1_000;

@@ -133,7 +133,7 @@ internal sealed class MembershipApplier(GroupStep step)
     public GroupStatus? FindJoinRefusal(ConsumerGroup group, GroupMember? before, string[] subscription)
     {
         bool isNew = before is null;
-        if (step.Table.Find(group.Name) is null && step.Table.Groups.Count >= GroupLimits.GroupsMax)
+        if (step.Table.Find(group.Name) is null && step.Table.IsFull)
         {
             return GroupStatus.TooManyGroups;
         }

@@ -127,7 +127,11 @@ internal sealed class TransactionApplier(AppliedState state, LogEntry entry)
     private TransactionOutcome Create(InitTransactions command)
     {
         long idleUs = entry.Header.TimestampUs - TransactionLimits.IdleUs;
-        Array.ForEach([.. _table.Producers.Where(each => each.UsedUs < idleUs && each.Phase != TransactionPhase.Open)], Remove);
+        while (_table.OldestIdle is { } oldest && oldest.UsedUs < idleUs)
+        {
+            Remove(oldest);
+        }
+
         if (_table.Producers.Count >= TransactionLimits.IdsMax)
         {
             return Reject(TransactionStatus.TooManyIds);
@@ -279,7 +283,7 @@ internal sealed class TransactionApplier(AppliedState state, LogEntry entry)
 
     private TransactionOutcome Note(TransactionalProducer producer)
     {
-        producer.UsedUs = entry.Header.TimestampUs;
+        _table.NoteUse(producer, entry.Header.TimestampUs);
         Changes.Note(producer);
         return new TransactionOutcome(TransactionStatus.Done, producer.Current);
     }

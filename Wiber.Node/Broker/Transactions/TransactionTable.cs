@@ -1,3 +1,4 @@
+using Wiber.Node.Broker.Digests;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Broker.Topics;
@@ -14,6 +15,10 @@ internal sealed class TransactionTable
     private readonly Dictionary<long, TransactionalProducer> _byProducerId = [];
     private readonly HashSet<TransactionalProducer> _open = [];
     private readonly TopicTable _topics;
+
+    /// <summary>The ids without an open transaction, the least recently used first.</summary>
+    private readonly SortedSet<TransactionalProducer> _idle = new(Comparer<TransactionalProducer>.Create(static (left, right) =>
+        left.UsedUs != right.UsedUs ? left.UsedUs.CompareTo(right.UsedUs) : string.CompareOrdinal(left.Id, right.Id)));
 
     /// <summary>Restores the table, and the transactional state of the partitions.</summary>
     public TransactionTable(TopicTable topics, IReadOnlyList<TransactionRow> rows)
@@ -48,6 +53,9 @@ internal sealed class TransactionTable
 
     public IReadOnlyCollection<TransactionalProducer> Open => _open;
 
+    /// <summary>The least recently used id without an open transaction.</summary>
+    public TransactionalProducer? OldestIdle => _idle.Min;
+
     public TransactionalProducer? Find(string id) => _byId.GetValueOrDefault(id);
 
     public TransactionalProducer? Find(long producerId) => _byProducerId.GetValueOrDefault(producerId);
@@ -71,6 +79,7 @@ internal sealed class TransactionTable
     {
         Invariant.Require(producer.Phase != TransactionPhase.Open);
         _byId.Remove(producer.Id);
+        _idle.Remove(producer);
         _byProducerId.Remove(producer.Current.ProducerId);
     }
 
@@ -78,7 +87,22 @@ internal sealed class TransactionTable
     {
         producer.Phase = phase;
         _ = phase == TransactionPhase.Open ? _open.Add(producer) : _open.Remove(producer);
+        _ = phase == TransactionPhase.Open ? _idle.Remove(producer) : _idle.Add(producer);
     }
+
+    public void NoteUse(TransactionalProducer producer, long nowUs)
+    {
+        bool isIdle = producer.Phase != TransactionPhase.Open && _idle.Remove(producer);
+        producer.UsedUs = nowUs;
+        if (isIdle)
+        {
+            _idle.Add(producer);
+        }
+    }
+
+    /// <summary>The ids that one digest covers.</summary>
+    public List<TransactionalProducer> FindShard(DigestSlice shard) =>
+        [.. _byProducerId.Where(each => shard.Contains(DigestHash.Of(each.Key).ShardKey)).Select(each => each.Value)];
 
     public TransactionDescription? Describe(string id)
     {

@@ -66,19 +66,18 @@ internal static class BrokerMetrics
                 "wiber.group.paused",
                 MetricUnit.Count,
                 "1 for each consumer group or queue that is paused.",
-                () => broker.Groups.ListGroups().Where(group => group.IsPaused)
-                    .Select(group => MetricSample.Of(1, "group", group.Name))),
+                () => broker.Groups.ListPaused().Select(group => MetricSample.Of(1, "group", group))),
             Metric.Gauges(
                 "wiber.queue.jobs",
                 MetricUnit.Count,
                 "Jobs of a queue by state: waiting, running, retrying or dead.",
-                () => broker.Groups.ListGroups().Where(group => group.Kind == GroupKind.Queue)
+                () => broker.Groups.Summarize(broker.Groups.ListQueues())
                     .SelectMany(group => CountJobs(group.Name, broker.Groups.DescribeGroup(group.Name)?.Jobs))),
             Metric.Gauges(
                 "wiber.queue.oldest_lease.age",
                 MetricUnit.Seconds,
                 "How long a worker has held the oldest running job of a queue, or 0.",
-                () => broker.Groups.ListGroups().Where(group => group.Kind == GroupKind.Queue).Select(group => MetricSample.Of(
+                () => broker.Groups.Summarize(broker.Groups.ListQueues()).Select(group => MetricSample.Of(
                     broker.Groups.DescribeGroup(group.Name)?.Jobs?.OldestLeaseUs is { } leaseUs
                         ? Math.Max(0, nowUs() - leaseUs) / 1e6
                         : 0,
@@ -116,12 +115,12 @@ internal sealed class GroupLag(ConsumerGroups groups)
     /// <summary>Groups that the last reading left out.</summary>
     public int Omitted => _omitted;
 
-    /// <summary>Group by group in the order of their names; one that would not fit as a whole is left out.</summary>
+    /// <summary>Groups in use come first. A group that does not fit as a whole is omitted.</summary>
     public IEnumerable<MetricSample> Read()
     {
         var samples = new List<MetricSample>();
-        int omitted = 0;
-        foreach (string name in groups.ListNames())
+        int omitted = Math.Max(0, groups.Count - SeriesMax);
+        foreach (string name in groups.ListByActivity().Take(SeriesMax))
         {
             // A topic that is just being deleted has no name any more.
             GroupPartitionDescription[]? partitions = samples.Count < SeriesMax

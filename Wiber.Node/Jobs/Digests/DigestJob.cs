@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Digests;
 using Wiber.Node.Peers;
@@ -31,7 +32,8 @@ internal sealed class DigestJob(DigestParts parts, ILogger logger) : IJob
     /// <summary>The undecided ballots, oldest first.</summary>
     private readonly List<DigestBallot> _ballots = [];
 
-    private volatile HashSet<long>? _confirmedTopics;
+    private readonly ConcurrentDictionary<int, long> _confirmedTopics = new();
+    private volatile bool _wasConfirmed;
     private volatile StateDigest? _disputed;
     private volatile StateDigest? _outvoted;
     private long _outvotedMs;
@@ -54,7 +56,7 @@ internal sealed class DigestJob(DigestParts parts, ILogger logger) : IJob
     public bool IsInDoubt => _disputed is not null || IsDiverged;
 
     /// <summary>Whether a majority has confirmed the state since startup, and no voter disputes it.</summary>
-    public bool IsConfirmed => !IsDiverged && (IsOnlyVoter || (_confirmedTopics is not null && _disputed is null));
+    public bool IsConfirmed => !IsDiverged && (IsOnlyVoter || (_wasConfirmed && _disputed is null));
 
     private bool MayRebuild => _outvotedMs >= parts.RebuildAllowedAtMs;
 
@@ -62,7 +64,7 @@ internal sealed class DigestJob(DigestParts parts, ILogger logger) : IJob
 
     /// <summary>Whether <see cref="IsConfirmed"/> includes the retention settings that a topic has now.</summary>
     public bool IsTopicConfirmed(int topic) =>
-        IsConfirmed && (IsOnlyVoter || (parts.Broker.HashRetention(topic) is { } hash && _confirmedTopics?.Contains(hash) is true));
+        IsConfirmed && (IsOnlyVoter || (_confirmedTopics.TryGetValue(topic, out long hash) && hash == parts.Broker.HashRetention(topic)));
 
     public bool IsPeerDiverged(NodeId voter) => _reports.Find(voter) is { IsDiverged: true };
 
@@ -98,7 +100,7 @@ internal sealed class DigestJob(DigestParts parts, ILogger logger) : IJob
             throw StorageException.Corrupt($"this node's state at log index {outvoted.Index} differs from that of the majority");
         }
 
-        bool isCurrent = IsConfirmed && _confirmedTopics?.IsSupersetOf(parts.Broker.HashRetention()) is true;
+        bool isCurrent = IsConfirmed && parts.Broker.MatchesRetention(_confirmedTopics);
         if (_polledMs is null || nowMs - _polledMs >= (isCurrent && !_isSliced ? RelaxedPollMs : PollMs))
         {
             Poll(status.Membership, nowMs);
@@ -122,7 +124,7 @@ internal sealed class DigestJob(DigestParts parts, ILogger logger) : IJob
         _lastRecent = digests is [.., var last] ? last.Index : _lastRecent;
 
         // Under load, a second digest of a large state is not worth its pause.
-        if (digests is not [.., { Slice.Count: > 1 }]
+        if (digests is not [.., { IsPartial: true }]
             && parts.Broker.TryDigest(parts.Broker.AppliedIndex, _disputed?.Turn ?? _turn++) is { } current)
         {
             digests.Add(current);
@@ -133,7 +135,7 @@ internal sealed class DigestJob(DigestParts parts, ILogger logger) : IJob
             return;
         }
 
-        _isSliced = newest.Slice.Count > 1;
+        _isSliced = newest.IsPartial;
         _ballots.AddRange(digests.Select(digest => new DigestBallot(parts.Self, digest)));
         _ballots.RemoveRange(0, Math.Max(0, _ballots.Count - BallotsMax));
         _polledMs = nowMs;
@@ -168,14 +170,22 @@ internal sealed class DigestJob(DigestParts parts, ILogger logger) : IJob
     /// <summary>A confirmation also settles the earlier ballots of its slice.</summary>
     private void Confirm(DigestBallot ballot)
     {
-        DigestSlice slice = ballot.Digest.Slice;
-        bool IsSettled(StateDigest earlier) => earlier.Slice == slice || earlier.Slice.Count != slice.Count;
-
-        HashSet<DigestBallot> settled = [.. _ballots.Take(_ballots.IndexOf(ballot) + 1).Where(each => IsSettled(each.Digest))];
+        StateDigest digest = ballot.Digest;
+        HashSet<DigestBallot> settled = [.. _ballots.Take(_ballots.IndexOf(ballot) + 1).Where(each => digest.Supersedes(each.Digest))];
         _ballots.RemoveAll(settled.Contains);
-        _confirmedTopics = [.. ballot.Digest.Topics];
+        foreach (int deleted in _confirmedTopics.Keys.Where(topic => digest.TopicShard.Contains(topic) && !digest.Topics.ContainsKey(topic)))
+        {
+            _confirmedTopics.TryRemove(deleted, out _);
+        }
+
+        foreach ((int topic, long hash) in digest.Topics)
+        {
+            _confirmedTopics[topic] = hash;
+        }
+
+        _wasConfirmed = true;
         _unconfirmedMs = null;
-        if (_disputed is { } disputed && disputed.Index <= ballot.Digest.Index && IsSettled(disputed))
+        if (_disputed is { } disputed && disputed.Index <= digest.Index && digest.Supersedes(disputed))
         {
             _disputed = null;
         }

@@ -5,6 +5,8 @@ namespace Wiber.Node.Jobs.Retention;
 /// <summary>On the leader, deletes the consumer groups that Kafka clients have abandoned.</summary>
 internal sealed class GroupExpiryJob(RetentionParts parts) : IJob
 {
+    private const int GroupsPerBatch = 100;
+
     public string Name => "group_expiry";
 
     public IEnumerable<ProposalBatch> Run(long nowMs)
@@ -14,12 +16,18 @@ internal sealed class GroupExpiryJob(RetentionParts parts) : IJob
             yield break;
         }
 
-        foreach (ExpireGroup unused in parts.Broker.Groups.ListUnused(
-            parts.Ages.FindExpired(ClassicLimits.UnusedMsMax), parts.Ages.FindExpired(ClassicLimits.WithoutOffsetsMsMax)))
+        IReadOnlyList<ExpireGroup> expired = parts.Broker.Groups.ListUnused(
+            parts.Ages.FindExpired(ClassicLimits.UnusedMsMax), parts.Ages.FindExpired(ClassicLimits.WithoutOffsetsMsMax));
+        foreach (ExpireGroup[] chunk in expired.Chunk(GroupsPerBatch))
         {
-            var batch = ProposalBatch.Of(unused);
+            var batch = ProposalBatch.Of(chunk);
             yield return batch;
-            if (batch.IsApplied)
+            if (!batch.IsApplied)
+            {
+                yield break;
+            }
+
+            foreach (ExpireGroup unused in chunk.Where(each => !parts.Broker.Groups.HasGroup(each.Group)))
             {
                 parts.Logger.LogInformation(
                     "GROUP -> deleted the Kafka consumer group {Group}: it was empty and has expired", unused.Group);

@@ -1,3 +1,5 @@
+using Wiber.Node.Broker;
+
 namespace Wiber.Node.Jobs.Retention;
 
 /// <summary>Enforces the retention of each topic. The leader decides, so partitions begin at the same offset on every node.</summary>
@@ -7,9 +9,16 @@ internal sealed class TopicRetentionJob(RetentionParts parts) : IJob
 
     public IEnumerable<ProposalBatch> Run(long nowMs)
     {
-        if (parts.IsLeader && parts.KeepConfirmed(parts.Broker.PlanRetention(parts.Ages.FindExpired)) is { } trim)
+        for (int left = BrokerLimits.PartitionsMax;
+            left > 0 && parts.IsLeader && parts.KeepConfirmed(parts.Broker.PlanRetention(parts.Ages.FindExpired)) is { } trim;
+            left -= BrokerLimits.PartitionsPerTrim)
         {
-            yield return ProposalBatch.Of(trim);
+            var batch = ProposalBatch.Of(trim);
+            yield return batch;
+            if (!batch.IsApplied || trim.Beginnings.Count < BrokerLimits.PartitionsPerTrim)
+            {
+                yield break;
+            }
         }
     }
 }

@@ -158,7 +158,7 @@ internal sealed class GroupCoordinator(
 
     /// <summary>Whether there is room for one more client, and for what it says of itself.</summary>
     public bool HasRoom(JoinGroupRequest request) =>
-        (_running.Count < GroupLimits.GroupsMax || _running.ContainsKey(request.GroupId))
+        (_running.Count < GroupLimits.MembersMax || _running.ContainsKey(request.GroupId))
         && _running.Values.Sum(group => group.DataBytes) + request.Protocols.Sum(protocol => (long)protocol.Metadata.Length)
             <= ClassicLimits.DataBytesOfAllMax;
 

@@ -140,7 +140,7 @@ internal sealed class ClassicApplier(GroupStep step)
         long moreBytes = command.State.DataBytes - (group.Classic?.DataBytes ?? 0);
         return group.ExcludesKafka ? GroupStatus.OtherKind
             : command.Generation <= group.Generation ? GroupStatus.OtherGeneration
-            : step.Table.Find(group.Name) is null && step.Table.Groups.Count >= GroupLimits.GroupsMax ? GroupStatus.TooManyGroups
+            : step.Table.Find(group.Name) is null && step.Table.IsFull ? GroupStatus.TooManyGroups
             : more > 0 && step.Table.MemberCount + more > GroupLimits.MembersMax ? GroupStatus.TooManyMembers
             : moreBytes > 0 && step.Table.ClassicBytes + moreBytes > ClassicLimits.DataBytesOfAllMax ? GroupStatus.TooMuchMetadata
             : null;

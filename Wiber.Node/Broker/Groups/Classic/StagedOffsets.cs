@@ -19,7 +19,7 @@ internal static class StagedOffsets
         }
 
         return group is { ExcludesKafka: true, HasKafkaMembers: false } ? GroupStatus.GroupActive
-            : group is null && table.Groups.Count >= GroupLimits.GroupsMax ? GroupStatus.TooManyGroups
+            : group is null && table.IsFull ? GroupStatus.TooManyGroups
             : added > 0 && added > GroupLimits.OffsetsMax - table.OffsetCount ? GroupStatus.TooManyOffsets
             : metadataBytes > 0 && metadataBytes > GroupLimits.MetadataBytesOfAllMax - table.MetadataBytes
                 ? GroupStatus.TooMuchMetadata

@@ -202,7 +202,7 @@ public sealed class GroupMembershipTests
         Assert.Equal(GroupStatus.TooManySubscriptions, Join("g", "m", topics));
         Assert.Equal(GroupStatus.Joined, Join("g", "m0", topics));
         Assert.All(
-            Enumerable.Range(1, GroupLimits.GroupsMax - 1),
+            Enumerable.Range(1, GroupLimits.LegacyGroupsMax - 1),
             group => Assert.Equal(GroupStatus.Joined, Join($"g{group}", "m", "t")));
         Assert.Equal(GroupStatus.TooManyGroups, Join("one", "m", "t"));
         Assert.Equal(GroupStatus.TooManyGroups, _bench.Apply(
@@ -212,7 +212,7 @@ public sealed class GroupMembershipTests
             member => Assert.Equal(GroupStatus.Joined, Join("g1", $"m{member}", "t")));
         Assert.Equal(GroupStatus.TooManyMembers, Join("g1", "m-last", "t"));
         Assert.Equal(GroupStatus.Joined, Join("g1", "m", "u"));
-        Assert.Equal(GroupLimits.GroupsMax, _bench.Groups.ListGroups().Count);
+        Assert.Equal(GroupLimits.LegacyGroupsMax, _bench.Groups.ListGroups().Count);
     }
 
     [Fact]
