@@ -9,6 +9,11 @@ internal sealed partial class MessageBroker
     /// <summary>Returns the settings of a topic without describing its partitions, or null if it does not exist.</summary>
     public TopicConfig? FindConfig(string topic) => _state.Topics.Find(topic)?.Config;
 
+    /// <summary>Like <see cref="FindTopic"/>, but in constant time, because a publish needs only the number of partitions.</summary>
+    public TopicDescription? FindDestination(string topic) => _state.Topics.Find(topic) is { } found
+        ? new TopicDescription(found.Number, found.Name, found.Config, new LazyPartitionList(found.Partitions))
+        : null;
+
     /// <inheritdoc cref="RetentionPlanner.PlanFinished"/>
     public TrimPartitions? PlanFinished(Func<long, long> findExpired) =>
         new RetentionPlanner(_state.Topics).PlanFinished(Groups, findExpired);

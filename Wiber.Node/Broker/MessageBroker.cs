@@ -145,6 +145,9 @@ internal sealed partial class MessageBroker
 
     public IEnumerable<string> ListTopicNames() => _state.Topics.ToArray().Select(topic => topic.Name);
 
+    /// <summary>The number of partitions that the next checkpoint writes; it may be a moment old.</summary>
+    public int ChangedPartitionCount => _state.Changes.PartitionCount;
+
     /// <summary>All topics, in the order in which they were made.</summary>
     public IReadOnlyList<TopicDescription> ListTopics() =>
         Array.ConvertAll(_state.Topics.ToArray(), static topic => topic.Describe());

@@ -121,7 +121,7 @@ internal sealed class ProduceAnswer(NodeContext node, KafkaCluster cluster)
 
     private async ValueTask<(TopicDescription? Topic, KafkaError Error)> FindTopicAsync(string name, KafkaCall call)
     {
-        if (node.Broker.FindTopic(name) is { } known)
+        if (node.Broker.FindDestination(name) is { } known)
         {
             return (known, KafkaError.None);
         }

@@ -35,19 +35,19 @@ internal sealed class BatchPublishEndpoint(NodeContext node, Publisher publisher
         using RequestBody body = await RequestBody.ReadAsync(request, node.Limits.RequestBytes, context.RequestAborted);
         List<BatchTarget> targets = ReadTargets(body.Span);
         var caller = Caller.Of(request);
-        string[] names = [.. targets.Select(target => target.Topic).Distinct()];
+        ILookup<string, int> positions = Enumerable.Range(0, targets.Count).ToLookup(i => targets[i].Topic);
 
         // Check all batches first, so that a rejected request creates no topic.
-        foreach (string name in names)
+        foreach (IGrouping<string, int> topic in positions)
         {
-            caller.Require(ClientAction.Publish, name);
-            RequireAdmissible(caller, targets, name, await publisher.ForeseeAsync(name, context.RequestAborted));
+            caller.Require(ClientAction.Publish, topic.Key);
+            RequireAdmissible(caller, targets, topic, await publisher.ForeseeAsync(topic.Key, context.RequestAborted));
         }
 
-        var topics = new TopicDescription[names.Length];
-        for (int i = 0; i < names.Length; i++)
+        var topics = new Dictionary<string, TopicDescription>(positions.Count);
+        foreach (IGrouping<string, int> topic in positions)
         {
-            topics[i] = await publisher.FindTopicAsync(names[i], caller);
+            topics[topic.Key] = await publisher.FindTopicAsync(topic.Key, caller);
         }
 
         if (targets.Count == 0)
@@ -59,7 +59,7 @@ internal sealed class BatchPublishEndpoint(NodeContext node, Publisher publisher
         var batches = new PendingBatch[targets.Count];
         for (int i = 0; i < batches.Length; i++)
         {
-            TopicDescription topic = topics[Array.IndexOf(names, targets[i].Topic)];
+            TopicDescription topic = topics[targets[i].Topic];
             batches[i] = new PendingBatch(AdmittedBatch.Admit(node.Admission, caller, topic, targets[i].Batch), AcksText.ForProposal(acks));
         }
 
@@ -100,15 +100,15 @@ internal sealed class BatchPublishEndpoint(NodeContext node, Publisher publisher
         return targets;
     }
 
-    private void RequireAdmissible(in Caller caller, List<BatchTarget> targets, string topic, TopicConfig config)
+    private void RequireAdmissible(in Caller caller, List<BatchTarget> targets, IGrouping<string, int> topic, TopicConfig config)
     {
-        var destination = new BatchDestination(topic, config.Partitions, config.MessageBytesMax)
+        var destination = new BatchDestination(topic.Key, config.Partitions, config.MessageBytesMax)
         {
             RequiresKeys = config.Compaction is not null,
         };
-        for (int i = 0; i < targets.Count; i++)
+        foreach (int i in topic)
         {
-            if (targets[i].Topic == topic && node.Admission.CheckBatch(caller, destination, targets[i].Batch) is { } problem)
+            if (node.Admission.CheckBatch(caller, destination, targets[i].Batch) is { } problem)
             {
                 throw new ProblemException(problem with { Detail = $"batch {i}: {problem.Detail}" });
             }

@@ -151,7 +151,7 @@ internal sealed class PublishConnection(NodeContext node, Publisher publisher, C
             {
                 Refuse(request.Header.Number, Problem.Overloaded(), null);
             }
-            else if (isLeader && _later.IsCompleted && node.Broker.FindTopic(request.Topic) is { } topic)
+            else if (isLeader && _later.IsCompleted && node.Broker.FindDestination(request.Topic) is { } topic)
             {
                 if (TryPlace(request, topic, held) is { } message)
                 {

@@ -37,7 +37,7 @@ internal sealed class PublishFastPath(NodeContext node, ClusterGate cluster, Pub
             || !(post.ClusterId.IsEmpty || Ascii.Equals(post.ClusterId, cluster.Id))
             || !(post.Node.IsEmpty || Ascii.Equals(post.Node, ForwardRule.AnyNode) || Ascii.Equals(post.Node, node.Self.Value))
             || !node.Settings.AnswersTo(new HostString(Encoding.ASCII.GetString(post.Host)).Host)
-            || node.Broker.FindTopic(Encoding.ASCII.GetString(post.Topic)) is not { } topic
+            || node.Broker.FindDestination(Encoding.ASCII.GetString(post.Topic)) is not { } topic
             || !(post.AsksQuorum || topic.Config.Acks == TopicAcks.Quorum)
             || LimitUse.TryOf(node.Limits.RequestBytes, post.Body.Length) is not { } held)
         {

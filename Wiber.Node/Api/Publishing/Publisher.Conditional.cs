@@ -21,7 +21,7 @@ internal sealed partial class Publisher
                 "conditional publishing is not available because not all nodes are upgraded yet; upgrade and start all nodes, then retry"));
         }
 
-        if (broker.FindTopic(name) is { Config.Compaction: not null } known && broker.CountUnindexed(name) == 0)
+        if (broker.FindDestination(name) is { Config.Compaction: not null } known && broker.CountUnindexed(name) == 0)
         {
             return known;
         }

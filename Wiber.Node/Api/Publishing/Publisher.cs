@@ -31,7 +31,7 @@ internal sealed partial class Publisher(
     /// <param name="aborted">Ends the waiting.</param>
     /// <exception cref="ProblemException">It does not exist and is not made by itself.</exception>
     public async ValueTask<TopicConfig> ForeseeAsync(string name, CancellationToken aborted) =>
-        (broker.FindTopic(name) ?? await ConfirmTopicAsync(name, aborted))?.Config ?? Made(name);
+        (broker.FindDestination(name) ?? await ConfirmTopicAsync(name, aborted))?.Config ?? Made(name);
 
     /// <summary>The topic, made if need be.</summary>
     /// <param name="name">Its name.</param>
@@ -40,7 +40,7 @@ internal sealed partial class Publisher(
     /// <exception cref="ProblemException">It does not exist and is not made by itself, or could not be made.</exception>
     public async ValueTask<TopicDescription> FindTopicAsync(string name, Caller caller, int? partitions = null)
     {
-        if (broker.FindTopic(name) is { } known)
+        if (broker.FindDestination(name) is { } known)
         {
             return known;
         }

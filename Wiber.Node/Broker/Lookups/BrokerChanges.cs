@@ -14,6 +14,14 @@ internal sealed class BrokerChanges
     /// <summary>Filters are larger than other rows and count for several.</summary>
     private const int FilterBytesPerRow = 128;
 
+    /// <summary>
+    /// Each changed partition costs a checkpoint about three rows, however few messages it received. Past this many partitions,
+    /// the limits therefore grow by <see cref="RowsPerPartition"/>, so that several messages share that cost.
+    /// </summary>
+    private const int FewPartitions = 1_000;
+
+    private const int RowsPerPartition = 8;
+
     private readonly ChangesId _id = new();
     private readonly List<TopicState> _topics = [];
     private readonly HashSet<int> _deletedTopics = [];
@@ -41,12 +49,15 @@ internal sealed class BrokerChanges
 
     public TransactionChanges Transactions { get; } = new();
 
-    /// <summary>Rows that wait to be written; what bounds the memory they take.</summary>
+    public int PartitionCount => _partitions.Count;
+
+    /// <summary>The unwritten rows that count against the limits, which bound their memory.</summary>
     public int Count =>
         MessageIds.Count + _topics.Count + _deletedTopics.Count + _partitions.Count + _holes.Count + _offsetIndex.Count
         + _skipped.Count + _producers.Count + _forgottenProducers.Count + _batches + _recordProducers.Count
         + _forgottenRecordProducers.Count + Groups.Count + _openBlocks.Count + Compaction.Count
-        + Transactions.Count + (_filterBytes / FilterBytesPerRow);
+        + Transactions.Count + (_filterBytes / FilterBytesPerRow)
+        - (RowsPerPartition * Math.Max(0, _partitions.Count - FewPartitions));
 
     /// <summary>Rows of compacted topics are spread over many pages, so they wait for a larger transaction.</summary>
     public bool IsCheckpointDue => Count is >= BrokerLimits.ChangesPerCheckpoint and int count

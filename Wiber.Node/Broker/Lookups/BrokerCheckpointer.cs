@@ -7,6 +7,8 @@ namespace Wiber.Node.Broker.Lookups;
 /// </summary>
 internal sealed class BrokerCheckpointer : IDisposable
 {
+    private const int PartitionsPerInterval = 5_000;
+
     private readonly MessageBroker _broker;
     private readonly IBrokerStore _store;
     private readonly BrokerCheckpointerOptions _options;
@@ -64,7 +66,7 @@ internal sealed class BrokerCheckpointer : IDisposable
             bool isWritten = true;
             while (isWritten && !_stopping.IsSet)
             {
-                _due.WaitOne(_options.IntervalMs);
+                WaitUntilDue();
                 isWritten = Checkpoint();
             }
 
@@ -86,6 +88,16 @@ internal sealed class BrokerCheckpointer : IDisposable
         else
         {
             _completion.SetException(failure);
+        }
+    }
+
+    /// <summary>A checkpoint of many partitions waits several intervals, so that it writes their rows less often.</summary>
+    private void WaitUntilDue()
+    {
+        int intervals = 1;
+        while (!_due.WaitOne(_options.IntervalMs) && intervals <= _broker.ChangedPartitionCount / PartitionsPerInterval)
+        {
+            intervals++;
         }
     }
 

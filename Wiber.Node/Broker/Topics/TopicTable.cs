@@ -12,7 +12,8 @@ internal sealed class TopicTable(int nextNumber)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<string, TopicState> _byName = new(StringComparer.Ordinal);
-    private readonly SortedDictionary<int, TopicState> _byNumber = [];
+    private readonly Dictionary<int, TopicState> _byNumber = [];
+    private readonly SortedList<int, TopicState> _inOrder = [];
 
     /// <summary>Numbers are never used again, so that nothing of a deleted topic is taken for that of another.</summary>
     public int NextNumber { get; private set; } = nextNumber;
@@ -88,6 +89,7 @@ internal sealed class TopicTable(int nextNumber)
         {
             _byName.Remove(topic.Name);
             _byNumber.Remove(topic.Number);
+            _inOrder.Remove(topic.Number);
         }
     }
 
@@ -96,7 +98,7 @@ internal sealed class TopicTable(int nextNumber)
     {
         lock (_gate)
         {
-            return [.. _byNumber.Values];
+            return [.. _inOrder.Values];
         }
     }
 
@@ -109,6 +111,7 @@ internal sealed class TopicTable(int nextNumber)
         {
             _byName.Add(topic.Name, topic);
             _byNumber.Add(topic.Number, topic);
+            _inOrder.Add(topic.Number, topic);
         }
     }
 }

@@ -11,7 +11,7 @@ internal sealed class ArchiveCleaner(ArchiverParts parts, RangeRewriter rewriter
     private const long MeasureIntervalMsMin = 500;
 
     /// <summary>Keeps measuring at a few percent of a core, however large the archive is.</summary>
-    private const int RunsPerIntervalMs = 50;
+    private const int RunsPerIntervalMs = 10;
 
     /// <summary>A file is rewritten if at least one part in this many belongs to deleted topics.</summary>
     private const int DeletedTopicDivisor = 8;

@@ -13,6 +13,10 @@ internal sealed class LogArchiver(ArchiverParts parts, RangeRewriter rewriter)
 
     private readonly Backoff _backoff = new(parts.Options.BackoffMs);
 
+    // Both run several times a second, and a plan scans the partitions four times or more.
+    private readonly ScanPacer _planPacer = new(ScanPacer.ObjectsPerSecond / 2);
+    private readonly ScanPacer _urgencyPacer = new(ScanPacer.ObjectsPerSecond / 4);
+
     // When each unarchived end of the sealed log was first seen, oldest first.
     private readonly Queue<(LogIndex Last, long SeenMs)> _sealed = new();
     private LogIndex _lastSeen;
@@ -22,8 +26,19 @@ internal sealed class LogArchiver(ArchiverParts parts, RangeRewriter rewriter)
     public long BacklogBytes => FindPending().Sum(segment => segment.Bytes);
 
     /// <summary>Whether more than half of that is dead, so that waiting would waste space.</summary>
-    public bool IsMostlyDead => FindPending() is [.., var last] pending
-        && pending.Sum(segment => segment.Bytes) > 2 * parts.Broker.CountLiveBytes(parts.Archive.View.Through, last.Last);
+    public bool IsMostlyDead
+    {
+        get
+        {
+            if (!_urgencyPacer.TrySkip())
+            {
+                _urgencyPacer.NoteScan(parts.Broker.PartitionCount);
+                field = FindPending() is [_, ..] pending && Measure(pending) is var usage && usage.DeadBytes > usage.LiveBytes;
+            }
+
+            return field;
+        }
+    }
 
     /// <summary>Archives the oldest segments if they are due; returns whether it did.</summary>
     /// <param name="nowMs">A monotonic clock.</param>
@@ -38,9 +53,15 @@ internal sealed class LogArchiver(ArchiverParts parts, RangeRewriter rewriter)
 
         NoteAges(pending[^1].Last, nowMs);
         LogIndex after = parts.Archive.View.Through;
-        SpacePurpose purpose = ArchiverParts.PurposeOf(
-            new SpaceUsage(pending.Sum(segment => segment.Bytes), parts.Broker.CountLiveBytes(after, pending[^1].Last)));
-        LogIndex through = FindEnd(pending, after, forcedBefore, purpose);
+        if (pending[0].First >= forcedBefore && _planPacer.TrySkip())
+        {
+            return false;
+        }
+
+        SpaceUsage usage = Measure(pending);
+        SpacePurpose purpose = ArchiverParts.PurposeOf(usage);
+        LogIndex through = FindEnd(pending, after, forcedBefore, purpose, isMostlyDead: usage.DeadBytes > usage.LiveBytes);
+        _planPacer.NoteScan(through == after ? parts.Broker.PartitionCount : 0);
         if (through == after || !_backoff.IsDue(nowMs) || !_backoff.Note(rewriter.TryRewrite(after, through, purpose), nowMs))
         {
             return false;
@@ -49,6 +70,9 @@ internal sealed class LogArchiver(ArchiverParts parts, RangeRewriter rewriter)
         parts.Logger.LogInformation("ARCHIVE -> archived the live messages of entries {First} to {Last}", after.Next, through);
         return true;
     }
+
+    private SpaceUsage Measure(SegmentExtent[] pending) =>
+        new(pending.Sum(segment => segment.Bytes), parts.Broker.CountLiveBytes(parts.Archive.View.Through, pending[^1].Last));
 
     private SegmentExtent[] FindPending()
     {
@@ -71,11 +95,10 @@ internal sealed class LogArchiver(ArchiverParts parts, RangeRewriter rewriter)
         }
     }
 
-    private LogIndex FindEnd(SegmentExtent[] pending, LogIndex after, LogIndex forcedBefore, SpacePurpose purpose)
+    private LogIndex FindEnd(SegmentExtent[] pending, LogIndex after, LogIndex forcedBefore, SpacePurpose purpose, bool isMostlyDead)
     {
         LogIndex dead = parts.Broker.FindDead();
         long stepBytes = Math.Min(parts.Options.StepBytes, parts.FileBytesMax);
-        bool isMostlyDead = IsMostlyDead;
 
         // While a backup or a follower holds archived segments in the log, archiving more would only store more data twice.
         long heldBytes = parts.Log.Segments.Where(segment => segment.Last <= after).Sum(segment => segment.Bytes);

@@ -7,7 +7,7 @@ using Wiber.Node.Storage;
 namespace Wiber.Node.Jobs.Archiving;
 
 /// <summary>
-/// Measures the live and on-disk bytes of this node every second, so that the cost of a request does not grow with the data. A
+/// Measures the live and on-disk bytes of this node periodically, so that the cost of a request does not grow with the data. A
 /// small node is also measured on request, and so reports a message as soon as it is stored. Thread-safe.
 /// </summary>
 internal sealed class UsageMeter(MessageBroker broker, LogStore log, Archiver archiver, Func<long> measureState) : IJob

@@ -60,13 +60,13 @@ internal sealed record RetentionParts(
     public IJob[] CreateJobs() =>
     [
         Ages,
-        new TopicRetentionJob(this),
+        new PacedJob(new TopicRetentionJob(this), () => Broker.PartitionCount),
         new FinishedRetentionJob(this),
         new ExpiryReportJob(Broker.Groups.Overtaken, Logger),
-        new CompactionJob(this),
-        new GroupExpiryJob(this),
+        new PacedJob(new CompactionJob(this), () => Broker.PartitionCount),
+        new PacedJob(new GroupExpiryJob(this), () => Broker.Groups.Count),
         new TrimLogJob(this),
-        new LogRetentionJob(this),
+        new PacedJob(new LogRetentionJob(this), () => Broker.PartitionCount),
         new ReclaimJob(this),
         new SegmentRemovalJob(this),
         new SegmentCheckJob(Log),
