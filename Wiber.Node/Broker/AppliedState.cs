@@ -53,7 +53,10 @@ internal sealed class AppliedState
         groups.Restore(new TopicPartitions(Topics), stored.Groups);
         groups.SetLimit(_clusterVersion);
         Filters = new BlockFilterBuilder(store);
+        Store = store;
     }
+
+    public IBrokerStore Store { get; }
 
     public TopicTable Topics { get; }
 
@@ -209,7 +212,7 @@ internal sealed class AppliedState
     public void Written()
     {
         Invariant.Require(_writing is not null);
-        _writing.Written();
+        _writing.Written(_frozen.Index);
         _writing = null;
         Ids.Written();
         Keys.Written();

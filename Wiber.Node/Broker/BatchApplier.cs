@@ -89,7 +89,7 @@ internal sealed partial class BatchApplier(AppliedState state)
             state.Changes.Forget(forgotten);
         }
 
-        SequenceMatch match = producer.Window.Find(batch.Sequence, out ProducedBatch original);
+        SequenceMatch match = producer.Find(batch.Sequence, state.Store, out ProducedBatch original);
         if (batch.ChosenOutOf > 0 && MayBeStoredElsewhere(step.Topic, batch.ProducerId, batch.Sequence))
         {
             return Refuse(step, ApplyStatus.SequenceTooOld, batch.Count);
@@ -118,7 +118,7 @@ internal sealed partial class BatchApplier(AppliedState state)
     /// A request whose messages the leader spread over the partitions is spread differently once there are more of them. If any
     /// partition knows its sequence from before, or cannot know it any more, its messages may lie in other partitions.
     /// </summary>
-    private static bool MayBeStoredElsewhere(TopicState topic, ulong producerId, ulong sequence)
+    private bool MayBeStoredElsewhere(TopicState topic, ulong producerId, ulong sequence)
     {
         foreach (PartitionState partition in topic.Partitions)
         {
@@ -133,7 +133,7 @@ internal sealed partial class BatchApplier(AppliedState state)
                 continue;
             }
 
-            SequenceMatch match = producer.Window.Find(sequence, out ProducedBatch batch);
+            SequenceMatch match = producer.Find(sequence, state.Store, out ProducedBatch batch);
             if (match == SequenceMatch.TooOld || (match == SequenceMatch.Seen && batch.Index < topic.PartitionsAddedAt))
             {
                 return true;

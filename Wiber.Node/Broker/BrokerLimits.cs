@@ -53,6 +53,12 @@ internal static class BrokerLimits
     /// </summary>
     public const long SparseIndexItemUs = 60_000_000;
 
+    /// <summary>That time grows to one part in this many of the age of the partition's oldest messages; replicated.</summary>
+    public const int SparseItemsPerAge = 4;
+
+    /// <summary>It grows to at most one part in this many of the topic's retention time; replicated.</summary>
+    public const int SparseItemsPerRetention = 16;
+
     /// <summary>
     /// Offsets that share a field filter; replicated. A match costs the reading of its block: with 1,024 a page of 100 scattered
     /// messages of 256 bytes read 43 MB of log.

@@ -1,3 +1,4 @@
+using System.Numerics;
 using Wiber.Node.Broker.Lookups;
 using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Raft;
@@ -57,6 +58,8 @@ internal sealed class ProducerState(PartitionState partition, ulong producerId)
 
     public ulong ProducerId { get; } = producerId;
 
+    public ProducerKey Key => new(Partition.Topic, Partition.Partition, ProducerId);
+
     public ProducerWindow Window { get; } = new();
 
     /// <summary>The last entry that named the producer, whatever came of it.</summary>
@@ -70,24 +73,55 @@ internal sealed class ProducerState(PartitionState partition, ulong producerId)
 
     /// <summary>The changes that this producer was noted in.</summary>
     public ChangesId? NotedIn { get; set; }
+
+    /// <summary>Looks up a sequence, and first loads the evicted batches if it may be among them.</summary>
+    /// <exception cref="BrokerStoreException">They cannot be read.</exception>
+    public SequenceMatch Find(ulong sequence, IBrokerStore store, out ProducedBatch batch)
+    {
+        if (Window.EvictedCount > 0 && sequence <= Window.EvictedThrough)
+        {
+            IReadOnlyList<ProducedBatch> stored = store.FindBatches(Key, Window.EvictedThrough);
+            if (stored.Count < Window.EvictedCount)
+            {
+                throw new BrokerStoreException($"the state store lacks batches of producer {ProducerId}") { IsCorrupt = true };
+            }
+
+            Window.Reload(stored);
+        }
+
+        return Window.Find(sequence, out batch);
+    }
 }
 
 /// <summary>
 /// The highest sequences that a producer used in a partition, in order, in a ring that grows up to its capacity. Sequences mostly
 /// come in order and then cost the same at any fill; one that comes late is put in its place.
+/// A producer that spreads its sequences over many partitions would fill a ring in each, so batches far before the newest one
+/// are evicted: they stay in the window, but only the state store has them.
 /// </summary>
 internal sealed class ProducerWindow
 {
     private const int FirstCapacity = 4;
+    private const int SlackFactor = 8;
 
     private ProducedBatch[] _ring = new ProducedBatch[FirstCapacity];
     private int _start;
     private int _count;
 
-    private bool IsFull => _count == BrokerLimits.SequencesPerProducer;
+    public int Count => _count + EvictedCount;
 
-    /// <summary>Sequences below this one are not remembered any more.</summary>
-    public ulong Floor => IsFull ? At(0).Sequence : 0;
+    public int EvictedCount { get; private set; }
+
+    /// <summary>The highest evicted sequence.</summary>
+    public ulong EvictedThrough { get; private set; }
+
+    /// <summary>The number of batches that have left the window since the last checkpoint.</summary>
+    public int DroppedCount { get; set; }
+
+    private bool IsFull => Count == BrokerLimits.SequencesPerProducer;
+
+    /// <summary>Sequences below this one are not remembered any more. It is 0 while the lowest batch is evicted.</summary>
+    public ulong Floor => IsFull && EvictedCount == 0 ? At(0).Sequence : 0;
 
     /// <summary>The batch with the highest sequence; the default if there is none.</summary>
     public ProducedBatch Newest => _count == 0 ? default : At(_count - 1);
@@ -109,6 +143,8 @@ internal sealed class ProducerWindow
     public void Add(ProducedBatch batch)
     {
         int position = LowerBound(batch.Sequence);
+        DroppedCount += IsFull ? 1 : 0;
+        EvictedCount -= IsFull && EvictedCount > 0 ? 1 : 0;
         if (IsFull)
         {
             Invariant.Require(position > 0);
@@ -118,7 +154,7 @@ internal sealed class ProducerWindow
         }
         else if (_count == _ring.Length)
         {
-            Grow();
+            Resize(_count + 1);
         }
 
         for (int move = _count; move > position; move--)
@@ -128,6 +164,37 @@ internal sealed class ProducerWindow
 
         At(position) = batch;
         _count++;
+    }
+
+    /// <summary>Evicts the batches that are written and that a client is unlikely to retry.</summary>
+    public void Evict(LogIndex written)
+    {
+        while (_count > 1 && At(0).Index <= written && Newest.Sequence - At(0).Sequence >= BrokerLimits.SequencesPerProducer)
+        {
+            EvictedThrough = At(0).Sequence;
+            EvictedCount++;
+            _start = Wrap(_start + 1);
+            _count--;
+        }
+
+        // Frequent shrinking would only create garbage, because the ring refills before the next checkpoint.
+        if (_ring.Length > SlackFactor * Math.Max(1, _count))
+        {
+            Resize(_count);
+        }
+    }
+
+    /// <summary>Reverts the eviction. The stored batches may begin with some that have left the window since the last checkpoint.</summary>
+    public void Reload(IReadOnlyList<ProducedBatch> stored)
+    {
+        Resize(Count);
+        for (int position = stored.Count - 1; EvictedCount > 0; position--)
+        {
+            _start = Wrap(_start - 1);
+            At(0) = stored[position];
+            _count++;
+            EvictedCount--;
+        }
     }
 
     private int LowerBound(ulong sequence)
@@ -155,15 +222,15 @@ internal sealed class ProducerWindow
         return low;
     }
 
-    private void Grow()
+    private void Resize(int count)
     {
-        var grown = new ProducedBatch[_ring.Length * 2];
+        var ring = new ProducedBatch[BitOperations.RoundUpToPowerOf2((uint)Math.Max(count, FirstCapacity))];
         for (int position = 0; position < _count; position++)
         {
-            grown[position] = At(position);
+            ring[position] = At(position);
         }
 
-        _ring = grown;
+        _ring = ring;
         _start = 0;
     }
 

@@ -5,6 +5,7 @@ using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Broker.Transactions;
+using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Lookups;
 
@@ -135,8 +136,7 @@ internal sealed class BrokerChanges
         _batches++;
     }
 
-    public void Forget(ProducerState producer) =>
-        _forgottenProducers.Add(new ProducerKey(producer.Partition.Topic, producer.Partition.Partition, producer.ProducerId));
+    public void Forget(ProducerState producer) => _forgottenProducers.Add(producer.Key);
 
     public void Note(RecordProducer producer)
     {
@@ -189,7 +189,11 @@ internal sealed class BrokerChanges
     }
 
     /// <summary>What <see cref="Freeze"/> gave is in the store.</summary>
-    public void Written() => _openBlocks.ForEach(block => block.Written());
+    public void Written(LogIndex through)
+    {
+        _openBlocks.ForEach(block => block.Written());
+        _producers.ForEach(producer => producer.Window.Evict(through));
+    }
 
     private void ForgetDeleted()
     {
@@ -225,8 +229,9 @@ internal sealed class BrokerChanges
         ulong floor = producer.Window.Floor;
         List<ProducedBatch> added = producer.Unwritten.FindAll(batch => batch.Sequence >= floor);
         producer.Unwritten.Clear();
-        var key = new ProducerKey(producer.Partition.Topic, producer.Partition.Partition, producer.ProducerId);
-        return new ProducerRow(key, producer.LastUsed, floor, added);
+        int dropped = floor == 0 ? producer.Window.DroppedCount : 0;
+        producer.Window.DroppedCount = 0;
+        return new ProducerRow(producer.Key, producer.LastUsed, floor, added, dropped);
     }
 }
 

@@ -49,6 +49,8 @@ internal static class BrokerRestore
             {
                 producer.Window.Add(batch);
             }
+
+            producer.Window.Evict(state.Applied.Index);
         }
 
         foreach (RecordProducerRow row in state.RecordProducers.OrderBy(row => row.LastUsed))

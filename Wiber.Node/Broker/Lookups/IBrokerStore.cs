@@ -39,6 +39,10 @@ internal interface IBrokerStore : IDisposable
     /// <exception cref="BrokerStoreException">It cannot be read.</exception>
     public OpenBlockRow? FindOpenBlock(int topic, int partition);
 
+    /// <summary>A producer's written batches up to a sequence, in ascending order. For the applying thread.</summary>
+    /// <exception cref="BrokerStoreException">They cannot be read.</exception>
+    public IReadOnlyList<ProducedBatch> FindBatches(ProducerKey producer, ulong through);
+
     /// <summary>
     /// Asks the filters of a partition's blocks which of the blocks may hold a match. Of a block whose filter is not there,
     /// because it is not full, not written yet or removed, nothing is known. May be called by any thread at any time.

@@ -2,11 +2,12 @@ using Microsoft.Data.Sqlite;
 using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Lookups.Tries;
+using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Lookups;
 
 /// <summary>
-/// Looks up message ids, keys and open blocks for the applier, on its own connection. A read transaction stays open from one write
+/// Looks up message ids, keys, batches and open blocks for the applier, on its own connection. A read transaction stays open from one write
 /// to the next, which saves the file locks of every lookup. It ends with each write, so that the write-ahead log can be reused.
 /// </summary>
 internal sealed class SqliteApplierLookup(SqliteConnection connection) : IDisposable
@@ -15,6 +16,11 @@ internal sealed class SqliteApplierLookup(SqliteConnection connection) : IDispos
     private readonly SqliteIdReader _ids = new(connection);
     private readonly TrieReader _keys = new(connection, TrieTables.Keys);
     private readonly SqliteStatement _openBlock = new(connection, SqliteOpenBlock.Select);
+    private readonly SqliteStatement _batches = new(
+        connection,
+        "SELECT sequence, log_index, base_offset, count, stored_count, fingerprint FROM produced_batch "
+        + "WHERE topic = ? AND partition = ? AND producer_id = ? AND sequence <= ? ORDER BY sequence");
+
     private SqliteTransaction? _snapshot;
 
     public MessagePlace? FindId(int topic, ReadOnlySpan<byte> id)
@@ -32,6 +38,25 @@ internal sealed class SqliteApplierLookup(SqliteConnection connection) : IDispos
         {
             _snapshot ??= connection.BeginTransaction(deferred: true);
             return _keys.Find(key);
+        }
+    }
+
+    public IReadOnlyList<ProducedBatch> FindBatches(ProducerKey producer, ulong through)
+    {
+        lock (_gate)
+        {
+            _snapshot ??= connection.BeginTransaction(deferred: true);
+            _batches.Bind(producer.Topic).Bind(producer.Partition).Bind(producer.ProducerId).Bind(SqliteCommands.ToSortable(through));
+            List<ProducedBatch> found = [];
+            while (_batches.TryRead())
+            {
+                found.Add(new ProducedBatch(
+                    SqliteCommands.FromSortable(_batches.GetInt64(0)), new LogIndex((ulong)_batches.GetInt64(1)), _batches.GetInt64(2),
+                    (int)_batches.GetInt64(3), (int)_batches.GetInt64(4), (uint)_batches.GetInt64(5)));
+            }
+
+            _batches.Reset();
+            return found;
         }
     }
 
@@ -72,6 +97,6 @@ internal sealed class SqliteApplierLookup(SqliteConnection connection) : IDispos
     public void Dispose()
     {
         Refresh();
-        Array.ForEach<IDisposable>([_ids, _keys, _openBlock, connection], each => each.Dispose());
+        Array.ForEach<IDisposable>([_ids, _keys, _openBlock, _batches, connection], each => each.Dispose());
     }
 }

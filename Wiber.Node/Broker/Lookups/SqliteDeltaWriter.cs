@@ -30,6 +30,7 @@ internal sealed class SqliteDeltaWriter : IDisposable
     private readonly SqliteStatement _producer;
     private readonly SqliteStatement _batch;
     private readonly SqliteStatement _trimBatches;
+    private readonly SqliteStatement _dropBatches;
     private readonly SqliteRecordProducerWriter _recordProducers;
     private readonly SqliteTransactions _transactions;
     private readonly SqliteGroupWriter _groups;
@@ -62,6 +63,10 @@ internal sealed class SqliteDeltaWriter : IDisposable
         _producer = new SqliteStatement(connection, "INSERT OR REPLACE INTO producer VALUES (?, ?, ?, ?)");
         _batch = new SqliteStatement(connection, "INSERT INTO produced_batch VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)");
         _trimBatches = new SqliteStatement(connection, $"DELETE FROM produced_batch {OfProducer} AND sequence < ?");
+        _dropBatches = new SqliteStatement(
+            connection,
+            $"DELETE FROM produced_batch {OfProducer} AND sequence < (SELECT sequence FROM produced_batch "
+            + "WHERE topic = ?1 AND partition = ?2 AND producer_id = ?3 ORDER BY sequence LIMIT 1 OFFSET ?4)");
         _recordProducers = new SqliteRecordProducerWriter(connection);
         _transactions = new SqliteTransactions(connection);
         _groups = new SqliteGroupWriter(connection);
@@ -123,7 +128,7 @@ internal sealed class SqliteDeltaWriter : IDisposable
         SqliteStatement[] all =
         [
             _meta, _topic, _deleteTopic, _deletedTopic, _partition, _offsetIndex, _skipped, _hole, _trimOffsetIndex, _trimSkipped,
-            _trimHoles, _forgetProducer, _forgetBatches, _producer, _batch, _trimBatches,
+            _trimHoles, _forgetProducer, _forgetBatches, _producer, _batch, _trimBatches, _dropBatches,
         ];
         foreach (SqliteStatement statement in all)
         {
@@ -232,6 +237,10 @@ internal sealed class SqliteDeltaWriter : IDisposable
             if (row.Floor > 0)
             {
                 Bind(_trimBatches, row.Key).Bind(SqliteCommands.ToSortable(row.Floor)).Run();
+            }
+            else if (row.DroppedCount > 0)
+            {
+                Bind(_dropBatches, row.Key).Bind(row.DroppedCount).Run();
             }
         }
     }

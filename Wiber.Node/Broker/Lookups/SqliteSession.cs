@@ -149,6 +149,8 @@ internal sealed class SqliteSession : IDisposable
 
     public KeyPlace? FindKey(KeyHash key) => _lookup.FindKey(key);
 
+    public IReadOnlyList<ProducedBatch> FindBatches(ProducerKey producer, ulong through) => _lookup.FindBatches(producer, through);
+
     public OpenBlockRow? FindOpenBlock(int topic, int partition) => _lookup.FindOpenBlock(topic, partition);
 
     public void ExcludeBlocks(int topic, int partition, long firstBlock, BlockProbe probe, Span<bool> excluded) =>

@@ -26,6 +26,12 @@ internal sealed class OffsetIndex
     public void Add(OffsetIndexItem item)
     {
         Invariant.Require(IsEmpty || (_items[^1].Index < item.Index && _items[^1].BaseOffset <= item.BaseOffset));
+        if (_items.Count == _items.Capacity)
+        {
+            // Doubling would waste a quarter of the index on average.
+            _items.Capacity += 2 + (_items.Count / 4);
+        }
+
         _items.Add(item);
         Checksum += item.Hash().Value;
     }
@@ -79,6 +85,13 @@ internal sealed class OffsetIndex
         Invariant.Require(IsEmpty || (item.Index < _items[0].Index && item.BaseOffset <= _items[0].BaseOffset));
         _items.Insert(0, item);
         Checksum += item.Hash().Value;
+    }
+
+    /// <summary>The latest timestamp in the first span that has one; null if that span is not complete.</summary>
+    public long? FindOldestUs()
+    {
+        int position = Math.Max(1, CountLeading(long.MinValue, static (item, none) => item.TimestampUsBefore == none));
+        return position < _items.Count ? _items[position].TimestampUsBefore : null;
     }
 
     /// <summary>The first item behind an entry.</summary>

@@ -44,7 +44,7 @@ internal sealed partial class PartitionState
     private static DigestHash Hash(ProducerState producer)
     {
         ProducedBatch batch = producer.Window.Newest;
-        return DigestHash.Of((long)producer.ProducerId, (long)producer.Window.Floor)
+        return DigestHash.Of((long)producer.ProducerId, producer.Window.Count)
             .Add((long)batch.Sequence, (long)batch.Index.Value, batch.BaseOffset, batch.Count, batch.StoredCount, batch.Fingerprint);
     }
 

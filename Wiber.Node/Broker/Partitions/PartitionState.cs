@@ -333,7 +333,24 @@ internal sealed partial class PartitionState
         || _row.BytesSinceItem >= BrokerLimits.PartitionBytesPerIndexItem
         || (state.LogBytes - _row.LogBytesAtItem >= BrokerLimits.LogBytesPerIndexItem
             && (!state.Has(ClusterFeature.Archive)
-                || _index.Last.TimestampUsBefore <= entry.Header.TimestampUs - BrokerLimits.SparseIndexItemUs));
+                || _index.Last.TimestampUsBefore <= entry.Header.TimestampUs - FindSparseSpanUs(entry.Header.TimestampUs, state)));
+
+    /// <summary>Compaction advances by whole spans and prunes the index itself, so a compacted partition keeps short spans.</summary>
+    private long FindSparseSpanUs(long nowUs, AppliedState state)
+    {
+        if (IsCompacted || !state.Has(ClusterFeature.GeometricIndex) || _index.FindOldestUs() is not { } oldestUs)
+        {
+            return BrokerLimits.SparseIndexItemUs;
+        }
+
+        long spanMs = (nowUs - oldestUs) / 1_000 / BrokerLimits.SparseItemsPerAge;
+        if (spanMs * 1_000 > BrokerLimits.SparseIndexItemUs && state.Topics.Find(Topic)?.Config.RetentionMs is > 0 and long retentionMs)
+        {
+            spanMs = Math.Min(spanMs, retentionMs / BrokerLimits.SparseItemsPerRetention);
+        }
+
+        return Math.Max(BrokerLimits.SparseIndexItemUs, spanMs * 1_000);
+    }
 }
 
 /// <summary>What of a partition can be read at one moment.</summary>

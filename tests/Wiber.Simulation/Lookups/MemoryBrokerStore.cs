@@ -89,6 +89,12 @@ internal sealed class MemoryBrokerStore : IBrokerStore
         }
     }
 
+    public IReadOnlyList<ProducedBatch> FindBatches(ProducerKey producer, ulong through) =>
+    [
+        .. Load().Producers.Where(row => row.Key == producer).SelectMany(row => row.Batches)
+            .Where(batch => batch.Sequence <= through).OrderBy(batch => batch.Sequence),
+    ];
+
     public OpenBlockRow? FindOpenBlock(int topic, int partition)
     {
         lock (_gate)

@@ -250,6 +250,8 @@ public sealed class DeletedMessageTests
         public bool TryFindMessageId(int topic, ReadOnlySpan<byte> id, out MessagePlace place) =>
             inner.TryFindMessageId(topic, id, out place);
 
+        public IReadOnlyList<ProducedBatch> FindBatches(ProducerKey producer, ulong through) => inner.FindBatches(producer, through);
+
         public OpenBlockRow? FindOpenBlock(int topic, int partition) => inner.FindOpenBlock(topic, partition);
 
         public void ExcludeBlocks(int topic, int partition, long firstBlock, BlockProbe probe, Span<bool> excluded) =>

@@ -139,6 +139,8 @@ public sealed class LogHashTests
             return false;
         }
 
+        public IReadOnlyList<ProducedBatch> FindBatches(ProducerKey producer, ulong through) => inner.FindBatches(producer, through);
+
         public OpenBlockRow? FindOpenBlock(int topic, int partition) => inner.FindOpenBlock(topic, partition);
 
         public void ExcludeBlocks(int topic, int partition, long firstBlock, BlockProbe probe, Span<bool> excluded) =>

@@ -33,6 +33,8 @@ internal static class TestBroker
 
         public KeyPlace? FindKey(KeyHash key) => store.FindKey(key);
 
+        public IReadOnlyList<ProducedBatch> FindBatches(ProducerKey producer, ulong through) => store.FindBatches(producer, through);
+
         public OpenBlockRow? FindOpenBlock(int topic, int partition) => store.FindOpenBlock(topic, partition);
 
         public void ExcludeBlocks(int topic, int partition, long firstBlock, BlockProbe probe, Span<bool> excluded) =>

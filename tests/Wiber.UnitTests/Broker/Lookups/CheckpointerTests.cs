@@ -201,6 +201,8 @@ public sealed class CheckpointerTests
             }
         }
 
+        public IReadOnlyList<ProducedBatch> FindBatches(ProducerKey producer, ulong through) => _inner.FindBatches(producer, through);
+
         public OpenBlockRow? FindOpenBlock(int topic, int partition) => _inner.FindOpenBlock(topic, partition);
 
         public void ExcludeBlocks(int topic, int partition, long firstBlock, BlockProbe probe, Span<bool> excluded) =>
