@@ -83,8 +83,8 @@ internal sealed partial class MessageBroker
     /// <summary>The transactional ids, as of the last entry applied.</summary>
     public TransactionTable Transactions => _state.Transactions;
 
-    /// <summary>Readers in <see cref="WaitForMessagesAsync(string, int, long, CancellationToken)"/>.</summary>
-    public int WaiterCount => _waiters.Count;
+    /// <summary>The number of readers that wait for messages.</summary>
+    public int WaiterCount => _waiters.Count + _filteredWaiters.Count;
 
     /// <summary>Whether new entries may use a feature, according to <see cref="ClusterVersion"/>.</summary>
     public bool Supports(ClusterFeature feature) => feature.IsIn(ClusterVersion);
@@ -107,6 +107,11 @@ internal sealed partial class MessageBroker
             outcome = _applier.Apply(entry);
             _isChanging = false;
             DigestIfDue(entry);
+            if (outcome.StoredCount > 0 && _filteredWaiters.Count > 0)
+            {
+                _filteredWaiters.Wake(_state.Topics.Find(outcome.Topic)!.Partitions[outcome.Partition], entry, outcome.BaseOffset);
+            }
+
             if (Transactions.Decided.Count > 0)
             {
                 decided = [.. Transactions.Decided];
@@ -132,6 +137,7 @@ internal sealed partial class MessageBroker
         else if (outcome.Status == ApplyStatus.TopicDeleted)
         {
             _waiters.CompleteAll(key => key.Topic == outcome.Topic);
+            _filteredWaiters.WakeAll(topic => _state.Topics.Find(topic) is null);
         }
 
         return outcome;
@@ -241,6 +247,7 @@ internal sealed partial class MessageBroker
             Restore(_store.Load());
             _isChanging = false;
             Invariant.Require(Applied == header.Applied);
+            _filteredWaiters.WakeAll(_ => true);
         }
 
         HashSet<string> gone = [.. before.Where(topic => _state.Topics.Find(topic.Number) is null).Select(topic => topic.Name)];

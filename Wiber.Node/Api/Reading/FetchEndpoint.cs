@@ -117,6 +117,9 @@ internal sealed class FetchEndpoint(NodeContext node, ReadGate gate, OrderedRead
         if (IsWaitedFor(result))
         {
             StalledReads.RejectIfStalled(context, stalled);
+
+            // Messages that do not match have moved the end offset without ending the wait.
+            result = query.WaitMs > 0 && !read.Filter.IsNone ? source.Read() : result;
         }
 
         return result with { Next = source.Next };

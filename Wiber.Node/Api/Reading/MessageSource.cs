@@ -146,6 +146,7 @@ internal sealed class MessageSource(MessageBroker broker, NodeLimits limits, Top
     public Task<bool> WaitAsync(CancellationToken timeout, CancellationToken cancelled) => LongPoll.IsCompletedAsync(
         _isBehind
             ? Task.Delay(BehindPollMs, timeout)
+            : broker.TryWaitForMatchAsync(read, _next, timeout) is { } match ? match
             : read.Partition is { } partition
                 ? broker.WaitForMessagesAsync(
                     read.Topic, _topicNumber, partition, _topicNumber is null ? 0 : _next[partition], timeout)

@@ -83,6 +83,14 @@ internal sealed class MessageFilter
         && (IsVisible is null || IsVisible(message))
         && (Text is null || Text.IsIn(message.Payload));
 
+    /// <summary>The hash of the required value that the fewest messages are likely to have; null if no value is required.</summary>
+    public uint? HashSelectiveValue() =>
+        Recipient is not null ? FieldHash.Of(MessageFields.Recipient, Recipient)
+        : Key is not null ? FieldHash.Of(MessageFields.Key, Key)
+        : Headers is [var header, ..] ? FieldHash.OfHeader(header.Name, header.Value)
+        : Sender is not null ? FieldHash.Of(MessageFields.Sender, Sender)
+        : null;
+
     /// <summary>What a block of messages must hold for one of them to match.</summary>
     public BlockProbe ToProbe()
     {
