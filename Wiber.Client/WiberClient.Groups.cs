@@ -24,7 +24,8 @@ public sealed partial class WiberClient
         IReadOnlyList<GroupSummary> groups;
         try
         {
-            string path = string.Create(CultureInfo.InvariantCulture, $"/v1/groups?limit={limit}&contains={Uri.EscapeDataString(text)}");
+            string filter = text.Length == 0 ? "" : "&contains=" + Uri.EscapeDataString(text);
+            string path = string.Create(CultureInfo.InvariantCulture, $"/v1/groups?limit={limit}{filter}");
             byte[] response = await _sender.SendAsync(Get(path, TimeSpan.Zero), cancellationToken).ConfigureAwait(false);
             groups = Read(response, WiberJsonContext.Default.GroupList).Groups;
         }

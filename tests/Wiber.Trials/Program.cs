@@ -48,6 +48,8 @@ return args switch
     ["transfers", .. var rest] =>
         await TransfersTrial.RunAsync(seconds: Number([.. rest.Take(1)], 120), commitsHalfway: rest is [_, "--tear"]),
     ["transaction-cost", var before, var after, .. var rest] => await TransactionCostTrial.RunAsync(before, after, Number(rest, 5)),
+    ["idle", ("all" or "partitions" or "readers" or "groups" or "transactions") and var selection, .. var rest] =>
+        await new IdleTrial(nodes: rest is [_, "1"] ? 1 : 3, messages: Number([.. rest.Take(1)], 3_000_000)).RunAsync(selection),
     ["full-disk"] => await FullDiskTrial.RunAsync(),
     _ => Usage(),
 };
@@ -132,6 +134,9 @@ static int Usage()
           transaction-cost OLD NEW [ROUNDS]
                                  node programs OLD and NEW in turns, ROUNDS (5) times: a transaction of one message costs at most
                                  four plain publishes, and plain producing and fetching are as fast as with OLD
+          idle all|partitions|readers|groups|transactions [MESSAGES] [1|3]
+                                 CPU time and memory of 1 or 3 nodes (3) with few and with many of each. The 50,000 partitions
+                                 receive MESSAGES (3,000,000)
           full-disk              a node whose disk is full: it says so, the others go on, and it comes back (root)
         """);
     return 2;

@@ -171,8 +171,9 @@ internal sealed class MemoryBrokerContents
         {
             var key = (row.Key.Topic, row.Key.Partition, row.Key.ProducerId);
             IEnumerable<ProducedBatch> before = Producers.TryGetValue(key, out ProducerRow known) ? known.Batches : [];
-            ProducedBatch[] kept = [.. before.Concat(row.Batches).Where(batch => batch.Sequence >= row.Floor)];
-            Producers[key] = row with { Floor = 0, Batches = kept };
+            IEnumerable<ProducedBatch> kept = before.Concat(row.Batches).Where(batch => batch.Sequence >= row.Floor);
+            kept = row.DroppedCount == 0 ? kept : kept.OrderBy(batch => batch.Sequence).Skip(row.DroppedCount);
+            Producers[key] = new ProducerRow(row.Key, row.LastUsed, 0, [.. kept]);
         }
 
         Horizon = delta.Horizon;

@@ -162,6 +162,7 @@ public sealed class OpenApiAnswerTests(SingleNode node) : IClassFixture<SingleNo
             """);
         await CheckAsync("GET /v1/groups/{group}", "/v1/groups/crew", 200);
         await CheckAsync("GET /v1/groups", "/v1/groups", 200);
+        await CheckAsync("GET /v1/groups", "/v1/groups?limit=0", 400);
         await CheckAsync("DELETE /v1/groups/{group}", "/v1/groups/crew", 409);
         await CheckAsync("DELETE /v1/groups/{group}", "/v1/groups/none", 404);
         (await node.Http.DeleteAsync("/v1/groups/crew/members/m")).EnsureSuccessStatusCode();

@@ -1,0 +1,82 @@
+using Microsoft.Extensions.Logging.Abstractions;
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.Duplicates;
+using Wiber.Node.Broker.Lookups;
+using Wiber.Node.Raft;
+using Wiber.Simulation.Lookups;
+
+namespace Wiber.UnitTests.Broker.Duplicates;
+
+/// <summary>Batches that only the state store has are deduplicated like those in memory.</summary>
+public sealed class EvictedBatchTests : IDisposable
+{
+    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("wiber-evicted-");
+
+    public void Dispose() => _folder.Delete(recursive: true);
+
+    [Fact]
+    public void Only_written_batches_far_before_the_newest_leave_memory()
+    {
+        var window = new ProducerWindow();
+        foreach (ulong sequence in (ulong[])[1, 2, 5_000, 5_001])
+        {
+            window.Add(new ProducedBatch(sequence, new LogIndex(sequence), 0, 1, 1, 0));
+        }
+
+        window.Evict(new LogIndex(1));
+        Assert.Equal(1, window.EvictedCount);
+        window.Evict(new LogIndex(9_000));
+        Assert.Equal((2, 4), (window.EvictedCount, window.Count));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Checkpoints_and_restarts_change_no_outcome(bool isSqlite)
+    {
+        using IBrokerStore store = !isSqlite ? new MemoryBrokerStore() : SqliteBrokerStore.Open(
+            Path.Combine(_folder.FullName, "broker.db"), new BrokerStoreIdentity("test", "n1"), LogIndex.Zero, NullLogger.Instance);
+        var log = new TestLog();
+        var random = new Random(1);
+        MessageBroker inMemory = TestBroker.Open(new MemoryBrokerStore(), log);
+        MessageBroker broker = TestBroker.Open(store, log);
+        HashSet<ApplyStatus> seen = [];
+        void Apply(LogEntry entry)
+        {
+            seen.Add(inMemory.Apply(entry).Status);
+            broker.Apply(entry);
+            Assert.Equal(inMemory.Applied, broker.Applied);
+        }
+
+        void Publish()
+        {
+            for (int i = 0; i < 10; i++)
+            {
+                // Half of the earlier sequences are retries, and half arrive late.
+                long sequence = (random.Next(40) == 0 ? random.Next(1, 2 * log.Count) : 2 * log.Count) * 100L;
+                Apply(log.AppendBatch("t", 7, (ulong)sequence, new TestMessage("m")));
+            }
+        }
+
+        Apply(log.AppendTopic("t"));
+        for (int round = 1; round <= 100; round++)
+        {
+            BrokerDelta delta = broker.TryFreeze()!;
+            Publish();
+            store.Write(delta);
+            Publish();
+            broker.Written();
+            Publish();
+            if (round % 25 == 0)
+            {
+                broker.Checkpoint(store);
+                Assert.InRange(Assert.Single(store.Load().Producers).Batches.Count, 1, BrokerLimits.SequencesPerProducer);
+                broker = TestBroker.Open(store, log);
+                Publish();
+            }
+        }
+
+        Assert.Superset(new HashSet<ApplyStatus> { ApplyStatus.DuplicateBatch, ApplyStatus.SequenceTooOld }, seen);
+        Assert.Equal(inMemory.TryDigest(log.LastIndex, 0)!.Hash, broker.TryDigest(log.LastIndex, 0)!.Hash);
+    }
+}
