@@ -338,7 +338,7 @@ internal sealed partial class PartitionState
     /// <summary>Compaction advances by whole spans and prunes the index itself, so a compacted partition keeps short spans.</summary>
     private long FindSparseSpanUs(long nowUs, AppliedState state)
     {
-        if (IsCompacted || !state.Has(ClusterFeature.GeometricIndex) || _index.FindOldestUs() is not { } oldestUs)
+        if (PlainFrom == long.MaxValue || !state.Has(ClusterFeature.GeometricIndex) || _index.FindOldestUs() is not { } oldestUs)
         {
             return BrokerLimits.SparseIndexItemUs;
         }
