@@ -226,6 +226,10 @@ public sealed record NodeStatus
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<ClusterMember>? RetiredMembers { get; init; }
 
+    /// <summary>Gets the limits and quotas that are at least 80 % used, or null if there are none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<LimitUsage>? NearLimits { get; init; }
+
     /// <summary>Gets up to 20 groups and queues that lost unfinished messages to retention in the last 24 hours, or null.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<string>? OvertakenGroups { get; init; }

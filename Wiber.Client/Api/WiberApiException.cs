@@ -150,6 +150,9 @@ public static class WiberErrorCodes
     /// <summary>A node's disk is full, and nothing was stored. Writes resume when space is freed.</summary>
     public const string DiskFull = "disk_full";
 
+    /// <summary>The request would exceed a quota of a token, and was not applied.</summary>
+    public const string QuotaExceeded = "quota_exceeded";
+
     /// <summary>The node's copy of the requested messages is corrupt or missing. The client tries the other nodes.</summary>
     public const string ArchiveUnavailable = "archive_unavailable";
 

@@ -34,7 +34,7 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
             .. quorum.CheckLeader(), .. nodes.CheckNodes(), .. quorum.CheckMargin(), .. nodes.CheckMembership(),
             .. CheckRetention(),
             .. new LagCheck(_survey, advice).Run(), .. CheckAgreement(), .. new ClockCheck(_survey, advice).Run(), .. CheckVersions(),
-            .. storage.CheckSpeed(), .. storage.CheckReserve(), .. storage.CheckArchives(), .. CheckCertificates(),
+            .. storage.CheckSpeed(), .. storage.CheckReserve(), .. storage.CheckArchives(), .. CheckCertificates(), .. LimitCheck.Run(answers),
         ];
     }
 

@@ -6,6 +6,7 @@ using Wiber.Node.Api.Groups;
 using Wiber.Node.Api.Groups.Queues;
 using Wiber.Node.Api.Ordering;
 using Wiber.Node.Api.Publishing;
+using Wiber.Node.Api.Quotas;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Api.Schedules;
 using Wiber.Node.Api.Tokens;
@@ -73,6 +74,14 @@ internal sealed class ClientRoutes(
         routes.MapPost("/v1/groups/{group}/members/{member}/heartbeat", ToLeader(members.HandleHeartbeatAsync));
         routes.MapPost("/v1/groups/{group}/members/{member}/leases", ToLeader(leases.HandleAsync));
         routes.MapDelete("/v1/groups/{group}/members/{member}", ToLeader(members.HandleLeaveAsync));
+    }
+
+    public void MapQuotas(IEndpointRouteBuilder routes, TopicChanges changes)
+    {
+        var quotas = new QuotasEndpoint(node, gate, changes);
+        routes.MapGet("/v1/quotas", WithoutQuery(quotas.HandleListAsync));
+        routes.MapPatch("/v1/quotas/{name}", ToLeader(WithoutQuery(quotas.HandleSetAsync)));
+        routes.MapPost("/v1/quotas/{name}/release", ToLeader(WithoutQuery(quotas.HandleReleaseAsync)));
     }
 
     /// <summary>Remote management of this node.</summary>

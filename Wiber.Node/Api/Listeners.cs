@@ -27,7 +27,7 @@ internal sealed class Listeners(
     private readonly HttpsConnectionAdapterOptions? _clientTls = tls?.CreateClientOptions();
 
     /// <summary>Listens for clients by HTTP.</summary>
-    public void AddHttp(NodeConfig node, NodeLimits limits)
+    public void AddHttp(NodeConfig node, NodeLimits limits, ConnectionReserve? reserve = null)
     {
         options.AddServerHeader = false;
         options.Limits.MaxRequestBodySize = LingeringClose.BytesMax;
@@ -36,7 +36,8 @@ internal sealed class Listeners(
         options.Limits.RequestHeadersTimeout = HeadersTimeout;
         options.Limits.KeepAliveTimeout = IdleTimeout;
         options.Limits.MinRequestBodyDataRate = SlowestBody;
-        Listen(node.Port, "http", limits.Connections, _clientTls, listen => listen.Protocols = HttpProtocols.Http1);
+        var connections = new ConnectionLimit(limits.Connections, reserve);
+        Listen(node.Port, "http", connections, _clientTls, listen => listen.Protocols = HttpProtocols.Http1);
     }
 
     /// <summary>Listens for a protocol of its own, if the node has a port for it.</summary>
@@ -44,14 +45,13 @@ internal sealed class Listeners(
     {
         if (port is { } known)
         {
-            Listen(known, protocol, limit, _clientTls, listen => listen.Run(serve));
+            Listen(known, protocol, new ConnectionLimit(limit, reserve: null), _clientTls, listen => listen.Run(serve));
         }
     }
 
     private void Listen(
-        int port, string protocol, ResourceLimit limit, HttpsConnectionAdapterOptions? https, Action<ListenOptions> serve)
+        int port, string protocol, ConnectionLimit connections, HttpsConnectionAdapterOptions? https, Action<ListenOptions> serve)
     {
-        var connections = new ConnectionLimit(limit);
         foreach (IPAddress address in addresses)
         {
             options.Listen(address, port, listen =>

@@ -83,7 +83,7 @@ internal sealed record NodeContext(
     public required DelayedDelivery Delays { get; init; }
 
     /// <summary>Who is connected.</summary>
-    public ConnectedClients Clients { get; } = new();
+    public ConnectedClients Clients => Admission.Quotas.Clients;
 
     /// <summary>Authorizes and validates the operations of every protocol.</summary>
     public required AdmissionControl Admission { get; init; }

@@ -14,6 +14,7 @@ using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Ordering;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
+using Wiber.Node.Api.Quotas;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Api.Security;
 using Wiber.Node.Api.Topics;
@@ -34,7 +35,7 @@ internal static class NodeWebServer
         ILoggerFactory loggers)
     {
         ILogger logger = loggers.CreateLogger(node.Node.Id);
-        var guard = new ConnectionGuard(node.Limits.Files, logger);
+        var guard = new ConnectionGuard(node.Limits.Files, logger) { AdminPort = node.Tokens is null ? null : node.Node.Port };
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.Services.AddSingleton(loggers);
         builder.Services.AddRoutingCore();
@@ -66,7 +67,7 @@ internal static class NodeWebServer
         builder.WebHost.ConfigureKestrel(options =>
         {
             var listeners = new Listeners(options, addresses, node.Security.Tls, node.Clients);
-            listeners.AddHttp(node.Node, node.Limits);
+            listeners.AddHttp(node.Node, node.Limits, node.Tokens is null ? null : new ConnectionReserve(node.Limits.Files, node.Clients));
             listeners.AddRaw(node.Node.LinePort, "lines", node.Limits.LineConnections, lines.HandleAsync);
             listeners.AddRaw(node.Node.ChatPort, "chat", node.Limits.ChatConnections, chat.HandleAsync);
             if (kafka is not null)
@@ -121,11 +122,13 @@ internal static class NodeWebServer
         var ordered = new OrderedReads(horizon, node.Limits.OrderedBytes);
         node.Metrics.Add(
             [.. kinds.Metrics, .. KafkaMeter.MetricsOf(kafka?.Meters ?? []), .. LimitMetrics.Of(node.Limits, node.Admission.Limits)]);
+        node.Metrics.Add(QuotaMetrics.Of(node.Broker, node.Admission.Quotas));
         IEndpointRouteBuilder paths = HeadRequests.MapAlong(app);
         routes.MapMessages(paths, publisher, ordered);
         routes.MapTopics(paths, topicChanges);
         routes.MapGroups(paths, publisher);
         routes.MapControl(paths, lifetime);
+        routes.MapQuotas(paths, topicChanges);
         routes.MapCluster(paths, changes, logger);
         if (node.Cluster.Compatibility.SeedsApi)
         {

@@ -4,6 +4,7 @@ using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Filters;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Lookups;
+using Wiber.Node.Broker.Owners;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Schedules;
 using Wiber.Node.Broker.Tokens;
@@ -52,6 +53,8 @@ internal sealed class AppliedState
         Groups = groups;
         groups.Restore(new TopicPartitions(Topics), stored.Groups);
         groups.SetLimit(_clusterVersion);
+        Owners = new OwnerTable(Topics, stored.Owners);
+        groups.OnRemoved(group => Owners.Forget(OwnedResource.Groups, group));
         Filters = new BlockFilterBuilder(store);
         Store = store;
     }
@@ -69,6 +72,8 @@ internal sealed class AppliedState
     public ScheduleTable Schedules { get; }
 
     public ConsumerGroups Groups { get; }
+
+    public OwnerTable Owners { get; }
 
     /// <summary>Makes the filters by which readers pass over blocks of messages.</summary>
     public BlockFilterBuilder Filters { get; }
@@ -152,6 +157,14 @@ internal sealed class AppliedState
     /// <summary>Whether entries are applied with a feature. A restore does not change this. Thread-safe.</summary>
     public bool Has(ClusterFeature feature) => feature.IsIn(_clusterVersion);
 
+    /// <summary>Whether a topic, group or transactional id exists. Thread-safe.</summary>
+    public bool Contains(OwnedResource resource, string name) => resource switch
+    {
+        OwnedResource.Topics => Topics.Find(name) is not null,
+        OwnedResource.Groups => Groups.HasGroup(name),
+        _ => Transactions.FindProducerId(name) is not null,
+    };
+
     /// <summary>The cluster has at least this version from now on.</summary>
     public void Raise(RaiseVersion command, LogEntry entry)
     {
@@ -199,6 +212,7 @@ internal sealed class AppliedState
 
         BrokerDelta delta = Changes.Freeze(_applied, _clusterVersion, LogBytes, _trim, Topics.NextNumber, _horizon, Groups);
         delta = delta with { Tokens = _tokens == _frozenTokens ? null : _tokens, Schedules = Schedules.Freeze() };
+        delta = delta with { Owners = Owners.Freeze() };
         _frozenTokens = _tokens;
         _writing = Changes;
         Changes = new BrokerChanges();

@@ -7,6 +7,7 @@ using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.Classic;
 using Wiber.Node.Broker.Groups.KafkaMembers;
 using Wiber.Node.Broker.Groups.Queues;
+using Wiber.Node.Broker.Owners;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Retention.Legacy;
 using Wiber.Node.Broker.Schedules;
@@ -68,6 +69,8 @@ internal abstract record BrokerCommand
                 BrokerCommandType.Reclaim => Reclaim.Read(body[PrefixBytes..]),
                 BrokerCommandType.PutToken => PutToken.Read(body[PrefixBytes..]),
                 BrokerCommandType.RevokeToken => RevokeToken.Read(body[PrefixBytes..]),
+                >= BrokerCommandType.ClaimResource and <= BrokerCommandType.ReleaseTransactions =>
+                    OwnerCommand.Read((BrokerCommandType)body[1], body[PrefixBytes..]),
                 BrokerCommandType.CompactPartitions => CompactPartitions.Read(body[PrefixBytes..]),
                 BrokerCommandType.IndexKeys => IndexKeys.Read(body[PrefixBytes..]),
                 BrokerCommandType.CompleteRebalance => CompleteRebalance.Read(body[PrefixBytes..]),
@@ -127,6 +130,9 @@ internal enum BrokerCommandType : byte
     PauseGroup = 32,
     PutToken = 60,
     RevokeToken = 61,
+    ClaimResource = 62,
+    SetQuotas = 63,
+    ReleaseTransactions = 64,
     PutSchedule = 70,
     PlanSchedule = 71,
     RemoveSchedule = 72,
@@ -159,6 +165,7 @@ internal sealed class CommandApplier(AppliedState state)
             IndexKeys keys => keys.Apply(entry, state),
             CompactPartitions compact => compact.Apply(entry, state),
             TokenCommand token => token.Apply(entry, state),
+            OwnerCommand owner => owner.Apply(entry, state),
             ScheduleCommand schedule => schedule.Apply(entry, state),
             CreateTopic create => _topics.Apply(entry, create),
             AlterTopic alter => _topics.Apply(entry, alter),

@@ -37,6 +37,9 @@ internal readonly record struct ClusterFeature(int Since)
 
     public static ClusterFeature ReplicatedTokens => new(ClusterVersion.Archive);
 
+    /// <summary>Resources have owners with quotas, and the ids in shared topics are kept apart.</summary>
+    public static ClusterFeature Owners => new(ClusterVersion.Schedules);
+
     public static ClusterFeature Transactions => new(ClusterVersion.Archive);
 
     /// <summary>A transaction's timeout can exceed 15 minutes.</summary>

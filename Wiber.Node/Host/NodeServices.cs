@@ -176,7 +176,7 @@ internal sealed class NodeServices : IAsyncDisposable
         var backups = new BackupSource(log, archive, _archiving.Archiver, _storage, _brokerStore, broker, identity);
         var leadership = new Leadership(Loop, addresses, cluster.Raft.ElectionTimeoutMsMax);
         var admission = new AdmissionControl(
-            security.Tokens is not null, settings, broker, new ClusterLimits(cluster.Limits, broker), budget, _logger);
+            security.Tokens is not null, settings, broker, new ClusterLimits(cluster.Limits, broker), budget, _logger, delays.Tally);
         var proposer = new LogProposer(Loop, leadership, admission);
         var stall = new StallWatch(() => Loop.Status, () => Applier.AppliedIndex, cluster.Raft.ElectionTimeoutMsMax);
         var tokenPeers = new TokenPeers(self, Loop, addresses, PeerClient);

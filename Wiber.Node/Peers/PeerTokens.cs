@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using Wiber.Client.Api;
 using Wiber.Node.Broker.Tokens;
 
 namespace Wiber.Node.Peers;
@@ -6,7 +7,14 @@ namespace Wiber.Node.Peers;
 /// <summary>The body of <c>POST /raft/v1/tokens</c>.</summary>
 /// <param name="AppliedIndexMin">The node waits briefly until it has applied this entry and enforces its tokens.</param>
 /// <param name="WantsState">Whether to return the replicated tokens.</param>
-internal sealed record PeerTokensRequest(ulong AppliedIndexMin, bool WantsState);
+internal sealed record PeerTokensRequest(ulong AppliedIndexMin, bool WantsState)
+{
+    /// <summary>Whether to return <see cref="PeerTokens.Usage"/>.</summary>
+    public bool WantsUsage { get; init; }
+
+    /// <summary>The token whose connections the node closes first, or null.</summary>
+    public string? Disconnects { get; init; }
+}
 
 /// <summary>The response to <see cref="PeerTokensRequest"/>.</summary>
 /// <param name="Cluster">The cluster's name.</param>
@@ -15,7 +23,11 @@ internal sealed record PeerTokensRequest(ulong AppliedIndexMin, bool WantsState)
 /// <param name="File">The encoded entries of its token file.</param>
 /// <param name="State">Its replicated tokens; empty unless they were requested.</param>
 /// <param name="IsCurrent">Whether a majority has confirmed, during this request, that they are up to date.</param>
-internal sealed record PeerTokens(string Cluster, string Node, ulong AppliedIndex, byte[] File, byte[] State, bool IsCurrent);
+internal sealed record PeerTokens(string Cluster, string Node, ulong AppliedIndex, byte[] File, byte[] State, bool IsCurrent)
+{
+    /// <summary>The connections and publish rates on this node. Older releases omit them.</summary>
+    public LimitUsage[]? Usage { get; init; }
+}
 
 /// <summary>The body of <c>POST /raft/v1/token-change</c>.</summary>
 /// <param name="Command">An encoded token command that the sender has authorized.</param>

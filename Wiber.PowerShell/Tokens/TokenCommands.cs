@@ -15,14 +15,14 @@ public abstract class TokenCommand : ClusterCommand
     internal static TokenManager ManagerOf(ClusterConnection connection) => new(connection.Client, connection.Config);
 
     /// <summary>Writes an error for each node that has not confirmed a change.</summary>
-    internal void RequireConfirmed(TokenChange change, string consequence)
+    internal void RequireConfirmed(string token, IReadOnlyList<UnconfirmedNode> unconfirmed, string consequence)
     {
         var failure = new Failure(
             "Unconfirmed", ErrorCategory.OperationTimeout, "Start or reconnect the node. Run Test-WiberCluster to diagnose it.");
-        foreach (UnconfirmedNode node in change.Unconfirmed)
+        foreach (UnconfirmedNode node in unconfirmed)
         {
             Guard(node.Node, () => throw new CommandException(
-                failure, $"node {node.Node} has not confirmed and {consequence} \"{change.Name}\": {node.Problem}", node.Node));
+                failure, $"node {node.Node} has not confirmed and {consequence} \"{token}\": {node.Problem}", node.Node));
         }
     }
 }
@@ -133,7 +133,7 @@ public sealed class NewWiberTokenCommand : TokenCommand
             Unconfirmed = [.. change.Unconfirmed.Select(node => node.Node)],
             Config = connection.ConfigOrAddresses,
         });
-        RequireConfirmed(change, "does not yet accept token");
+        RequireConfirmed(Name, change.Unconfirmed, "does not yet accept token");
     }
 }
 
@@ -189,8 +189,8 @@ public sealed class GetWiberTokenCommand : TokenCommand
 
 /// <summary>Revokes an API token.</summary>
 /// <remarks>
-/// Nodes reject the token and close its connections, even if it is in their token files. A node that does not confirm the
-/// revocation causes an error. Run the cmdlet again to check on that node.
+/// Nodes reject the token, close its connections and abort its transactions, even if it is in their token files. A node that
+/// does not confirm the revocation causes an error. Run the cmdlet again to check on that node.
 /// </remarks>
 /// <example>
 /// <code>Revoke-WiberToken shop</code>
@@ -214,7 +214,7 @@ public sealed class RevokeWiberTokenCommand : TokenCommand
         foreach (string name in Name.Where(name => ShouldProcess($"token {name}", "Revoke")))
         {
             Guard(name, () => RequireConfirmed(
-                Await(token => ManagerOf(connection).RevokeAsync(name, token)), "may still accept token"));
+                name, Await(token => ManagerOf(connection).RevokeAsync(name, token)).Unconfirmed, "may still accept token"));
         }
     }
 }

@@ -36,7 +36,7 @@ internal static class TokenVerb
     {
         var verb = new Verb("create", "Create a token and print it.", """
             The token is printed once and cannot be recovered. A pattern is a name, or a prefix followed by *. With any pattern,
-            the token has rights only on what its patterns match.
+            the token has rights only on what its patterns match. To limit how much it uses, see wiber quotas.
             With --json: {"name", "role", "token", "expiresAt", "source": "cluster|file", "unconfirmed": [{"node", "problem"}]}.
 
             Examples:
@@ -137,8 +137,9 @@ internal static class TokenVerb
     private static Verb CreateRevoke(CommandRunner runner)
     {
         var verb = new Verb("revoke", "Revoke a token.", """
-            Nodes reject the token and close its connections, even if it is in their token files. Run the command again to check
-            on a node that has not confirmed. With --json: {"name", "source", "unconfirmed": [{"node", "problem"}]}.
+            Nodes reject the token, close its connections and abort its transactions, even if it is in their token files.
+            Run the command again to check on a node that has not confirmed.
+            With --json: {"name", "source", "unconfirmed": [{"node", "problem"}]}.
 
             Examples:
               wiber token revoke sensors

@@ -2,15 +2,18 @@ using System.Text;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Client.Security;
+using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Groups;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
+using Wiber.Node.Api.Quotas;
 using Wiber.Node.Api.Security;
 using Wiber.Node.Api.Tokens;
 using Wiber.Node.Api.Topics;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Archiving;
+using Wiber.Node.Broker.Owners;
 using Wiber.Node.Broker.Tokens;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Broker.Transactions;
@@ -32,14 +35,23 @@ namespace Wiber.Node.Api.Admission;
 /// <param name="limits">The configured numbers of topics, partitions and groups.</param>
 /// <param name="disk">The space that is left on the voters' disks.</param>
 /// <param name="logger">Receives the audit log.</param>
+/// <param name="delayed">Counts the delayed messages for quotas.</param>
 internal sealed class AdmissionControl(
-    bool needsTokens, LiveSettings settings, MessageBroker broker, ClusterLimits limits, DiskBudget disk, ILogger logger)
+    bool needsTokens,
+    LiveSettings settings,
+    MessageBroker broker,
+    ClusterLimits limits,
+    DiskBudget disk,
+    ILogger logger,
+    DelayTally? delayed = null)
 {
     private readonly CommandRules _commands = new(settings, broker);
 
     public ClusterLimits Limits => limits;
 
     public AuditLog Audit { get; } = new(logger);
+
+    public QuotaControl Quotas { get; } = new(broker, new ConnectedClients(), delayed ?? new DelayTally());
 
     /// <summary>Authorizes an operation and validates the name of its topic or group.</summary>
     /// <returns>The reason to reject it, or null if it is admitted.</returns>
@@ -88,6 +100,11 @@ internal sealed class AdmissionControl(
             throw new ProblemException(TokenProblems.NotUpgraded());
         }
 
+        if (command is OwnerCommand && !broker.Supports(ClusterFeature.Owners))
+        {
+            throw new ProblemException(QuotaProblems.NotUpgraded());
+        }
+
         limits.Require(command);
         if (command is StageOffsets stage)
         {
@@ -109,7 +126,7 @@ internal sealed class AdmissionControl(
         }
 
         // A revocation or the end of a transaction must not depend on free space either.
-        bool freesSpace = command is RevokeToken or EndTransaction or AbortTransaction or Reclaim or AlterTopic
+        bool freesSpace = command is RevokeToken or OwnerCommand or EndTransaction or AbortTransaction or Reclaim or AlterTopic
             || operation.Action is ClientAction.ManageTopic or ClientAction.DeleteMessage or ClientAction.ManageGroup;
         if (disk.IsDepleted && !freesSpace && disk.FullDisk is { } full)
         {
@@ -138,14 +155,23 @@ internal sealed class AdmissionControl(
         }
 
         Invariant.Require(Ascii.Equals(header.Topic, destination.Topic));
+        if (caller.Grant is { } grant && SharedTopics.Check(grant, destination.Topic, header) is { } foreign)
+        {
+            return Deny(new Operation(caller, ClientAction.Publish, destination.Topic), foreign);
+        }
+
         return header.Partition >= destination.Partitions ? Problem.UnknownPartition(destination.Topic, header.Partition)
             : batch.LargestPayloadBytes > destination.PayloadBytesMax ? destination.ProblemOf(MessageBatchError.PayloadTooLarge)
             : destination.RequiresKeys && !batch.HasAllKeys() ? PublishProblems.MissingKey(destination.Topic)
             : header.Version > 1 && !broker.Supports(ClusterFeature.WideBatches) ? PublishProblems.NotUpgraded()
-            : destination.Topic == PlannedDelivery.WaitingTopic && CountDelayed() >= DelayedDelivery.WaitingMax
+            : destination.Topic == PlannedDelivery.WaitingTopic && broker.DelayedCount >= DelayedDelivery.WaitingMax
                 ? PublishProblems.TooManyDelayed(DelayedDelivery.WaitingMax)
             : null;
     }
+
+    /// <inheritdoc cref="SharedTopics.Qualify"/>
+    public EncodedBatch Qualify(Grant grant, in BatchDestination destination, in EncodedBatch batch) =>
+        SharedTopics.Qualify(broker, grant, destination, batch);
 
     /// <summary>Counts a batch against the space that is left on the voters' disks.</summary>
     /// <returns>The reason to reject it, or null.</returns>
@@ -198,6 +224,4 @@ internal sealed class AdmissionControl(
     }
 
     private ApiRole? RoleOf(ClientAction action) => ActionRules.RoleOf(action, settings.Topics.AutoCreate);
-
-    private long CountDelayed() => broker.FindTopic(PlannedDelivery.WaitingTopic)?.Partitions[0].MessageCount ?? 0;
 }

@@ -2,6 +2,7 @@ using Wiber.Client;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
+using Wiber.Node.Api.Quotas;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
@@ -15,9 +16,11 @@ namespace Wiber.Node.Api.Admission;
 /// </summary>
 internal readonly struct AdmittedBatch
 {
-    private AdmittedBatch(Proposal proposal) => Proposal = proposal;
+    private AdmittedBatch(Proposal proposal, BatchCharge charge) => (Proposal, Charge) = (proposal, charge);
 
     public Proposal Proposal { get; }
+
+    public BatchCharge Charge { get; }
 
     /// <exception cref="ProblemException">The batch is rejected.</exception>
     public static AdmittedBatch Admit(
@@ -28,14 +31,25 @@ internal readonly struct AdmittedBatch
             RequiresKeys = topic.Config.Compaction is not null,
             DelayedFor = delayedFor,
         };
-        return (admission.CheckBatch(caller, destination, batch) ?? admission.TakeDiskSpace(caller, batch)) is { } problem
-            ? throw new ProblemException(problem)
-            : new AdmittedBatch(batch.Proposal);
+        if (admission.CheckBatch(caller, destination, batch) is { } problem)
+        {
+            throw new ProblemException(problem);
+        }
+
+        (BatchCharge charge, EncodedBatch stored) = caller.Grant is { } grant
+            ? (admission.Quotas.Admit(caller, grant, destination, batch), admission.Qualify(grant, destination, batch))
+            : (default(BatchCharge), batch);
+        return admission.TakeDiskSpace(caller, stored) is { } full
+            ? throw new ProblemException(full)
+            : new AdmittedBatch(stored.Proposal, charge);
     }
 }
 
 /// <summary>An admitted batch that waits for its result.</summary>
-internal class PendingBatch(AdmittedBatch batch, ProposalAcks acks = ProposalAcks.Quorum) : PendingProposal(batch.Proposal, acks);
+internal class PendingBatch(AdmittedBatch batch, ProposalAcks acks = ProposalAcks.Quorum) : PendingProposal(batch.Proposal, acks)
+{
+    public BatchCharge Charge { get; } = batch.Charge;
+}
 
 /// <summary>A batch in the log's encoding, written by <see cref="MessageBatchWriter"/> or accepted by <see cref="MessageBatchValidator"/>.</summary>
 /// <param name="Proposal">The batch in a log record.</param>
@@ -43,6 +57,8 @@ internal class PendingBatch(AdmittedBatch batch, ProposalAcks acks = ProposalAck
 internal readonly record struct EncodedBatch(Proposal Proposal, int LargestPayloadBytes)
 {
     public ReadOnlySpan<byte> Body => Proposal.Record.Span.Slice(LogRecordHeader.Bytes, Proposal.BodyBytes);
+
+    public int Count => MessageBatchReader.TryOpen(Body, out MessageBatchReader batch, out _) ? batch.Count : 0;
 
     /// <summary>Whether every message has a key. It reads the whole batch.</summary>
     public bool HasAllKeys() =>

@@ -1,6 +1,7 @@
 using System.Text;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
+using Wiber.Client.Mirroring;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Security;
@@ -13,6 +14,7 @@ namespace Wiber.Node.Api.Admission;
 /// <remarks>
 /// The topics of delayed messages and of replies are shared: they contain messages of all other topics. An operation on them
 /// therefore needs the right on every topic, whatever pattern matches their names. Other tokens reach only their own part.
+/// The topic of mirror checkpoints needs a matching pattern, and the right on every topic to read or remove all of its records.
 /// </remarks>
 internal static class Authorization
 {
@@ -34,7 +36,7 @@ internal static class Authorization
             || (operation == AccessOperation.Create && rights.AllowsEvery(operation, ResourceKind.Cluster))
             || (name is null
                 ? kind != ResourceKind.Cluster && rights.AllowsAny(operation, kind)
-                : rights.Allows(operation, kind, name) && !(kind == ResourceKind.Topic && IsShared(name)));
+                : rights.Allows(operation, kind, name) && !(kind == ResourceKind.Topic && NeedsEveryTopic(action, name)));
     }
 
     /// <summary>Like <see cref="Allows"/>, but includes the cases in which a request needs less than its operation.</summary>
@@ -77,6 +79,12 @@ internal static class Authorization
             return (in message) => FindTarget(message) is { } target && caller.May(ClientAction.ReadTopic, target);
         }
 
+        if (topic == ClusterMirror.CheckpointTopic)
+        {
+            return (in message) =>
+                SharedTopics.FindMirrored(message) is not { } mirrored || caller.May(ClientAction.DescribeTopic, mirrored);
+        }
+
         return topic == ReplyAddress.RepliesTopic
             && headers.Any(
                 each => each.Value.Length >= CorrelationBytesMin && each.Name.AsSpan().SequenceEqual(CorrelationHeader))
@@ -90,4 +98,17 @@ internal static class Authorization
     public static string? FindTarget(in MessageView message) => PlannedDelivery.Find(message.Headers.ToArray(), out _)?.Topic;
 
     public static bool IsShared(string topic) => topic is PlannedDelivery.WaitingTopic or ReplyAddress.RepliesTopic;
+
+    public static bool NeedsEveryTopic(ClientAction action, string topic) =>
+        IsShared(topic)
+        || (action is ClientAction.ReadTopic or ClientAction.ManageTopic or ClientAction.DeleteMessage or ClientAction.ConfigureTopic
+            && topic == ClusterMirror.CheckpointTopic);
+
+    /// <summary>Whether a token may manage the cluster, unlike the admin of one team.</summary>
+    public static bool IsAdmin(Grant grant) => grant.Rights.AllowsEvery(AccessOperation.Alter, ResourceKind.Cluster);
+
+    /// <summary>Whether a token may see the name and usage of an owner: its own, or any if it sees all topics.</summary>
+    public static bool MaySeeOwner(Grant? grant, string? owner) =>
+        grant is null || owner is null || grant.Name == owner || IsAdmin(grant)
+        || grant.Rights.AllowsEvery(AccessOperation.Describe, ResourceKind.Topic);
 }

@@ -10,6 +10,7 @@ using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.Classic;
 using Wiber.Node.Broker.Groups.KafkaMembers;
 using Wiber.Node.Broker.Groups.Queues;
+using Wiber.Node.Broker.Owners;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Schedules;
 using Wiber.Node.Broker.Tokens;
@@ -47,7 +48,7 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
         ScheduleCommand change when change is not PutSchedule { IsNew: true } && broker.Schedules.Find(change.Name) is { } known =>
             OperationOn(caller, known),
         ScheduleCommand => new(caller, ClientAction.Publish, (command as PutSchedule)?.Definition.Topic),
-        Reclaim or TokenCommand => new(caller, ClientAction.ManageCluster),
+        Reclaim or TokenCommand or OwnerCommand => new(caller, ClientAction.ManageCluster),
         ReserveProducerIds => new(caller, ClientAction.Publish),
         _ => new(caller, ClientAction.None),
     };

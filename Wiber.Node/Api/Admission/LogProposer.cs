@@ -1,8 +1,11 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
+using Wiber.Node.Api.Quotas;
 using Wiber.Node.Api.Watching;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Owners;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 
@@ -17,16 +20,18 @@ namespace Wiber.Node.Api.Admission;
 /// <param name="admission">Admits the entries.</param>
 internal sealed class LogProposer(ReplicaLoop loop, Leadership leadership, AdmissionControl admission)
 {
+    private readonly ConcurrentDictionary<ClaimResource, byte> _claimsInFlight = new();
+
     /// <summary>Appends all batches or none, and waits for their results.</summary>
-    public Task<PublishResult> ProposeAsync(IReadOnlyList<PendingBatch> batches) => AppendAsync(batches);
+    public Task<PublishResult> ProposeAsync(IReadOnlyList<PendingBatch> batches) => AppendAsync(Charge(batches));
 
     /// <summary>Proposes batches that are appended and completed one by one.</summary>
-    public void ProposeEach(IReadOnlyList<PendingBatch> batches) => loop.ProposeEach(batches);
+    public void ProposeEach(IReadOnlyList<PendingBatch> batches) => loop.ProposeEach(Charge(batches));
 
     /// <summary>Proposes batches that are appended next to each other or not at all, and completed one by one.</summary>
     public void ProposeTogether(IReadOnlyList<PendingBatch> batches)
     {
-        foreach (PendingBatch batch in loop.TryPropose(batches) ? [] : batches)
+        foreach (PendingBatch batch in loop.TryPropose(Charge(batches)) ? [] : batches)
         {
             batch.End(new ProposalResult(ProposalStatus.Overloaded));
         }
@@ -34,7 +39,11 @@ internal sealed class LogProposer(ReplicaLoop loop, Leadership leadership, Admis
 
     /// <summary>Checks whether a command would be admitted.</summary>
     /// <exception cref="ProblemException">It would be rejected.</exception>
-    public void Validate(BrokerCommand command, Caller caller) => admission.RequireCommand(caller, command);
+    public void Validate(BrokerCommand command, Caller caller)
+    {
+        admission.RequireCommand(caller, command);
+        admission.Quotas.Release(admission.Quotas.Reserve(caller, command));
+    }
 
     /// <inheritdoc cref="ProposeAsync(BrokerCommand, Caller)"/>
     public Task<ApplyOutcome> ProposeAsync(BrokerCommand command, HttpRequest request) => ProposeAsync(command, Caller.Of(request));
@@ -44,8 +53,16 @@ internal sealed class LogProposer(ReplicaLoop loop, Leadership leadership, Admis
     public async Task<ApplyOutcome> ProposeAsync(BrokerCommand command, Caller caller)
     {
         admission.RequireCommand(caller, command);
-        var pending = new PendingProposal(Proposal.Of(EntryKind.Command, command.Encode()));
-        return PublishProblems.RequireApplied(leadership, await AppendAsync([pending]), caller.Request)[0];
+        ClaimResource? claim = admission.Quotas.Reserve(caller, command);
+        try
+        {
+            PublishResult result = await AppendAsync(claim is null ? [Encode(command)] : [Encode(command), Encode(claim)]);
+            return PublishProblems.RequireApplied(leadership, result, caller.Request)[0];
+        }
+        finally
+        {
+            admission.Quotas.Release(claim);
+        }
     }
 
     /// <summary>Proposes a change of the cluster's members and waits for its result.</summary>
@@ -56,6 +73,8 @@ internal sealed class LogProposer(ReplicaLoop loop, Leadership leadership, Admis
         return await loop.ChangeMembershipAsync(change, aborted);
     }
 
+    private static PendingProposal Encode(BrokerCommand command) => new(Proposal.Of(EntryKind.Command, command.Encode()));
+
     private static async ValueTask<ProposalResult[]> WaitAsync(IReadOnlyList<PendingProposal> group)
     {
         var results = new ProposalResult[group.Count];
@@ -65,6 +84,28 @@ internal sealed class LogProposer(ReplicaLoop loop, Leadership leadership, Admis
         }
 
         return results;
+    }
+
+    private IReadOnlyList<PendingBatch> Charge(IReadOnlyList<PendingBatch> batches)
+    {
+        for (int i = 0; i < batches.Count; i++)
+        {
+            (PublishMeter? meter, ClaimResource? claim) = batches[i].Charge;
+            meter?.Charge(batches[i].Proposal.BodyBytes, Environment.TickCount64);
+            if (claim is not null && _claimsInFlight.TryAdd(claim, 0))
+            {
+                _ = ClaimAsync(claim);
+            }
+        }
+
+        return batches;
+    }
+
+    /// <summary>If the claim fails, the next batch for the topic repeats it.</summary>
+    private async Task ClaimAsync(ClaimResource claim)
+    {
+        await AppendAsync([Encode(claim)]);
+        _claimsInFlight.TryRemove(claim, out _);
     }
 
     private async Task<PublishResult> AppendAsync(IReadOnlyList<PendingProposal> group)

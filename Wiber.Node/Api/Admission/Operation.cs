@@ -144,6 +144,9 @@ internal readonly record struct Caller
     /// <summary>Whether its messages may use half of the disk reserve, as dead letters do.</summary>
     public bool MayUseReserve { get; init; }
 
+    /// <summary>How far its protocol can throttle it. Beyond that, a batch that exceeds the publish rate is rejected.</summary>
+    public int ThrottleMsMax { get; init; }
+
     /// <summary>The sender of an HTTP request that has passed the access gate.</summary>
     public static Caller Of(HttpRequest request) => new() { Grant = request.HttpContext.Features.Get<Grant>(), Request = request };
 

@@ -3,6 +3,7 @@ using System.Text.Json;
 using Wiber.Client.Api;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
+using Wiber.Node.Api.Limits;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
@@ -17,7 +18,8 @@ internal sealed class StatusEndpoint(NodeContext node)
 
     private readonly long _started = Stopwatch.GetTimestamp();
 
-    public Task HandleAsync(HttpContext context) => JsonAnswer.WriteAsync(context.Response, json => Write(json, Caller.Of(context.Request)));
+    public Task HandleAsync(HttpContext context) =>
+        JsonAnswer.WriteAsync(context.Response, json => Write(json, Caller.Of(context.Request)));
 
     private void Write(Utf8JsonWriter json, Caller caller)
     {
@@ -47,6 +49,7 @@ internal sealed class StatusEndpoint(NodeContext node)
 
         WriteHealth(json);
         WriteDisk(json);
+        WriteNearLimits(json, caller);
         json.WritePropertyName("storage"u8);
         JsonSerializer.Serialize(json, node.Usage.Status, WiberJsonContext.Default.StorageStatus);
         json.WriteStartObject("logHash"u8);
@@ -103,6 +106,25 @@ internal sealed class StatusEndpoint(NodeContext node)
             json.WriteStartArray("overtakenGroups"u8);
             Array.ForEach(groups, json.WriteStringValue);
             json.WriteEndArray();
+        }
+    }
+
+    private void WriteNearLimits(Utf8JsonWriter json, Caller caller)
+    {
+        IEnumerable<(string Name, long Used, long Max)> limits = node.Limits.All
+            .Select(each => (each.Name, each.Limit.Used, each.Limit.Max))
+            .Concat(node.Admission.Limits.All)
+            .Concat(node.Limits.Files is { } files ? [("open_files", OpenFiles.Count(), files.UsableMax)] : []);
+        LimitUsage[] near =
+        [
+            .. limits.Select(each => new LimitUsage { Resource = each.Name, Used = each.Used, Max = each.Max })
+                .Concat(node.Admission.Quotas.Usage.ListQuotas())
+                .Where(usage => usage.IsNearMax && Authorization.MaySeeOwner(caller.Grant, usage.Owner)),
+        ];
+        if (near.Length > 0)
+        {
+            json.WritePropertyName("nearLimits"u8);
+            JsonSerializer.Serialize(json, near, WiberJsonContext.Default.IReadOnlyListLimitUsage);
         }
     }
 

@@ -1,3 +1,4 @@
+using Wiber.Client.Security;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
@@ -26,7 +27,7 @@ internal abstract class ClientSession : IDisposable
         Gate = gate;
         _ended = CancellationTokenSource.CreateLinkedTokenSource(node.Stopping, node.Retirement.Token);
         Ended = _ended.Token;
-        Access = new SessionAccess(node.Tokens, howToShowToken, _ended.Cancel, connection.Client);
+        Access = new SessionAccess(node.Tokens, howToShowToken, _ended.Cancel, connection.Client) { Admit = AdmitLogin };
     }
 
     protected ClientConnection Connection { get; }
@@ -124,6 +125,16 @@ internal abstract class ClientSession : IDisposable
 
     /// <summary>Tells the client why nothing more is pushed.</summary>
     protected virtual Task TellEndAsync(ProblemException reason) => Task.CompletedTask;
+
+    private void AdmitLogin(Grant grant)
+    {
+        if (Connection.Client is { } client && Node.Admission.Quotas.ChargeConnection(client, grant) is { } problem)
+        {
+            // The client gets the error first, but must not keep a connection that no quota counts.
+            _ended.CancelAfter(TimeSpan.FromSeconds(1));
+            throw new ProblemException(problem);
+        }
+    }
 
     private async Task PushAsync(MessageSource source, Func<IReadOnlyList<StoredMessage>, Task> write)
     {

@@ -9,6 +9,9 @@ namespace Wiber.Node.Api.Connections;
 internal sealed class ConnectedClients
 {
     private readonly ConcurrentDictionary<ConnectedClient, byte> _open = new();
+    private readonly Lock _gate = new();
+    private readonly Dictionary<string, int> _counts = [];
+    private long _nextSweepMs;
 
     /// <summary>Those that are connected now, who came last at the end.</summary>
     public ConnectedClient[] ToArray() => [.. _open.Keys.OrderBy(client => client.Since)];
@@ -17,7 +20,7 @@ internal sealed class ConnectedClients
     /// <param name="protocol">What is spoken there.</param>
     public Func<ConnectionDelegate, ConnectionDelegate> Keep(string protocol) => next => async connection =>
     {
-        var client = new ConnectedClient(protocol, connection.RemoteEndPoint, DateTimeOffset.UtcNow);
+        var client = new ConnectedClient(protocol, connection.RemoteEndPoint, DateTimeOffset.UtcNow) { Connection = connection };
         connection.Features.Set(client);
         _open.TryAdd(client, 0);
         try
@@ -27,6 +30,7 @@ internal sealed class ConnectedClients
         finally
         {
             _open.TryRemove(client, out _);
+            Discharge(client);
         }
     };
 
@@ -41,6 +45,74 @@ internal sealed class ConnectedClients
 
         return next(context);
     };
+
+    public int Count(string owner)
+    {
+        lock (_gate)
+        {
+            return _counts.GetValueOrDefault(owner);
+        }
+    }
+
+    public string[] ListOwners()
+    {
+        lock (_gate)
+        {
+            return [.. _counts.Keys];
+        }
+    }
+
+    /// <summary>Moves a connection to an owner, unless that has the maximum. A proxy uses one connection for many tokens.</summary>
+    public bool TryCharge(ConnectedClient client, string owner, long max)
+    {
+        lock (_gate)
+        {
+            Discharge(client);
+            if (Count(owner) >= max)
+            {
+                return false;
+            }
+
+            _counts[owner] = Count(owner) + 1;
+            client.Owner = owner;
+            return true;
+        }
+    }
+
+    public void Close(string owner) => Close(client => client.Owner == owner && !client.IsManagingQuotas);
+
+    /// <summary>Closes the idle HTTP connections of revoked tokens, at most once a second. A revocation ends only their requests.</summary>
+    public void CloseRevoked()
+    {
+        long nowMs = Environment.TickCount64;
+        if (nowMs >= Volatile.Read(ref _nextSweepMs))
+        {
+            Volatile.Write(ref _nextSweepMs, nowMs + 1_000);
+            Close(client => client is { Protocol: "http", Grant.Revoked.IsCancellationRequested: true });
+        }
+    }
+
+    private void Close(Func<ConnectedClient, bool> isSelected)
+    {
+        foreach (ConnectedClient client in _open.Keys.Where(isSelected))
+        {
+            Discharge(client);
+            client.Connection.Abort();
+        }
+    }
+
+    private void Discharge(ConnectedClient client)
+    {
+        lock (_gate)
+        {
+            if (client.Owner is { } owner && --_counts[owner] == 0)
+            {
+                _counts.Remove(owner);
+            }
+
+            client.Owner = null;
+        }
+    }
 }
 
 /// <summary>A client, as far as it has said who it is.</summary>
@@ -67,6 +139,14 @@ internal sealed class ConnectedClient(string protocol, EndPoint? address, DateTi
 
     /// <summary>The token that it showed last; null if it showed none.</summary>
     public Grant? Grant { get; set; }
+
+    public required ConnectionContext Connection { get; init; }
+
+    /// <summary>The token that the connection is charged to, or null.</summary>
+    public string? Owner { get; set; }
+
+    /// <summary>Whether its last request may release the admin's own connections, and still needs its response.</summary>
+    public bool IsManagingQuotas { get; set; }
 
     /// <summary>Whether its last long poll was rejected because the node had stalled.</summary>
     public bool WasLongPollRejected { get; set; }

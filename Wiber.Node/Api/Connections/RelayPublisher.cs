@@ -49,7 +49,7 @@ internal sealed class RelayPublisher(NodeContext node, Publisher publisher, Read
             throw new ProblemException(Problem.NoLeader());
         }
 
-        using LimitUse use = node.Limits.OpenForwarded();
+        using LimitUse use = node.Limits.OpenForwarded(sender.Caller);
         WiberClient client = sender.Token is { } token ? _others.Value.WithToken(token) : _others.Value;
         PublishAnswer answer = await client.PublishAsync(topic, message, Acks.Quorum, cancellationToken: cancellationToken);
         return new RelayOutcome(answer.Duplicate, IsForwarded: true);

@@ -1,4 +1,5 @@
 using Wiber.Client.Messages;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
@@ -67,7 +68,7 @@ internal sealed class LeaderForwarder(NodeContext node, ClusterGate cluster) : I
             }
         }
 
-        using LimitUse use = node.Limits.OpenForwarded();
+        using LimitUse use = node.Limits.OpenForwarded(Caller.Of(context.Request));
         await ForwardAsync(context);
     }
 

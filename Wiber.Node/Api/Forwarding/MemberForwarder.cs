@@ -1,4 +1,5 @@
 using Wiber.Client.Measuring;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Cluster;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
@@ -39,7 +40,7 @@ internal sealed class MemberForwarder(NodeContext node, ClusterGate cluster, Laz
 
         bool isApi = context.Request.Path.StartsWithSegments("/v1");
         using LimitUse use = isApi
-            ? node.Limits.OpenForwarded()
+            ? node.Limits.OpenForwarded(Caller.Of(context.Request))
             : LimitUse.TryOf(_checks, 1) ?? throw new ProblemException(Problem.Overloaded());
         Uri address = node.Addresses.ClientUri(member);
         string failure = $"{node.Self.Value} cannot reach {id}" + (isApi ? $" at {address.Authority}" : "");

@@ -1,3 +1,5 @@
+using Wiber.Client.Mirroring;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Kafka.Records;
 using Wiber.Node.Api.Limits;
@@ -75,7 +77,8 @@ internal sealed class FetchAnswer(NodeContext node, KafkaCluster cluster)
         foreach (FetchRequest.FetchTopic asked in pass.Request.Topics)
         {
             string? name = pass.Call.Version < 13 ? asked.Topic : cluster.FindTopic(asked.TopicId);
-            KafkaError denied = name is null ? unknownId : pass.Call.Admit(name);
+            KafkaError denied = name is null ? unknownId
+                : pass.Call.Admit(name == ClusterMirror.CheckpointTopic ? ClientAction.ReadFiltered : ClientAction.ReadTopic, name);
             var partitions = new List<PartitionAnswer>();
             foreach (FetchRequest.FetchPartition partition in asked.Partitions)
             {
@@ -140,7 +143,10 @@ internal sealed class FetchAnswer(NodeContext node, KafkaCluster cluster)
         {
             bool isFirst = pass.Bytes + writer.Bytes == 0;
             int limit = isFirst ? Math.Max(bytesMax, FirstBatchBytesMax) : bytesMax;
-            var selection = new RecordSelection(asked.FetchOffset, limit, isFirst, pass.Leader.Epoch, hasLogTimestamps);
+            var selection = new RecordSelection(asked.FetchOffset, limit, isFirst, pass.Leader.Epoch, hasLogTimestamps)
+            {
+                IsVisible = topic == ClusterMirror.CheckpointTopic ? Authorization.Narrow(pass.Caller, topic, []) : null,
+            };
             if (!StoredRecords.Write(writer, batch, selection))
             {
                 pass.IsFull = responseBytesLeft <= asked.PartitionMaxBytes;
@@ -264,6 +270,8 @@ internal sealed class FetchAnswer(NodeContext node, KafkaCluster cluster)
         public FetchRequest Request => request;
 
         public KafkaCall Call => call;
+
+        public Caller Caller { get; } = call.Access.Caller;
 
         public KafkaLeader Leader => leader;
 

@@ -58,6 +58,24 @@ internal sealed record KafkaCall(
             ? KafkaProblems.OfAdmission(problem, action)
             : KafkaError.None;
 
+    /// <summary>Charges a group to the client, before the coordinator creates it on the client's behalf.</summary>
+    public KafkaError ChargeGroup(string group)
+    {
+        try
+        {
+            if (Access.Caller.Grant is { } grant)
+            {
+                Admission.Quotas.ReserveGroup(grant, group);
+            }
+
+            return KafkaError.None;
+        }
+        catch (Problems.ProblemException error)
+        {
+            return KafkaProblems.Of(error.Problem);
+        }
+    }
+
     /// <inheritdoc cref="Caller.May"/>
     public bool May(ClientAction action, string resource) => Access.Caller.May(action, resource);
 

@@ -78,6 +78,7 @@ internal static class KafkaProblems
         ProblemCode.NotReady => KafkaError.LeaderNotAvailable,
         ProblemCode.OutcomeUnknown => KafkaError.RequestTimedOut,
         ProblemCode.Overloaded => KafkaError.NotEnoughReplicas,
+        ProblemCode.QuotaExceeded => KafkaError.PolicyViolation,
         ProblemCode.DiskFull => KafkaError.KafkaStorageError,
         ProblemCode.UnknownTopic or ProblemCode.UnknownPartition => KafkaError.UnknownTopicOrPartition,
         ProblemCode.TopicExists => KafkaError.TopicAlreadyExists,

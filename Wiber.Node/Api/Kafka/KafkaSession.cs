@@ -179,6 +179,12 @@ internal sealed class KafkaSession : ClientSession
             _open.Enqueue((_answered, bytes));
             _openBytes += bytes;
             (call, request) = (null, KafkaRequest.None);
+            while (header.ApiKey == ProduceRequest.ApiKey && Node.Admission.Quotas.FindThrottleMs(Access.Caller.Grant) is > 0 and var ms)
+            {
+                // As in Kafka, the response is sent and the connection is muted. A raised quota ends the wait early.
+                await Task.Delay(Math.Min(ms, 1_000), Ended);
+            }
+
             return true;
         }
         catch (ProblemException exception) when (!Access.IsOpen)

@@ -24,6 +24,9 @@ internal sealed class ProduceAnswer(NodeContext node, KafkaCluster cluster)
     /// <summary>An estimate for the proposal and the result of a batch, beyond its records.</summary>
     private const int BatchOverheadBytes = 1_024;
 
+    /// <summary>Beyond this, batches get a retriable error. Otherwise each new connection could send one more request.</summary>
+    private const int ThrottleMsMax = 30_000;
+
     public KafkaApi Api => new(ProduceRequest.ApiKey, 0, 12, ClientAction.Publish, Handle) { IsPipelined = true };
 
     private ValueTask<Task<KafkaAnswer?>> Handle(ref KafkaReader body, KafkaCall call) =>
@@ -85,7 +88,7 @@ internal sealed class ProduceAnswer(NodeContext node, KafkaCluster cluster)
             node.Proposer.ProposeEach(proposals);
         }
 
-        Task<KafkaAnswer?> answer = EndAsync(request, call.Version, parts);
+        Task<KafkaAnswer?> answer = EndAsync(request, call.Version, parts, node.Admission.Quotas.FindThrottleMs(call.Access.Caller.Grant));
         int next = 0;
         foreach (ProduceRequest.TopicProduceData topic in request.TopicData)
         {
@@ -175,13 +178,14 @@ internal sealed class ProduceAnswer(NodeContext node, KafkaCluster cluster)
     {
         try
         {
+            Caller caller = call.Access.Caller with { ThrottleMsMax = ThrottleMsMax };
             call.Memory.Reserve(BatchOverheadBytes);
             using RecordBatch batch = RecordBatch.Open(
                 data.Records ?? default, Math.Clamp(bytesLeft, 0, MessageBatchLimits.BatchBytesMax), call.Memory);
             List<PendingBatch> batches = BatchEncoder
                 .Encode(topic, data.Index, transaction.Mark(batch, numbers), batch, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds())
                 .ConvertAll(encoded =>
-                    new PendingBatch(AdmittedBatch.Admit(node.Admission, call.Access.Caller, topic, encoded))
+                    new PendingBatch(AdmittedBatch.Admit(node.Admission, caller, topic, encoded))
                     {
                         IsAnsweredAtOnce = true,
                     });
@@ -203,7 +207,7 @@ internal sealed class ProduceAnswer(NodeContext node, KafkaCluster cluster)
         }
     }
 
-    private async Task<KafkaAnswer?> EndAsync(ProduceRequest request, short version, List<ProducedPart> parts)
+    private async Task<KafkaAnswer?> EndAsync(ProduceRequest request, short version, List<ProducedPart> parts, int throttleMs)
     {
         var answers = new List<PartitionAnswer>(parts.Count);
         foreach (ProducedPart part in parts)
@@ -229,7 +233,7 @@ internal sealed class ProduceAnswer(NodeContext node, KafkaCluster cluster)
             next += topic.PartitionData.Count;
         }
 
-        var response = new ProduceResponse { Responses = topics };
+        var response = new ProduceResponse { Responses = topics, ThrottleTimeMs = throttleMs };
         return writer => response.Write(writer, version);
     }
 

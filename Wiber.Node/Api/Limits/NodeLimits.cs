@@ -1,8 +1,10 @@
 using Microsoft.AspNetCore.Connections;
 using Wiber.Client.Configuration;
 using Wiber.Client.Measuring;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Compatibility.Chat;
 using Wiber.Node.Api.Compatibility.Lines;
+using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Metrics;
@@ -94,9 +96,12 @@ internal sealed class NodeLimits(LimitOptions options, OpenFiles? files = null)
     /// <exception cref="ProblemException">As many are open as may be.</exception>
     public LimitUse OpenStream() => Open(Streams, "open streams");
 
-    /// <summary>Counts a request that is passed on to the leader until it is answered.</summary>
+    /// <summary>Counts a request that is passed on to the leader until it is answered. Admins have a reserve.</summary>
     /// <exception cref="ProblemException">As many are passed on as may be.</exception>
-    public LimitUse OpenForwarded() => Open(Forwarded, "requests being forwarded to the leader");
+    public LimitUse OpenForwarded(in Caller caller) =>
+        caller.Grant is { } grant && Authorization.IsAdmin(grant) && Forwarded.Used < Forwarded.Max + ConnectionReserve.ConnectionsMax
+            ? LimitUse.Of(Forwarded, 1)
+            : Open(Forwarded, "requests being forwarded to the leader");
 
     private static LimitUse Open(ResourceLimit limit, string what) =>
         LimitUse.TryOf(limit, 1) ?? throw new ProblemException(Problem.Overloaded() with
@@ -131,13 +136,14 @@ internal readonly struct LimitUse : IDisposable
     public void Dispose() => _limit.Return(_amount);
 }
 
-/// <summary>Closes connections over a number at once.</summary>
-internal sealed class ConnectionLimit(ResourceLimit limit)
+/// <summary>Closes the connections that exceed a limit, or passes them to the reserve if there is one.</summary>
+internal sealed class ConnectionLimit(ResourceLimit limit, ConnectionReserve? reserve)
 {
     public ConnectionDelegate Limit(ConnectionDelegate next) => async connection =>
     {
-        if (!limit.TryTake())
+        if (reserve?.IsRequiredFor(connection) == true || !limit.TryTake())
         {
+            await (reserve?.RunAsync(connection, next) ?? Task.CompletedTask);
             return;
         }
 

@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.Sockets;
 using Microsoft.Win32.SafeHandles;
 using Wiber.Client.Processes;
@@ -35,6 +36,12 @@ internal sealed class OpenFiles
     /// <summary>How many clients can be connected while nothing else needs more files than at the start.</summary>
     public long ClientsMax { get; }
 
+    /// <summary>The number of open files at which clients are rejected.</summary>
+    public long UsableMax => Max - _kept;
+
+    /// <summary>The reserved descriptors that the connections of admins may use.</summary>
+    public long AdminsMax => _kept / 4;
+
     /// <summary>How many connections were refused.</summary>
     public long Refused => Interlocked.Read(ref _refused);
 
@@ -47,6 +54,10 @@ internal sealed class OpenFiles
         using SafeFileHandle next = File.OpenHandle("/dev/null");
         return next.DangerousGetHandle();
     }
+
+    public bool IsReserved(Socket connection) => connection.Handle >= UsableMax;
+
+    public bool MayStayForAdmin(Socket connection) => connection.Handle < UsableMax + AdminsMax;
 
     /// <summary>Whether a new connection may stay. Other nodes get half of what is kept from clients.</summary>
     public bool MayStay(Socket connection, bool isOfNode)
@@ -69,6 +80,9 @@ internal sealed class ConnectionGuard(OpenFiles? files, ILogger logger)
     private static readonly TimeSpan LogInterval = TimeSpan.FromMinutes(1);
 
     private long _nextLog = Environment.TickCount64;
+
+    /// <summary>The port that has a <see cref="Connections.ConnectionReserve"/>, or null.</summary>
+    public int? AdminPort { get; init; }
 
     /// <summary>Says so if there are not files enough for as many connections as may be.</summary>
     public void CheckRoomFor(long connectionsMax)
@@ -102,6 +116,6 @@ internal sealed class ConnectionGuard(OpenFiles? files, ILogger logger)
                 files.Max);
         }
 
-        return false;
+        return connection.LocalEndPoint is IPEndPoint local && local.Port == AdminPort && files.MayStayForAdmin(connection);
     }
 }

@@ -95,7 +95,7 @@ internal static class ProblemCode
     /// </summary>
     public const string OutcomeUnknown = "outcome_unknown";
 
-    /// <summary>503: the node takes no more for now. Nothing was stored.</summary>
+    /// <summary>503, or 429 for the quota of a token: the node takes no more for now. Nothing was stored.</summary>
     public const string Overloaded = "overloaded";
 
     /// <summary>503: archived messages are corrupt or missing on this node.</summary>
@@ -237,6 +237,9 @@ internal static class ProblemCode
 
     /// <summary>409: the tokens have reached their limit.</summary>
     public const string TooManyTokens = "too_many_tokens";
+
+    /// <summary>409: the request would exceed a quota of a token.</summary>
+    public const string QuotaExceeded = "quota_exceeded";
 
     /// <summary>409: the node does not require tokens.</summary>
     public const string TokensDisabled = "tokens_disabled";

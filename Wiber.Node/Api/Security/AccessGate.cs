@@ -5,6 +5,7 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Compatibility.Seeds;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Problems;
+using Wiber.Node.Api.Quotas;
 using Wiber.Node.Api.Tokens;
 
 namespace Wiber.Node.Api.Security;
@@ -58,6 +59,7 @@ internal sealed class AccessGate(RequestDelegate next, NodeContext node)
         {
             context.Features.Set(grant);
             context.Features.Set(node.Admission);
+            AdmitConnection(context, action, grant);
         }
 
         string? resource = ActionRules.KindOf(action) switch
@@ -69,6 +71,37 @@ internal sealed class AccessGate(RequestDelegate next, NodeContext node)
         };
         node.Admission.Require(new Operation(new Caller { Grant = grant, Request = request }, action, resource));
         return grant is null || TokensEndpoint.IsRevocation(request) ? next(context) : RunUntilRevokedAsync(context, grant);
+    }
+
+    /// <summary>Over a limit, a connection serves one request for the status or metrics, which show the cause, and nothing else.</summary>
+    private void AdmitConnection(HttpContext context, ClientAction action, Grant grant)
+    {
+        if (context.Features.Get<ConnectedClient>() is not { } client)
+        {
+            return;
+        }
+
+        bool isAdmin = Authorization.IsAdmin(grant);
+        ReservedConnection? reserved = context.Features.Get<ReservedConnection>();
+        reserved?.IsAdmin = isAdmin;
+        client.IsManagingQuotas = isAdmin && context.Request.Path.StartsWithSegments(QuotasEndpoint.Path);
+        Problem? problem = reserved is null || isAdmin ? node.Admission.Quotas.ChargeConnection(client, grant) : AccessProblems.NodeFull();
+        if (problem is null)
+        {
+            return;
+        }
+
+        context.Response.OnStarting(
+            static response =>
+            {
+                ((HttpResponse)response).Headers.Connection = "close";
+                return Task.CompletedTask;
+            },
+            context.Response);
+        if (action != ClientAction.DescribeCluster)
+        {
+            throw new ProblemException(problem);
+        }
     }
 
     /// <summary>The one topic of the ds_messaging API, whose paths have no version; null for other endpoints.</summary>
@@ -115,12 +148,19 @@ internal static class AccessProblems
         ResourceKind kind = ActionRules.KindOf(action);
         string target = kind == ResourceKind.Cluster ? "the cluster"
             : resource is not { Length: <= AccessRule.NameCharsMax } ? $"this {AccessRule.NameOf(kind)}"
-            : kind == ResourceKind.Topic && Authorization.IsShared(resource) ? $"all topics, which \"{resource}\" requires"
+            : kind == ResourceKind.Topic && Authorization.NeedsEveryTopic(action, resource)
+                ? $"all topics, which \"{resource}\" requires"
             : $"{AccessRule.NameOf(kind)} \"{resource}\"";
         return Forbidden(
             $"token \"{grant.Name}\" lacks the right \"{AccessRule.NameOf(ActionRules.OperationOf(action)!.Value)}\" "
             + $"on {target}; an admin can see its rules with `wiber token list`");
     }
+
+    public static Problem NodeFull() => Problem.Overloaded() with
+    {
+        Detail = "this node has reached its limit of connections (connections_max or open files), and accepts only admins; "
+            + "retry later, or ask an admin to find the cause with `wiber quotas`",
+    };
 
     public static Problem NoRule() => Forbidden("this request is denied because the node has no access rule for it");
 
@@ -147,6 +187,9 @@ internal sealed class SessionAccess(
     /// </summary>
     public bool FollowsRights { get; set; }
 
+    /// <summary>Called for a valid token. It rejects the login by throwing a <see cref="ProblemException"/>.</summary>
+    public Action<Grant>? Admit { get; init; }
+
     /// <summary>The token that was shown, to go on with it to another node; null while there is none.</summary>
     public string? Token { get; private set; }
 
@@ -162,6 +205,7 @@ internal sealed class SessionAccess(
         }
 
         Grant grant = await tokens.AuthenticateAsync(token, Origin, howTo, ended);
+        Admit?.Invoke(grant);
         lock (_gate)
         {
             Token = token;

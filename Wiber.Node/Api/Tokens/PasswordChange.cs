@@ -1,16 +1,15 @@
 using System.Security.Cryptography;
 using Wiber.Client.Security;
+using Wiber.Node.Broker.Tokens;
 
 namespace Wiber.Node.Api.Tokens;
 
 /// <summary>Sets a SCRAM password so that the previous secret ends in every protocol.</summary>
 internal static class PasswordChange
 {
-    /// <summary>A hash that begins with this many zero bytes marks a user that has only passwords.</summary>
-    private const int MarkBytes = 8;
-
     /// <summary>Creates a hash that no bearer token matches.</summary>
-    public static byte[] CreateHash() => [.. new byte[MarkBytes], .. RandomNumberGenerator.GetBytes(ApiToken.HashBytes - MarkBytes)];
+    public static byte[] CreateHash() =>
+        [.. new byte[StoredToken.MarkBytes], .. RandomNumberGenerator.GetBytes(ApiToken.HashBytes - StoredToken.MarkBytes)];
 
     /// <summary>
     /// Kafka's tools set one mechanism per request, so a further mechanism leaves a user's password in place. Any other change
@@ -24,13 +23,11 @@ internal static class PasswordChange
         }
 
         // The users of release 0.3.0 have no mark, so only the parameters of their keys distinguish them from tokens.
-        return HasOnlyPasswords(token)
+        return StoredToken.HasOnlyPasswords(token)
             ? token with { Scram = [.. token.Scram, .. added] }
             : token with { Hash = CreateHash(), Scram = [.. token.Scram.Where(old => !MayBeOfToken(old)), .. added] };
     }
 
     private static bool MayBeOfToken(ScramCredential keys) =>
         keys is { Iterations: ScramCredential.IterationsMin, Salt.Length: ScramCredential.SaltBytes };
-
-    private static bool HasOnlyPasswords(TokenEntry token) => !token.Hash.Span[..MarkBytes].ContainsAnyExcept((byte)0);
 }

@@ -40,13 +40,21 @@ internal sealed class PeerTokensEndpoint(NodeContext node)
         // The index is read first, so the state and what is enforced are at least as new.
         LogIndex applied = node.Broker.AppliedIndex;
         tokens.Refresh();
+        if (request.Disconnects is { } owner)
+        {
+            node.Clients.Close(owner);
+        }
+
         var report = new PeerTokens(
             node.Cluster.Name,
             node.Self.Value,
             applied.Value,
             TokenCodec.Encode(tokens.Store.FileEntries),
             request.WantsState ? TokenCodec.Encode(node.Broker.Tokens) : [],
-            isCurrent);
+            isCurrent)
+        {
+            Usage = request.WantsUsage ? node.Admission.Quotas.Usage.ListLocal() : null,
+        };
         await context.Response.WriteAsJsonAsync(
             report, PeerTokensJsonContext.Default.PeerTokens, cancellationToken: context.RequestAborted);
     }

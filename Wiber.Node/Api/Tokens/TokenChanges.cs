@@ -195,7 +195,9 @@ internal sealed class TokenChanges(NodeContext node)
 
             var command = new PutToken(next, isOverlay, stored?.Version ?? LogIndex.Zero)
             {
-                FileHashes = hasNewSecret ? FindReplaced(name, nodes) : [],
+                FileHashes = hasNewSecret || (stored is { ReplacesFileTokens: true } && next.Scram.Count == 0)
+                    ? FindReplaced(name, nodes)
+                    : [],
             };
             if (await ProposeAsync(command, caller, aborted) is { } index)
             {
@@ -211,8 +213,8 @@ internal sealed class TokenChanges(NodeContext node)
     {
         string[] hashes =
         [
-            .. node.Broker.Tokens.Filter(nodes.SelectMany(each => each.File))
-                .Where(entry => entry.Name == name).Select(TokenState.HashOf).Distinct(),
+            .. nodes.SelectMany(each => each.File).Where(entry => entry.Name == name).Select(TokenState.HashOf)
+                .Where(hash => node.Broker.Tokens.FindRevoked(hash) is null).Distinct(),
         ];
         return hashes.Length == 0 || node.Broker.Supports(ClusterFeature.TokenReplacement)
             ? hashes

@@ -45,6 +45,7 @@ internal sealed class TokenPeers(NodeId self, ReplicaLoop loop, NodeAddresses ad
                     File = TokenCodec.DecodeEntries(response.File),
                     State = request.WantsState ? TokenCodec.DecodeState(response.State) : null,
                     IsCurrent = response.IsCurrent,
+                    Usage = response.Usage,
                     AppliedIndex = new LogIndex(response.AppliedIndex),
                 };
         }
@@ -75,6 +76,9 @@ internal sealed record NodeTokens(string Node, string? Problem)
     public bool IsCurrent { get; init; }
 
     public LogIndex AppliedIndex { get; init; }
+
+    /// <inheritdoc cref="PeerTokens.Usage"/>
+    public LimitUsage[]? Usage { get; init; }
 
     public static UnconfirmedNode[] Unconfirmed(IEnumerable<NodeTokens> nodes) =>
         [.. nodes.Where(node => node.Problem is not null).Select(node => new UnconfirmedNode(node.Node, node.Problem!))];

@@ -15,6 +15,7 @@ internal sealed class MetricsEndpoint(MetricRegistry metrics)
         {
             "topic" => caller.May(ClientAction.DescribeTopic, $"{label.Value}"),
             "group" => caller.May(ClientAction.DescribeGroup, $"{label.Value}"),
+            "owner" => Authorization.MaySeeOwner(caller.Grant, $"{label.Value}"),
             _ => true,
         }));
         context.Response.ContentType = PrometheusText.ContentType;

@@ -99,6 +99,20 @@ internal sealed partial class ConsumerGroups
     /// <summary>The groups that one digest covers. For the applying thread, or while it waits.</summary>
     public List<ConsumerGroup> FindShard(DigestSlice shard) => _table.FindShard(shard);
 
+    /// <summary>Reports each group that is removed, until the next <see cref="Restore"/>.</summary>
+    public void OnRemoved(Action<string> removed) => _table.Removed = removed;
+
+    /// <summary>The limits that all groups share.</summary>
+    public (string Name, long Used, long Max)[] ListLimits() => Read<(string, long, long)[]>(_ =>
+    [
+        ("group_members", _table.MemberCount, GroupLimits.MembersMax),
+        ("group_subscriptions", _table.SubscriptionCount, GroupLimits.SubscriptionsMax),
+        ("group_assignments", _table.OwnershipCount, GroupLimits.OwnershipsMax),
+        ("group_offsets", _table.OffsetCount, GroupLimits.OffsetsMax),
+        ("offset_metadata_bytes", _table.MetadataBytes, GroupLimits.MetadataBytesOfAllMax),
+        ("member_metadata_bytes", _table.ClassicBytes, ClassicLimits.DataBytesOfAllMax),
+    ]);
+
     /// <summary>All groups by name.</summary>
     public IReadOnlyList<GroupSummary> ListGroups() => [.. Summarize(ListNames())];
 

@@ -1,6 +1,7 @@
 using Wiber.Node.Broker.Compaction;
 using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Filters;
+using Wiber.Node.Broker.Owners;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Schedules;
 using Wiber.Node.Broker.Snapshots;
@@ -141,6 +142,8 @@ internal sealed record BrokerState(
 
     public IReadOnlyList<StoredSchedule> Schedules { get; init; } = [];
 
+    public IReadOnlyList<OwnerRow> Owners { get; init; } = [];
+
     /// <summary>The last <see cref="Archiving.Reclaim"/>; 0 if there was none.</summary>
     public LogIndex ReclaimRequestedAt { get; init; }
 }
@@ -205,6 +208,8 @@ internal sealed record BrokerDelta(
     public TokenState? Tokens { get; init; }
 
     public IReadOnlyList<ScheduleRow> Schedules { get; init; } = [];
+
+    public IReadOnlyList<OwnerRow> Owners { get; init; } = [];
 
     /// <inheritdoc cref="BrokerState.ReclaimRequestedAt"/>
     public LogIndex ReclaimRequestedAt { get; init; }

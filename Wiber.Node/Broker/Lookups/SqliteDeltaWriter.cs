@@ -189,6 +189,7 @@ internal sealed class SqliteDeltaWriter : IDisposable
         WriteProducers(delta);
         _recordProducers.Write(delta);
         _transactions.Write(delta.Transactions);
+        SqliteOwners.Write(_connection, delta.Owners);
         _groups.Write(delta.Groups);
         _blocks.Write(delta);
         _compaction.Write(delta);

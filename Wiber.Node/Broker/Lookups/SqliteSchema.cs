@@ -96,6 +96,7 @@ internal static class SqliteSchema
     {
         connection.Execute(SqliteRecordProducerTables.Tables);
         connection.Execute(SqliteTransactions.Tables);
+        connection.Execute(SqliteOwners.Tables);
         connection.Execute(SqliteClassicGroups.Tables);
         connection.Execute(SqliteKafkaMembers.Tables);
         connection.Execute(SqliteTokens.Tables);

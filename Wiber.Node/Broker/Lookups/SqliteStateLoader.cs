@@ -61,6 +61,7 @@ internal static class SqliteStateLoader
             SqliteGroupTables.Load(connection),
             SqliteCompactionTables.LoadBlocks(connection, OfTopics))
         {
+            Owners = SqliteOwners.Load(connection),
             Transactions = SqliteTransactions.Load(connection),
             Tokens = SqliteTokens.Load(connection),
             Schedules = SqliteSchedules.Load(connection),

@@ -1,5 +1,6 @@
 using Wiber.Client.Security;
 using Wiber.Node.Broker.Schedules;
+using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Tokens;
@@ -28,6 +29,7 @@ internal abstract record TokenCommand : BrokerCommand
         if (this is RevokeToken revoked && status == ApplyStatus.TokenChanged)
         {
             state.Schedules.Pause(schedule => schedule.Owner == revoked.Name, ScheduleState.OwnerRevoked, entry.Index);
+            new TransactionApplier(state, entry).RemoveOwned(revoked.Name);
         }
 
         return ApplyOutcome.OfCommand(entry, status, "");

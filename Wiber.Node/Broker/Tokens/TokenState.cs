@@ -42,11 +42,11 @@ internal sealed class TokenState(IReadOnlyList<StoredToken> tokens, IReadOnlyLis
         [.. tokens.Where(token => !token.IsOverlay).Select(token => token.Entry), .. Filter(file)];
 
     /// <summary>
-    /// The entries of a token file that are not revoked, with the rules and SCRAM keys that the cluster has for them.
+    /// The entries of a token file that are not revoked or replaced, with the rules and SCRAM keys that the cluster has for them.
     /// </summary>
     public IEnumerable<TokenEntry> Filter(IEnumerable<TokenEntry> file) =>
         from entry in file
-        where FindRevoked(HashOf(entry)) is null
+        where FindRevoked(HashOf(entry)) is null && Find(entry.Name) is not { ReplacesFileTokens: true }
         select Find(entry.Name) is { IsOverlay: true, Entry: var overlay }
             && overlay.Role == entry.Role && overlay.Hash.Span.SequenceEqual(entry.Hash.Span)
                 ? entry with { Rights = overlay.IsScoped ? overlay.Rights : entry.Rights, Scram = overlay.Scram }
@@ -101,6 +101,9 @@ internal sealed class TokenState(IReadOnlyList<StoredToken> tokens, IReadOnlyLis
 /// <param name="version">The log entry that changed it last.</param>
 internal sealed class StoredToken(TokenEntry entry, bool isOverlay, LogIndex version)
 {
+    /// <summary>A hash that begins with this many zero bytes marks a user that has only passwords.</summary>
+    public const int MarkBytes = 8;
+
     public TokenEntry Entry => entry;
 
     public bool IsOverlay => isOverlay;
@@ -108,6 +111,11 @@ internal sealed class StoredToken(TokenEntry entry, bool isOverlay, LogIndex ver
     public LogIndex Version => version;
 
     public int Bytes { get; } = TokenCodec.Encode([entry]).Length;
+
+    /// <summary>A password also replaces the token in the file of a node that was down, and could not report its hash.</summary>
+    public bool ReplacesFileTokens => !isOverlay && entry.Scram.Count > 0 && HasOnlyPasswords(entry);
+
+    public static bool HasOnlyPasswords(TokenEntry token) => !token.Hash.Span[..MarkBytes].ContainsAnyExcept((byte)0);
 }
 
 /// <summary>A revoked token.</summary>

@@ -1,3 +1,4 @@
+using Wiber.Node.Broker.Owners;
 using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Broker.Schedules;
 using Wiber.Node.Broker.Transactions;
@@ -58,6 +59,7 @@ internal sealed class TopicApplier(AppliedState state)
 
         bool wasCompacted = topic.Config.Compaction is not null;
         Note(topic, topics.Alter(topic, command.Config, entry.Index), wasCompacted);
+        state.Owners.AddPartitions(topic.Name, added);
         return ApplyOutcome.OfTopic(entry, ApplyStatus.TopicAltered, topic, TellGroups(entry, topic));
     }
 
@@ -69,6 +71,7 @@ internal sealed class TopicApplier(AppliedState state)
         }
 
         new TransactionApplier(state, entry).RemoveTopic(topic);
+        state.Owners.Forget(OwnedResource.Topics, topic.Name);
         state.Topics.Delete(topic);
         state.NoteTopicDeletion(entry);
         state.Schedules.Pause(schedule => schedule.Topic == topic.Name, ScheduleState.TopicDeleted, entry.Index);

@@ -2,6 +2,7 @@ using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.Classic;
+using Wiber.Node.Broker.Owners;
 using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
@@ -94,6 +95,23 @@ internal sealed class TransactionApplier(AppliedState state, LogEntry entry)
         {
             foreach (TransactionalProducer producer in _table.Producers.OrderBy(each => each.Current.ProducerId).ToArray())
             {
+                Decide(producer, isCommit: false);
+                Remove(producer);
+            }
+        }
+    }
+
+    /// <summary>
+    /// Aborts the transactions of an owner. Removing its ids also fences the requests in flight, which could open new ones.
+    /// </summary>
+    public void RemoveOwned(string owner)
+    {
+        lock (_table.Gate)
+        {
+            foreach (string id in state.Owners.List(owner, OwnedResource.TransactionalIds).Order(StringComparer.Ordinal))
+            {
+                TransactionalProducer? producer = _table.Find(id);
+                Invariant.Require(producer is not null);
                 Decide(producer, isCommit: false);
                 Remove(producer);
             }
@@ -244,6 +262,10 @@ internal sealed class TransactionApplier(AppliedState state, LogEntry entry)
         {
             _digest = LogHash.Mix(
                 _digest, state.Groups.CommitStaged(commit, entry.Index, state.Changes.Groups, entry.Header.TimestampUs));
+            if (state.Owners.Find(OwnedResource.TransactionalIds, producer.Id)?.Owner is { } owner && state.Groups.HasGroup(commit.Group))
+            {
+                state.Owners.Claim(new ClaimResource(owner, OwnedResource.Groups, commit.Group, ClaimKind.Provisional));
+            }
         }
 
         foreach ((TopicPartition key, OffsetRanges written) in producer.Partitions.Where(each => each.Value.Count > 0))
@@ -268,7 +290,8 @@ internal sealed class TransactionApplier(AppliedState state, LogEntry entry)
             return;
         }
 
-        Remove(producer);
+        _table.Remove(producer);
+        Changes.Remove(producer);
         producer.Current = CreateProducerId();
         _table.Add(producer);
     }
@@ -279,6 +302,7 @@ internal sealed class TransactionApplier(AppliedState state, LogEntry entry)
     {
         _table.Remove(producer);
         Changes.Remove(producer);
+        state.Owners.Forget(OwnedResource.TransactionalIds, producer.Id);
     }
 
     private TransactionOutcome Note(TransactionalProducer producer)

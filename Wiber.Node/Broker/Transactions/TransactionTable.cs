@@ -120,6 +120,21 @@ internal sealed class TransactionTable
         }
     }
 
+    /// <summary>The limits that all transactions share.</summary>
+    public (string Name, long Used, long Max)[] ListLimits()
+    {
+        lock (Gate)
+        {
+            return
+            [
+                ("transactional_ids", _byId.Count, TransactionLimits.IdsMax),
+                ("transaction_ranges", Ranges.Count, TransactionLimits.RangesOfAllMax),
+                ("transaction_partitions", _open.Sum(each => each.Partitions.Count), TransactionLimits.PartitionsOfAllMax),
+                ("transaction_offset_bytes", _open.Sum(each => each.StagedBytes), TransactionLimits.StagedBytesOfAllMax),
+            ];
+        }
+    }
+
     /// <summary>All transactional ids, in no particular order.</summary>
     public TransactionDescription[] DescribeAll()
     {

@@ -20,6 +20,8 @@ internal sealed class DelayedDelivery(Func<ClockReading> clusterTime, Action wak
     /// <summary>The clock that decides when a message is due: cluster time, which does not jump when a wall clock is set.</summary>
     public ClockReading Now => clusterTime();
 
+    public DelayTally Tally { get; } = new();
+
     /// <summary>Notifies the job of new messages or a role change.</summary>
     public void Wake() => wake();
 

@@ -36,6 +36,7 @@ internal static class MemoryBrokerCodec
         writer.WriteAll([.. contents.MessageIds.OrderBy(each => each.Key, KeyOrder)], row => Write(writer, row));
         writer.WriteAll(contents.Producers.Values, row => Write(writer, row));
         MemoryRecordProducerCodec.Write(writer, contents);
+        MemoryOwnerCodec.Write(writer, contents);
         MemoryTransactionCodec.Write(writer, contents);
         contents.Schedules.Write(writer);
         writer.WriteAll(contents.FieldFilters.Values, row => Write(writer, row));
@@ -107,6 +108,7 @@ internal static class MemoryBrokerCodec
             contents.Producers.Add((row.Key.Topic, row.Key.Partition, row.Key.ProducerId), row);
         });
         MemoryRecordProducerCodec.Read(reader, contents);
+        MemoryOwnerCodec.Read(reader, contents);
         MemoryTransactionCodec.Read(reader, contents);
         contents.Schedules.Read(reader);
         ReadAll(reader, () =>

@@ -4,6 +4,7 @@ using Wiber.Node.Broker.Duplicates;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Broker.Lookups;
+using Wiber.Node.Broker.Owners;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Raft;
@@ -55,6 +56,8 @@ internal sealed class MemoryBrokerContents
 
     public SortedDictionary<(int Topic, int Partition, long Block), LiveBlockRow> LiveBlocks { get; } = [];
 
+    public Dictionary<OwnerKey, OwnerRow> Owners { get; } = [];
+
     public Dictionary<TransactionRowKey, TransactionRow> Transactions { get; } = [];
 
     public void Apply(BrokerDelta delta)
@@ -95,6 +98,15 @@ internal sealed class MemoryBrokerContents
             MessageIds[key] = place;
         }
 
+        foreach (OwnerRow row in delta.Owners)
+        {
+            Owners.Remove(row.Key);
+            if (row.Owner is not null)
+            {
+                Owners.Add(row.Key, row);
+            }
+        }
+
         foreach (TransactionRow row in delta.Transactions)
         {
             Transactions.Remove(row.Key);
@@ -133,6 +145,7 @@ internal sealed class MemoryBrokerContents
         Groups.ToRows(),
         [.. LiveBlocks.Values])
     {
+        Owners = [.. Owners.Values],
         Transactions = [.. Transactions.Values],
         ReclaimRequestedAt = ReclaimRequestedAt,
         Schedules = Schedules.ToArray(),

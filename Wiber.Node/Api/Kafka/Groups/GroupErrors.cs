@@ -28,6 +28,7 @@ internal static class GroupErrors
     public static KafkaError Of(Problem problem) => problem.Code switch
     {
         ProblemCode.NotLeader => KafkaError.NotCoordinator,
+        ProblemCode.QuotaExceeded => KafkaError.PolicyViolation,
         ProblemCode.OutcomeUnknown => KafkaError.RequestTimedOut,
         ProblemCode.Forbidden => KafkaError.GroupAuthorizationFailed,
         ProblemCode.TooManyInGroup => KafkaError.GroupMaxSizeReached,

@@ -43,7 +43,16 @@ internal static class StoredRecords
             if (isReadable)
             {
                 MessageView message = batch.Current;
-                Add(target, offset, TimestampMs(message, place.TimestampUs, selection.HasLogTimestamps), message);
+                long timestampMs = TimestampMs(message, place.TimestampUs, selection.HasLogTimestamps);
+                if (selection.IsVisible?.Invoke(message) == false)
+                {
+                    target.Add(offset, timestampMs, [], false, [], false, 0);
+                }
+                else
+                {
+                    Add(target, offset, timestampMs, message);
+                }
+
                 if (target.Bytes > selection.BytesMax && !isFirst)
                 {
                     target.RemoveLast();
@@ -113,4 +122,8 @@ internal static class StoredRecords
 /// <param name="LeaderEpoch">The epoch to write into the batch.</param>
 /// <param name="HasLogTimestamps">Whether the topic has <c>message.timestamp.type=LogAppendTime</c>.</param>
 internal readonly record struct RecordSelection(
-    long FromOffset, int BytesMax, bool IsFirst, int LeaderEpoch, bool HasLogTimestamps);
+    long FromOffset, int BytesMax, bool IsFirst, int LeaderEpoch, bool HasLogTimestamps)
+{
+    /// <summary>A message that fails it becomes an empty record, so that the consumer still advances. Null shows all.</summary>
+    public Broker.Filters.MessageFilter.Condition? IsVisible { get; init; }
+}

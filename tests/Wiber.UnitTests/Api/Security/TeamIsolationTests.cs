@@ -27,7 +27,7 @@ public sealed partial class TeamIsolationTests(TwoTeamsNode node) : IClassFixtur
 {
     /// <summary>Routes that list the bank's resources to an admin.</summary>
     private static readonly string[] Lists =
-        ["GET /v1/topics", "GET /v1/groups", "GET /v1/transactions", "GET /v1/schedules", "GET /metrics", "GET /status"];
+        ["GET /v1/topics", "GET /v1/groups", "GET /v1/transactions", "GET /v1/schedules", "GET /v1/quotas", "GET /metrics", "GET /status"];
 
     /// <summary>Routes about the nodes, and those whose topics are in the body, which have tests of their own.</summary>
     private static readonly string[] OfAnyTeam =

@@ -1,0 +1,109 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.RegularExpressions;
+using Wiber.Client.Api;
+using Wiber.Client.Messages;
+using Wiber.Client.Mirroring;
+using Wiber.Client.Security;
+using Wiber.Node.Api.Problems;
+using Wiber.Node.Api.Security;
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.Reading;
+using Wiber.Node.Broker.Transactions;
+using Wiber.Node.Raft;
+using Problem = Wiber.Node.Api.Problems.Problem;
+
+namespace Wiber.Node.Api.Admission;
+
+/// <summary>Keeps apart what different teams write to the topics of delayed messages, replies and mirror checkpoints.</summary>
+internal static partial class SharedTopics
+{
+    public static bool Contains(string topic) => Authorization.IsShared(topic) || topic == ClusterMirror.CheckpointTopic;
+
+    /// <summary>The topic that a mirror's record is about, or null. Its key is <c>TOPIC/PARTITION</c> or <c>TOPIC/owner</c>.</summary>
+    public static string? FindMirrored(in MessageView message) =>
+        message.Key.IndexOf((byte)'/') is >= 0 and var end ? Encoding.UTF8.GetString(message.Key[..end]) : null;
+
+    /// <summary>The reason why a batch would affect other teams, or null.</summary>
+    public static Problem? Check(Grant grant, string topic, MessageBatchReader batch)
+    {
+        if (!Contains(topic) || WritesEveryTopic(grant))
+        {
+            return null;
+        }
+
+        if (topic == ReplyAddress.RepliesTopic && batch.Numbers is { } numbers && TransactionMark.IsSet(numbers))
+        {
+            return AccessProblems.Forbidden(
+                $"token \"{grant.Name}\" may not write to topic \"{topic}\" in a transaction, which would hold back the replies of "
+                + "other teams; reply after the commit, or use a reply topic of your own");
+        }
+
+        while (topic == ClusterMirror.CheckpointTopic && batch.MoveNext())
+        {
+            if (FindMirrored(batch.Current) is { } mirrored && !Authorization.Allows(grant.Rights, ClientAction.Publish, mirrored))
+            {
+                return AccessProblems.Denied(grant, ClientAction.Publish, mirrored, autoCreate: false);
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>
+    /// Moves the ids that a client has chosen into a namespace: the target topic for delayed messages, and otherwise the token.
+    /// </summary>
+    /// <exception cref="ProblemException">The batch has become too large.</exception>
+    public static EncodedBatch Qualify(MessageBroker broker, Grant grant, in BatchDestination destination, in EncodedBatch batch)
+    {
+        string? scope = destination.DelayedFor ?? (Contains(destination.Topic) && !WritesEveryTopic(grant) ? grant.Name : null);
+        if (scope is null || !broker.Supports(ClusterFeature.Owners)
+            || !MessageBatchReader.TryOpen(batch.Body, out MessageBatchReader source, out _)
+            || source.Numbers is not null || source.ExpectedOffset is not null)
+        {
+            // The cluster assigns the ids of Kafka producers, and their records have no message ids.
+            return batch;
+        }
+
+        if (source.ProducerId != 0 && broker.IsRetry(source))
+        {
+            // The first attempt was stored before the cluster was upgraded.
+            return batch;
+        }
+
+        ulong producerId = source.ProducerId == 0
+            ? 0
+            : BinaryPrimitives.ReadUInt64LittleEndian(Hash($"{scope}/{source.ProducerId}")) | 1;
+        var target = new MessageBatchWriter(LogRecordHeader.Bytes, batch.Body.Length + sizeof(long));
+        target.Begin(destination.Topic, source.Partition, producerId, source.Sequence, source.ChosenOutOf);
+        while (source.MoveNext())
+        {
+            MessageView message = source.Current;
+            if (!(QualifyId(scope, message.Id) is { } id
+                ? target.TryAdd(StoredContent.With(message, id, message.Headers.ToArray()), out MessageBatchError error)
+                : target.TryAddCurrent(source, out error)))
+            {
+                throw new ProblemException(destination.ProblemOf(error));
+            }
+        }
+
+        return EncodedBatch.Seal(target, batch.LargestPayloadBytes);
+    }
+
+    private static bool WritesEveryTopic(Grant grant) => grant.Rights.AllowsEvery(AccessOperation.Write, ResourceKind.Topic);
+
+    private static string? QualifyId(string scope, ReadOnlySpan<byte> id)
+    {
+        string text = Encoding.UTF8.GetString(id);
+        return id.IsEmpty || GeneratedReplyId().IsMatch(text) ? null
+            : Encoding.UTF8.GetByteCount(scope) + id.Length < MessageBatchLimits.IdBytesMax ? $"{scope}/{text}"
+            : $"{scope}/{Convert.ToHexString(Hash(text))}";
+    }
+
+    private static byte[] Hash(string text) => SHA256.HashData(Encoding.UTF8.GetBytes(text));
+
+    /// <summary>Wiber.Client derives this id from the request, and workers with different tokens must agree on it.</summary>
+    [GeneratedRegex("^reply:[0-9A-F]{32}$")]
+    private static partial Regex GeneratedReplyId();
+}

@@ -1,0 +1,113 @@
+using Wiber.Client.Api;
+using Wiber.Node.Api.Admission;
+using Wiber.Node.Api.Problems;
+using Wiber.Node.Api.Topics;
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.Owners;
+using Wiber.Node.Broker.Reading;
+using Wiber.Node.Broker.Schedules;
+using Wiber.Node.Broker.Topics;
+using Problem = Wiber.Node.Api.Problems.Problem;
+
+namespace Wiber.Node.Api.Quotas;
+
+/// <summary>On the leader, deletes the replicated resources of one owner. A retry continues with those that remain.</summary>
+internal sealed class OwnerRelease(NodeContext node, TopicChanges topics, Caller caller, string owner)
+{
+    private const int CommandsInFlightMax = 1_000;
+    private const int PageBytesMax = 4 * 1024 * 1024;
+
+    /// <summary>The resources that can be released. Partitions and stored bytes go with their topics.</summary>
+    public static IReadOnlyList<OwnedResource> Resources { get; } =
+    [
+        OwnedResource.Connections, OwnedResource.TransactionalIds, OwnedResource.Schedules, OwnedResource.DelayedMessages,
+        OwnedResource.Topics, OwnedResource.Groups,
+    ];
+
+    /// <exception cref="ProblemException">A deletion failed, or its outcome is unknown.</exception>
+    public async Task RunAsync(IEnumerable<OwnedResource> selected, CancellationToken aborted)
+    {
+        foreach (OwnedResource resource in Resources.Intersect(selected))
+        {
+            await (resource switch
+            {
+                OwnedResource.TransactionalIds => ProposeAsync([new ReleaseTransactions(owner)], aborted),
+                OwnedResource.Schedules => ProposeAsync(
+                    node.Broker.Schedules.ToArray().Where(each => each.Definition.Owner == owner)
+                        .Select(each => new RemoveSchedule(each.Name, each.Version)),
+                    aborted),
+                OwnedResource.DelayedMessages => CancelDelayedAsync(aborted),
+                OwnedResource.Topics => DeleteTopicsAsync(aborted),
+                OwnedResource.Groups => DeleteGroupsAsync(aborted),
+                _ => Task.CompletedTask,
+            });
+        }
+    }
+
+    private bool Owns(OwnedResource resource, string? name) =>
+        name is not null && node.Broker.Owners.Find(resource, name)?.Owner == owner;
+
+    /// <summary>Lazy, so that a resource is skipped if it gets another owner during the release.</summary>
+    private IEnumerable<string> List(OwnedResource resource) =>
+        node.Broker.Owners.List(owner, resource).Where(name => Owns(resource, name));
+
+    private async Task ProposeAsync(IEnumerable<BrokerCommand> commands, CancellationToken aborted)
+    {
+        foreach (BrokerCommand[] chunk in commands.Chunk(CommandsInFlightMax))
+        {
+            aborted.ThrowIfCancellationRequested();
+            await Task.WhenAll(chunk.Select(command => node.Proposer.ProposeAsync(command, caller)));
+        }
+    }
+
+    private async Task CancelDelayedAsync(CancellationToken aborted)
+    {
+        if (node.Broker.FindTopic(PlannedDelivery.WaitingTopic) is not { } waiting)
+        {
+            return;
+        }
+
+        long next = waiting.Partitions[0].FirstOffset;
+        for (long offset = -1; offset < next && next < waiting.Partitions[0].EndOffset;)
+        {
+            // The hold is taken for each page, so that other teams' messages are delivered in between.
+            using IDisposable held = await node.Delays.HoldAsync(aborted);
+            ReadResult page = node.Broker.Read(waiting.Name, 0, next, CommandsInFlightMax, PageBytesMax);
+            (offset, next) = (next, page.NextOffset);
+            await ProposeAsync(
+                page.Messages.Where(each => Owns(OwnedResource.Topics, Authorization.FindTarget(each.Open())))
+                    .Select(each => new DeleteMessage(waiting.Number, 0, each.Offset)),
+                aborted);
+        }
+    }
+
+    private async Task DeleteTopicsAsync(CancellationToken aborted)
+    {
+        foreach (string topic in List(OwnedResource.Topics))
+        {
+            aborted.ThrowIfCancellationRequested();
+            try
+            {
+                await topics.DeleteAsync(caller, topic);
+            }
+            catch (ProblemException error) when (error.Problem.Code == ProblemCode.UnknownTopic)
+            {
+                // An earlier attempt of this request has deleted it.
+            }
+        }
+    }
+
+    private async Task DeleteGroupsAsync(CancellationToken aborted)
+    {
+        await ProposeAsync(List(OwnedResource.Groups).Select(group => new DeleteGroup(group)), aborted);
+        if (node.Broker.Owners.List(owner, OwnedResource.Groups) is [var first, ..] left)
+        {
+            throw new ProblemException(new Problem(
+                StatusCodes.Status409Conflict,
+                ProblemCode.GroupActive,
+                $"released everything except the groups that are in use ({left.Length}, such as \"{first}\"); "
+                    + "stop their consumers or revoke the token, and retry after their sessions have expired"));
+        }
+    }
+}

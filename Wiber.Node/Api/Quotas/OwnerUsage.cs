@@ -1,0 +1,75 @@
+using System.Collections.Concurrent;
+using Wiber.Client.Api;
+using Wiber.Node.Api.Connections;
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.Owners;
+using Wiber.Node.Jobs.Delays;
+
+namespace Wiber.Node.Api.Quotas;
+
+/// <summary>Measures what each owner uses, as this node sees it. Thread-safe.</summary>
+internal sealed class OwnerUsage(MessageBroker broker, ConnectedClients clients, DelayTally delayed)
+{
+    /// <summary>A sum is reused for 1 ms per this many partitions, which keeps its cost near 1 % of a core.</summary>
+    private const int PartitionsPerMs = 50;
+
+    private readonly ConcurrentDictionary<string, PublishMeter> _meters = new();
+    private readonly ConcurrentDictionary<string, Stored> _stored = new();
+
+    /// <summary>The resources that each node counts for itself.</summary>
+    public static IReadOnlyList<OwnedResource> LocalResources { get; } = [OwnedResource.Connections, OwnedResource.PublishRate];
+
+    public PublishMeter MeterOf(string owner) => _meters.GetOrAdd(owner, static _ => new PublishMeter());
+
+    public long Measure(string owner, OwnedResource resource) => resource switch
+    {
+        OwnedResource.Connections => clients.Count(owner),
+        OwnedResource.PublishRate => _meters.TryGetValue(owner, out PublishMeter? meter) ? meter.Measure(Environment.TickCount64) : 0,
+        OwnedResource.StoredBytes => MeasureStored(owner).Bytes,
+        OwnedResource.DelayedMessages => MeasureStored(owner).Delayed,
+        OwnedResource.Schedules => broker.Schedules.ToArray().Count(schedule => schedule.Definition.Owner == owner),
+        _ => broker.Owners.Count(owner, resource),
+    };
+
+    /// <summary>The names that have a quota, or have used something.</summary>
+    public IEnumerable<string> ListOwners() =>
+        broker.Owners.ListOwners().Union(clients.ListOwners()).Union(_meters.Keys)
+            .Union(broker.Schedules.ToArray().Select(schedule => schedule.Definition.Owner)).Where(owner => owner.Length > 0);
+
+    public LimitUsage[] ListQuotas() =>
+        [.. broker.Owners.ListQuotas().Select(quota => Describe(quota.Key.Name, quota.Key.Resource))];
+
+    public LimitUsage[] ListLocal() =>
+        [.. ListOwners().SelectMany(_ => LocalResources, Describe).Where(usage => usage.Used > 0)];
+
+    public LimitUsage Describe(string owner, OwnedResource resource) => new()
+    {
+        Owner = owner,
+        Resource = resource.Label(),
+        Used = Measure(owner, resource),
+        Max = broker.Owners.FindQuota(owner, resource),
+    };
+
+    private Stored MeasureStored(string owner)
+    {
+        long nowMs = Environment.TickCount64;
+        if (_stored.TryGetValue(owner, out Stored? known) && nowMs < known.ExpiresMs)
+        {
+            return known;
+        }
+
+        long bytes = 0;
+        long count = 0;
+        foreach (string topic in broker.Owners.List(owner, OwnedResource.Topics))
+        {
+            (long waiting, long waitingBytes) = delayed.Measure(topic);
+            bytes += broker.MeasureTopic(topic) + waitingBytes;
+            count += waiting;
+        }
+
+        long expiresMs = nowMs + (broker.Owners.Count(owner, OwnedResource.Partitions) / PartitionsPerMs);
+        return _stored[owner] = new Stored(bytes, count, expiresMs);
+    }
+
+    private sealed record Stored(long Bytes, long Delayed, long ExpiresMs);
+}

@@ -1,0 +1,228 @@
+using System.Collections.Concurrent;
+using Wiber.Client.Api;
+using Wiber.Client.Security;
+using Wiber.Node.Api.Admission;
+using Wiber.Node.Api.Connections;
+using Wiber.Node.Api.Limits;
+using Wiber.Node.Api.Problems;
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.Owners;
+using Wiber.Node.Broker.Schedules;
+using Wiber.Node.Broker.Topics;
+using Wiber.Node.Broker.Transactions;
+using Wiber.Node.Jobs.Delays;
+using Problem = Wiber.Node.Api.Problems.Problem;
+
+namespace Wiber.Node.Api.Quotas;
+
+/// <summary>The part of <see cref="AdmissionControl"/> that charges resources to their owners and enforces quotas.</summary>
+internal sealed class QuotaControl(MessageBroker broker, ConnectedClients clients, DelayTally delayed)
+{
+    /// <summary>How long a Kafka group that never completes its first rebalance counts against a quota.</summary>
+    private const int ReservationMs = 60_000;
+
+    private readonly Lock _gate = new();
+    private readonly Dictionary<(OwnedResource Resource, string Name), Reservation> _reserved = [];
+    private readonly ConcurrentDictionary<(string Owner, OwnedResource Resource), long> _rejections = new();
+    private long _nextSweepMs;
+
+    public ConnectedClients Clients => clients;
+
+    public OwnerUsage Usage { get; } = new(broker, clients, delayed);
+
+    public long CountRejections(string owner, OwnedResource resource) =>
+        _rejections.TryGetValue((owner, resource), out long count) ? count : 0;
+
+    /// <summary>Charges a connection to a token. An admin has no connection quota, so that it can always connect.</summary>
+    /// <returns>The reason to reject the connection, or null.</returns>
+    public Problem? ChargeConnection(Connections.ConnectedClient client, Grant grant)
+    {
+        if (client.Owner == grant.Name)
+        {
+            return null;
+        }
+
+        long max = (Authorization.IsAdmin(grant) ? null : broker.Owners.FindQuota(grant.Name, OwnedResource.Connections))
+            ?? long.MaxValue;
+        return clients.TryCharge(client, grant.Name, max) ? null : Reject(grant, grant.Name, OwnedResource.Connections, max);
+    }
+
+    /// <summary>Checks a batch against the rate of its sender and the quotas of its topic's owner.</summary>
+    /// <exception cref="ProblemException">A quota is exceeded.</exception>
+    public BatchCharge Admit(in Caller caller, Grant grant, in BatchDestination destination, in EncodedBatch batch)
+    {
+        string topic = destination.DelayedFor ?? destination.Topic;
+        ClaimResource? claim = FindClaim(grant, OwnedResource.Topics, topic);
+        if (caller.MayUseReserve)
+        {
+            // A consumer that cannot dead-letter a message would stop, and could never work off its backlog.
+            return new BatchCharge(null, claim);
+        }
+
+        PublishMeter meter = Usage.MeterOf(grant.Name);
+        long? rate = broker.Owners.FindQuota(grant.Name, OwnedResource.PublishRate);
+        if (meter.FindDelayMs(rate, Environment.TickCount64) is var delayMs && delayMs > caller.ThrottleMsMax)
+        {
+            Problem problem = Reject(grant, grant.Name, OwnedResource.PublishRate, rate!.Value);
+            throw new ProblemException(problem with { RetryAfterSeconds = ((delayMs - 1) / 1_000) + 1 });
+        }
+
+        if (topic != ReplyAddress.RepliesTopic)
+        {
+            string owner = PayerOf(grant, topic, claim);
+            Require(grant, owner, OwnedResource.StoredBytes, batch.Proposal.Record.Length);
+            Require(grant, owner, OwnedResource.DelayedMessages, destination.Topic == PlannedDelivery.WaitingTopic ? batch.Count : 0);
+        }
+
+        return new BatchCharge(meter, claim);
+    }
+
+    /// <summary>How long a Kafka client must wait before its next request.</summary>
+    public int FindThrottleMs(Grant? grant) =>
+        grant is not null && broker.Owners.FindQuota(grant.Name, OwnedResource.PublishRate) is { } rate
+            ? Usage.MeterOf(grant.Name).FindDelayMs(rate, Environment.TickCount64)
+            : 0;
+
+    /// <summary>Checks a command against the quotas, and reserves what it creates until <see cref="Release"/>.</summary>
+    /// <returns>The claim to append after the command, or null.</returns>
+    /// <exception cref="ProblemException">A quota is exceeded.</exception>
+    public ClaimResource? Reserve(in Caller caller, BrokerCommand command)
+    {
+        if (caller.Grant is not { } grant)
+        {
+            return caller.IsCluster && command is GroupCommand coordinated ? FindReserved(coordinated.Group) : null;
+        }
+
+        switch (command)
+        {
+            case CreateTopic create:
+                return broker.Contains(OwnedResource.Topics, create.Name)
+                    ? null
+                    : Reserve(grant, FindClaim(grant, OwnedResource.Topics, create.Name), create.Config.Partitions);
+            case AlterTopic alter when broker.FindConfig(alter.Name) is { } config && alter.Config.Partitions > config.Partitions:
+                ClaimResource? claim = FindClaim(grant, OwnedResource.Topics, alter.Name);
+                Require(grant, PayerOf(grant, alter.Name, claim), OwnedResource.Partitions, alter.Config.Partitions - config.Partitions);
+                return claim;
+            case GroupCommand group when ClusterLimits.MayCreateGroup(group):
+                return ReserveGroup(grant, group.Group);
+            case StageOffsets stage:
+                return ReserveGroup(grant, stage.Commit.Group);
+            case InitTransactions init:
+                return Reserve(grant, FindClaim(grant, init.Id, init.Producer), partitions: 0);
+            case EndTransaction end when end.Producer != ProducerEpoch.None:
+                return FindClaim(grant, end.Id, end.Producer);
+            case PutSchedule { IsNew: true }:
+                Require(grant, grant.Name, OwnedResource.Schedules, 1);
+                return null;
+            default:
+                return null;
+        }
+    }
+
+    /// <summary>Reserves a group. For a Kafka client, the coordinator's next command for the group appends the claim.</summary>
+    /// <exception cref="ProblemException">The quota is exceeded.</exception>
+    public ClaimResource? ReserveGroup(Grant grant, string group) =>
+        Reserve(grant, FindClaim(grant, OwnedResource.Groups, group), partitions: 0);
+
+    public void Release(ClaimResource? claim)
+    {
+        if (claim is not null)
+        {
+            lock (_gate)
+            {
+                _reserved.Remove((claim.Resource, claim.Name));
+            }
+        }
+    }
+
+    private string PayerOf(Grant grant, string topic, ClaimResource? claim) =>
+        claim?.Owner ?? broker.Owners.Find(OwnedResource.Topics, topic)?.Owner ?? grant.Name;
+
+    private ClaimResource? FindReserved(string group)
+    {
+        lock (_gate)
+        {
+            return _reserved.GetValueOrDefault((OwnedResource.Groups, group))?.Claim;
+        }
+    }
+
+    /// <summary>A transactional id follows its current producer, so that a revocation aborts only the token's own transactions.</summary>
+    private ClaimResource? FindClaim(Grant grant, string id, ProducerEpoch sent) =>
+        FindClaim(grant, OwnedResource.TransactionalIds, id, ClaimKind.Transfer) is { } claim
+        && (sent == ProducerEpoch.None || (broker.Transactions.Describe(id)?.Producer ?? sent) == sent)
+            ? claim
+            : null;
+
+    private ClaimResource? FindClaim(Grant grant, OwnedResource resource, string name, ClaimKind? precedence = null)
+    {
+        ClaimKind kind = precedence ?? (Authorization.IsAdmin(grant) ? ClaimKind.Provisional : ClaimKind.FirstUse);
+        return ClaimResource.Replaces(broker.Owners.Find(resource, name), grant.Name, kind)
+            && !(resource == OwnedResource.Topics && SharedTopics.Contains(name))
+            && broker.Supports(ClusterFeature.Owners)
+                ? new ClaimResource(grant.Name, resource, name, kind)
+                : null;
+    }
+
+    /// <summary>A quota never keeps a token from using a resource that exists.</summary>
+    private ClaimResource? Reserve(Grant grant, ClaimResource? claim, int partitions)
+    {
+        if (claim is null)
+        {
+            return null;
+        }
+
+        long nowMs = Environment.TickCount64;
+        lock (_gate)
+        {
+            RemoveExpired(nowMs);
+            if (!broker.Contains(claim.Resource, claim.Name) && HasQuota(claim))
+            {
+                Reservation[] others =
+                [
+                    .. _reserved.Values.Where(each => each.Claim.Owner == claim.Owner && each.Claim.Resource == claim.Resource
+                        && each.Claim.Name != claim.Name && broker.Owners.Find(claim.Resource, each.Claim.Name) is null),
+                ];
+                Require(grant, claim.Owner, claim.Resource, others.Length + 1);
+                Require(grant, claim.Owner, OwnedResource.Partitions, others.Sum(each => each.Partitions) + partitions);
+            }
+
+            _reserved[(claim.Resource, claim.Name)] = new Reservation(claim, partitions, nowMs + ReservationMs);
+            return claim;
+        }
+    }
+
+    private bool HasQuota(ClaimResource claim) =>
+        (broker.Owners.FindQuota(claim.Owner, claim.Resource) ?? broker.Owners.FindQuota(claim.Owner, OwnedResource.Partitions))
+            is not null;
+
+    private void RemoveExpired(long nowMs)
+    {
+        if (nowMs >= _nextSweepMs)
+        {
+            _nextSweepMs = nowMs + 1_000;
+            Array.ForEach([.. _reserved.Values.Where(each => each.ExpiresMs <= nowMs)], each => Release(each.Claim));
+        }
+    }
+
+    private void Require(Grant grant, string owner, OwnedResource resource, long amount)
+    {
+        if (amount > 0 && broker.Owners.FindQuota(owner, resource) is { } max && Usage.Measure(owner, resource) + amount > max)
+        {
+            throw new ProblemException(Reject(grant, owner, resource, max));
+        }
+    }
+
+    private Problem Reject(Grant grant, string owner, OwnedResource resource, long max)
+    {
+        _rejections.AddOrUpdate((owner, resource), 1, static (_, count) => count + 1);
+        return QuotaProblems.Exceeded(Authorization.MaySeeOwner(grant, owner) ? owner : null, resource, max);
+    }
+
+    private sealed record Reservation(ClaimResource Claim, int Partitions, long ExpiresMs);
+}
+
+/// <summary>What is charged when a batch is proposed. An earlier charge would make one part of a request reject the next.</summary>
+/// <param name="Meter">The sender's publish rate, or null.</param>
+/// <param name="Claim">The sender's claim on the topic, or null.</param>
+internal readonly record struct BatchCharge(PublishMeter? Meter, ClaimResource? Claim);

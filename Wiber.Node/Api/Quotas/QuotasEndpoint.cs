@@ -1,0 +1,174 @@
+using System.Text.Json.Serialization;
+using Wiber.Client.Api;
+using Wiber.Node.Api.Admission;
+using Wiber.Node.Api.Json;
+using Wiber.Node.Api.Problems;
+using Wiber.Node.Api.Reading;
+using Wiber.Node.Api.Security;
+using Wiber.Node.Api.Tokens;
+using Wiber.Node.Api.Topics;
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.Owners;
+using Wiber.Node.Peers;
+using Problem = Wiber.Node.Api.Problems.Problem;
+
+namespace Wiber.Node.Api.Quotas;
+
+/// <summary><c>GET /v1/quotas</c>, <c>PATCH /v1/quotas/{name}</c> and <c>POST /v1/quotas/{name}/release</c>.</summary>
+internal sealed class QuotasEndpoint(NodeContext node, ReadGate gate, TopicChanges topics)
+{
+    public const string Path = "/v1/quotas";
+
+    private OwnerUsage Usage => node.Admission.Quotas.Usage;
+
+    /// <summary>Any node serves it, even without a majority.</summary>
+    public async Task HandleListAsync(HttpContext context)
+    {
+        RequireTokens();
+        gate.RequireState();
+        await gate.TryConfirmAsync(context.RequestAborted);
+        await RespondAsync(context, owner: null, new PeerTokensRequest(0, WantsState: false));
+    }
+
+    public async Task HandleSetAsync(HttpContext context)
+    {
+        string owner = await FindOwnerAsync(context);
+        QuotaChange change = await SmallBody.ReadAsync(
+            context.Request, QuotasJsonContext.Default.QuotaChange, Problem.InvalidArgument, SmallBody.LargeBytesMax);
+        OwnerCommand[] commands =
+        [
+            .. (change.Topics ?? []).Select(topic => ToClaim(owner, topic)),
+            new SetQuotas(owner, [.. (change.Quotas ?? []).Select(each => ToQuota(each.Key, each.Value))]),
+        ];
+        foreach (OwnerCommand command in commands)
+        {
+            await node.Proposer.ProposeAsync(command, context.Request);
+        }
+
+        Audit(context, $"set quotas of {owner}: " + string.Join(", ", (change.Quotas ?? [])
+            .Select(each => each.Value is { } max ? $"{each.Key}={max}" : $"{each.Key}=none")
+            .Concat((change.Topics ?? []).Select(topic => $"topic {topic}"))));
+        await RespondAsync(context, owner, new PeerTokensRequest(node.Broker.AppliedIndex.Value, WantsState: false));
+    }
+
+    public async Task HandleReleaseAsync(HttpContext context)
+    {
+        string owner = await FindOwnerAsync(context);
+        QuotaRelease body = await SmallBody.ReadAsync(context.Request, QuotasJsonContext.Default.QuotaRelease, Problem.InvalidArgument);
+        OwnedResource[] resources = body.Resources is { Length: > 0 } names
+            ? [.. names.Select(name => Parse(name, OwnerRelease.Resources))]
+            : throw new ProblemException(Problem.InvalidArgument("specify at least one resource to release"));
+        Audit(context, $"releasing {string.Join(", ", resources.Select(OwnedResources.Label))} of {owner}");
+        bool disconnects = resources.Contains(OwnedResource.Connections);
+        if (disconnects)
+        {
+            node.Clients.Close(owner);
+        }
+
+        NodeTokens[] peers = await AskPeersAsync(
+            new PeerTokensRequest(0, WantsState: false) { Disconnects = disconnects ? owner : null }, context.RequestAborted);
+        await new OwnerRelease(node, topics, Caller.Of(context.Request), owner).RunAsync(resources, context.RequestAborted);
+        await WriteAsync(context, owner, peers);
+    }
+
+    private static OwnedResource Parse(string? name, IReadOnlyList<OwnedResource> allowed) =>
+        allowed.Where(each => each.Label() == name).ToArray() is [var found]
+            ? found
+            : throw new ProblemException(Problem.InvalidArgument(
+                $"invalid resource \"{name}\"; expected one of: {string.Join(", ", allowed.Select(OwnedResources.Label))}"));
+
+    private static (OwnedResource, long?) ToQuota(string name, long? max)
+    {
+        OwnedResource resource = Parse(name, OwnedResources.All);
+        return max < SetQuotas.MinimumOf(resource)
+            ? throw new ProblemException(
+                Problem.InvalidArgument($"the quota {name} must be at least {SetQuotas.MinimumOf(resource)}, not {max}"))
+            : (resource, max);
+    }
+
+    private ClaimResource ToClaim(string owner, string? topic) =>
+        topic is null || !node.Broker.Contains(OwnedResource.Topics, topic)
+            ? throw new ProblemException(Problem.UnknownTopic(topic ?? ""))
+        : SharedTopics.Contains(topic)
+            ? throw new ProblemException(Problem.InvalidArgument($"topic \"{topic}\" is used by Wiber itself and has no owner"))
+        : new ClaimResource(owner, OwnedResource.Topics, topic, ClaimKind.Transfer);
+
+    private void RequireTokens()
+    {
+        if (node.Tokens is null)
+        {
+            throw new ProblemException(TokenProblems.Disabled());
+        }
+    }
+
+    private void Audit(HttpContext context, string change) =>
+        node.Admission.Audit.Action(change, Caller.Of(context.Request).Grant!.Name);
+
+    /// <summary>Rejects a misspelled name, which would leave the intended token without its quota.</summary>
+    private async Task<string> FindOwnerAsync(HttpContext context)
+    {
+        RequireTokens();
+        await node.Leadership.RequireAsync(context.Request);
+        await gate.ConfirmAsync(context.RequestAborted);
+        string owner = (string)context.Request.RouteValues["name"]!;
+        return !node.Broker.Supports(ClusterFeature.Owners) ? throw new ProblemException(QuotaProblems.NotUpgraded())
+            : Usage.ListOwners().Contains(owner)
+                || node.Tokens!.Store.Entries.Any(token => token.Name == owner)
+                || node.Broker.Tokens.Revoked.Any(token => token.Name == owner)
+                || (await node.TokenChanges.ListAsync(context.RequestAborted)).Tokens.Any(token => token.Name == owner) ? owner
+            : throw new ProblemException(TokenProblems.Unknown(AuditLog.Clean(owner)));
+    }
+
+    private Task<NodeTokens[]> AskPeersAsync(PeerTokensRequest request, CancellationToken aborted) =>
+        node.TokenPeers.AskAsync(node.TokenPeers.Members, request with { WantsUsage = true }, aborted);
+
+    private async Task RespondAsync(HttpContext context, string? owner, PeerTokensRequest request) =>
+        await WriteAsync(context, owner, await AskPeersAsync(request, context.RequestAborted));
+
+    /// <summary>A quota of a local resource applies to each node, so the highest usage of any node is reported.</summary>
+    private Task WriteAsync(HttpContext context, string? owner, NodeTokens[] peers)
+    {
+        var caller = Caller.Of(context.Request);
+        ILookup<string, LimitUsage> remote = peers.SelectMany(peer => peer.Usage ?? []).ToLookup(usage => usage.Owner!);
+        IEnumerable<string> owners = owner is null ? Usage.ListOwners().Union(remote.Select(each => each.Key)) : [owner];
+        IEnumerable<LimitUsage> rows = owners.Where(name => Authorization.MaySeeOwner(caller.Grant, name))
+            .Order(StringComparer.Ordinal)
+            .SelectMany(_ => OwnedResources.All, Describe)
+            .Where(row => row.Used > 0 || row.Max is not null);
+        UnconfirmedNode[] unconfirmed = NodeTokens.Unconfirmed(
+            peers.Select(peer => peer is { Problem: null, Usage: null } ? peer with { Problem = "runs an older release" } : peer));
+        return context.Response.WriteAsJsonAsync(
+            new UsageDocument([.. rows], unconfirmed),
+            QuotasJsonContext.Default.UsageDocument,
+            cancellationToken: context.RequestAborted);
+
+        LimitUsage Describe(string name, OwnedResource resource)
+        {
+            LimitUsage row = Usage.Describe(name, resource);
+            row.Used = remote[name].Where(each => each.Resource == row.Resource).Append(row).Max(each => each.Used);
+            row.Names = resource != OwnedResource.Topics ? null :
+            [
+                .. node.Broker.Owners.List(name, resource)
+                    .Where(topic => caller.May(ClientAction.DescribeTopic, topic)).Order(StringComparer.Ordinal),
+            ];
+            return row;
+        }
+    }
+}
+
+/// <summary>The body of <c>PATCH /v1/quotas/{name}</c>.</summary>
+/// <param name="Quotas">The quotas to change; null removes one.</param>
+/// <param name="Topics">The topics to transfer to the owner.</param>
+internal sealed record QuotaChange(Dictionary<string, long?>? Quotas, string?[]? Topics);
+
+/// <summary>The body of <c>POST /v1/quotas/{name}/release</c>.</summary>
+internal sealed record QuotaRelease(string?[]? Resources);
+
+internal sealed record UsageDocument(LimitUsage[] Usage, UnconfirmedNode[] Unconfirmed);
+
+[JsonSourceGenerationOptions(
+    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow)]
+[JsonSerializable(typeof(QuotaChange))]
+[JsonSerializable(typeof(QuotaRelease))]
+[JsonSerializable(typeof(UsageDocument))]
+internal sealed partial class QuotasJsonContext : JsonSerializerContext;
