@@ -60,7 +60,10 @@ internal sealed class CallTimer : IDisposable
         }
         else if (request.IsWrite && !_isDeadline && Environment.TickCount64 - _start < OverloadMsMax)
         {
-            long replicated = health[node].Progress.LastReport;
+            // A throttled write has not stalled while it waits as the node has asked.
+            long replicated = attempt.Error.Status == (int)System.Net.HttpStatusCode.TooManyRequests
+                ? Environment.TickCount64 + (long)Math.Min(attempt.RetryAfter.TotalMilliseconds, RetryPace.RetryAfterMax.TotalMilliseconds)
+                : health[node].Progress.LastReport;
             health.LastProgress = Math.Max(health.LastProgress, replicated);
             Restart(replicated);
             if (Environment.TickCount64 - _start >= QueueCheckMs)

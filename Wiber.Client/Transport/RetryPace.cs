@@ -13,7 +13,7 @@ internal sealed class RetryPace(NodeDirectory directory)
     private static readonly TimeSpan Longest = TimeSpan.FromMilliseconds(320);
 
     /// <summary>A longer Retry-After is reduced to this.</summary>
-    private static readonly TimeSpan RetryAfterMax = TimeSpan.FromSeconds(60);
+    public static readonly TimeSpan RetryAfterMax = TimeSpan.FromSeconds(60);
 
     private TimeSpan _next = First;
     private int _attemptsInRound;

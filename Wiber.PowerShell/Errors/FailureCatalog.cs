@@ -125,6 +125,8 @@ internal static class FailureCatalog
         [WiberErrorCodes.ScheduleExists] = new("ScheduleExists", ErrorCategory.ResourceExists, "Use -Force to replace the schedule."),
         [WiberErrorCodes.UnknownTransaction] = new(
             "UnknownTransaction", ErrorCategory.ObjectNotFound, "Run Get-WiberTransaction to list the open transactions."),
+        [WiberErrorCodes.QuotaExceeded] = new(
+            "QuotaExceeded", ErrorCategory.QuotaExceeded, "Run Get-WiberQuota. An admin can raise the quota with Set-WiberQuota."),
         [WiberErrorCodes.TokenExists] = new(
             "TokenExists", ErrorCategory.ResourceExists, "Choose another name, or run Revoke-WiberToken first."),
         [WiberErrorCodes.UnknownToken] = new(

@@ -48,12 +48,12 @@ public sealed class GetWiberQuotaCommand : TokenCommand
 /// <summary>Sets or removes quotas of a token.</summary>
 /// <remarks>Other quotas stay unchanged. A quota below the current usage deletes nothing, and rejects further use.</remarks>
 /// <example>
-/// <code>Set-WiberQuota shop -Connections 200 -StoredBytes 10GB -PublishRate 5MB -WhatIf</code>
-/// Shows which token would be limited.
+/// <code>Set-WiberQuota shop -Connections 200 -StoredBytes 10GB -PublishRate 5MB</code>
+/// Limits three resources of a token.
 /// </example>
 /// <example>
-/// <code>Set-WiberQuota shop -Remove publish_rate -WhatIf</code>
-/// Shows which token would lose its rate limit.
+/// <code>Set-WiberQuota shop -Remove publish_rate</code>
+/// Removes one quota.
 /// </example>
 [Cmdlet(VerbsCommon.Set, "WiberQuota", SupportsShouldProcess = true, ConfirmImpact = ConfirmImpact.Medium)]
 public sealed class SetWiberQuotaCommand : TokenCommand
@@ -154,8 +154,8 @@ public sealed class SetWiberQuotaCommand : TokenCommand
 /// quota first, or its programs take the resources again.
 /// </remarks>
 /// <example>
-/// <code>Clear-WiberUsage shop connections -WhatIf</code>
-/// Shows how many connections would be closed.
+/// <code>Clear-WiberUsage shop connections</code>
+/// Closes the connections of a token on all nodes.
 /// </example>
 /// <example>
 /// <code>Clear-WiberUsage shop topics, groups -WhatIf</code>

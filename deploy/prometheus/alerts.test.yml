@@ -142,6 +142,16 @@ tests:
       - {expr: *firing, eval_time: 35m}
       - {expr: *firing, eval_time: 42m, exp_samples: [{labels: '{alertname="WiberMessagesExpired", group="g"}', value: 1}]}
 
+  - name: a token nears its quota
+    interval: 1m
+    input_series:
+      - *up
+      - {series: 'wiber_quota_used{job="wiber", instance="a", owner="shop", resource="topics"}', values: 1x9 9x30}
+      - {series: 'wiber_quota_max{job="wiber", instance="a", owner="shop", resource="topics"}', values: 10x40}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 9m}
+      - {expr: *firing, eval_time: 20m, exp_samples: [{labels: '{alertname="WiberNearQuota"}', value: 1}]}
+
   - name: a node is in trouble
     interval: 1m
     input_series:

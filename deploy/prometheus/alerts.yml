@@ -109,6 +109,12 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} uses more than 80% of the limit {{ $labels.limit }}."}
 
+      - alert: WiberNearQuota
+        expr: max by (job, owner, resource) (wiber_quota_used / wiber_quota_max) > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "Token {{ $labels.owner }} uses more than 80% of its quota {{ $labels.resource }}."}
+
       - alert: WiberRequestsRejected
         expr: increase(wiber_limit_refused_total[5m]) > 0
         labels: {severity: warning}

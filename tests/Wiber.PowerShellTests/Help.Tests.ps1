@@ -8,7 +8,7 @@ BeforeDiscovery {
     $cmdlets = Get-Command -Module Wiber
 
     # The token cmdlets need a cluster with tokens, which Tokens.Tests.ps1 has. No cmdlet opens a transaction.
-    $examples = foreach ($cmdlet in $cmdlets | Where-Object Noun -NotIn WiberMonitor, WiberDashboard, WiberToken, WiberTransaction) {
+    $examples = foreach ($cmdlet in $cmdlets | Where-Object Noun -NotIn WiberMonitor, WiberDashboard, WiberToken, WiberQuota, WiberUsage, WiberTransaction) {
         $number = 0
         foreach ($example in (Get-Help $cmdlet.Name -Full).examples.example) {
             @{ Name = $cmdlet.Name; Number = ++$number; Code = $example.code }

@@ -123,6 +123,25 @@ Describe 'A token from a vault' {
         }
     }
 
+    It 'limits a token, and releases what it owns' {
+        $global:PSDefaultParameterValues['*-Wiber*:Token'] = Get-Secret wiber
+        $till = New-WiberToken till -Role Write -Topic 'till.*'
+        try {
+            $till | Set-WiberQuota -Topics 1 -StoredBytes 10GB
+            Send-WiberMessage till.a tea -Token $till.Token
+            { Send-WiberMessage till.b tea -Token $till.Token -ErrorAction Stop } | Should -Throw -ErrorId 'QuotaExceeded,*'
+            { Set-WiberQuota till -Topics '' } | Should -Throw
+
+            Clear-WiberUsage till topics -WhatIf
+            Get-WiberQuota till | Where-Object Resource -eq topics | ForEach-Object { "$($_.Used) $($_.Max) $($_.OwnedTopics)" } |
+                Should -Be '1 1 till.a'
+            Clear-WiberUsage till topics -Confirm:$false
+            Set-WiberQuota till -Remove topics
+            (Get-WiberQuota till).Resource | Should -Not -Contain topics
+        }
+        finally { Revoke-WiberToken till }
+    }
+
     It 'completes names too' {
         $global:PSDefaultParameterValues['*-Wiber*:Token'] = Get-Secret wiber
         Wait-Until { (TabExpansion2 'Get-WiberTopic or' 17).CompletionMatches.CompletionText -eq 'orders' } 'the completion'

@@ -95,7 +95,7 @@ internal static class ProblemCode
     /// </summary>
     public const string OutcomeUnknown = "outcome_unknown";
 
-    /// <summary>503, or 429 for the quota of a token: the node takes no more for now. Nothing was stored.</summary>
+    /// <summary>503, or 429 for the publish rate of a token: the node takes no more for now. Nothing was stored.</summary>
     public const string Overloaded = "overloaded";
 
     /// <summary>503: archived messages are corrupt or missing on this node.</summary>
@@ -238,7 +238,7 @@ internal static class ProblemCode
     /// <summary>409: the tokens have reached their limit.</summary>
     public const string TooManyTokens = "too_many_tokens";
 
-    /// <summary>409: the request would exceed a quota of a token.</summary>
+    /// <summary>409, or 429 for connections: the request would exceed a quota of a token.</summary>
     public const string QuotaExceeded = "quota_exceeded";
 
     /// <summary>409: the node does not require tokens.</summary>

@@ -26,8 +26,9 @@ internal static class QuotaProblems
         return resource switch
         {
             // Released clients retry this code without treating it as an outage.
-            OwnedResource.PublishRate or OwnedResource.Connections =>
-                Problem.Overloaded() with { Status = StatusCodes.Status429TooManyRequests, Detail = detail },
+            OwnedResource.PublishRate => Problem.Overloaded() with { Status = StatusCodes.Status429TooManyRequests, Detail = detail },
+            OwnedResource.Connections =>
+                new Problem(StatusCodes.Status429TooManyRequests, ProblemCode.QuotaExceeded, detail) { RetryAfterSeconds = 1 },
             _ => new Problem(StatusCodes.Status409Conflict, ProblemCode.QuotaExceeded, detail),
         };
     }
