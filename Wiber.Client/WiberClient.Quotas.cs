@@ -72,7 +72,7 @@ internal sealed class UsageReport(IReadOnlyList<LimitUsage> usage, IReadOnlyList
 
     public IReadOnlyList<UnconfirmedNode> Unconfirmed => unconfirmed;
 
-    /// <summary>Describes what a release would remove, for a confirmation prompt.</summary>
+    /// <summary>Describes the most that a release would remove, for a confirmation prompt.</summary>
     public string Describe(string owner, string[] resources) => string.Join(", ", resources.Select(resource =>
     {
         LimitUsage? row = usage.FirstOrDefault(each => each.Owner == owner && each.Resource == resource);

@@ -150,8 +150,8 @@ public sealed class SetWiberQuotaCommand : TokenCommand
 
 /// <summary>Closes or deletes what a token owns.</summary>
 /// <remarks>
-/// Releasing transactional IDs aborts their transactions. Releasing topics deletes their messages. Revoke the token or lower its
-/// quota first, or its programs take the resources again.
+/// Releasing transactional IDs aborts their transactions. Releasing topics deletes those that the token created, with their
+/// messages. Revoke the token or lower its quota first, or its programs take the resources again.
 /// </remarks>
 /// <example>
 /// <code>Clear-WiberUsage shop connections</code>

@@ -81,8 +81,9 @@ internal static class QuotasVerb
     private static Verb CreateRelease(CommandRunner runner)
     {
         var verb = new Verb("release", "Close or delete what a token owns.", """
-            Releasing transactional ids aborts their transactions. Releasing topics deletes their messages. Revoke the token or
-            lower its quota first, or its programs take the resources again. Asks for confirmation unless you specify --yes.
+            Releasing transactional ids aborts their transactions. Releasing topics deletes those that the token created, with
+            their messages. Revoke the token or lower its quota first, or its programs take the resources again.
+            Asks for confirmation unless you specify --yes.
             The exit code is 3 if a node has not confirmed that it closed the connections.
 
             Examples:

@@ -7,7 +7,10 @@ using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.Classic;
 using Wiber.Node.Broker.Groups.KafkaMembers;
+using Wiber.Node.Broker.Schedules;
+using Wiber.Node.Broker.Tokens;
 using Wiber.Node.Broker.Topics;
+using Wiber.Node.Jobs.Delays;
 
 namespace Wiber.Node.Api.Limits;
 
@@ -90,9 +93,19 @@ internal sealed class ClusterLimits(LimitOptions options, MessageBroker broker)
         ("topics", broker.TopicCount, options.TopicsMax),
         ("partitions", broker.PartitionCount, options.PartitionsMax),
         ("groups", broker.Groups.Count, GroupsMax),
+        .. broker.Groups.ListLimits(),
+        .. broker.Transactions.ListLimits(),
+        ("delayed_messages", broker.DelayedCount, DelayedDelivery.WaitingMax),
+        ("schedules", broker.Schedules.Count, ScheduleTable.SchedulesMax),
+        ("deleted_messages", broker.HoleCount, BrokerLimits.HolesMax),
+        ("tokens", broker.Tokens.Tokens.Count, TokenState.TokensMax),
+        ("waiting_readers", broker.WaiterCount, BrokerLimits.WaitersMax),
     ];
 
     private int GroupsMax => Math.Min(options.GroupsMax, broker.Groups.CountMax);
+
+    public static bool MayCreateGroup(GroupCommand command) =>
+        command is JoinGroup or ResetOffsets or CommitOffsets or CompleteRebalance or CommitClassicOffsets or UpdateKafkaMember;
 
     /// <exception cref="ProblemException">The command would make more of something than there may be.</exception>
     public void Require(BrokerCommand command)
@@ -102,8 +115,7 @@ internal sealed class ClusterLimits(LimitOptions options, MessageBroker broker)
             CreateTopic create when broker.FindTopic(create.Name) is null => FindRefusal(create.Config.Partitions, newTopics: 1),
             AlterTopic alter when broker.FindTopic(alter.Name) is { } topic =>
                 FindRefusal(alter.Config.Partitions - topic.Partitions.Count, newTopics: 0),
-            JoinGroup or ResetOffsets or CommitOffsets or CompleteRebalance or CommitClassicOffsets or UpdateKafkaMember
-                when IsNewGroup(((GroupCommand)command).Group) =>
+            GroupCommand group when MayCreateGroup(group) && IsNewGroup(group.Group) =>
                 broker.Groups.Count >= GroupsMax ? GroupProblems.TooManyGroups(GroupsMax, options.GroupsMax) : null,
             _ => null,
         };

@@ -26,7 +26,7 @@ internal sealed class OwnerRelease(NodeContext node, TopicChanges topics, Caller
     ];
 
     /// <exception cref="ProblemException">A deletion failed, or its outcome is unknown.</exception>
-    public async Task RunAsync(IEnumerable<OwnedResource> selected, CancellationToken aborted)
+    public async Task RunAsync(OwnedResource[] selected, CancellationToken aborted)
     {
         foreach (OwnedResource resource in Resources.Intersect(selected))
         {
@@ -39,9 +39,14 @@ internal sealed class OwnerRelease(NodeContext node, TopicChanges topics, Caller
                     aborted),
                 OwnedResource.DelayedMessages => CancelDelayedAsync(aborted),
                 OwnedResource.Topics => DeleteTopicsAsync(aborted),
-                OwnedResource.Groups => DeleteGroupsAsync(aborted),
+                OwnedResource.Groups => ProposeAsync(List(OwnedResource.Groups).Select(group => new DeleteGroup(group)), aborted),
                 _ => Task.CompletedTask,
             });
+        }
+
+        if (selected.Select(FindLeftover).FirstOrDefault(problem => problem is not null) is { } leftover)
+        {
+            throw new ProblemException(leftover);
         }
     }
 
@@ -84,7 +89,8 @@ internal sealed class OwnerRelease(NodeContext node, TopicChanges topics, Caller
 
     private async Task DeleteTopicsAsync(CancellationToken aborted)
     {
-        foreach (string topic in List(OwnedResource.Topics))
+        foreach (string topic in List(OwnedResource.Topics).Where(
+            each => (ClaimKind?)node.Broker.Owners.Find(OwnedResource.Topics, each)?.Value is ClaimKind.Creation or ClaimKind.Transfer))
         {
             aborted.ThrowIfCancellationRequested();
             try
@@ -98,16 +104,20 @@ internal sealed class OwnerRelease(NodeContext node, TopicChanges topics, Caller
         }
     }
 
-    private async Task DeleteGroupsAsync(CancellationToken aborted)
+    private Problem? FindLeftover(OwnedResource resource) => (resource, node.Broker.Owners.List(owner, resource)) switch
     {
-        await ProposeAsync(List(OwnedResource.Groups).Select(group => new DeleteGroup(group)), aborted);
-        if (node.Broker.Owners.List(owner, OwnedResource.Groups) is [var first, ..] left)
-        {
-            throw new ProblemException(new Problem(
-                StatusCodes.Status409Conflict,
-                ProblemCode.GroupActive,
-                $"released everything except the groups that are in use ({left.Length}, such as \"{first}\"); "
-                    + "stop their consumers or revoke the token, and retry after their sessions have expired"));
-        }
-    }
+        (OwnedResource.Topics, [var first, ..] left) => new Problem(
+            StatusCodes.Status409Conflict,
+            ProblemCode.TopicExists,
+            $"kept the topics that an admin created or that the token only publishes to ({left.Length}, such as \"{first}\"), "
+                + "because others may use them; delete them by name"),
+        (OwnedResource.Groups, [var first, ..] left) => new Problem(
+            StatusCodes.Status409Conflict,
+            ProblemCode.GroupActive,
+            $"kept the groups that are in use ({left.Length}, such as \"{first}\"); "
+                + "stop their consumers or revoke the token, and retry after their sessions have expired"),
+        (OwnedResource.Schedules, _) when node.Broker.Schedules.CountByOwner().ContainsKey(owner) =>
+            Problem.NotReady("a schedule was changed during the release; retry"),
+        _ => null,
+    };
 }

@@ -27,14 +27,14 @@ internal sealed class OwnerUsage(MessageBroker broker, ConnectedClients clients,
         OwnedResource.PublishRate => _meters.TryGetValue(owner, out PublishMeter? meter) ? meter.Measure(Environment.TickCount64) : 0,
         OwnedResource.StoredBytes => MeasureStored(owner).Bytes,
         OwnedResource.DelayedMessages => MeasureStored(owner).Delayed,
-        OwnedResource.Schedules => broker.Schedules.ToArray().Count(schedule => schedule.Definition.Owner == owner),
+        OwnedResource.Schedules => broker.Schedules.CountByOwner().GetValueOrDefault(owner),
         _ => broker.Owners.Count(owner, resource),
     };
 
     /// <summary>The names that have a quota, or have used something.</summary>
     public IEnumerable<string> ListOwners() =>
         broker.Owners.ListOwners().Union(clients.ListOwners()).Union(_meters.Keys)
-            .Union(broker.Schedules.ToArray().Select(schedule => schedule.Definition.Owner)).Where(owner => owner.Length > 0);
+            .Union(broker.Schedules.CountByOwner().Keys).Where(owner => owner.Length > 0);
 
     public LimitUsage[] ListQuotas() =>
         [.. broker.Owners.ListQuotas().Select(quota => Describe(quota.Key.Name, quota.Key.Resource))];
@@ -42,7 +42,7 @@ internal sealed class OwnerUsage(MessageBroker broker, ConnectedClients clients,
     public LimitUsage[] ListLocal() =>
         [.. ListOwners().SelectMany(_ => LocalResources, Describe).Where(usage => usage.Used > 0)];
 
-    public LimitUsage Describe(string owner, OwnedResource resource) => new()
+    private LimitUsage Describe(string owner, OwnedResource resource) => new()
     {
         Owner = owner,
         Resource = resource.Label(),

@@ -68,11 +68,15 @@ internal sealed class QuotaControl(MessageBroker broker, ConnectedClients client
             throw new ProblemException(problem with { RetryAfterSeconds = ((delayMs - 1) / 1_000) + 1 });
         }
 
-        if (topic != ReplyAddress.RepliesTopic)
+        string owner = PayerOf(grant, topic, claim);
+        Require(grant, owner, OwnedResource.StoredBytes, topic == ReplyAddress.RepliesTopic ? 0 : batch.Proposal.Record.Length);
+        if (destination.Topic == PlannedDelivery.WaitingTopic)
         {
-            string owner = PayerOf(grant, topic, claim);
-            Require(grant, owner, OwnedResource.StoredBytes, batch.Proposal.Record.Length);
-            Require(grant, owner, OwnedResource.DelayedMessages, destination.Topic == PlannedDelivery.WaitingTopic ? batch.Count : 0);
+            // If no owner's quota covers the target, its messages count as the sender's, which could otherwise evade its quota.
+            bool isCovered = broker.Owners.Find(OwnedResource.Topics, topic)?.Owner == owner
+                && broker.Owners.FindQuota(owner, OwnedResource.DelayedMessages) is not null;
+            long uncovered = isCovered ? 0 : delayed.Measure(topic).Count;
+            Require(grant, isCovered ? owner : grant.Name, OwnedResource.DelayedMessages, uncovered + batch.Count);
         }
 
         return new BatchCharge(meter, claim);
@@ -99,7 +103,7 @@ internal sealed class QuotaControl(MessageBroker broker, ConnectedClients client
             case CreateTopic create:
                 return broker.Contains(OwnedResource.Topics, create.Name)
                     ? null
-                    : Reserve(grant, FindClaim(grant, OwnedResource.Topics, create.Name), create.Config.Partitions);
+                    : Reserve(grant, FindClaim(grant, OwnedResource.Topics, create.Name, ClaimKind.Creation), create.Config.Partitions);
             case AlterTopic alter when broker.FindConfig(alter.Name) is { } config && alter.Config.Partitions > config.Partitions:
                 ClaimResource? claim = FindClaim(grant, OwnedResource.Topics, alter.Name);
                 Require(grant, PayerOf(grant, alter.Name, claim), OwnedResource.Partitions, alter.Config.Partitions - config.Partitions);
@@ -127,9 +131,14 @@ internal sealed class QuotaControl(MessageBroker broker, ConnectedClients client
 
     public void Release(ClaimResource? claim)
     {
-        if (claim is not null)
+        if (claim is null)
         {
-            lock (_gate)
+            return;
+        }
+
+        lock (_gate)
+        {
+            if (ReferenceEquals(_reserved.GetValueOrDefault((claim.Resource, claim.Name))?.Claim, claim))
             {
                 _reserved.Remove((claim.Resource, claim.Name));
             }
@@ -154,9 +163,9 @@ internal sealed class QuotaControl(MessageBroker broker, ConnectedClients client
             ? claim
             : null;
 
-    private ClaimResource? FindClaim(Grant grant, OwnedResource resource, string name, ClaimKind? precedence = null)
+    private ClaimResource? FindClaim(Grant grant, OwnedResource resource, string name, ClaimKind kind = ClaimKind.FirstUse)
     {
-        ClaimKind kind = precedence ?? (Authorization.IsAdmin(grant) ? ClaimKind.Provisional : ClaimKind.FirstUse);
+        kind = kind != ClaimKind.Transfer && Authorization.IsAdmin(grant) ? ClaimKind.Provisional : kind;
         return ClaimResource.Replaces(broker.Owners.Find(resource, name), grant.Name, kind)
             && !(resource == OwnedResource.Topics && SharedTopics.Contains(name))
             && broker.Supports(ClusterFeature.Owners)
@@ -187,7 +196,7 @@ internal sealed class QuotaControl(MessageBroker broker, ConnectedClients client
                 Require(grant, claim.Owner, OwnedResource.Partitions, others.Sum(each => each.Partitions) + partitions);
             }
 
-            _reserved[(claim.Resource, claim.Name)] = new Reservation(claim, partitions, nowMs + ReservationMs);
+            _reserved.TryAdd((claim.Resource, claim.Name), new Reservation(claim, partitions, nowMs + ReservationMs));
             return claim;
         }
     }

@@ -142,17 +142,19 @@ internal sealed class QuotasEndpoint(NodeContext node, ReadGate gate, TopicChang
             QuotasJsonContext.Default.UsageDocument,
             cancellationToken: context.RequestAborted);
 
-        LimitUsage Describe(string name, OwnedResource resource)
+        LimitUsage Describe(string name, OwnedResource resource) => new()
         {
-            LimitUsage row = Usage.Describe(name, resource);
-            row.Used = remote[name].Where(each => each.Resource == row.Resource).Append(row).Max(each => each.Used);
-            row.Names = resource != OwnedResource.Topics ? null :
+            Owner = name,
+            Resource = resource.Label(),
+            Used = remote[name].Where(each => each.Resource == resource.Label()).Select(each => each.Used)
+                .Append(Usage.Measure(name, resource)).Max(),
+            Max = node.Broker.Owners.FindQuota(name, resource),
+            Names = resource != OwnedResource.Topics ? null :
             [
                 .. node.Broker.Owners.List(name, resource)
                     .Where(topic => caller.May(ClientAction.DescribeTopic, topic)).Order(StringComparer.Ordinal),
-            ];
-            return row;
-        }
+            ],
+        };
     }
 }
 

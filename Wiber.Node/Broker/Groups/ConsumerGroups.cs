@@ -111,6 +111,7 @@ internal sealed partial class ConsumerGroups
         ("group_offsets", _table.OffsetCount, GroupLimits.OffsetsMax),
         ("offset_metadata_bytes", _table.MetadataBytes, GroupLimits.MetadataBytesOfAllMax),
         ("member_metadata_bytes", _table.ClassicBytes, ClassicLimits.DataBytesOfAllMax),
+        ("queue_jobs", _table.JobCount, QueueLimits.JobsMax),
     ]);
 
     /// <summary>All groups by name.</summary>

@@ -46,6 +46,10 @@ internal sealed class GroupTable
 
     public bool IsFull => _groups.Count >= CountMax;
 
+    public Action<string>? Removed { get; set; }
+
+    public int JobCount => Totals.Jobs;
+
     public int MemberCount => Totals.Members;
 
     /// <summary>Bytes of what Kafka clients say of themselves and get.</summary>
@@ -124,6 +128,7 @@ internal sealed class GroupTable
         _groups.Remove(group.Name);
         _names.Remove(group.Name);
         _nameHashes.Remove(group);
+        Removed?.Invoke(group.Name);
         Array.ForEach([_editing, _active, _queues, _paused], set => set.Remove(group));
     }
 

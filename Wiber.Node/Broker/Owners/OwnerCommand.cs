@@ -72,7 +72,7 @@ internal sealed record ClaimResource(string Owner, OwnedResource Resource, strin
         current is null
         || (current.Value == (long)ClaimKind.Provisional
             ? kind != ClaimKind.Provisional
-            : kind == ClaimKind.Transfer && current.Owner != owner);
+            : kind == ClaimKind.Transfer && (current.Owner != owner || current.Value != (long)kind));
 
     public bool Replaces(OwnerRow? current) => Replaces(current, Owner, Kind);
 
@@ -99,10 +99,13 @@ internal enum ClaimKind : byte
     /// <summary>An admin's claim. It yields to any other, because admins create topics and groups for the teams.</summary>
     Provisional = 0,
 
+    /// <summary>Of a resource that existed before. A release does not delete such a topic: others may use it too.</summary>
     FirstUse = 1,
 
     /// <summary>Replaces any owner.</summary>
     Transfer = 2,
+
+    Creation = 3,
 }
 
 /// <summary>

@@ -79,8 +79,7 @@ internal sealed class OwnerTable
     {
         if (claim.Replaces(Find(claim.Resource, claim.Name)))
         {
-            ClaimKind kind = claim.Kind == ClaimKind.Provisional ? ClaimKind.Provisional : ClaimKind.FirstUse;
-            Put(new OwnerRow(new OwnerKey(claim.Resource, IsQuota: false, claim.Name), claim.Owner, (long)kind));
+            Put(new OwnerRow(new OwnerKey(claim.Resource, IsQuota: false, claim.Name), claim.Owner, (long)claim.Kind));
         }
     }
 

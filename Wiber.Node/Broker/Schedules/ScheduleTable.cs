@@ -15,6 +15,7 @@ internal sealed class ScheduleTable
     private readonly Dictionary<string, StoredSchedule> _byName;
     private readonly SortedSet<StoredSchedule> _active;
     private readonly HashSet<string> _changed = [];
+    private Dictionary<string, int>? _countsByOwner;
 
     public ScheduleTable(IReadOnlyList<StoredSchedule> stored)
     {
@@ -53,6 +54,14 @@ internal sealed class ScheduleTable
         }
     }
 
+    public IReadOnlyDictionary<string, int> CountByOwner()
+    {
+        lock (_gate)
+        {
+            return _countsByOwner ??= _byName.Values.CountBy(schedule => schedule.Definition.Owner).ToDictionary();
+        }
+    }
+
     public StoredSchedule[] ToArray()
     {
         lock (_gate)
@@ -75,6 +84,7 @@ internal sealed class ScheduleTable
     {
         lock (_gate)
         {
+            _countsByOwner = Find(name)?.Definition.Owner == schedule?.Definition.Owner ? _countsByOwner : null;
             if (_byName.Remove(name, out StoredSchedule? old))
             {
                 _active.Remove(old);

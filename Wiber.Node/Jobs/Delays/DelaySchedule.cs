@@ -10,7 +10,7 @@ namespace Wiber.Node.Jobs.Delays;
 /// The places of the messages that wait for their time, in the order in which they are due: 24 bytes for each, whatever is in it. Every
 /// node reads them as they come, so that a new leader has them already.
 /// </summary>
-internal sealed class DelaySchedule(MessageBroker broker)
+internal sealed class DelaySchedule(MessageBroker broker, DelayTally? tally = null)
 {
     private const int PageMessagesMax = 1_000;
     private const int PageBytesMax = 4 * 1024 * 1024;
@@ -45,6 +45,7 @@ internal sealed class DelaySchedule(MessageBroker broker)
             (_topicNumber, _nextOffset) = (topic?.Number, 0);
             _places.Clear();
             _orphans.Clear();
+            tally?.Clear();
         }
 
         if (topic?.Partitions[0] is not { } partition)
@@ -112,6 +113,7 @@ internal sealed class DelaySchedule(MessageBroker broker)
         if (broker.FindTarget(stored, planned) is { } target)
         {
             _targets.Add(target);
+            tally?.Add(planned.Topic, stored);
             Put(new DuePlace(stored.Offset, (planned.Time.UtcTicks - DateTime.UnixEpoch.Ticks) / TimeSpan.TicksPerMicrosecond, target));
         }
         else

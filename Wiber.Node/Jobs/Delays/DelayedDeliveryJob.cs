@@ -23,7 +23,7 @@ internal sealed class DelayedDeliveryJob(
     /// <summary>When a message that was delivered, and perhaps not removed, is looked at again, microseconds.</summary>
     private const long RemovalPauseUs = 1_000_000;
 
-    private readonly DelaySchedule _schedule = new(broker);
+    private readonly DelaySchedule _schedule = new(broker, delays.Tally);
     private readonly WaitingMessages _waiting = new(broker);
     private readonly DelayRenewal _renewal = new(broker);
     private readonly DueSchedules _recurring = new(broker, disk, logger);
@@ -55,6 +55,7 @@ internal sealed class DelayedDeliveryJob(
 
             // This can take long after a restart, so it runs outside the hold.
             _schedule.TakeIn();
+            delays.Tally.Prune(broker, nowMs);
         }
         catch
         {

@@ -22,6 +22,7 @@ internal sealed class MembershipAnswer(GroupCoordinator coordinator, LimitOption
     {
         KafkaError error = await EnterAsync(call, request.GroupId, FindProblem(request));
         error = error == KafkaError.None && !coordinator.HasRoom(request) ? KafkaError.GroupMaxSizeReached : error;
+        error = error == KafkaError.None ? call.ChargeGroup(request.GroupId) : error;
         if (error != KafkaError.None)
         {
             return CoordinatedGroup.RefuseJoin(request.MemberId, error);

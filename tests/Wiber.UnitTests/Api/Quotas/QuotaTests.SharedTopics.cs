@@ -26,6 +26,20 @@ public sealed partial class QuotaTests
     }
 
     [Fact]
+    public async Task A_delay_for_a_topic_without_an_owner_counts_against_the_sender()
+    {
+        using Team shop = await node.AddTeamAsync(("delayed_messages", 1));
+        OutgoingMessage later = OutgoingMessage.Text("later") with { Delay = TimeSpan.FromDays(1) };
+        await shop.Client.PublishAsync(ReplyAddress.RepliesTopic, later);
+        await WaitAsync(() => node.Context.Delays.Tally.Measure(ReplyAddress.RepliesTopic).Count == 1);
+
+        WiberApiException error =
+            await Assert.ThrowsAsync<WiberApiException>(() => shop.Client.PublishAsync(ReplyAddress.RepliesTopic, later));
+
+        Assert.Equal(WiberErrorCodes.QuotaExceeded, error.Code);
+    }
+
+    [Fact]
     public async Task A_teams_transaction_cannot_hold_back_replies()
     {
         using Team shop = await node.AddTeamAsync();

@@ -117,6 +117,7 @@ public sealed partial class QuotaTests(TeamsNode node) : IClassFixture<TeamsNode
         await WaitAsync(() => node.Context.Broker.Owners.Hash == hash && shop.Used(OwnedResource.DelayedMessages) == 1);
         Assert.Equal([1, 1, 1], CountOwned(shop));
         Assert.Equal(3, shop.Used(OwnedResource.Partitions));
+        await Assert.ThrowsAsync<WiberApiException>(() => shop.Admin.ReleaseUsageAsync(shop.Name, ["topics"], default));
         await shop.Admin.SetQuotasAsync("write", [], [], [shop.Name], default);
         Assert.Equal(0, shop.Used(OwnedResource.Partitions));
     }
