@@ -156,9 +156,12 @@ internal sealed class GroupCoordinator(
     public Task WriteAsync(string name) =>
         _running.TryGetValue(name, out RunningGroup? group) ? group.WriteAsync(ProposeAsync, () => NowMs) : Task.CompletedTask;
 
-    /// <summary>Whether there is room for one more client, and for what it says of itself.</summary>
-    public bool HasRoom(JoinGroupRequest request) =>
-        (_running.Count < GroupLimits.MembersMax || _running.ContainsKey(request.GroupId))
+    /// <summary>
+    /// Whether the limits allow a join. The log enforces them too, but only at SyncGroup, whose errors librdkafka does not report.
+    /// </summary>
+    public bool HasRoom(JoinGroupRequest request, int groupsMax) =>
+        (broker.Groups.HasGroup(request.GroupId) || broker.Groups.Count < Math.Min(groupsMax, broker.Groups.CountMax))
+        && (_running.Count < GroupLimits.MembersMax || _running.ContainsKey(request.GroupId))
         && _running.Values.Sum(group => group.DataBytes) + request.Protocols.Sum(protocol => (long)protocol.Metadata.Length)
             <= ClassicLimits.DataBytesOfAllMax;
 

@@ -21,7 +21,7 @@ internal sealed class MembershipAnswer(GroupCoordinator coordinator, LimitOption
     public async ValueTask<JoinGroupResponse> JoinAsync(JoinGroupRequest request, KafkaCall call)
     {
         KafkaError error = await EnterAsync(call, request.GroupId, FindProblem(request));
-        error = error == KafkaError.None && !coordinator.HasRoom(request) ? KafkaError.GroupMaxSizeReached : error;
+        error = error == KafkaError.None && !coordinator.HasRoom(request, limits.GroupsMax) ? KafkaError.GroupMaxSizeReached : error;
         error = error == KafkaError.None ? call.ChargeGroup(request.GroupId) : error;
         if (error != KafkaError.None)
         {

@@ -152,6 +152,16 @@ public sealed class GroupHandlerTests : IClassFixture<SingleNode>, IAsyncLifetim
         Assert.Single(next.Members);
     }
 
+    [Fact]
+    public async Task At_the_group_limit_the_join_itself_fails()
+    {
+        await CommitAsync("first", new JoinGroupResponse { MemberId = "", GenerationId = -1 }, 8);
+        var limited = new MembershipAnswer(_coordinator, new LimitOptions { GroupsMax = 1 });
+        JoinGroupResponse response =
+            await limited.JoinAsync(new JoinGroupRequest { GroupId = "one-more", SessionTimeoutMs = 10_000 }, Call(9));
+        Assert.Equal(KafkaError.GroupMaxSizeReached, (KafkaError)response.ErrorCode);
+    }
+
     [Theory]
     [InlineData("", 10_000, 24)]
     [InlineData("g", 999, 26)]
