@@ -187,7 +187,7 @@ internal static class ClusterConfigReader
             KafkaTransactionTimeoutMsMax = Timeout("kafka_transaction_timeout_ms_max") ?? limits.KafkaTransactionTimeoutMsMax,
             TopicsMax = Number("topics_max", LimitOptions.TopicsCeiling) ?? limits.TopicsMax,
             PartitionsMax = Number("partitions_max", LimitOptions.PartitionsCeiling) ?? limits.PartitionsMax,
-            GroupsMax = Number("groups_max", LimitOptions.GroupsCeiling) ?? limits.GroupsMax,
+            GroupsMax = Number("groups_max", LimitOptions.ManyGroupsCeiling) ?? limits.GroupsMax,
         };
         return limits.KafkaSessionTimeoutMsMin <= limits.KafkaSessionTimeoutMsMax ? limits : throw section.Error(
             "kafka_session_timeout_ms_min",

@@ -63,17 +63,13 @@ public static class ClusterConfigWriter
             toml.Append($"stream_bytes_max = {config.Limits.StreamBytesMax}\n");
             toml.Append($"topics_max = {config.Limits.TopicsMax}\n");
             toml.Append($"partitions_max = {config.Limits.PartitionsMax}\n");
-            if (config.Limits.GroupsMax != LimitOptions.GroupsCeiling)
-            {
-                // Release 0.3.0 would reject the default.
-                toml.Append($"groups_max = {config.Limits.GroupsMax}\n");
-            }
             var defaults = new LimitOptions();
+            AppendNew("groups_max", config.Limits.GroupsMax, defaults.GroupsMax);
             AppendNew("kafka_session_timeout_ms_min", config.Limits.KafkaSessionTimeoutMsMin, defaults.KafkaSessionTimeoutMsMin);
             AppendNew("kafka_session_timeout_ms_max", config.Limits.KafkaSessionTimeoutMsMax, defaults.KafkaSessionTimeoutMsMax);
             AppendNew("kafka_transaction_timeout_ms_max", config.Limits.KafkaTransactionTimeoutMsMax, defaults.KafkaTransactionTimeoutMsMax);
 
-            // Older nodes reject these keys.
+            // Older nodes reject these keys, or their defaults.
             void AppendNew(string key, int value, int otherwise) => toml.Append(value == otherwise ? "" : $"{key} = {value}\n");
         }
 

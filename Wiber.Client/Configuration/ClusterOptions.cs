@@ -111,8 +111,10 @@ public sealed record LimitOptions
     /// <summary>The highest allowed limit on partitions.</summary>
     public const int PartitionsCeiling = 50_000;
 
-    /// <summary>The highest allowed limit on consumer groups.</summary>
-    public const int GroupsCeiling = 100_000;
+    /// <summary>The highest limit on consumer groups that release 0.3.0 allows. For later releases, see <see cref="GroupsMax"/>.</summary>
+    public const int GroupsCeiling = 1_000;
+
+    internal const int ManyGroupsCeiling = 100_000;
 
     /// <summary>The highest allowed limit on connections and on streams.</summary>
     public const int ConnectionsCeiling = 100_000;
@@ -150,7 +152,7 @@ public sealed record LimitOptions
     public int PartitionsMax { get; init; } = PartitionsCeiling;
 
     /// <summary>Gets the maximum number of consumer groups. The default and highest value is 100,000.</summary>
-    public int GroupsMax { get; init; } = GroupsCeiling;
+    public int GroupsMax { get; init; } = ManyGroupsCeiling;
 }
 
 /// <summary>Specifies which APIs of other systems the nodes also serve (the <c>[compatibility]</c> table).</summary>

@@ -59,6 +59,9 @@ internal static class BrokerLimits
     /// <summary>It grows to at most one part in this many of the topic's retention time; replicated.</summary>
     public const int SparseItemsPerRetention = 16;
 
+    /// <summary>It grows to at most Kafka's default for <c>segment.ms</c>; replicated.</summary>
+    public const long SparseIndexItemUsMax = 7L * 24 * 60 * 60 * 1_000_000;
+
     /// <summary>
     /// Offsets that share a field filter; replicated. A match costs the reading of its block: with 1,024 a page of 100 scattered
     /// messages of 256 bytes read 43 MB of log.

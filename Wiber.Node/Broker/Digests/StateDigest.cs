@@ -55,6 +55,7 @@ internal sealed record StateDigest(LogIndex Index, uint Turn, DigestSlice Slice,
         DigestSlice slice = Select(turn / (uint)shard.Count, rows / rowsPerSlice);
         DigestHash hash = HashCluster(state)
             .Add(DigestHash.Sum(topics, topic => HashTopic(topic, slice)))
+            .Add(state.Groups.Totals.Hash())
             .Add(DigestHash.Sum(groups, group => GroupHash.Of(group, slice)))
             .Add(DigestHash.Sum(
                 producers.Where(producer => slice.Contains(DigestHash.Of(producer.Current.ProducerId).Value)),

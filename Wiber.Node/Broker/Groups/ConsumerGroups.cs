@@ -34,6 +34,8 @@ internal sealed partial class ConsumerGroups
     /// <summary>Members in <see cref="WaitForAssignmentAsync"/>.</summary>
     public int WaiterCount => _waiters.Count;
 
+    public GroupTotals Totals => Read(_ => _table.Totals);
+
     /// <summary>The limit on groups at the current cluster version.</summary>
     public int CountMax => Read(_ => _table.CountMax);
 
@@ -229,20 +231,15 @@ internal sealed partial class ConsumerGroups
     /// <summary>Groups of Kafka clients that nobody has used for long, to be proposed; the first 10,000.</summary>
     /// <param name="expiredUs">The latest time of entries that are so old.</param>
     /// <param name="withoutOffsetsUs">The same for groups without offsets.</param>
-    public IReadOnlyList<ExpireGroup> ListUnused(long expiredUs, long withoutOffsetsUs = long.MinValue)
-    {
-        lock (_gate)
-        {
-            return
-            [
-                .. _table.Groups
-                    .Where(group => group.Classic is { Members.Count: 0 } classic
-                        && classic.UsedUs <= (group.Offsets.Count == 0 ? withoutOffsetsUs : expiredUs))
-                    .Select(group => new ExpireGroup(group.Name, group.Classic!.UsedUs))
-                    .Take(10_000),
-            ];
-        }
-    }
+    public IReadOnlyList<ExpireGroup> ListUnused(long expiredUs, long withoutOffsetsUs = long.MinValue) =>
+    [
+        .. Enumerable.Range(0, GroupTable.Buckets)
+            .SelectMany(bucket => Read(_ => _table.FindShard(new DigestSlice(bucket, GroupTable.Buckets))
+                .FindAll(group => group.Classic is { Members.Count: 0 } classic
+                    && classic.UsedUs <= (group.Offsets.Count == 0 ? withoutOffsetsUs : expiredUs))
+                .ConvertAll(group => new ExpireGroup(group.Name, group.Classic!.UsedUs))))
+            .Take(10_000),
+    ];
 
     /// <summary>Where a group goes on, by partition; nothing if there is no such group.</summary>
     public IReadOnlyDictionary<TopicPartition, CommittedOffset>? FindOffsets(string group)

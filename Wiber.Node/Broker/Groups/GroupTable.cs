@@ -14,9 +14,12 @@ namespace Wiber.Node.Broker.Groups;
 /// </summary>
 internal sealed class GroupTable
 {
+    /// <summary>Scans take a part of the groups at a time. A digest has at most this many shards.</summary>
+    public const int Buckets = 32;
+
     private readonly Dictionary<string, ConsumerGroup> _groups = new(StringComparer.Ordinal);
     private readonly ImmutableSortedSet<string>.Builder _names = ImmutableSortedSet.CreateBuilder<string>(StringComparer.Ordinal);
-    private readonly Dictionary<ConsumerGroup, DigestHash> _nameHashes = [];
+    private readonly HashSet<ConsumerGroup>?[] _buckets = new HashSet<ConsumerGroup>?[Buckets];
     private readonly HashSet<ConsumerGroup> _active = [];
     private readonly HashSet<ConsumerGroup> _queues = [];
     private readonly HashSet<ConsumerGroup> _paused = [];
@@ -24,7 +27,7 @@ internal sealed class GroupTable
     /// <summary>For each topic, the number of offsets and ownerships that each group has in it.</summary>
     private readonly Dictionary<int, Dictionary<ConsumerGroup, int>> _readers = [];
 
-    private HashSet<ConsumerGroup> _editing = [];
+    private readonly HashSet<ConsumerGroup> _editing = [];
 
     /// <summary>The totals of the groups that are not being edited.</summary>
     private GroupTotals _settled;
@@ -65,7 +68,7 @@ internal sealed class GroupTable
     /// <summary>Bytes of what is kept with the offsets.</summary>
     public long MetadataBytes => Totals.MetadataBytes;
 
-    private GroupTotals Totals => _editing.Aggregate(_settled, static (totals, group) => totals.Add(group, 1));
+    public GroupTotals Totals => _editing.Aggregate(_settled, static (totals, group) => totals.Add(group, 1));
 
     /// <summary>The number of further jobs that a queue can track.</summary>
     public int FindJobCapacity(JobQueue queue)
@@ -90,26 +93,15 @@ internal sealed class GroupTable
     public IReadOnlyCollection<ConsumerGroup> ReadersOf(int topic) =>
         _readers.TryGetValue(topic, out Dictionary<ConsumerGroup, int>? readers) ? readers.Keys : Array.Empty<ConsumerGroup>();
 
-    public List<ConsumerGroup> FindShard(DigestSlice shard)
-    {
-        List<ConsumerGroup> found = [];
-        foreach ((ConsumerGroup group, DigestHash name) in _nameHashes)
-        {
-            if (shard.Contains(name.ShardKey))
-            {
-                found.Add(group);
-            }
-        }
-
-        return found;
-    }
+    public List<ConsumerGroup> FindShard(DigestSlice shard) =>
+        [.. _buckets.Where((_, bucket) => shard.Contains(bucket)).SelectMany(bucket => bucket ?? [])];
 
     /// <summary>Adds a group, and begins its edit.</summary>
     public void Add(ConsumerGroup group)
     {
         _groups.Add(group.Name, group);
         _names.Add(group.Name);
-        _nameHashes.Add(group, DigestHash.Of().Add(group.Name));
+        BucketOf(group).Add(group);
         _editing.Add(group);
         group.Table = this;
         CountRows(group, 1);
@@ -127,7 +119,7 @@ internal sealed class GroupTable
         group.Table = null;
         _groups.Remove(group.Name);
         _names.Remove(group.Name);
-        _nameHashes.Remove(group);
+        BucketOf(group).Remove(group);
         Removed?.Invoke(group.Name);
         Array.ForEach([_editing, _active, _queues, _paused], set => set.Remove(group));
     }
@@ -150,8 +142,9 @@ internal sealed class GroupTable
             _ = group.IsPaused ? _paused.Add(group) : _paused.Remove(group);
         }
 
-        // Clearing would cost the capacity of the largest edit so far.
-        _editing = [];
+        // Clearing costs the capacity, so a large edit must not leave its capacity behind.
+        _editing.Clear();
+        _editing.TrimExcess(1);
     }
 
     /// <summary>Records that a group has gained (1) or lost (-1) an offset or an ownership in a topic.</summary>
@@ -208,6 +201,8 @@ internal sealed class GroupTable
         return table;
     }
 
+    private HashSet<ConsumerGroup> BucketOf(ConsumerGroup group) => _buckets[DigestHash.Of().Add(group.Name).ShardKey % Buckets] ??= [];
+
     private void CountRows(ConsumerGroup group, int change)
     {
         foreach (TopicPartition partition in group.Offsets.Keys.Concat(group.Ownerships.Keys))
@@ -228,6 +223,8 @@ internal sealed class GroupTable
 internal readonly record struct GroupTotals(
     int Members, long ClassicBytes, long Ownerships, int Offsets, int Subscriptions, long MetadataBytes, int Jobs)
 {
+    public DigestHash Hash() => DigestHash.Of(Members, ClassicBytes, Ownerships, Offsets, Subscriptions, MetadataBytes, Jobs);
+
     /// <summary>Adds a group's use if the sign is 1, and subtracts it if the sign is -1.</summary>
     public GroupTotals Add(ConsumerGroup group, int sign) => new(
         Members + (sign * (group.Members.Count + (group.Classic?.Members.Count ?? 0))),
@@ -243,10 +240,10 @@ internal readonly record struct GroupTotals(
 internal static class GroupLimits
 {
     /// <summary>Groups in the cluster.</summary>
-    public const int GroupsMax = LimitOptions.GroupsCeiling;
+    public const int GroupsMax = LimitOptions.ManyGroupsCeiling;
 
     /// <summary>Groups in a cluster without <see cref="ClusterFeature.ManyGroups"/>.</summary>
-    public const int LegacyGroupsMax = 1_000;
+    public const int LegacyGroupsMax = LimitOptions.GroupsCeiling;
 
     /// <summary>Members of one group.</summary>
     public const int MembersPerGroup = 1_000;

@@ -349,7 +349,7 @@ internal sealed partial class PartitionState
             spanMs = Math.Min(spanMs, retentionMs / BrokerLimits.SparseItemsPerRetention);
         }
 
-        return Math.Max(BrokerLimits.SparseIndexItemUs, spanMs * 1_000);
+        return Math.Clamp(spanMs * 1_000, BrokerLimits.SparseIndexItemUs, BrokerLimits.SparseIndexItemUsMax);
     }
 }
 

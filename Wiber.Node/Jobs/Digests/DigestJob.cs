@@ -173,9 +173,9 @@ internal sealed class DigestJob(DigestParts parts, ILogger logger) : IJob
         StateDigest digest = ballot.Digest;
         HashSet<DigestBallot> settled = [.. _ballots.Take(_ballots.IndexOf(ballot) + 1).Where(each => digest.Supersedes(each.Digest))];
         _ballots.RemoveAll(settled.Contains);
-        foreach (int deleted in _confirmedTopics.Keys.Where(topic => digest.TopicShard.Contains(topic) && !digest.Topics.ContainsKey(topic)))
+        foreach ((int topic, _) in _confirmedTopics.Where(each => digest.TopicShard.Contains(each.Key) && !digest.Topics.ContainsKey(each.Key)))
         {
-            _confirmedTopics.TryRemove(deleted, out _);
+            _confirmedTopics.TryRemove(topic, out _);
         }
 
         foreach ((int topic, long hash) in digest.Topics)

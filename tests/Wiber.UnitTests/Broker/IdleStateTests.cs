@@ -63,7 +63,8 @@ public sealed class IdleStateTests
 
         Assert.Equal(Enumerable.Range(0, 17), digests.SelectMany(digest => digest.Topics.Keys).Order());
         Assert.False(digests[1].Supersedes(digests[0]));
-        Assert.Equal(1, CountDiffering(stored with { Groups = stored.Groups with { Offsets = [.. stored.Groups.Offsets.Skip(1)] } }));
+        GroupRow[] groups = [stored.Groups.Groups[0] with { Generation = 9 }, .. stored.Groups.Groups.Skip(1)];
+        Assert.Equal(1, CountDiffering(stored with { Groups = stored.Groups with { Groups = groups } }));
         Assert.Equal(
             1, CountDiffering(stored with { Partitions = [stored.Partitions[0] with { RecordBytes = 1 }, .. stored.Partitions.Skip(1)] }));
     }

@@ -1,6 +1,8 @@
 using System.Net;
 using System.Text;
 using System.Text.Json;
+using Wiber.Node.Broker;
+using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
 
 namespace Wiber.UnitTests.Api.Groups;
@@ -12,6 +14,26 @@ namespace Wiber.UnitTests.Api.Groups;
 public sealed class GroupRequestTests(SingleNode node) : IClassFixture<SingleNode>
 {
     private const string Base = "/v1/groups";
+
+    [Fact]
+    public async Task A_limited_list_has_the_matching_groups_in_use_first()
+    {
+        await AskAsync(HttpMethod.Post, "/v1/topics", new { topic = "ranked" });
+        await AskAsync(HttpMethod.Post, $"{Base}/ranked-b/reset", new { topic = "ranked", to = "earliest" });
+        await AskAsync(HttpMethod.Post, $"{Base}/ranked-a/reset", new { topic = "ranked", to = "earliest" });
+        async Task<string> ListAsync(string query)
+        {
+            using var list = JsonDocument.Parse(await node.Http.GetStringAsync(new Uri($"{Base}?{query}", UriKind.Relative)));
+            return string.Join(' ', list.RootElement.GetProperty("groups").EnumerateArray().Select(each => each.GetProperty("group")));
+        }
+
+        await TestCluster.WaitUntilAsync(
+            () => Task.FromResult(node.Context.Broker.Supports(ClusterFeature.GroupModes)), "the cluster version");
+        await AskAsync(HttpMethod.Post, $"{Base}/ranked-b/pause", new { });
+
+        Assert.Equal("ranked-a ranked-b", await ListAsync("contains=RANKED"));
+        Assert.Equal("ranked-b", await ListAsync("contains=ranked&limit=1"));
+    }
 
     [Fact]
     public async Task A_join_with_as_many_long_topics_as_there_may_be_is_taken()
