@@ -55,7 +55,7 @@ public sealed partial class WiberClient
         }
         catch (Exception error) when (error is JsonException or KeyNotFoundException)
         {
-            throw NotOfThisApi(error as JsonException);
+            throw NotOfThisApi(error);
         }
         catch (WiberApiException error) when (error.Code == "unknown_path")
         {

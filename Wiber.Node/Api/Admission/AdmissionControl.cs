@@ -155,7 +155,7 @@ internal sealed class AdmissionControl(
         }
 
         Invariant.Require(Ascii.Equals(header.Topic, destination.Topic));
-        if (caller.Grant is { } grant && SharedTopics.Check(grant, destination.Topic, header) is { } foreign)
+        if (caller.Grant is { } grant && SharedTopics.Check(grant, destination.DelayedFor ?? destination.Topic, header) is { } foreign)
         {
             return Deny(new Operation(caller, ClientAction.Publish, destination.Topic), foreign);
         }

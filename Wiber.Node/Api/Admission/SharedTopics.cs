@@ -57,7 +57,8 @@ internal static partial class SharedTopics
     /// <exception cref="ProblemException">The batch has become too large.</exception>
     public static EncodedBatch Qualify(MessageBroker broker, Grant grant, in BatchDestination destination, in EncodedBatch batch)
     {
-        string? scope = destination.DelayedFor ?? (Contains(destination.Topic) && !WritesEveryTopic(grant) ? grant.Name : null);
+        bool isOfTeam = Contains(destination.DelayedFor ?? destination.Topic) && !WritesEveryTopic(grant);
+        string? scope = isOfTeam ? $"{grant.Name}/" : destination.DelayedFor;
         if (scope is null || !broker.Supports(ClusterFeature.Owners)
             || !MessageBatchReader.TryOpen(batch.Body, out MessageBatchReader source, out _)
             || source.Numbers is not null || source.ExpectedOffset is not null)
@@ -79,9 +80,8 @@ internal static partial class SharedTopics
         target.Begin(destination.Topic, source.Partition, producerId, source.Sequence, source.ChosenOutOf);
         while (source.MoveNext())
         {
-            MessageView message = source.Current;
-            if (!(QualifyId(scope, message.Id) is { } id
-                ? target.TryAdd(StoredContent.With(message, id, message.Headers.ToArray()), out MessageBatchError error)
+            if (!(isOfTeam
+                ? TryAddQualified(target, source.Current, scope, destination.DelayedFor is not null, out MessageBatchError error)
                 : target.TryAddCurrent(source, out error)))
             {
                 throw new ProblemException(destination.ProblemOf(error));
@@ -93,13 +93,23 @@ internal static partial class SharedTopics
 
     private static bool WritesEveryTopic(Grant grant) => grant.Rights.AllowsEvery(AccessOperation.Write, ResourceKind.Topic);
 
-    private static string? QualifyId(string scope, ReadOnlySpan<byte> id)
+    private static bool TryAddQualified(
+        MessageBatchWriter target, in MessageView message, string prefix, bool isDelayed, out MessageBatchError error)
     {
-        string text = Encoding.UTF8.GetString(id);
-        return id.IsEmpty || GeneratedReplyId().IsMatch(text) ? null
-            : Encoding.UTF8.GetByteCount(scope) + id.Length < MessageBatchLimits.IdBytesMax ? $"{scope}/{text}"
-            : $"{scope}/{Convert.ToHexString(Hash(text))}";
+        MessageHeader[] headers = message.Headers.ToArray();
+        if (isDelayed && headers[^1] is { Name: PlannedDeliveryHeaders.Id } planned)
+        {
+            headers[^1] = new MessageHeader(planned.Name, QualifyId(prefix, planned.FindText()!));
+        }
+
+        string? id = message.Id.IsEmpty ? null : QualifyId(prefix, Encoding.UTF8.GetString(message.Id));
+        return target.TryAdd(StoredContent.With(message, id, headers), out error);
     }
+
+    private static string QualifyId(string prefix, string id) =>
+        GeneratedReplyId().IsMatch(id) ? id
+        : Encoding.UTF8.GetByteCount(prefix + id) <= MessageBatchLimits.IdBytesMax ? prefix + id
+        : prefix + Convert.ToHexString(Hash(id));
 
     private static byte[] Hash(string text) => SHA256.HashData(Encoding.UTF8.GetBytes(text));
 

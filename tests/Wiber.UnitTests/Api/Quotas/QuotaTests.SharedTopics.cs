@@ -29,8 +29,8 @@ public sealed partial class QuotaTests
     public async Task A_delay_for_a_topic_without_an_owner_counts_against_the_sender()
     {
         using Team shop = await node.AddTeamAsync(("delayed_messages", 1));
-        OutgoingMessage later = OutgoingMessage.Text("later") with { Delay = TimeSpan.FromDays(1) };
-        await shop.Client.PublishAsync(ReplyAddress.RepliesTopic, later);
+        OutgoingMessage later = OutgoingMessage.Text("later") with { Id = "1", Delay = TimeSpan.FromDays(1) };
+        Assert.Equal($"{shop.Name}/1", (await shop.Client.PublishAsync(ReplyAddress.RepliesTopic, later)).Id);
         await WaitAsync(() => node.Context.Delays.Tally.Measure(ReplyAddress.RepliesTopic).Count == 1);
 
         WiberApiException error =
