@@ -234,6 +234,10 @@ public sealed record NodeStatus
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<string>? OvertakenGroups { get; init; }
 
+    /// <summary>Gets up to 20 schedules that are late or that the cluster has paused, or null. Only the leader reports them.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<string>? BlockedSchedules { get; init; }
+
     /// <summary>Gets the names of the background jobs that keep failing, or null from an older node.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<string>? FailingJobs { get; init; }

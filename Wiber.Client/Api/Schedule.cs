@@ -42,6 +42,14 @@ public sealed class Schedule
 
     internal JsonElement Json { get; }
 
+    /// <summary>Reads the text of <see cref="Message"/>, which lacks only the position of a stored message.</summary>
+    /// <exception cref="JsonException">The text is not such a message.</exception>
+    internal static OutgoingMessage ParseMessage(string json) =>
+        JsonSerializer.Deserialize("{\"topic\":\"\",\"partition\":0,\"offset\":0," + json.TrimStart('{'), WiberJsonContext.Default.Message)
+            is { Payload.ValueKind: not JsonValueKind.Undefined } message
+            ? OutgoingMessage.Copy(message)
+            : throw new JsonException();
+
     private string? Text(string name) => Json.GetProperty(name).GetString();
 
     private DateTimeOffset? Time(string name) => Text(name) is null ? null : Json.GetProperty(name).GetDateTimeOffset();
@@ -67,11 +75,11 @@ public sealed class ScheduleOptions
 public enum MissedRuns
 {
     /// <summary>One message, for the latest occurrence.</summary>
-    Once,
+    Once = 0,
 
     /// <summary>One message for each occurrence, in order.</summary>
-    All,
+    All = 1,
 
     /// <summary>No message for the occurrences that were missed.</summary>
-    None,
+    None = 2,
 }

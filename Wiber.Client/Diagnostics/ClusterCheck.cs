@@ -32,7 +32,7 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
         return
         [
             .. quorum.CheckLeader(), .. nodes.CheckNodes(), .. quorum.CheckMargin(), .. nodes.CheckMembership(),
-            .. CheckRetention(),
+            .. CheckRetention(), .. CheckSchedules(),
             .. new LagCheck(_survey, advice).Run(), .. CheckAgreement(), .. new ClockCheck(_survey, advice).Run(), .. CheckVersions(),
             .. storage.CheckSpeed(), .. storage.CheckReserve(), .. storage.CheckArchives(), .. CheckCertificates(), .. LimitCheck.Run(answers),
         ];
@@ -50,6 +50,10 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
             "in the last 24 hours, messages expired before this group or queue finished them",
             "Add consumers, raise the topic's retention, or let it delete only finished messages. Delete the group if it is unused.")),
     ];
+
+    private IEnumerable<ClusterFinding> CheckSchedules() => answers.SelectMany(node => node.BlockedSchedules ?? []).Select(name =>
+        ClusterFinding.Warning(
+            "Schedule", name, "the schedule is late, or the cluster has paused it", "wiber schedule and Get-WiberSchedule show the cause."));
 
     /// <summary>Nodes that have applied the same entries have the same hash.</summary>
     private IEnumerable<ClusterFinding> CheckAgreement()

@@ -232,6 +232,7 @@ internal sealed class NodeServices : IAsyncDisposable
             .. UsageMetrics.Of(Context.Usage, Context.Archiver, broker),
             .. BrokerMetrics.Of(broker, Applier, () => Clocks.Clock.Read().TimeUs),
             .. TransactionMetrics.Of(broker, transactions),
+            .. ScheduleMetrics.Of(broker, delays),
             .. ClockMetrics.Of(Clocks),
             .. TlsMetrics.Of(security.Tls),
             JobMetrics.Of(_jobs),
@@ -268,7 +269,7 @@ internal sealed class NodeServices : IAsyncDisposable
         _jobs.Add([transactions]);
         _jobs.Add([digests], _digestPoller.Responded);
         _jobs.Add([new VersionRaiser(broker, () => Loop.Status, () => VersionRaiser.AllowedBy(Peers.CommonVersion), _logger)]);
-        _jobs.Add([new DelayedDeliveryJob(broker, () => Loop.Status, delays, budget, _logger)], delaySignal);
+        _jobs.Add([new DelayedDeliveryJob(broker, () => Loop.Status, delays, budget, _logger, admission.Quotas.IsFull)], delaySignal);
         _founder = new Founder(cluster, self, state.RestoredTo, Loop, Peers, PeerClient, retirement, _logger);
         _jobs.Add([_founder], _founder.Signal);
         _jobs.Add([Clocks], Clocks.Signal);

@@ -1,7 +1,9 @@
 using System.Management.Automation;
+using System.Text.Json;
 using Wiber.Client.Api;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
+using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Messages;
 using Wiber.PowerShell.Parameters;
 
@@ -10,7 +12,7 @@ namespace Wiber.PowerShell.Schedules;
 /// <summary>Creates a schedule that publishes a message by cron expression.</summary>
 /// <remarks>
 /// The cluster publishes the message exactly once per occurrence, with the ID NAME@TIME. The cmdlet also succeeds if the schedule
-/// exists with the same settings.
+/// exists with the same settings. A piped schedule is copied to the connected cluster, or to that of -Config.
 /// </remarks>
 /// <example>
 /// <code>New-WiberSchedule nightly '0 2 * * *' imports start -TimeZone Europe/Berlin</code>
@@ -25,43 +27,46 @@ namespace Wiber.PowerShell.Schedules;
 public sealed class NewWiberScheduleCommand : AnswerCommand
 {
     /// <summary>Specifies the name of the schedule.</summary>
-    [Parameter(Mandatory = true, Position = 0)]
+    [Parameter(Mandatory = true, Position = 0, ValueFromPipelineByPropertyName = true)]
+    [ValidateNotNullOrEmpty]
     [ArgumentCompleter(typeof(ScheduleCompleter))]
     [NoScriptBlock]
     public string Name { get; set; } = "";
 
     /// <summary>Specifies the cron expression: minute, hour, day, month and weekday, optionally after the second.</summary>
-    [Parameter(Mandatory = true, Position = 1)]
+    [Parameter(Mandatory = true, Position = 1, ValueFromPipelineByPropertyName = true)]
+    [ValidateNotNullOrEmpty]
     [ArgumentCompleter(typeof(NoCompleter))]
     [NoScriptBlock]
     public string Cron { get; set; } = "";
 
     /// <summary>Specifies the topic. It is created if it does not exist.</summary>
-    [Parameter(Mandatory = true, Position = 2)]
+    [Parameter(Mandatory = true, Position = 2, ValueFromPipelineByPropertyName = true)]
+    [ValidateNotNullOrEmpty]
     [ArgumentCompleter(typeof(TopicCompleter))]
     [NoScriptBlock]
     public string Topic { get; set; } = "";
 
     /// <summary>Specifies the payload: a string, a byte array or an object. Default: an empty string.</summary>
-    [Parameter(Position = 3)]
+    [Parameter(Position = 3, ValueFromPipelineByPropertyName = true)]
     [ArgumentCompleter(typeof(NoCompleter))]
     [NoScriptBlock]
     [ValidateNotNull]
     public object Payload { get; set; } = "";
 
     /// <summary>Specifies the IANA or Windows name of the time zone, such as (Get-TimeZone).Id. Default: UTC.</summary>
-    [Parameter]
+    [Parameter(ValueFromPipelineByPropertyName = true)]
     [ArgumentCompleter(typeof(NoCompleter))]
     [NoScriptBlock]
     [ValidateNotNullOrEmpty]
     public string? TimeZone { get; set; }
 
     /// <summary>Specifies what to publish after downtime: the latest missed run (Once), All of them, or None.</summary>
-    [Parameter]
+    [Parameter(ValueFromPipelineByPropertyName = true)]
     public MissedRuns Missed { get; set; }
 
     /// <summary>Specifies the key, as a string or a byte array.</summary>
-    [Parameter]
+    [Parameter(ValueFromPipelineByPropertyName = true)]
     [ArgumentCompleter(typeof(KeyCompleter))]
     [NoScriptBlock]
     public object? Key { get; set; }
@@ -81,12 +86,34 @@ public sealed class NewWiberScheduleCommand : AnswerCommand
     internal override void ProcessInput() => Guard(Name, () =>
     {
         OutgoingMessage message = Make("", AsJson, (MessageTemplate.PayloadParameter, Payload), (nameof(Key), Key))!;
+        message = ReadPipedMessage() ?? message;
+        bool paused = Piped?.IsArgument(nameof(Paused)) == false ? $"{Piped.Find(nameof(Paused))}" is "True" or "true" or "TRUE" : Paused.IsPresent;
         ClusterConnection connection = Connect();
         if (ShouldProcess($"schedule {Name}, cluster of {connection.ConfigOrAddresses}", "Create"))
         {
-            var options = new ScheduleOptions { TimeZone = TimeZone, Missed = Missed, Paused = Paused, Replace = Force };
+            var options = new ScheduleOptions { TimeZone = TimeZone, Missed = Missed, Paused = paused, Replace = Force };
             Schedule schedule = Await(token => connection.Client.CreateScheduleAsync(Name, Cron, Topic, message, options, token));
             WriteObject(new WiberSchedule(schedule, connection.ConfigOrAddresses));
         }
     });
+
+    private OutgoingMessage? ReadPipedMessage()
+    {
+        if (Piped?.Current?.Properties[nameof(WiberSchedule.Message)] is not { } property || Piped.IsArgument(nameof(Payload)))
+        {
+            return null;
+        }
+
+        try
+        {
+            return (Key ?? Headers ?? ContentType) is null ? Schedule.ParseMessage($"{property.Value}") : throw new FormatException();
+        }
+        catch (Exception error) when (error is JsonException or FormatException)
+        {
+            throw CommandException.InvalidArgument(
+                $"cannot copy the message of schedule {Name}: it is hidden, invalid, or combined with -Key, -Headers or -ContentType",
+                "Specify the whole message, including -Payload.",
+                Name);
+        }
+    }
 }

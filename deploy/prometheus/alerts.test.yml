@@ -117,6 +117,18 @@ tests:
           - exp_labels: {job: wiber, group: g, severity: warning}
             exp_annotations: {summary: Group g is 110000 messages behind.}
 
+  - name: a schedule is blocked, first only on a lagging follower
+    interval: 1m
+    input_series:
+      - *up
+      - *leader
+      - *follower
+      - {series: 'wiber_schedules_blocked{job="wiber", instance="a"}', values: 0x10 1x10}
+      - {series: 'wiber_schedules_blocked{job="wiber", instance="b"}', values: 1x20}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 10m}
+      - {expr: *firing, eval_time: 20m, exp_samples: [{labels: '{alertname="WiberScheduleBlocked"}', value: 1}]}
+
   - name: a job does not finish, next to a queue whose job an isolated follower still reports
     interval: 1m
     input_series:

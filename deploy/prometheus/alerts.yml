@@ -138,6 +138,12 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "Messages were removed before group {{ $labels.group }} finished them."}
 
+      - alert: WiberScheduleBlocked
+        expr: max by (job) (wiber_schedules_blocked and on (job, instance) wiber_raft_is_leader == 1) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "A schedule is late, or the cluster has paused it. wiber schedule shows the cause."}
+
       - alert: WiberJobStuck
         expr: max by (job, group) (wiber_queue_oldest_lease_age_seconds and on (job, instance) wiber_raft_is_leader == 1) > 3600
         labels: {severity: warning}

@@ -159,7 +159,7 @@ Describe 'Binding' {
         }
 
         It 'is rejected by every parameter of every cmdlet' {
-            $noSelectors = '^(Send-Wiber|Invoke-WiberRequest)\w* -(?!Topic)|^New-WiberCluster -Name|' +
+            $noSelectors = '^(Send-Wiber|Invoke-WiberRequest)\w* -(?!Topic)|^New-WiberCluster -Name|^New-WiberSchedule -(Payload|Key|Headers|ContentType)|' +
                 '-(Token|ToToken|Credential|Setting|HostName|Address|Member|DeadLetterTopic|Acks|KeyHash|Retention\w+|Tail|LogLines|PayloadBytes)$'
             $seen = [Collections.Generic.HashSet[int]]::new()
             $accepted = foreach ($cmdlet in $cmdlets) {
@@ -315,7 +315,20 @@ Describe 'Binding' {
     Context 'Export and import' {
         It 'is tested for every pair of Get and New' {
             # Tokens.Tests.ps1 covers tokens. Get-WiberCluster returns a status: the settings are in cluster.toml.
-            $cmdlets.Where({ $_.Verb -eq 'New' -and "Get-$($_.Noun)" -in $cmdlets.Name }).Noun | Should -Be WiberCluster, WiberToken, WiberTopic
+            $cmdlets.Where({ $_.Verb -eq 'New' -and "Get-$($_.Noun)" -in $cmdlets.Name }).Noun | Should -Be WiberCluster, WiberSchedule, WiberToken, WiberTopic
+        }
+
+        It 'keeps every setting of a schedule' {
+            $schedules = @(
+                New-WiberSchedule full '0 9 29 2 MON' timed ([byte[]](0, 255)) -TimeZone Asia/Tokyo -Missed All -Key k -Headers @{ a = 'b' } -Paused
+                New-WiberSchedule json '0 9 29 2 MON' timed @{ Days = 7 }
+                New-WiberSchedule plain '0 9 29 2 MON' timed
+            )
+            $csv = $schedules | ConvertTo-Csv
+            foreach ($source in ($csv | ConvertFrom-Csv), $schedules) {
+                $schedules | Remove-WiberSchedule -Confirm:$false
+                $source | New-WiberSchedule | ConvertTo-Csv | Should -Be $csv
+            }
         }
 
         It 'keeps every setting of a topic' {

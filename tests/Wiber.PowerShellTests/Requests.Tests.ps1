@@ -166,5 +166,6 @@ Describe 'A schedule' {
         Remove-WiberTopic twin -Confirm:$false
         (Get-WiberSchedule twin -WarningVariable warnings -WarningAction SilentlyContinue).Paused | Should -BeTrue
         "$warnings" | Should -Match 'topic was deleted'
+        (Test-WiberCluster | Where-Object Check -EQ Schedule).Target | Should -Be twin
     }
 }

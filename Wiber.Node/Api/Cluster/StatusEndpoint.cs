@@ -4,6 +4,7 @@ using Wiber.Client.Api;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Limits;
+using Wiber.Node.Api.Schedules;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
@@ -62,6 +63,7 @@ internal sealed class StatusEndpoint(NodeContext node)
         WriteCommitLatency(json, status);
         WriteIsolation(json);
         WriteOvertaken(json, caller);
+        new ScheduleJsonWriter(node, caller).WriteBlocked(json);
         WritePeers(json, status);
         WriteMembers(json, "members"u8, status.Membership.Members.Select(member => MemberDocument.Of(member, node.Addresses)));
         if (node.RetiredPeers.List(status.Membership, Environment.TickCount64) is { Length: > 0 } retired)

@@ -82,6 +82,12 @@ internal sealed class QuotaControl(MessageBroker broker, ConnectedClients client
         return new BatchCharge(meter, claim);
     }
 
+    /// <summary>Whether the owner of a topic has used up its stored bytes, so that schedules must wait.</summary>
+    public bool IsFull(string topic) =>
+        broker.Owners.Find(OwnedResource.Topics, topic)?.Owner is { } owner
+        && broker.Owners.FindQuota(owner, OwnedResource.StoredBytes) is { } max
+        && Usage.Measure(owner, OwnedResource.StoredBytes) >= max;
+
     /// <summary>How long a Kafka client must wait before its next request.</summary>
     public int FindThrottleMs(Grant? grant) =>
         grant is not null && broker.Owners.FindQuota(grant.Name, OwnedResource.PublishRate) is { } rate

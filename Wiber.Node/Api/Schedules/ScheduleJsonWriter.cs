@@ -2,15 +2,16 @@ using System.Text.Json;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Reading;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Schedules;
+using Wiber.Node.Raft;
 
 namespace Wiber.Node.Api.Schedules;
 
 /// <summary>Writes the schedules that a caller may see. The message requires the right to read the topic.</summary>
-internal sealed class ScheduleJsonWriter(MessageBroker broker, Caller caller)
+internal sealed class ScheduleJsonWriter(NodeContext node, Caller caller)
 {
     private const int SchedulesPerFlush = 32;
+    private const int BlockedMax = 20;
 
     /// <summary>Streams the list, which can have many megabytes.</summary>
     public async Task WriteAllAsync(HttpResponse response)
@@ -19,7 +20,7 @@ internal sealed class ScheduleJsonWriter(MessageBroker broker, Caller caller)
         await using var json = new Utf8JsonWriter(response.Body, JsonText.Options);
         json.WriteStartObject();
         json.WriteStartArray("schedules"u8);
-        foreach (StoredSchedule[] chunk in broker.Schedules.ToArray()
+        foreach (StoredSchedule[] chunk in node.Broker.Schedules.ToArray()
             .Where(each => caller.May(ClientAction.DescribeTopic, each.Definition.Topic))
             .OrderBy(each => each.Name, StringComparer.Ordinal)
             .Chunk(SchedulesPerFlush))
@@ -57,13 +58,28 @@ internal sealed class ScheduleJsonWriter(MessageBroker broker, Caller caller)
         json.WriteEndObject();
     }
 
+    /// <summary>Writes a field of the leader's status. On a lagging follower, every schedule would be late.</summary>
+    public void WriteBlocked(Utf8JsonWriter json)
+    {
+        StoredSchedule[] all = node.Loop.Status.Role == Role.Leader ? node.Broker.Schedules.FindBlocked(node.Delays.Now.TimeUs) : [];
+        if (all.Where(each => caller.May(ClientAction.DescribeTopic, each.Definition.Topic)).Take(BlockedMax).ToArray() is [_, ..] shown)
+        {
+            json.WriteStartArray("blockedSchedules"u8);
+            Array.ForEach(shown, schedule => json.WriteStringValue(schedule.Name));
+            json.WriteEndArray();
+        }
+    }
+
     private string? FindError(StoredSchedule schedule) => schedule.State switch
     {
         ScheduleState.TopicDeleted => "its topic was deleted",
         ScheduleState.OwnerRevoked => "the token that created it was revoked",
-        _ when broker.FindConfig(schedule.Definition.Topic) is { } config
+        _ when node.Broker.FindConfig(schedule.Definition.Topic) is { } config
             && ScheduledRun.FindProblem(schedule.Definition, config) is { } problem => problem,
         ScheduleState.Failed => "a run failed; the leader logged the cause",
+        ScheduleState.Active when node.Disk.Budget.FullDisk is not null => "the disks are full",
+        ScheduleState.Active when node.Admission.Quotas.IsFull(schedule.Definition.Topic) =>
+            "the owner of its topic has reached its quota of stored bytes",
         _ => null,
     };
 }

@@ -9,7 +9,7 @@ namespace Wiber.Node.Api.Schedules;
 internal static class ScheduleProblems
 {
     public static ProblemException InvalidName(string name) => new(Problem.InvalidArgument(
-        $"\"{name}\" is not a valid schedule name; use 1 to {ScheduleCommand.NameCharsMax} ASCII letters, digits, '.', '_' or '-'"));
+        $"\"{name}\" is not a valid schedule name; use 1 to {ScheduleCommand.NameCharsMax} ASCII letters, digits, '.', '_', ':' or '-'"));
 
     public static ProblemException Unknown(string name) =>
         new(new Problem(StatusCodes.Status404NotFound, ProblemCode.UnknownSchedule, $"schedule \"{name}\" does not exist"));

@@ -67,6 +67,12 @@ internal sealed class ScheduleRequest
         };
         string cron = string.Join(' ', Cron.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries));
         var definition = new ScheduleDefinition(cron, TimeZone ?? "UTC", missed, Topic, EncodeMessage(), owner);
+        if (definition.OpenMessage().Headers.ToArray().Any(header => header.Name is DeadLetterHeaders.Topic or DeadLetterHeaders.SentBackTo))
+        {
+            // Runs do not pass the admission step, which checks these headers.
+            throw Invalid($"the message of a schedule cannot have the header {DeadLetterHeaders.Topic} or {DeadLetterHeaders.SentBackTo}");
+        }
+
         return definition.IsValid ? definition : throw new ProblemException(Problem.TooLarge(
             $"the message has {definition.Batch.Length} bytes and {definition.OpenMessage().Headers.Remaining} headers, but a schedule "
             + $"holds at most {ScheduleDefinition.BatchBytesMax} bytes and {ScheduleDefinition.HeadersMax} headers; "

@@ -24,7 +24,7 @@ internal sealed class SchedulesEndpoint(NodeContext node, Publisher publisher, R
     {
         node.Leadership.Require(context.Request);
         await gate.ConfirmAsync(context.RequestAborted);
-        await new ScheduleJsonWriter(node.Broker, Caller.Of(context.Request)).WriteAllAsync(context.Response);
+        await new ScheduleJsonWriter(node, Caller.Of(context.Request)).WriteAllAsync(context.Response);
     }
 
     public async Task HandlePutAsync(HttpContext context)
@@ -51,7 +51,7 @@ internal sealed class SchedulesEndpoint(NodeContext node, Publisher publisher, R
 
         // A deployment that declares its schedules again must not undo an operator's pause.
         ScheduleState state = wanted.Paused || old?.State == ScheduleState.Paused ? ScheduleState.Paused : ScheduleState.Active;
-        await PutAsync(context, new PutSchedule(name, old?.Version ?? LogIndex.Zero, state, FindNext(definition), definition));
+        await PutAsync(context, new PutSchedule(name, old?.Version ?? LogIndex.Zero, state, FindNext(definition, old), definition));
         context.Response.StatusCode = old is null ? StatusCodes.Status201Created : StatusCodes.Status200OK;
         await RespondAsync(context, name);
     }
@@ -65,9 +65,9 @@ internal sealed class SchedulesEndpoint(NodeContext node, Publisher publisher, R
 
     public async Task HandleResumeAsync(HttpContext context)
     {
-        (string name, ScheduleDefinition definition, LogIndex version, _, _, _) = await RequireAsync(context);
-        await PutAsync(context, new PutSchedule(name, version, ScheduleState.Active, FindNext(definition), definition));
-        await RespondAsync(context, name);
+        StoredSchedule old = await RequireAsync(context);
+        await PutAsync(context, new PutSchedule(old.Name, old.Version, ScheduleState.Active, FindNext(old.Definition, old), old.Definition));
+        await RespondAsync(context, old.Name);
     }
 
     public async Task HandleRemoveAsync(HttpContext context)
@@ -83,7 +83,7 @@ internal sealed class SchedulesEndpoint(NodeContext node, Publisher publisher, R
         string runId = Query.Text(context.Request, "id") ?? Guid.NewGuid().ToString("N");
         if (runId.Length > RunIdCharsMax || !ScheduleCommand.IsName(runId))
         {
-            throw new ProblemException(Problem.InvalidArgument($"id must have 1 to {RunIdCharsMax} ASCII letters, digits, '.', '_' or '-'"));
+            throw new ProblemException(Problem.InvalidArgument($"id must have 1 to {RunIdCharsMax} ASCII letters, digits, '.', '_', ':' or '-'"));
         }
 
         var caller = Caller.Of(context.Request);
@@ -124,11 +124,14 @@ internal sealed class SchedulesEndpoint(NodeContext node, Publisher publisher, R
         return schedule;
     }
 
-    private long FindNext(ScheduleDefinition definition)
+    private long FindNext(ScheduleDefinition definition, StoredSchedule? old)
     {
+        // The last leader's clock may have been slightly ahead. One that was far ahead was wrong, and must not postpone the plan.
+        long nowUs = NowUs;
+        long afterUs = old is not null && old.LastUs - nowUs is > 0 and <= StoredSchedule.MissedAfterUs ? old.LastUs : nowUs;
         try
         {
-            return new CronCalendar(definition.Cron, definition.TimeZone).FindNext(NowUs) is < StoredSchedule.NeverUs and var nextUs
+            return new CronCalendar(definition.Cron, definition.TimeZone).FindNext(afterUs) is < StoredSchedule.NeverUs and var nextUs
                 ? nextUs
                 : throw new ProblemException(Problem.InvalidArgument($"invalid cron expression \"{definition.Cron}\": no date matches it"));
         }
@@ -160,7 +163,7 @@ internal sealed class SchedulesEndpoint(NodeContext node, Publisher publisher, R
     {
         var caller = Caller.Of(context.Request);
         return node.Broker.Schedules.Find(name) is { } schedule && IsVisible(caller, schedule)
-            ? JsonAnswer.WriteAsync(context.Response, json => new ScheduleJsonWriter(node.Broker, caller).Write(json, schedule))
+            ? JsonAnswer.WriteAsync(context.Response, json => new ScheduleJsonWriter(node, caller).Write(json, schedule))
             : throw ScheduleProblems.Unknown(name);
     }
 }

@@ -79,6 +79,15 @@ internal sealed class ScheduleTable
         }
     }
 
+    /// <summary>Returns the schedules that are late, or that the cluster has paused.</summary>
+    public StoredSchedule[] FindBlocked(long nowUs)
+    {
+        lock (_gate)
+        {
+            return [.. _byName.Values.Where(each => each.IsActive ? each.IsLate(nowUs) : each.State != ScheduleState.Paused)];
+        }
+    }
+
     /// <summary>Stores a schedule, or removes it if it is null.</summary>
     public void Set(string name, StoredSchedule? schedule)
     {

@@ -17,6 +17,9 @@ internal sealed record StoredSchedule(
     /// <summary>The occurrence after the last one: the start of the year 2400, within the range of Cronos.</summary>
     public const long NeverUs = 13_569_465_600_000_000;
 
+    /// <summary>A schedule that is later than this has missed its occurrence. A failover takes much less.</summary>
+    public const long MissedAfterUs = TimeSpan.MicrosecondsPerMinute;
+
     public bool IsActive => State == ScheduleState.Active;
 
     /// <summary>Reads the result of <see cref="Encode"/>; null if it is corrupt.</summary>
@@ -32,6 +35,8 @@ internal sealed record StoredSchedule(
             reader.ReadInt64());
         return reader.IsWhole && schedule.Definition.IsValid ? schedule : null;
     }
+
+    public bool IsLate(long nowUs) => IsActive && nowUs - NextUs > MissedAfterUs;
 
     public byte[] Encode()
     {

@@ -12,7 +12,12 @@ namespace Wiber.Node.Jobs.Delays;
 /// It also publishes the occurrences of schedules.
 /// </summary>
 internal sealed class DelayedDeliveryJob(
-    MessageBroker broker, Func<ReplicaStatus> status, DelayedDelivery delays, DiskBudget disk, ILogger logger) : IJob
+    MessageBroker broker,
+    Func<ReplicaStatus> status,
+    DelayedDelivery delays,
+    DiskBudget disk,
+    ILogger logger,
+    Func<string, bool>? isOverQuota = null) : IJob
 {
     private const int IdleIntervalMs = 1_000;
     private const int RetryIntervalMs = 5;
@@ -26,10 +31,11 @@ internal sealed class DelayedDeliveryJob(
     private readonly DelaySchedule _schedule = new(broker, delays.Tally);
     private readonly WaitingMessages _waiting = new(broker);
     private readonly DelayRenewal _renewal = new(broker);
-    private readonly DueSchedules _recurring = new(broker, disk, logger);
+    private readonly DueSchedules _recurring = new(broker, disk, isOverQuota ?? (_ => false), logger);
     private Term _ledTerm;
     private LogIndex _inDoubtThrough;
     private bool _needsRetry;
+    private int _droppedCount;
 
     public string Name => "delayed_delivery";
 
@@ -71,10 +77,8 @@ internal sealed class DelayedDeliveryJob(
         }
 
         _needsRetry = !isReady || status().Term != _ledTerm;
-        bool hasProposed = false;
         foreach (ProposalBatch batch in _needsRetry ? [] : Plan(nowMs))
         {
-            hasProposed = true;
             yield return batch;
             if (!batch.IsApplied)
             {
@@ -84,7 +88,7 @@ internal sealed class DelayedDeliveryJob(
 
         // Timers count whole milliseconds, and must not fire early.
         double dueMs = Math.Ceiling((NextDueUs - startedUs) / 1_000.0);
-        IntervalMs = _needsRetry || (dueMs <= 0 && !hasProposed) ? RetryIntervalMs : (int)Math.Clamp(dueMs, 0, IdleIntervalMs);
+        IntervalMs = _needsRetry ? RetryIntervalMs : (int)Math.Clamp(dueMs, 0, IdleIntervalMs);
     }
 
     /// <summary>
@@ -121,11 +125,14 @@ internal sealed class DelayedDeliveryJob(
         }
     }
 
+    /// <summary>Logs one line for a deleted topic, however many rounds it takes.</summary>
     private void LogDropped(List<DuePlace> places)
     {
-        if (places.Count > 0)
+        _droppedCount += places.Count;
+        if (_droppedCount > 0 && !_schedule.HasOrphans)
         {
-            logger.LogWarning("DELAY -> dropped {Count} delayed messages because their target topics were deleted", places.Count);
+            logger.LogWarning("DELAY -> dropped {Count} delayed messages because their target topics were deleted", _droppedCount);
+            _droppedCount = 0;
         }
     }
 

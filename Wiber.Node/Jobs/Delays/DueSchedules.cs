@@ -6,28 +6,37 @@ using Wiber.Node.Raft;
 namespace Wiber.Node.Jobs.Delays;
 
 /// <summary>The step of <see cref="DelayedDeliveryJob"/> that publishes one occurrence of each schedule that is due.</summary>
-internal sealed class DueSchedules(MessageBroker broker, DiskBudget disk, ILogger logger)
+internal sealed class DueSchedules(MessageBroker broker, DiskBudget disk, Func<string, bool> isOverQuota, ILogger logger)
 {
-    /// <summary>A schedule that is later than this has missed its occurrence. A failover takes much less.</summary>
-    private const long MissedAfterUs = TimeSpan.MicrosecondsPerMinute;
-
     private const int RunsPerBatch = 250;
 
-    /// <summary>When the next schedule is due; null if there is none, or if the cluster cannot publish now.</summary>
-    public long? NextDueUs => disk.FullDisk is null && broker.Supports(ClusterFeature.Schedules) ? broker.Schedules.NextDueUs : null;
+    /// <summary>Set while all due schedules lack space. It delays no other schedule, because occurrences are whole seconds.</summary>
+    private long _retryUs;
+
+    /// <summary>When the next schedule is due; null if there is none.</summary>
+    public long? NextDueUs =>
+        broker.Schedules.NextDueUs is { } dueUs && broker.Supports(ClusterFeature.Schedules) ? Math.Max(dueUs, _retryUs) : null;
 
     public IEnumerable<ProposalBatch> Run(long nowUs)
     {
-        StoredSchedule[] due = NextDueUs <= nowUs ? broker.Schedules.FindDue(nowUs) : [];
-        foreach (StoredSchedule[] chunk in due.Chunk(RunsPerBatch))
+        long nextSecondUs = nowUs - (nowUs % TimeSpan.MicrosecondsPerSecond) + TimeSpan.MicrosecondsPerSecond;
+        _retryUs = _retryUs == nextSecondUs ? _retryUs : 0;
+        if (NextDueUs is not { } dueUs || dueUs > nowUs)
+        {
+            yield break;
+        }
+
+        _retryUs = nextSecondUs;
+        foreach (StoredSchedule[] chunk in broker.Schedules.FindDue(nowUs)
+            .Where(schedule => disk.FullDisk is null && !isOverQuota(schedule.Definition.Topic))
+            .Chunk(RunsPerBatch))
         {
             Proposal[] proposals = Array.ConvertAll(chunk, schedule => Plan(schedule, nowUs));
-            if (disk.Take(proposals.Sum(proposal => (long)proposal.Record.Length)) is not null)
+            if (disk.Take(proposals.Sum(proposal => (long)proposal.Record.Length)) is null)
             {
-                yield break;
+                _retryUs = 0;
+                yield return new ProposalBatch(proposals);
             }
-
-            yield return new ProposalBatch(proposals);
         }
     }
 
@@ -59,7 +68,7 @@ internal sealed class DueSchedules(MessageBroker broker, DiskBudget disk, ILogge
         }
 
         long dueUs = schedule.NextUs;
-        if (nowUs - dueUs > MissedAfterUs && definition.Missed != MissedRuns.All)
+        if (schedule.IsLate(nowUs) && definition.Missed != MissedRuns.All)
         {
             logger.LogWarning(
                 "SCHEDULE -> {Name} is {Seconds} s late; missed runs to publish: {Missed}",
@@ -69,7 +78,7 @@ internal sealed class DueSchedules(MessageBroker broker, DiskBudget disk, ILogge
             dueUs = calendar.FindLast(dueUs, nowUs);
         }
 
-        return nowUs - dueUs > MissedAfterUs && definition.Missed == MissedRuns.None
+        return nowUs - dueUs > StoredSchedule.MissedAfterUs && definition.Missed == MissedRuns.None
             ? Encode(schedule, ScheduleState.Active, calendar.FindNext(dueUs))
             : ScheduledRun.Encode(schedule, config, dueUs, calendar.FindNext(dueUs));
     }

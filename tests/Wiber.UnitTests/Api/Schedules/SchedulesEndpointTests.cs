@@ -86,6 +86,8 @@ public sealed class SchedulesEndpointTests(TwoTeamsNode node) : IClassFixture<Tw
         await FailsAsync("invalid_argument", _admin.CreateScheduleAsync("bad", Rarely, "bad", OutgoingMessage.Text("x") with { Id = "1" }));
         await FailsAsync("invalid_argument", _admin.CreateScheduleAsync("bad", Rarely, PlannedDelivery.WaitingTopic, "x"));
         await FailsAsync("invalid_argument", _admin.CreateScheduleAsync("a b", Rarely, "bad", "x"));
+        OutgoingMessage letter = OutgoingMessage.Text("x") with { HeaderList = [new(DeadLetterHeaders.Topic, TwoTeamsNode.Topic)] };
+        await FailsAsync("invalid_argument", _admin.CreateScheduleAsync("bad", Rarely, "bad", letter));
     }
 
     [Fact]

@@ -43,6 +43,8 @@ internal sealed class DeliveryBench
 
     public DateTimeOffset Now { get; set; } = new(2027, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
+    public bool IsOverQuota { get; set; }
+
     public static long ToUs(DateTimeOffset time) => (time - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
 
     public static DateTimeOffset ToTime(long us) => DateTimeOffset.UnixEpoch.AddTicks(us * TimeSpan.TicksPerMicrosecond);
@@ -119,7 +121,8 @@ internal sealed class DeliveryBench
             () => new ReplicaStatus(Role.Leader, Log.Term, null, default, Log.LastIndex, default, 0, [], Membership.Unknown, default, false),
             new DelayedDelivery(() => new ClockReading(ToUs(Now), 0), () => { }),
             new DiskBudget(),
-            NullLogger.Instance);
+            NullLogger.Instance,
+            _ => IsOverQuota);
     }
 
     private bool CommitAll(IReadOnlyList<PendingProposal> group)

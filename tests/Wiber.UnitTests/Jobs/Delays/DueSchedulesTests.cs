@@ -51,6 +51,21 @@ public sealed class DueSchedulesTests
     }
 
     [Fact]
+    public void A_schedule_waits_while_its_topic_is_over_quota()
+    {
+        _bench.Put("a", "@hourly");
+        _bench.IsOverQuota = true;
+        RunAfter(150);
+        Assert.Single(_bench.Broker.Schedules.FindBlocked(DeliveryBench.ToUs(_bench.Now)));
+
+        _bench.IsOverQuota = false;
+        RunAfter(1);
+
+        Assert.Equal(2, Assert.Single(_bench.RunsOf("a")).Hour);
+        Assert.Empty(_bench.Broker.Schedules.FindBlocked(DeliveryBench.ToUs(_bench.Now)));
+    }
+
+    [Fact]
     public void Replacing_a_schedule_keeps_an_overdue_run()
     {
         _bench.Put("a", "@hourly");

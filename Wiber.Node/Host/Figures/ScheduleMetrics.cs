@@ -1,0 +1,18 @@
+using Wiber.Node.Broker;
+using Wiber.Node.Jobs.Delays;
+using Wiber.Node.Metrics;
+
+namespace Wiber.Node.Host.Figures;
+
+/// <summary>The schedules that need an operator.</summary>
+internal static class ScheduleMetrics
+{
+    public static IEnumerable<Metric> Of(MessageBroker broker, DelayedDelivery delays) =>
+    [
+        Metric.Gauge(
+            "wiber.schedules.blocked",
+            MetricUnit.Count,
+            "Schedules that are more than a minute late, or that the cluster has paused.",
+            () => broker.Schedules.FindBlocked(delays.Now.TimeUs).Length),
+    ];
+}
