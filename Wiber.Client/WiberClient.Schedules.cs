@@ -85,12 +85,17 @@ public sealed partial class WiberClient
 
     private async Task<T> CallSchedulesAsync<T>(ApiRequest request, Func<JsonElement, T> read, CancellationToken cancellationToken)
     {
-        byte[] body = await _sender.SendAsync(request, cancellationToken).ConfigureAwait(false);
         try
         {
+            byte[] body = await _sender.SendAsync(request, cancellationToken).ConfigureAwait(false);
             return read(JsonSerializer.Deserialize(body, WiberJsonContext.Default.JsonElement));
         }
-        catch (Exception error) when (error is JsonException or KeyNotFoundException or InvalidOperationException)
+        catch (WiberApiException error) when (error.Code == "unknown_path")
+        {
+            throw new WiberApiException(
+                error.Code, error.Status, "a node runs an older release without schedules; upgrade all nodes, then retry", error);
+        }
+        catch (Exception error) when (error is JsonException or KeyNotFoundException)
         {
             throw NotOfThisApi(error);
         }

@@ -47,7 +47,7 @@ internal sealed class ScheduleRequest
     /// <exception cref="ProblemException">A value is invalid.</exception>
     public ScheduleDefinition ToDefinition(string owner)
     {
-        if (Authorization.IsShared(Topic))
+        if (SharedTopics.Contains(Topic))
         {
             throw Invalid($"topic \"{Topic}\" is used by Wiber itself and cannot have schedules");
         }

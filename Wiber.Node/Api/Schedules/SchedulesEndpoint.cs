@@ -33,7 +33,7 @@ internal sealed class SchedulesEndpoint(NodeContext node, Publisher publisher, R
         ScheduleRequest wanted = await ScheduleRequest.ReadAsync(context.Request);
         node.Admission.Require(new Operation(caller, ClientAction.Publish, wanted.Topic));
         (string name, StoredSchedule? old) = await FindAsync(context);
-        ScheduleDefinition definition = wanted.ToDefinition(old?.Definition.Owner ?? caller.Grant?.Name ?? "");
+        ScheduleDefinition definition = wanted.ToDefinition(ChooseOwner(caller, old));
         if (old is not null)
         {
             if (!IsVisible(caller, old))
@@ -66,7 +66,8 @@ internal sealed class SchedulesEndpoint(NodeContext node, Publisher publisher, R
     public async Task HandleResumeAsync(HttpContext context)
     {
         StoredSchedule old = await RequireAsync(context);
-        await PutAsync(context, new PutSchedule(old.Name, old.Version, ScheduleState.Active, FindNext(old.Definition, old), old.Definition));
+        ScheduleDefinition definition = old.Definition with { Owner = ChooseOwner(Caller.Of(context.Request), old) };
+        await PutAsync(context, new PutSchedule(old.Name, old.Version, ScheduleState.Active, FindNext(definition, old), definition));
         await RespondAsync(context, old.Name);
     }
 
@@ -97,6 +98,9 @@ internal sealed class SchedulesEndpoint(NodeContext node, Publisher publisher, R
         ScheduleProblems.RequireDone(schedule.Name, outcomes[0]);
         await PublishAnswer.WriteAsync(context.Response, node.Broker, outcomes, [new MessagePart(0, 0)], AnswerShape.Single);
     }
+
+    private static string ChooseOwner(Caller caller, StoredSchedule? old) =>
+        old is null or { State: ScheduleState.OwnerRevoked } ? caller.Grant?.Name ?? "" : old.Definition.Owner;
 
     private static bool IsVisible(Caller caller, StoredSchedule schedule) => caller.May(ClientAction.DescribeTopic, schedule.Definition.Topic);
 
