@@ -7,6 +7,7 @@ public sealed partial class WiberClient
     /// <summary>
     /// Republishes a dead letter to its original topic and partition, where the group that dead-lettered it receives it again,
     /// and deletes it from the dead-letter topic. If the call fails partway, it is safe to retry: the message is stored once.
+    /// A compacted topic rejects it, because it would replace the current value of its key.
     /// </summary>
     /// <exception cref="WiberApiException">The request was rejected or was not confirmed in time.</exception>
     public async Task<SentBackLetter> SendBackAsync(DeadLetter letter, CancellationToken cancellationToken = default)

@@ -137,6 +137,7 @@ public sealed partial class WiberClient
 
     private async Task<T> SendToQueueAsync<T>(
         HttpMethod method, string queue, string path, byte[] body, JsonTypeInfo<T> type, CancellationToken cancellationToken)
+        where T : class
     {
         RequireQueues();
         try

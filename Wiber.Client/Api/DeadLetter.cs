@@ -72,33 +72,45 @@ public sealed record DeadLetter
     /// Returns the original message for republishing. Its ID consists of the dead letter's ID and timestamp: the original ID would be
     /// deduplicated against the original message, while this one makes repeated republishing store it only once.
     /// </summary>
-    public OutgoingMessage ToOriginal()
+    public OutgoingMessage ToOriginal() => OutgoingMessage.Copy(Message) with
     {
-        // One that became a dead letter several times has several of these sets, the last one at the end.
-        IReadOnlyList<MessageHeader> headers = Message.GetHeaders();
-        IEnumerable<MessageHeader> before = headers.Take(headers.Count - OwnOf(headers).Count())
-            .Where(header => header.Name is not (DeadLetterHeaders.SentBackTo or DeadLetterHeaders.SentBackTopic));
-        return OutgoingMessage.Copy(Message) with
+        Id = CreateRepublishedId(Message.Id, Message.Timestamp),
+        Headers = null,
+        HeaderList = CreateRepublishedHeaders(Message.GetHeaders(), Topic, Group),
+    };
+
+    /// <summary>Gives a message that was sent back the ID that its producer assigned, which handlers deduplicate by.</summary>
+    internal static Message RestoreId(Message message) =>
+        message.FindHeader(DeadLetterHeaders.SentBackId) is { } id && message.FindHeader(DeadLetterHeaders.SentBackTopic) == message.Topic
+            ? message with { Id = id }
+            : message;
+
+    /// <summary>Replaces the last set of dead-letter headers, and the mark of an earlier send-back.</summary>
+    internal static MessageHeader[] CreateRepublishedHeaders(IReadOnlyList<MessageHeader> headers, string topic, string group)
+    {
+        MessageHeader[] own = [.. OwnOf(headers)];
+        var marked = headers.Take(headers.Count - own.Length)
+            .Where(header => header.Name is not (
+                DeadLetterHeaders.SentBackTo or DeadLetterHeaders.SentBackTopic or DeadLetterHeaders.SentBackId))
+            .ToList();
+        if (MessageHeader.ToTexts(own).TryGetValue(DeadLetterHeaders.Id, out string? id))
         {
-            Id = CreateRepublishedId(),
-            Headers = null,
-            HeaderList =
-            [
-                .. before,
-                new MessageHeader(DeadLetterHeaders.SentBackTopic, Topic),
-                new MessageHeader(DeadLetterHeaders.SentBackTo, Group),
-            ],
-        };
+            marked.Add(new MessageHeader(DeadLetterHeaders.SentBackId, id));
+        }
+
+        marked.Add(new MessageHeader(DeadLetterHeaders.SentBackTopic, topic));
+        marked.Add(new MessageHeader(DeadLetterHeaders.SentBackTo, group));
+        return [.. marked];
     }
 
     /// <summary>
     /// The dead letter's ID is not enough. If the group fails on the same message after a reset, a dead-letter topic that has forgotten
     /// the first letter assigns the same ID again, and the original topic would drop the second one as a duplicate.
     /// </summary>
-    private string? CreateRepublishedId()
+    internal static string? CreateRepublishedId(string? letterId, DateTimeOffset? stored)
     {
-        string id = string.Create(CultureInfo.InvariantCulture, $"{Message.Id}:{Message.Timestamp?.UtcTicks:x}");
-        return Message.Id is not null && Encoding.UTF8.GetByteCount(id) <= MessageBatchLimits.IdBytesMax ? id : Message.Id;
+        string id = string.Create(CultureInfo.InvariantCulture, $"{letterId}:{stored?.UtcTicks:x}");
+        return letterId is not null && Encoding.UTF8.GetByteCount(id) <= MessageBatchLimits.IdBytesMax ? id : letterId;
     }
 
     /// <summary>The headers of the last time that a message became a dead letter; nodes put them behind all others.</summary>
@@ -127,6 +139,9 @@ public static class DeadLetterHeaders
     /// The topic in which <see cref="SentBackTo"/> applies. A copy of the message in another topic is new to every group there.
     /// </summary>
     public const string SentBackTopic = "wiber-sent-back-topic";
+
+    /// <summary>On a republished message, the ID that the sender assigned. Consumers of this library restore it.</summary>
+    internal const string SentBackId = "wiber-sent-back-id";
 
     /// <summary>The ID that the sender assigned, if any.</summary>
     public const string Id = "wiber-dead-id";

@@ -44,7 +44,7 @@ internal sealed class PartitionFetcher(
 
                     stalls.Clear(owned);
                     pages.Prefetch(FetchStart.At(Math.Max(next, answer.NextOffset)).InHistory(answer.History));
-                    Message[] messages = [.. answer.Messages.Where(message => message.Offset >= next)];
+                    Message[] messages = [.. answer.Messages.Where(message => message.Offset >= next).Select(DeadLetter.RestoreId)];
                     lock (partitions.Gate)
                     {
                         owned.Begin(answer.Messages.Count > 0 ? answer.Messages[0].Offset : answer.NextOffset);

@@ -61,6 +61,7 @@ internal sealed class ClientRoutes(
             node.Broker.Groups, node.Leadership, proposer, gate, node.GroupSessions, node.Stopping);
         var letters = new DeadLetterWriter(node.Broker, node.Leadership, publisher);
         var attempts = new AttemptsEndpoint(node.Broker, node.Leadership, proposer, gate, letters);
+        var jobs = new JobsEndpoint(node, gate, new DeadJobSender(node, publisher));
         var leases = new LeasesEndpoint(node, gate, letters);
         routes.MapGet("/v1/groups", groups.HandleListAsync);
         routes.MapGet("/v1/groups/{group}", WithoutQuery(groups.HandleOneAsync));
@@ -70,6 +71,11 @@ internal sealed class ClientRoutes(
         routes.MapPost("/v1/groups/{group}/reset", ToLeader(WithoutQuery(groups.HandleResetAsync)));
         routes.MapPost("/v1/groups/{group}/pause", ToLeader(WithoutQuery(context => groups.HandlePauseAsync(context, true))));
         routes.MapPost("/v1/groups/{group}/resume", ToLeader(WithoutQuery(context => groups.HandlePauseAsync(context, false))));
+        routes.MapPost("/v1/groups/{group}/limit", ToLeader(WithoutQuery(groups.HandleLimitAsync)));
+        routes.MapGet("/v1/groups/{group}/jobs", jobs.HandleListAsync);
+        routes.MapPost("/v1/groups/{group}/jobs/status", WithoutQuery(jobs.HandleStatusAsync));
+        routes.MapPost("/v1/groups/{group}/jobs/cancel", ToLeader(WithoutQuery(jobs.HandleCancelAsync)));
+        routes.MapPost("/v1/groups/{group}/jobs/retry", ToLeader(WithoutQuery(jobs.HandleRetryAsync)));
         routes.MapPut("/v1/groups/{group}/members/{member}", ToLeader(WithoutQuery(members.HandleJoinAsync)));
         routes.MapPost("/v1/groups/{group}/members/{member}/heartbeat", ToLeader(members.HandleHeartbeatAsync));
         routes.MapPost("/v1/groups/{group}/members/{member}/leases", ToLeader(leases.HandleAsync));

@@ -82,6 +82,8 @@ internal abstract record BrokerCommand
                 BrokerCommandType.UpdateKafkaMember => UpdateKafkaMember.Read(body[PrefixBytes..]),
                 BrokerCommandType.JoinQueue => JoinGroup.Read(body[PrefixBytes..], isQueue: true),
                 BrokerCommandType.ExchangeJobs => ExchangeJobs.Read(body[PrefixBytes..]),
+                BrokerCommandType.SteerJobs => SteerJobs.Read(body[PrefixBytes..]),
+                BrokerCommandType.LimitQueue => LimitQueue.Read(body[PrefixBytes..]),
                 BrokerCommandType.PauseGroup => PauseGroup.Read(body[PrefixBytes..]),
                 >= BrokerCommandType.InitTransactions and <= BrokerCommandType.AbortTransaction =>
                     TransactionCommand.Read((BrokerCommandType)body[1], body[PrefixBytes..]),
@@ -128,6 +130,8 @@ internal enum BrokerCommandType : byte
     JoinQueue = 30,
     ExchangeJobs = 31,
     PauseGroup = 32,
+    SteerJobs = 33,
+    LimitQueue = 34,
     PutToken = 60,
     RevokeToken = 61,
     ClaimResource = 62,

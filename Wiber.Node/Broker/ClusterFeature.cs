@@ -48,6 +48,9 @@ internal readonly record struct ClusterFeature(int Since)
     /// <summary>Queues and paused groups.</summary>
     public static ClusterFeature GroupModes => new(ClusterVersion.Archive);
 
+    /// <summary>Queues count and record how jobs end, cancel and postpone jobs, and limit the running ones.</summary>
+    public static ClusterFeature JobControl => new(ClusterVersion.Schedules);
+
     /// <summary>Any text is a valid group name, as in Kafka.</summary>
     public static ClusterFeature FreeFormGroupNames => new(ClusterVersion.Archive);
 

@@ -1,5 +1,3 @@
-using System.Text;
-using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Broker.Reading;
@@ -12,9 +10,6 @@ internal sealed partial class MessageBroker
 
     /// <summary>Sizes the reads of a lease. Larger messages only take more reads.</summary>
     private const int BytesPerJobGuess = 4 * 1024;
-
-    private static readonly byte[] SentBackToHeader = Encoding.UTF8.GetBytes(DeadLetterHeaders.SentBackTo);
-    private static readonly byte[] SentBackTopicHeader = Encoding.UTF8.GetBytes(DeadLetterHeaders.SentBackTopic);
 
     /// <summary>Reads the keys and sizes of a topic's next messages for a queue. Returns null if there are none.</summary>
     public JobScan? ScanJobs(string group, TopicBacklog backlog, int jobsMax)
@@ -38,19 +33,29 @@ internal sealed partial class MessageBroker
                 .Where(range => range.From < range.To),
         ];
         var runs = new List<JobRun>();
+        var sentBack = new List<SentBackJob>();
         int sentBackCount = 0;
         foreach (StoredMessage stored in read.Messages)
         {
             MessageView message = stored.Open();
-            string? addressee = message.Has(MessageFields.Headers) ? FindAddressee(message, backlog.Name) : null;
+            string? addressee = SentBackMark.FindAddressee(message, backlog.Name);
             if (addressee is null || addressee == group)
             {
                 sentBackCount += addressee is null ? 0 : 1;
                 AddToRuns(runs, new JobRun(stored.Partition, stored.Offset, 1, HashKey(message), (stored.Bytes + 1023) / 1024));
             }
+
+            if (addressee == group
+                && SentBackMark.FindOriginal(message, backlog.Topic, stored.Partition) is { } original && original < stored.Offset)
+            {
+                sentBack.Add(new SentBackJob(new JobId(new(backlog.Topic, stored.Partition), original), stored.Offset));
+            }
         }
 
-        return ranges.Length > 0 ? new JobScan(backlog.Topic, ranges, runs, sentBackCount) : null;
+        var scan = new JobScan(backlog.Topic, ranges, runs, sentBackCount);
+        return ranges.Length == 0 ? null
+            : Supports(ClusterFeature.JobControl) ? scan with { Gaps = FindGaps(ranges, read.Messages), SentBack = sentBack }
+            : scan;
     }
 
     /// <summary>Reads the messages of a lease. An item is null if its message was removed.</summary>
@@ -120,24 +125,29 @@ internal sealed partial class MessageBroker
         return hash == 0 ? 1 : unchecked((long)hash);
     }
 
-    /// <summary>The group that a dead letter was sent back to in this topic, or null for any other message.</summary>
-    private static string? FindAddressee(in MessageView message, string topic)
+    private static List<ScannedRange> FindGaps(ScannedRange[] ranges, IReadOnlyList<StoredMessage> messages)
     {
-        string? group = null;
-        bool isOtherTopic = false;
-        MessageHeaderReader headers = message.Headers;
-        while (headers.MoveNext())
+        if (ranges.Sum(range => range.To - range.From) == messages.Count)
         {
-            if (headers.Name.SequenceEqual(SentBackToHeader) && !headers.IsNull)
+            return [];
+        }
+
+        var gaps = new List<ScannedRange>();
+        ILookup<int, long> offsets = messages.ToLookup(message => message.Partition, message => message.Offset);
+        foreach (ScannedRange range in ranges)
+        {
+            long from = range.From;
+            foreach (long to in offsets[range.Partition].Append(range.To))
             {
-                group = Encoding.UTF8.GetString(headers.Value);
-            }
-            else if (headers.Name.SequenceEqual(SentBackTopicHeader) && !headers.IsNull)
-            {
-                isOtherTopic = !Ascii.Equals(headers.Value, topic);
+                if (from < to)
+                {
+                    gaps.Add(new ScannedRange(range.Partition, from, to));
+                }
+
+                from = to + 1;
             }
         }
 
-        return isOtherTopic ? null : group;
+        return gaps;
     }
 }

@@ -80,8 +80,8 @@ public sealed record AttemptAnswer
     public DeadLetterPlace? Dead { get; init; }
 
     /// <summary>
-    /// Gets why the dead letter cannot be stored, or null. The message is kept, and the node tries again after the
-    /// backoff.
+    /// Gets why the dead-letter topic rejects the message, or null. After the last attempt, the letter is then stored in
+    /// <c>TOPIC.fallback.dead</c>. If that fails too, the message stays unfinished, and is dead-lettered after a backoff.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public string? DeadLetterError { get; init; }

@@ -140,5 +140,5 @@ internal sealed class LeaseReceiver(WiberClient client, QueueSession session, Jo
     }
 
     private LeasedJob ToJob(LeaseResponse lease, Message message, int index) =>
-        new(message, session, lease.TopicNumber!.Value, lease.Attempts[index], lease.Alone);
+        new(DeadLetter.RestoreId(message), session, lease.TopicNumber!.Value, lease.Attempts[index], lease.Alone);
 }

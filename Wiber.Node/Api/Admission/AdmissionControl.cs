@@ -166,7 +166,7 @@ internal sealed class AdmissionControl(
             : header.Version > 1 && !broker.Supports(ClusterFeature.WideBatches) ? PublishProblems.NotUpgraded()
             : destination.Topic == PlannedDelivery.WaitingTopic && broker.DelayedCount >= DelayedDelivery.WaitingMax
                 ? PublishProblems.TooManyDelayed(DelayedDelivery.WaitingMax)
-            : null;
+            : DeadLetterRules.Check(caller, destination, batch);
     }
 
     /// <inheritdoc cref="SharedTopics.Qualify"/>

@@ -39,9 +39,9 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
         DeleteTopic delete => new(caller, ClientAction.ManageTopic, delete.Name),
         DeleteMessage delete => new(caller, ClientAction.ManageTopic, FindOwner(caller, delete)),
         TrimPartitions { Beginnings: [var first, ..] } => new(caller, ClientAction.ManageTopic, broker.FindTopicName(first.Topic)),
-        ResetOffsets or ForgetOffsets or DeleteGroup or PauseGroup =>
+        ResetOffsets or ForgetOffsets or DeleteGroup or PauseGroup or LimitQueue =>
             new(caller, ClientAction.ManageGroup, ((GroupCommand)command).Group),
-        JoinGroup or LeaveGroup or ReleasePartitions or CommitOffsets or ExchangeJobs
+        JoinGroup or LeaveGroup or ReleasePartitions or CommitOffsets or ExchangeJobs or SteerJobs
             or CompleteRebalance or RemoveClassicMembers or ReplaceClassicMember or CommitClassicOffsets or UpdateKafkaMember =>
             new(caller, ClientAction.Consume, ((GroupCommand)command).Group),
         TransactionCommand transaction => new(caller, ClientAction.Transact, transaction.Id),
@@ -133,7 +133,10 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
                 $"{(command is PauseGroup ? "pausing groups" : "queue mode")} is not available because "
                 + "not all nodes are upgraded yet; "
                 + "upgrade and start all nodes, then retry")
-            : null;
+        : !broker.Supports(ClusterFeature.JobControl) && command is SteerJobs or LimitQueue or ExchangeJobs { HasDetails: true }
+            ? Problem.NotReady(
+                "managing jobs is not available because not all nodes are upgraded yet; upgrade and start all nodes, then retry")
+        : null;
 
     /// <summary>The reason why a change of members cannot be encoded, or null.</summary>
     public static Problem? Validate(MembershipChange change) =>

@@ -147,6 +147,9 @@ internal readonly record struct Caller
     /// <summary>How far its protocol can throttle it. Beyond that, a batch that exceeds the publish rate is rejected.</summary>
     public int ThrottleMsMax { get; init; }
 
+    /// <summary>Whether the node wrote the dead-letter headers of its messages.</summary>
+    public bool StoresDeadLetter { get; init; }
+
     /// <summary>The sender of an HTTP request that has passed the access gate.</summary>
     public static Caller Of(HttpRequest request) => new() { Grant = request.HttpContext.Features.Get<Grant>(), Request = request };
 

@@ -40,12 +40,9 @@ internal sealed class AttemptsEndpoint(
         // A node that began to lead a moment ago may not know the last count.
         await gate.ConfirmAsync(context.RequestAborted);
         TopicPartition partition = FindPartition(wanted);
-        if (deadTopic is not null)
-        {
-            // Whoever has to make the topic learns it at the first failure, and not when the attempts are used up.
-            await letters.RequireAsync(deadTopic, context.Request);
-        }
 
+        // The consumer is warned at the first failure, and not only after the last attempt.
+        string? letterError = deadTopic is null ? null : await letters.CheckAsync(deadTopic, context.Request);
         CommittedOffset? committed = broker.Groups.FindOffsets(group)?.TryGetValue(partition, out CommittedOffset found) == true
             ? found
             : null;
@@ -62,7 +59,7 @@ internal sealed class AttemptsEndpoint(
             AttemptCount.Write(attempt, counted?.Text.Replace("\0", "", StringComparison.Ordinal) ?? ""));
         int pauseMs = wanted.Reason is null ? 0 : retry.Backoff.AfterMs(attempt);
         AttemptAnswer answer = !IsLast(wanted, attempt) || deadTopic is null
-            ? new AttemptAnswer { Attempt = attempt, PauseMs = isBehind ? null : pauseMs }
+            ? new AttemptAnswer { Attempt = attempt, PauseMs = isBehind ? null : pauseMs, DeadLetterError = letterError }
             : await BuryAsync(
                 context.Request,
                 new FailedMessage(group, partition, wanted, Math.Min(attempt, wanted.Attempts!.Value)),
@@ -99,16 +96,22 @@ internal sealed class AttemptsEndpoint(
     private async Task<AttemptAnswer> BuryAsync(HttpRequest request, FailedMessage failed, string deadTopic, bool isBehind)
     {
         // Behind it, the group may be because of an earlier try of this request, whose answer was lost.
-        DeadLetterPlace? place = isBehind
-            ? letters.Find(failed, deadTopic)
+        LetterOutcome letter = isBehind
+            ? new LetterOutcome(letters.Find(failed, deadTopic), Error: null)
             : await letters.StoreAsync(failed, deadTopic, request);
-        if (!isBehind)
+        if (!isBehind && !letter.IsRejected)
         {
             GroupAttempt wanted = failed.Attempt;
             await CommitAsync(request, failed.Group, wanted, failed.Partition, wanted.Offset + 1, "");
         }
 
-        return new AttemptAnswer { Attempt = failed.Count, Dead = place };
+        return new AttemptAnswer
+        {
+            Attempt = failed.Count,
+            Dead = letter.Position,
+            DeadLetterError = letter.Error,
+            PauseMs = letter.IsRejected ? LetterOutcome.BackoffMsMin : null,
+        };
     }
 
     /// <returns>False if the group is further on, so that nothing was changed.</returns>

@@ -8,6 +8,7 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Jobs.Leases;
 using Wiber.Node.Replica;
@@ -22,7 +23,7 @@ namespace Wiber.Node.Api.Groups;
 /// </summary>
 internal sealed class DeadLetterWriter(MessageBroker broker, Leadership leadership, Publisher publisher)
 {
-    private const string Abandoned = "the consumer stopped while it was processing this message";
+    private const string FallbackSuffix = ".fallback" + DeadLetter.TopicSuffix;
 
     /// <summary>What is kept of a reason, in UTF-8.</summary>
     private const int ReasonBytesMax = 4_000;
@@ -33,8 +34,66 @@ internal sealed class DeadLetterWriter(MessageBroker broker, Leadership leadersh
     /// <summary>An id has the hash of a group name that is longer, or that contains special characters.</summary>
     private const int GroupCharsMax = 180;
 
+    /// <summary>Returns why the caller cannot store dead letters in a topic, or null.</summary>
+    public async ValueTask<string?> CheckAsync(string deadTopic, HttpRequest request)
+    {
+        try
+        {
+            await RequireAsync(deadTopic, request);
+            return null;
+        }
+        catch (ProblemException error) when (IsRejection(error))
+        {
+            return error.Problem.Detail;
+        }
+    }
+
+    /// <summary>The position of a message's earlier dead letter, or null.</summary>
+    public DeadLetterPlace? Find(FailedMessage failed, string deadTopic) =>
+        ListTopics(failed, deadTopic).Select(topic => FindIn(failed, topic)).FirstOrDefault(place => place is not null);
+
+    /// <summary>
+    /// Stores a message as a dead letter, once however often it is requested. If the dead-letter topic rejects it, it goes to the
+    /// fallback topic, so that it does not block its key or partition.
+    /// </summary>
+    /// <exception cref="ProblemException">The failure is transient, or the outcome is unknown.</exception>
+    public async Task<LetterOutcome> StoreAsync(FailedMessage failed, string deadTopic, HttpRequest request)
+    {
+        // A dead letter is a copy of the message.
+        Caller.Of(request).Require(ClientAction.ReadTopic, failed.Attempt.Topic);
+        if (broker.FindMessage(failed.Attempt.Topic, failed.Partition.Partition, failed.Attempt.Offset) is not { } message)
+        {
+            return default;
+        }
+
+        string? rejection = null;
+        foreach (string topic in ListTopics(failed, deadTopic))
+        {
+            try
+            {
+                await RequireAsync(topic, request);
+                return new LetterOutcome(await StoreInAsync(message, failed, topic, request), rejection);
+            }
+            catch (ProblemException error) when (IsRejection(error))
+            {
+                rejection ??= $"cannot store the dead letter in topic \"{topic}\": {error.Problem.Detail}";
+            }
+        }
+
+        return new LetterOutcome(null, rejection);
+    }
+
+    private static IEnumerable<string> ListTopics(FailedMessage failed, string deadTopic) =>
+        new[] { deadTopic, failed.Attempt.Topic + FallbackSuffix }.Distinct().Where(name => TopicName.TryValidate(name, out _));
+
+    /// <summary>An older cluster cannot record a rejection, so there the request fails.</summary>
+    private bool IsRejection(ProblemException error) =>
+        error.Problem.Status is (>= StatusCodes.Status400BadRequest and < StatusCodes.Status500InternalServerError)
+            or StatusCodes.Status507InsufficientStorage
+        && broker.Supports(ClusterFeature.JobControl);
+
     /// <exception cref="ProblemException">The caller may not publish to the topic, or it cannot be created.</exception>
-    public async ValueTask RequireAsync(string deadTopic, HttpRequest request)
+    private async ValueTask RequireAsync(string deadTopic, HttpRequest request)
     {
         Caller.Of(request).Require(ClientAction.Publish, deadTopic);
         try
@@ -55,8 +114,7 @@ internal sealed class DeadLetterWriter(MessageBroker broker, Leadership leadersh
         }
     }
 
-    /// <summary>Where a message is that became a dead letter before; nothing if it did not, or the letter is gone.</summary>
-    public DeadLetterPlace? Find(FailedMessage failed, string deadTopic)
+    private DeadLetterPlace? FindIn(FailedMessage failed, string deadTopic)
     {
         for (int time = 1; time <= TimesMax; time++)
         {
@@ -76,19 +134,10 @@ internal sealed class DeadLetterWriter(MessageBroker broker, Leadership leadersh
         return null;
     }
 
-    /// <summary>Stores a message as a dead letter, once however often it is asked for; nothing if the message is gone.</summary>
-    /// <exception cref="ProblemException">It cannot be stored, or that is not known.</exception>
-    public async Task<DeadLetterPlace?> StoreAsync(FailedMessage failed, string deadTopic, HttpRequest request)
+    private async Task<DeadLetterPlace> StoreInAsync(StoredMessage message, FailedMessage failed, string deadTopic, HttpRequest request)
     {
-        // A dead letter is a copy of the message.
-        Caller.Of(request).Require(ClientAction.ReadTopic, failed.Attempt.Topic);
-        if (broker.FindMessage(failed.Attempt.Topic, failed.Partition.Partition, failed.Attempt.Offset) is not { } message)
-        {
-            return null;
-        }
-
         // A group that cannot store a dead letter cannot move past the message.
-        Caller caller = Caller.Of(request) with { MayUseReserve = true };
+        Caller caller = Caller.Of(request) with { MayUseReserve = true, StoresDeadLetter = true };
 
         // One partition shows all of them in the order in which they failed.
         TopicDescription topic = await publisher.FindTopicAsync(deadTopic, caller, partitions: 1);
@@ -151,12 +200,12 @@ internal sealed class DeadLetterWriter(MessageBroker broker, Leadership leadersh
     private static List<MessageHeader> Describe(in MessageView message, long timestampUs, FailedMessage failed)
     {
         var headers = new List<MessageHeader>();
-        if (message.Has(MessageFields.Id))
+        if (SentBackMark.FindProducerId(message, failed.Attempt.Topic) is { } id)
         {
-            headers.Add(new MessageHeader(DeadLetterHeaders.Id, Encoding.UTF8.GetString(message.Id)));
+            headers.Add(new MessageHeader(DeadLetterHeaders.Id, id));
         }
 
-        headers.Add(new MessageHeader(DeadLetterHeaders.Reason, Shorten(failed.Attempt.Reason ?? Abandoned)));
+        headers.Add(new MessageHeader(DeadLetterHeaders.Reason, Shorten(failed.Attempt.Reason ?? JobNote.CrashError)));
         headers.Add(new MessageHeader(DeadLetterHeaders.Topic, failed.Attempt.Topic));
         headers.Add(new MessageHeader(DeadLetterHeaders.Partition, Text(failed.Partition.Partition)));
         headers.Add(new MessageHeader(DeadLetterHeaders.Offset, Text(failed.Attempt.Offset)));

@@ -21,6 +21,16 @@ internal static class GroupDocuments
         SessionTimeoutMs = assignment.Member.SessionTimeoutMs,
         Queue = assignment.Mode.IsQueue,
         Paused = assignment.Mode.IsPaused,
+        Cancelled = assignment.Cancelled.Count == 0 ? null :
+        [
+            .. assignment.Cancelled.Select(each => new JobRange
+            {
+                Topic = each.Topic,
+                TopicNumber = each.Id.Partition.Topic,
+                Partition = each.Id.Partition.Partition,
+                Offset = each.Id.Offset,
+            }),
+        ],
         Partitions =
         [
             .. assignment.Partitions.Select(each => new Wiber.Client.Api.Groups.AssignedPartition
@@ -44,6 +54,7 @@ internal static class GroupDocuments
         Generation = group.Generation,
         MemberCount = group.MemberCount,
         OffsetCount = group.OffsetCount,
+        Failing = group.IsFailing,
         Paused = group.IsPaused,
     };
 
@@ -63,6 +74,11 @@ internal static class GroupDocuments
             Retrying = jobs.Retrying,
             Dead = jobs.Dead,
             Full = jobs.IsFull,
+            Done = jobs.Totals.Done,
+            Cancelled = jobs.Totals.Cancelled,
+            Expired = jobs.Totals.Expired,
+            MaxRunning = jobs.MaxRunning > 0 ? jobs.MaxRunning : null,
+            Failing = jobs.IsFailing,
         },
         Members =
         [
@@ -159,6 +175,12 @@ internal sealed class GroupPartitions(MessageBroker broker, Caller caller)
     public string NameOf(TopicPartition partition) => _names[partition.Topic];
 }
 
+/// <summary>The body of a request that limits the running jobs of a queue.</summary>
+internal sealed class QueueLimit
+{
+    public required int MaxRunning { get; init; }
+}
+
 /// <summary>Reads the bodies of requests about consumer groups. Unknown fields are refused: a misspelt one must not be ignored.</summary>
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
@@ -171,4 +193,6 @@ internal sealed class GroupPartitions(MessageBroker broker, Caller caller)
 [JsonSerializable(typeof(GroupAttempt))]
 [JsonSerializable(typeof(GroupReset))]
 [JsonSerializable(typeof(LeaseRequest))]
+[JsonSerializable(typeof(Queues.JobSelection))]
+[JsonSerializable(typeof(QueueLimit))]
 internal sealed partial class GroupsJsonContext : JsonSerializerContext;

@@ -5,6 +5,7 @@ using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Security;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.Groups.Queues;
 
 namespace Wiber.Node.Api.Groups;
 
@@ -25,7 +26,7 @@ internal static class GroupProblems
         GroupStatus.NotQueue or GroupStatus.NotPausable => ProblemCode.InvalidArgument,
         GroupStatus.TooManyGroups or GroupStatus.TooManyMembers or GroupStatus.TooManySubscriptions
             or GroupStatus.TooManyPartitions or GroupStatus.TooManyOffsets
-            or GroupStatus.TooMuchMetadata => ProblemCode.TooManyInGroup,
+            or GroupStatus.TooMuchMetadata or GroupStatus.TooManyCancelled => ProblemCode.TooManyInGroup,
         _ => throw new InvariantException($"internal error: {status} is not an error status"),
     };
 
@@ -80,6 +81,11 @@ internal static class GroupProblems
         GroupStatus.PartitionsAssigned =>
             $"group \"{group}\" has members that own partitions, so it cannot be used as a queue; stop "
             + "them, or use another group",
+        GroupStatus.TooManyCancelled =>
+            $"queue \"{group}\" has reached its limit of {QueueLimits.JobsPerQueue} separate cancellations of jobs that it has not read "
+            + "yet; let its workers advance, or reset the queue",
+        GroupStatus.NotQueue when member is null =>
+            $"group \"{group}\" is not a queue, so it has no jobs; it becomes one when a worker joins it in queue mode",
         GroupStatus.NotQueue => $"group \"{group}\" is not a queue; to lease jobs, join with \"queue\": true",
         GroupStatus.NotPausable =>
             $"group \"{group}\" cannot be paused because it belongs to Kafka clients; "

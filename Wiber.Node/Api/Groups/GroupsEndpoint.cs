@@ -6,6 +6,7 @@ using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Raft;
 using PartitionDescription = Wiber.Node.Broker.Topics.PartitionDescription;
 using Problem = Wiber.Node.Api.Problems.Problem;
@@ -16,7 +17,7 @@ namespace Wiber.Node.Api.Groups;
 /// <summary>
 /// <c>GET /v1/groups</c> and <c>GET /v1/groups/{group}</c>: the consumer groups, as this node has applied them;
 /// <c>POST .../commits</c>: commits offsets; <c>POST .../reset</c>: sets where a group without members goes on;
-/// <c>POST .../pause</c> and <c>.../resume</c>: stop and continue its consumption;
+/// <c>POST .../pause</c> and <c>.../resume</c>: stop and continue its consumption; <c>POST .../limit</c>: limits running jobs;
 /// <c>DELETE /v1/groups/{group}</c>: forgets it. Changes are answered by the leader when they are committed.
 /// </summary>
 /// <remarks>
@@ -159,6 +160,21 @@ internal sealed class GroupsEndpoint(MessageBroker broker, Leadership leadership
         string group = GroupPath.Group(context);
         GroupOutcome outcome = (await proposer.ProposeAsync(new PauseGroup(group, isPaused), context.Request)).Group!;
         if (outcome.Status != GroupStatus.PauseSet)
+        {
+            throw new ProblemException(GroupProblems.Of(outcome.Status, group));
+        }
+
+        await WriteAsync(context, group, mayBeDeleted: true);
+    }
+
+    public async Task HandleLimitAsync(HttpContext context)
+    {
+        string group = GroupPath.Group(context);
+        QueueLimit wanted = await SmallBody.ReadAsync(context.Request, GroupsJsonContext.Default.QueueLimit, GroupProblems.Invalid);
+        GroupProblems.RequireRange(wanted.MaxRunning, "maxRunning", 0, QueueLimits.JobsPerQueue);
+        leadership.Require(context.Request);
+        GroupOutcome outcome = (await proposer.ProposeAsync(new LimitQueue(group, wanted.MaxRunning), context.Request)).Group!;
+        if (outcome.Status != GroupStatus.Steered)
         {
             throw new ProblemException(GroupProblems.Of(outcome.Status, group));
         }

@@ -3,6 +3,8 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Kafka.Records;
 using Wiber.Node.Api.Limits;
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.Filters;
 using Wiber.Node.Broker.Partitions;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Storage.Archive;
@@ -139,6 +141,10 @@ internal sealed class FetchAnswer(NodeContext node, KafkaCluster cluster)
         var writer = new RecordBatchWriter(read.Batches.Sum(batch => batch.Bytes));
         pass.Writers.Add(writer);
         bool hasLogTimestamps = node.Broker.FindConfig(topic)?.Kafka.IsLogAppendTime ?? false;
+
+        // A fetch does not name its group, so all Kafka clients get the retries of a group that has moved to Kafka clients.
+        MessageFilter.Condition isHidden = (in message) =>
+            SentBackMark.FindAddressee(message, topic) is { } group && !node.Broker.Groups.IsOfKafka(group);
         foreach (StoredBatch batch in read.Batches)
         {
             bool isFirst = pass.Bytes + writer.Bytes == 0;
@@ -146,6 +152,7 @@ internal sealed class FetchAnswer(NodeContext node, KafkaCluster cluster)
             var selection = new RecordSelection(asked.FetchOffset, limit, isFirst, pass.Leader.Epoch, hasLogTimestamps)
             {
                 IsVisible = topic == ClusterMirror.CheckpointTopic ? Authorization.Narrow(pass.Caller, topic, []) : null,
+                IsHidden = isHidden,
             };
             if (!StoredRecords.Write(writer, batch, selection))
             {
@@ -156,9 +163,10 @@ internal sealed class FetchAnswer(NodeContext node, KafkaCluster cluster)
 
         // Consumers skip offsets without a record when a later record arrives. At the end of a partition only a control batch
         // moves all of them to the end offset.
-        if (writer.Bytes == 0 && read is { Status: ReadStatus.Found, IsComplete: true } && read.EndOffset > asked.FetchOffset)
+        long next = read.IsComplete ? read.EndOffset : read.NextOffset;
+        if (writer.Bytes == 0 && read.Status == ReadStatus.Found && next > asked.FetchOffset)
         {
-            writer.AddMarker(read.EndOffset - 1, pass.Leader.Epoch, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
+            writer.AddMarker(next - 1, pass.Leader.Epoch, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
             if (pass.Bytes > 0 && writer.Bytes > bytesMax)
             {
                 writer.Clear();

@@ -59,6 +59,8 @@ internal static class AccessRules
         [ClientAction.DescribeGroup] =
         [
             "GET /v1/groups/{group}",
+            "GET /v1/groups/{group}/jobs",
+            "POST /v1/groups/{group}/jobs/status",
         ],
         [ClientAction.Publish] =
         [
@@ -92,6 +94,8 @@ internal static class AccessRules
             "DELETE /v1/groups/{group}/members/{member}",
             "POST /v1/groups/{group}/commits",
             "POST /v1/groups/{group}/attempts",
+            "POST /v1/groups/{group}/jobs/cancel",
+            "POST /v1/groups/{group}/jobs/retry",
         ],
         [ClientAction.ConfigureTopic] =
         [
@@ -112,6 +116,7 @@ internal static class AccessRules
             "POST /v1/groups/{group}/reset",
             "POST /v1/groups/{group}/pause",
             "POST /v1/groups/{group}/resume",
+            "POST /v1/groups/{group}/limit",
         ],
         [ClientAction.ManageCluster] =
         [

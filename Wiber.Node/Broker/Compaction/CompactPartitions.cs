@@ -49,6 +49,8 @@ internal sealed record CompactPartitions(IReadOnlyList<CompactionStep> Steps) : 
         {
             partition.Compact(partition.FindCompactable(config, ageMs => nowUs - (ageMs * 1000)), 0, nowUs, state.Changes);
         }
+
+        EndRemovedJobs(FindCompacted(state.Topics).Select(each => each.Partition.Topic), entry, state);
     }
 
     /// <summary>Returns null if the fields are incomplete or invalid.</summary>
@@ -76,6 +78,7 @@ internal sealed record CompactPartitions(IReadOnlyList<CompactionStep> Steps) : 
             }
         }
 
+        EndRemovedJobs(Steps.Select(step => step.Topic), entry, state);
         return ApplyOutcome.Trimmed(entry, removedCount);
     }
 
@@ -90,6 +93,14 @@ internal sealed record CompactPartitions(IReadOnlyList<CompactionStep> Steps) : 
             writer.Write(step.Partition);
             writer.Write(step.CompactBefore);
             writer.Write(step.ExpireBefore);
+        }
+    }
+
+    private static void EndRemovedJobs(IEnumerable<int> topics, LogEntry entry, AppliedState state)
+    {
+        foreach (int topic in topics.Distinct().Order())
+        {
+            state.Groups.EndRemovedJobs(topic, deleted: null, entry, state.Changes.Groups);
         }
     }
 

@@ -9,6 +9,7 @@ internal static class GroupHash
 {
     public static long CountRows(ConsumerGroup group) =>
         group.SubscriptionCount + group.Ownerships.Count + group.Offsets.Count + (group.Queue?.Count ?? 0)
+        + (group.Queue?.Ended.Records.Count ?? 0)
         + ((group.MetadataBytes + (group.Classic?.DataBytes ?? 0)) / StateDigest.BytesPerRow);
 
     public static DigestHash Of(ConsumerGroup group, DigestSlice slice)
@@ -16,12 +17,14 @@ internal static class GroupHash
         DigestHash name = DigestHash.Of().Add(group.Name);
         return !slice.Contains(name.Value) ? name : name
             .Add(group.Generation, group.IsPaused ? 1 : 0, group.Queue?.DeadCount ?? -1)
+            .Add(group.Totals.Done, group.Totals.Cancelled, group.Totals.Expired, group.Totals.FailureStreak, group.Mode.MaxRunning)
             .AddBytes(group.Classic is { } classic ? ClassicGroupCodec.Encode(classic) : [])
             .Add(DigestHash.Sum(group.Members.Values, Of))
             .Add(DigestHash.Sum(
                 group.Ownerships, each => Of(each.Key).Add(each.Value.RevokedGeneration).Add(each.Value.Owner).Add(each.Value.Target)))
             .Add(DigestHash.Sum(group.Offsets, each => Of(each.Key).Add(each.Value.Offset, each.Value.ScanOffset).Add(each.Value.Metadata)))
-            .Add(DigestHash.Sum(group.Queue?.All ?? [], Of));
+            .Add(DigestHash.Sum(group.Queue?.All ?? [], job => Of(job.Id, job.State)))
+            .Add(DigestHash.Sum(group.Queue?.Ended.Records.AsEnumerable() ?? [], each => Of(each.Key, each.Value)));
     }
 
     private static DigestHash Of(TopicPartition partition) => DigestHash.Of(partition.Topic, partition.Partition);
@@ -33,11 +36,7 @@ internal static class GroupHash
         return member.Kafka is { } kafka ? hash.AddBytes(kafka.Encode()) : hash;
     }
 
-    private static DigestHash Of(Job job)
-    {
-        JobState state = job.State;
-        return Of(job.Id.Partition)
-            .Add(job.Id.Offset, state.Sequence, state.Key, state.Kibibytes, (long)state.Phase, state.Attempts, state.IsSuspect ? 1 : 0)
-            .Add((long)state.Lease.Value, state.TimeUs).Add(state.Holder);
-    }
+    private static DigestHash Of(JobId id, JobState state) => Of(id.Partition)
+        .Add(id.Offset, state.Sequence, state.Key, state.Kibibytes, (long)state.Phase, state.Attempts, state.IsSuspect ? 1 : 0)
+        .Add((long)state.Lease.Value, state.TimeUs).Add(state.Holder).AddBytes(state.Note?.Encode());
 }

@@ -39,8 +39,15 @@ internal sealed class ConsumerGroup(string name)
 
     public bool IsPaused { get; set; }
 
-    /// <summary>Whether consumers that resume from the committed offsets would repeat jobs that were acknowledged.</summary>
-    public bool HasJobs => Queue is { Count: > 0 };
+    public GroupTotals Totals { get; set; }
+
+    public long ExpiredCount => Totals.Expired;
+
+    /// <summary>Whether a queue only fails: its recent attempts all failed, and it still has failed or dead jobs.</summary>
+    public bool IsFailing => Totals.FailureStreak >= QueueLimits.FailingStreak && Queue is { Count: > 0 } or { DeadCount: > 0 };
+
+    /// <summary>Whether consumers that resume from the committed offsets would run jobs that have ended.</summary>
+    public bool HasJobs => Queue is { } queue && queue.Count + queue.Ended.CountRecords(JobPhase.CancelledAhead) > 0;
 
     /// <summary>
     /// Whether classic Kafka clients cannot join. They assign partitions themselves, so they would ignore a pause.
@@ -53,7 +60,7 @@ internal sealed class ConsumerGroup(string name)
     /// <summary>Whether the current or the last members are KIP-848 consumers.</summary>
     public bool UsesConsumerProtocol => HasKafkaMembers || Classic is { IsVacated: true };
 
-    public GroupMode Mode => new(IsPaused, Queue is not null, Queue?.DeadCount ?? 0);
+    public GroupMode Mode => new(IsPaused, Queue is not null, Queue?.DeadCount ?? 0, Queue?.MaxRunning ?? 0, Totals);
 
     /// <summary>Whether there are members, of whichever kind.</summary>
     public bool IsActive => _members.Count > 0 || Classic is { Members.Count: > 0 };
@@ -72,7 +79,7 @@ internal sealed class ConsumerGroup(string name)
     public long MetadataBytes { get; private set; }
 
     /// <summary>There is nothing to know of it.</summary>
-    public bool IsVoid => !IsActive && _offsets.Count == 0 && !IsPaused;
+    public bool IsVoid => !IsActive && _offsets.Count == 0 && !IsPaused && Queue is not { MaxRunning: > 0 };
 
     public bool IsSubscribed(string topic) => _subscriberCounts.ContainsKey(topic);
 
@@ -155,7 +162,14 @@ internal sealed class ConsumerGroup(string name)
 /// <summary>
 /// The part of a group's state that requires <see cref="ClusterFeature.GroupModes"/>; otherwise the default.
 /// </summary>
-internal readonly record struct GroupMode(bool IsPaused, bool IsQueue, long DeadCount);
+internal readonly record struct GroupMode(bool IsPaused, bool IsQueue, long DeadCount, int MaxRunning, GroupTotals Totals);
+
+/// <summary>Counts since the last reset. They require <see cref="ClusterFeature.JobControl"/>.</summary>
+/// <param name="Done">Jobs that succeeded.</param>
+/// <param name="Cancelled">Jobs that were cancelled, or whose messages were deleted or compacted away.</param>
+/// <param name="Expired">Messages that retention removed before the group, of any kind, had finished them.</param>
+/// <param name="FailureStreak">Failed attempts since a job last succeeded.</param>
+internal readonly record struct GroupTotals(long Done, long Cancelled, long Expired, long FailureStreak);
 
 /// <summary>A consumer in a group.</summary>
 /// <param name="Name">Unique in its group.</param>

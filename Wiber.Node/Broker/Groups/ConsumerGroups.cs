@@ -173,6 +173,25 @@ internal sealed partial class ConsumerGroups
         }
     }
 
+    /// <summary>Looks up the jobs of a queue. Returns false if there is no such queue.</summary>
+    public bool TryFindJobs<T>(string group, Func<JobFinder, T> find, out T result)
+    {
+        lock (_gate)
+        {
+            JobFinder? finder = _table.Find(group) is { Queue: { } queue } found ? new JobFinder(found, queue) : null;
+            result = finder is null ? default! : find(finder);
+            return finder is not null;
+        }
+    }
+
+    /// <inheritdoc cref="SteeringApplier.EndRemoved"/>
+    public void EndRemovedJobs(int topic, JobId? deleted, LogEntry entry, GroupChanges changes) =>
+        Change(entry.Index, changes, applier => applier.Steering.EndRemoved(topic, deleted), entry.Header.TimestampUs);
+
+    /// <inheritdoc cref="SteeringApplier.CancelTopic"/>
+    public void CancelJobs(int topic, LogIndex at, GroupChanges changes) =>
+        Change(at, changes, applier => applier.Steering.CancelTopic(topic));
+
     /// <summary>Completes when an entry after <paramref name="index"/> has changed a queue.</summary>
     /// <exception cref="TooManyWaitersException">Too many callers are waiting.</exception>
     /// <exception cref="OperationCanceledException">The token was canceled.</exception>
@@ -197,6 +216,9 @@ internal sealed partial class ConsumerGroups
             return _table.Find(group) is not null;
         }
     }
+
+    /// <summary>Whether Kafka clients are, or last were, the members of a group.</summary>
+    public bool IsOfKafka(string group) => Read(_ => _table.Find(group)?.Classic is not null);
 
     /// <summary>Whether a group has this member.</summary>
     public bool HasMember(string group, string member)

@@ -11,6 +11,8 @@ internal sealed class GroupApplier(GroupStep step)
 {
     public GroupStep Step => step;
 
+    public SteeringApplier Steering => new(step);
+
     public GroupOutcome Apply(GroupCommand command) => command switch
     {
         JoinGroup join => new MembershipApplier(step).Join(join),
@@ -18,6 +20,8 @@ internal sealed class GroupApplier(GroupStep step)
         ReleasePartitions release => new MembershipApplier(step).Release(release),
         PauseGroup pause => new MembershipApplier(step).Pause(pause),
         ExchangeJobs exchange => QueueApplier.Exchange(step, exchange),
+        SteerJobs steer => Steering.Steer(steer),
+        LimitQueue limit => Steering.Limit(limit),
         CommitOffsets commit => new OffsetApplier(step).Commit(commit),
         ResetOffsets reset => new OffsetApplier(step).Reset(reset),
         DeleteGroup delete => new OffsetApplier(step).Delete(delete),

@@ -55,6 +55,8 @@ internal sealed class GroupEdit(ConsumerGroup group, LogIndex at, GroupChanges c
     /// <summary>Turns a group without members and jobs into a queue, or back.</summary>
     public void SetQueue(bool isQueue)
     {
+        RemoveRecords(Group.Queue?.Ended.Records.Keys.Order(JobId.Order));
+        SetTotals(default);
         Group.Queue = isQueue ? new JobQueue() : null;
         NoteMode();
     }
@@ -70,6 +72,45 @@ internal sealed class GroupEdit(ConsumerGroup group, LogIndex at, GroupChanges c
     {
         Group.Queue!.DeadCount = count;
         NoteMode();
+    }
+
+    public void SetMaxRunning(int count)
+    {
+        Group.Queue!.MaxRunning = count;
+        changes.NoteGroup(Group.Name);
+        _digest.Add(count);
+    }
+
+    public void SetTotals(GroupTotals totals)
+    {
+        if (totals != Group.Totals)
+        {
+            Group.Totals = totals;
+            changes.NoteGroup(Group.Name);
+            _digest.Add(totals.Done);
+            _digest.Add(totals.Cancelled);
+            _digest.Add(totals.Expired);
+        }
+    }
+
+    public void AddExpired(long count) => SetTotals(Group.Totals with { Expired = Group.Totals.Expired + count });
+
+    /// <summary>Adds, replaces or removes a record of <see cref="EndedJobs"/>.</summary>
+    public void SetRecord(JobId start, JobState? state)
+    {
+        if (Group.Queue!.Ended.Remove(start))
+        {
+            changes.Jobs.NoteRemoved(Group.Name, start);
+        }
+
+        if (state is { } added)
+        {
+            Group.Queue.Ended.Add(start, added);
+            changes.Jobs.NoteAdded(Group.Name, start);
+        }
+
+        _digest.Add(start.Offset);
+        _digest.Add(state?.Details.End ?? -1);
     }
 
     public void AddJob(JobId id, JobState state)
@@ -102,6 +143,11 @@ internal sealed class GroupEdit(ConsumerGroup group, LogIndex at, GroupChanges c
         while (committed is not { ScanOffset: > 0 } && Group.Queue?.FindInPartition(partition)?.Last!.Value is { } job)
         {
             RemoveJob(job);
+        }
+
+        if (committed is not { ScanOffset: > 0 })
+        {
+            RemoveRecords(Group.Queue?.Ended.FindStarts(partition, EndedJobs.HorizonOffset, long.MaxValue));
         }
 
         Group.SetOffset(partition, committed);
@@ -187,11 +233,20 @@ internal sealed class GroupEdit(ConsumerGroup group, LogIndex at, GroupChanges c
         _digest.Add(ownership?.RevokedGeneration ?? 0);
     }
 
-    private void Concern(string? member)
+    /// <summary>Ends the long poll of a member's heartbeat.</summary>
+    public void Concern(string? member)
     {
         if (member is not null)
         {
             _concerned.Add(member);
+        }
+    }
+
+    private void RemoveRecords(IEnumerable<JobId>? starts)
+    {
+        foreach (JobId start in starts?.ToArray() ?? [])
+        {
+            SetRecord(start, null);
         }
     }
 
@@ -252,7 +307,7 @@ internal sealed class GroupChanges
                 : null;
 
         JobRow? FindJob((string Group, JobId Id) key) =>
-            table.Find(key.Group)?.Queue?.Find(key.Id) is { } job ? new JobRow(key.Group, key.Id, job.State) : null;
+            table.Find(key.Group)?.Queue?.FindRow(key.Id) is { } state ? new JobRow(key.Group, key.Id, state) : null;
 
         var changed = new GroupRows(
             FindAll<string, GroupRow>(_groups, FindGroup, out List<string> groups),

@@ -83,6 +83,9 @@ internal enum GroupStatus
     /// <summary>See <see cref="GroupOutcome.Queue"/>.</summary>
     Exchanged = 8,
 
+    /// <summary><see cref="SteerJobs"/> or <see cref="LimitQueue"/> was applied.</summary>
+    Steered = 9,
+
     /// <summary>There is no such group.</summary>
     UnknownGroup = 20,
 
@@ -147,6 +150,9 @@ internal enum GroupStatus
 
     /// <summary>The group belongs to Kafka clients.</summary>
     NotPausable = 38,
+
+    /// <summary>The queue has too many records of <see cref="JobPhase.CancelledAhead"/>.</summary>
+    TooManyCancelled = 39,
 
     /// <summary>A KIP-848 consumer tried to join with the instance id of a member that has not closed.</summary>
     InstanceInUse = 60,

@@ -20,6 +20,7 @@ internal sealed class GroupReader(GroupTable table, ITopicPartitions topics)
                 Kind = FindKind(group),
                 ProtocolType = FindProtocolType(group),
                 IsPaused = group.IsPaused,
+                IsFailing = group.IsFailing,
                 UsesConsumerProtocol = group.UsesConsumerProtocol,
             }),
     ];
@@ -49,7 +50,15 @@ internal sealed class GroupReader(GroupTable table, ITopicPartitions topics)
                 .Select(pair => new AssignedPartition(
                     NameOf(pair.Key), pair.Key, FindStart(found, pair.Key), pair.Value.IsRevoking)),
         ];
-        return new MemberAssignment(foundMember, found.Generation, partitions) { Mode = found.Mode };
+        return new MemberAssignment(foundMember, found.Generation, partitions)
+        {
+            Mode = found.Mode,
+            Cancelled =
+            [
+                .. found.Queue?.FindHeld(member)?.Where(job => job.State.Phase == JobPhase.Cancelling)
+                    .Select(job => (NameOf(job.Id.Partition), job.Id)) ?? [],
+            ],
+        };
     }
 
     private GroupDescription Describe(ConsumerGroup group, IReadOnlyDictionary<TopicPartition, PartitionOwnership> ownerships)
@@ -249,6 +258,9 @@ internal enum GroupPhase
 /// <summary>A group in a list.</summary>
 internal sealed record GroupSummary(string Name, GroupPhase Phase, long Generation, int MemberCount, int OffsetCount)
 {
+    /// <inheritdoc cref="ConsumerGroup.IsFailing"/>
+    public bool IsFailing { get; init; }
+
     /// <inheritdoc cref="ConsumerGroup.UsesConsumerProtocol"/>
     public bool UsesConsumerProtocol { get; init; }
 
@@ -277,6 +289,9 @@ internal sealed record AssignedPartition(string Topic, TopicPartition Partition,
 internal sealed record MemberAssignment(GroupMember Member, long Generation, IReadOnlyList<AssignedPartition> Partitions)
 {
     public GroupMode Mode { get; init; }
+
+    /// <summary>The cancelled jobs that a queue's member must stop.</summary>
+    public IReadOnlyList<(string Topic, JobId Id)> Cancelled { get; init; } = [];
 }
 
 /// <summary>A member as shown to users.</summary>

@@ -169,7 +169,8 @@ internal sealed class GroupTable
                 Generation = row.Generation,
                 Classic = row.Classic,
                 IsPaused = row.Mode.IsPaused,
-                Queue = row.Mode.IsQueue ? new JobQueue { DeadCount = row.Mode.DeadCount } : null,
+                Queue = row.Mode.IsQueue ? new JobQueue { DeadCount = row.Mode.DeadCount, MaxRunning = row.Mode.MaxRunning } : null,
+                Totals = row.Mode.Totals,
             });
         }
 

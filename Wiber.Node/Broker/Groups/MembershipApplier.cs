@@ -25,7 +25,7 @@ internal sealed class MembershipApplier(GroupStep step)
         GroupEdit edit = Open(group, command.IsQueue);
         if (command.IsQueue)
         {
-            QueueApplier.ReleaseAll(edit, command.Member, hasCrashed: true, step.TimestampUs);
+            QueueApplier.ReleaseAll(step, edit, command.Member, hasCrashed: true);
             new OffsetApplier(step).StartQueue(edit, subscription, command.StartsAtLatest);
         }
 
@@ -60,7 +60,7 @@ internal sealed class MembershipApplier(GroupStep step)
             return refusal;
         }
 
-        QueueApplier.ReleaseAll(edit, command.Member, hasCrashed: command.Reason == LeaveReason.Expired, step.TimestampUs);
+        QueueApplier.ReleaseAll(step, edit, command.Member, hasCrashed: command.Reason == LeaveReason.Expired);
         if (edit.Group is { HasKafkaMembers: true, Members.Count: 1 })
         {
             edit.SetClassic(ClassicGroup.Vacated with { UsedUs = step.TimestampUs });

@@ -111,6 +111,7 @@ internal sealed class OffsetApplier(GroupStep step)
             edit.SetDeadCount(0);
         }
 
+        edit.SetTotals(default);
         return GroupStep.Done(edit, GroupStatus.Reset);
     }
 

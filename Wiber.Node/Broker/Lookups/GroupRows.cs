@@ -23,7 +23,7 @@ internal sealed record GroupRows(
 /// <param name="Mode">Whether it is paused or a queue.</param>
 internal readonly record struct GroupRow(string Group, long Generation, ClassicGroup? Classic = null, GroupMode Mode = default);
 
-/// <summary>An unfinished job of a queue, as stored.</summary>
+/// <summary>An unfinished job of a queue or a record of ended ones, as stored.</summary>
 internal readonly record struct JobRow(string Group, JobId Id, JobState State);
 
 /// <summary>A member of a group, as stored.</summary>

@@ -23,6 +23,12 @@ internal sealed class SqliteQueues(SqliteConnection connection) : IDisposable
             attempts INTEGER NOT NULL, suspect INTEGER NOT NULL, holder TEXT NOT NULL, lease INTEGER NOT NULL,
             time_us INTEGER NOT NULL,
             PRIMARY KEY (group_name, topic, partition, offset)) WITHOUT ROWID;
+        CREATE TABLE IF NOT EXISTS queue_job_note (
+            group_name TEXT NOT NULL, topic INTEGER NOT NULL, partition INTEGER NOT NULL, offset INTEGER NOT NULL, note BLOB NOT NULL,
+            PRIMARY KEY (group_name, topic, partition, offset)) WITHOUT ROWID;
+        CREATE TABLE IF NOT EXISTS group_totals (
+            group_name TEXT PRIMARY KEY, max_running INTEGER NOT NULL, done INTEGER NOT NULL, cancelled INTEGER NOT NULL,
+            expired INTEGER NOT NULL, failure_streak INTEGER NOT NULL) WITHOUT ROWID;
         """;
 
     private const string OfPartition = "WHERE group_name = ? AND topic = ? AND partition = ?";
@@ -32,17 +38,25 @@ internal sealed class SqliteQueues(SqliteConnection connection) : IDisposable
     private readonly SqliteStatement _job =
         new(connection, "INSERT OR REPLACE INTO queue_job VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)");
 
+    private readonly SqliteStatement _note = new(connection, "INSERT OR REPLACE INTO queue_job_note VALUES (?, ?, ?, ?, ?)");
+    private readonly SqliteStatement _totals = new(connection, "INSERT OR REPLACE INTO group_totals VALUES (?, ?, ?, ?, ?, ?)");
+
+    private readonly SqliteStatement _removeNote = new(connection, $"DELETE FROM queue_job_note {OfPartition} AND offset = ?");
+    private readonly SqliteStatement _removeTotals = new(connection, "DELETE FROM group_totals WHERE group_name = ?");
     private readonly SqliteStatement _removeMode = new(connection, "DELETE FROM group_mode WHERE group_name = ?");
     private readonly SqliteStatement _removeScan = new(connection, $"DELETE FROM queue_scan {OfPartition}");
     private readonly SqliteStatement _removeJob = new(connection, $"DELETE FROM queue_job {OfPartition} AND offset = ?");
 
-    /// <summary>Reads the columns of <c>group_mode</c> from an outer join.</summary>
-    public static GroupMode ReadMode(SqliteDataReader row, int column) =>
-        row.IsDBNull(column)
-            ? default : new GroupMode(row.GetBoolean(column), row.GetBoolean(column + 1), row.GetInt64(column + 2));
+    /// <summary>Reads the columns of <c>group_mode</c> and <c>group_totals</c> from an outer join.</summary>
+    public static GroupMode ReadMode(SqliteDataReader row, int column)
+    {
+        long At(int i) => row.IsDBNull(column + i) ? 0 : row.GetInt64(column + i);
+
+        return new GroupMode(At(0) != 0, At(1) != 0, At(2), (int)At(3), new GroupTotals(At(4), At(5), At(6), At(7)));
+    }
 
     public static IReadOnlyList<JobRow> LoadJobs(SqliteConnection connection) => connection.ReadAll(
-        "SELECT * FROM queue_job",
+        "SELECT * FROM queue_job LEFT JOIN queue_job_note USING (group_name, topic, partition, offset)",
         row => new JobRow(
             row.GetString(0),
             new JobId(new TopicPartition(row.GetInt32(1), row.GetInt32(2)), row.GetInt64(3)),
@@ -54,6 +68,7 @@ internal sealed class SqliteQueues(SqliteConnection connection) : IDisposable
                 Holder = row.GetString(10) is { Length: > 0 } holder ? holder : null,
                 Lease = new LogIndex(unchecked((ulong)row.GetInt64(11))),
                 TimeUs = row.GetInt64(12),
+                Note = row.IsDBNull(13) ? null : JobNote.Decode((byte[])row.GetValue(13)),
             }));
 
     public void WriteMode(string group, GroupMode mode)
@@ -65,6 +80,16 @@ internal sealed class SqliteQueues(SqliteConnection connection) : IDisposable
         else
         {
             _mode.Bind(group).Bind(mode.IsPaused ? 1 : 0).Bind(mode.IsQueue ? 1 : 0).Bind(mode.DeadCount).Run();
+        }
+
+        if (mode.MaxRunning == 0 && mode.Totals == default)
+        {
+            _removeTotals.Bind(group).Run();
+        }
+        else
+        {
+            (long done, long cancelled, long expired, long failureStreak) = mode.Totals;
+            _totals.Bind(group).Bind(mode.MaxRunning).Bind(done).Bind(cancelled).Bind(expired).Bind(failureStreak).Run();
         }
     }
 
@@ -85,6 +110,7 @@ internal sealed class SqliteQueues(SqliteConnection connection) : IDisposable
         foreach ((string group, JobId id) in delta.Removed.Jobs)
         {
             Bind(_removeJob, group, id.Partition).Bind(id.Offset).Run();
+            WriteNote(group, id, null);
         }
 
         foreach ((string group, JobId id, JobState state) in delta.Changed.Jobs)
@@ -92,12 +118,13 @@ internal sealed class SqliteQueues(SqliteConnection connection) : IDisposable
             Bind(_job, group, id.Partition).Bind(id.Offset).Bind(state.Sequence).Bind(state.Key).Bind(state.Kibibytes)
                 .Bind((long)state.Phase).Bind(state.Attempts).Bind(state.IsSuspect ? 1 : 0).Bind(state.Holder ?? "")
                 .Bind(state.Lease.Value).Bind(state.TimeUs).Run();
+            WriteNote(group, id, state.Note);
         }
     }
 
     public void Dispose()
     {
-        SqliteStatement[] all = [_mode, _scan, _job, _removeMode, _removeScan, _removeJob];
+        SqliteStatement[] all = [_mode, _scan, _job, _removeMode, _removeScan, _removeJob, _note, _totals, _removeNote, _removeTotals];
         foreach (SqliteStatement statement in all)
         {
             statement.Dispose();
@@ -106,4 +133,16 @@ internal sealed class SqliteQueues(SqliteConnection connection) : IDisposable
 
     private static SqliteStatement Bind(SqliteStatement statement, string group, TopicPartition partition) =>
         statement.Bind(group).Bind(partition.Topic).Bind(partition.Partition);
+
+    private void WriteNote(string group, JobId id, JobNote? note)
+    {
+        if (note is null)
+        {
+            Bind(_removeNote, group, id.Partition).Bind(id.Offset).Run();
+        }
+        else
+        {
+            Bind(_note, group, id.Partition).Bind(id.Offset).Bind(note.Encode()).Run();
+        }
+    }
 }

@@ -70,6 +70,7 @@ internal sealed class TopicApplier(AppliedState state)
             return ApplyOutcome.OfCommand(entry, ApplyStatus.UnknownTopic, command.Name);
         }
 
+        state.Groups.CancelJobs(topic.Number, entry.Index, state.Changes.Groups);
         new TransactionApplier(state, entry).RemoveTopic(topic);
         state.Owners.Forget(OwnedResource.Topics, topic.Name);
         state.Topics.Delete(topic);
@@ -119,6 +120,7 @@ internal sealed class TopicApplier(AppliedState state)
 
         partition.Delete(offset, state.Changes);
         state.Topics.HoleCount += leavesHole ? 1 : 0;
+        state.Groups.EndRemovedJobs(partition.Topic, new(new(partition.Topic, partition.Partition), offset), entry, state.Changes.Groups);
         return Outcome(ApplyStatus.MessageDeleted, removedCount: 1);
     }
 

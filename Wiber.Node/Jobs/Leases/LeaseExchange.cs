@@ -27,6 +27,7 @@ internal sealed class LeaseExchange
     private readonly ILeaseCaller _caller;
     private readonly ExchangeJobs _poll;
     private readonly IEnumerator<LeaseStep> _steps;
+    private readonly Dictionary<string, string?> _letterErrors = [];
     private long _nowMs;
     private long _nowUs;
 
@@ -42,7 +43,7 @@ internal sealed class LeaseExchange
         _broker = broker;
         _caller = caller;
         _poll = command with { Results = [], Failures = [] };
-        Result = new LeaseResult { Lease = (long)command.After.Value, IsPaused = outlook.IsPaused };
+        Result = new LeaseResult { Lease = (long)command.After.Value, IsPaused = outlook.IsPaused, IsLimited = outlook.IsLimited };
 
         // The response to a failure must not be delayed, and a member that waits must not outlast its session.
         waitMs = failures.Count > 0 ? 0 : Math.Min(waitMs, outlook.Member.SessionTimeoutMs / 2);
@@ -75,7 +76,10 @@ internal sealed class LeaseExchange
         {
             if (_caller.FindDeadTopic(topic) is { } deadTopic)
             {
-                yield return new LeaseStep.RequireDeadTopic(deadTopic);
+                // The worker is warned at the first failure, and not only after the last attempt.
+                var check = new LeaseStep.CheckDeadTopic(deadTopic);
+                yield return check;
+                _letterErrors[topic] = check.Error;
             }
         }
 
@@ -107,7 +111,7 @@ internal sealed class LeaseExchange
             var dispatch = new LeaseStep.Dispatch(command, isRepeated);
             yield return dispatch;
             QueueOutlook outlook = dispatch.Outlook!;
-            Result.IsPaused = outlook.IsPaused;
+            (Result.IsPaused, Result.IsLimited) = (outlook.IsPaused, outlook.IsLimited);
             if (dispatch.Outcome is { } outcome)
             {
                 foreach (LeaseStep step in TakeResults(command, failures, outcome).Concat(TakeLease(outcome)))
@@ -157,11 +161,15 @@ internal sealed class LeaseExchange
             }
             else if (state is not null)
             {
-                Result.Failed.Add(ToDocument(failed) with { PauseMs = command.Backoff.AfterMs(failed.Count) });
+                Result.Failed.Add(ToDocument(failed) with
+                {
+                    PauseMs = command.Backoff.AfterMs(failed.Count),
+                    DeadLetterError = _letterErrors.GetValueOrDefault(failed.Attempt.Topic),
+                });
             }
             else
             {
-                // The job is finished, so this repeats a request whose response was lost.
+                // The job was cancelled or removed, or this repeats a request whose response was lost.
                 string? deadTopic = _caller.FindDeadTopic(failed.Attempt.Topic);
                 DeadLetterPlace? dead = deadTopic is null ? null : _caller.FindLetter(failed, deadTopic);
                 Result.Failed.Add(ToDocument(failed) with { Dead = dead });
@@ -188,22 +196,17 @@ internal sealed class LeaseExchange
         {
             if (message is null)
             {
-                removed.Add(new JobResult(job.Id, 1, JobResultKind.Acknowledged));
+                removed.Add(ToResult(job.Id, letter: default));
             }
             else if (job.Attempts >= attemptsMax)
             {
-                exhausted.Add(Describe(topic, job.Id, reason: null, job.Attempts));
+                exhausted.Add(Describe(topic, job.Id, string.IsNullOrEmpty(job.Error) ? null : job.Error, job.Attempts));
             }
             else
             {
                 Result.Messages.Add(message.Value);
                 Result.Attempts.Add(job.Attempts + 1);
             }
-        }
-
-        if (exhausted.Count > 0)
-        {
-            yield return new LeaseStep.RequireDeadTopic(_caller.FindDeadTopic(topic)!);
         }
 
         foreach (LeaseStep step in Finish(removed, exhausted, outcome.Lease))
@@ -229,13 +232,11 @@ internal sealed class LeaseExchange
         {
             var store = new LeaseStep.StoreLetters(chunk);
             yield return store;
-            foreach ((FailedMessage failed, DeadLetterPlace? dead) in chunk.Zip(store.Positions))
+            foreach ((FailedMessage failed, LetterOutcome letter) in chunk.Zip(store.Outcomes))
             {
-                Result.Failed.Add(ToDocument(failed) with { Dead = dead });
-                results.Add(new JobResult(
-                    new JobId(failed.Partition, failed.Attempt.Offset),
-                    1,
-                    dead is null ? JobResultKind.Acknowledged : JobResultKind.DeadLettered));
+                int? pauseMs = letter.IsRejected ? Math.Max(LetterOutcome.BackoffMsMin, _poll.Backoff.LongestMs) : null;
+                Result.Failed.Add(ToDocument(failed) with { Dead = letter.Position, DeadLetterError = letter.Error, PauseMs = pauseMs });
+                results.Add(ToResult(new JobId(failed.Partition, failed.Attempt.Offset), letter) with { DelayMs = pauseMs ?? 0 });
             }
         }
 
@@ -243,6 +244,22 @@ internal sealed class LeaseExchange
         {
             yield return new LeaseStep.Propose(_poll with { Max = 0, After = lease, Results = results });
         }
+    }
+
+    private JobResult ToResult(JobId id, LetterOutcome letter)
+    {
+        bool hasJobControl = _broker.Supports(ClusterFeature.JobControl);
+        return letter switch
+        {
+            { Position: { } dead } => new JobResult(id, 1, JobResultKind.DeadLettered)
+            {
+                Letter = hasJobControl && _broker.FindTopic(dead.Topic) is { } topic
+                    ? new JobId(new(topic.Number, dead.Partition), dead.Offset)
+                    : null,
+            },
+            { Error: { } error } => new JobResult(id, 1, JobResultKind.LetterRejected) { Error = JobNote.Shorten(error) },
+            _ => new JobResult(id, 1, hasJobControl ? JobResultKind.Removed : JobResultKind.Acknowledged),
+        };
     }
 
     private FailedMessage Describe(string topic, JobId id, string? reason, int attempts) => new(

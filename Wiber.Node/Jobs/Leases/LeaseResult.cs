@@ -18,6 +18,8 @@ internal sealed class LeaseResult
 
     public bool IsPaused { get; set; }
 
+    public bool IsLimited { get; set; }
+
     public List<FailedJob> Failed { get; } = [];
 
     public List<JobRange> Rejected { get; } = [];

@@ -35,14 +35,28 @@ internal abstract record LeaseStep
     public sealed record Wait(IReadOnlyList<string> Topics, LogIndex Seen, int TimeoutMs, bool IsYielding) : LeaseStep;
 
     /// <summary>Checks that the member can store dead letters in a topic.</summary>
-    public sealed record RequireDeadTopic(string DeadTopic) : LeaseStep;
+    public sealed record CheckDeadTopic(string DeadTopic) : LeaseStep
+    {
+        /// <summary>Why it cannot, or null.</summary>
+        public string? Error { get; set; }
+    }
 
     /// <summary>Stores dead letters concurrently.</summary>
     public sealed record StoreLetters(IReadOnlyList<FailedMessage> Messages) : LeaseStep
     {
-        /// <summary>The position of each letter, or null if its message no longer exists.</summary>
-        public IReadOnlyList<DeadLetterPlace?> Positions { get; set; } = [];
+        public IReadOnlyList<LetterOutcome> Outcomes { get; set; } = [];
     }
+}
+
+/// <summary>The outcome of storing a dead letter. Both values are null if its message no longer exists.</summary>
+/// <param name="Position">Where the letter is, or null.</param>
+/// <param name="Error">Why the dead-letter topic rejected it, or null. The letter may be in the fallback topic.</param>
+internal readonly record struct LetterOutcome(DeadLetterPlace? Position, string? Error)
+{
+    /// <summary>The shortest backoff after a rejection, which usually lasts until an operator acts.</summary>
+    public const int BackoffMsMin = 10_000;
+
+    public bool IsRejected => Position is null && Error is not null;
 }
 
 /// <summary>A message whose processing failed.</summary>

@@ -315,6 +315,11 @@ internal static class MemoryGroupCodec
             writer.Write(row.Mode.IsPaused);
             writer.Write(row.Mode.IsQueue);
             writer.Write(row.Mode.DeadCount);
+            writer.Write(row.Mode.MaxRunning);
+            writer.Write(row.Mode.Totals.Done);
+            writer.Write(row.Mode.Totals.Cancelled);
+            writer.Write(row.Mode.Totals.Expired);
+            writer.Write(row.Mode.Totals.FailureStreak);
         });
         writer.WriteAll(rows.Members, row => Write(writer, row));
         writer.WriteAll(rows.Ownerships, row =>
@@ -341,7 +346,12 @@ internal static class MemoryGroupCodec
             reader.ReadString(),
             reader.ReadInt64(),
             ReadClassic(reader),
-            new GroupMode(reader.ReadBoolean(), reader.ReadBoolean(), reader.ReadInt64()))),
+            new GroupMode(
+                reader.ReadBoolean(),
+                reader.ReadBoolean(),
+                reader.ReadInt64(),
+                reader.ReadInt32(),
+                new GroupTotals(reader.ReadInt64(), reader.ReadInt64(), reader.ReadInt64(), reader.ReadInt64())))),
         reader.ReadAll(() => ReadMember(reader)),
         reader.ReadAll(() => new OwnershipRow(
             reader.ReadString(),
@@ -370,6 +380,9 @@ internal static class MemoryGroupCodec
         writer.Write(state.Holder ?? "");
         writer.Write(state.Lease.Value);
         writer.Write(state.TimeUs);
+        byte[] note = state.Note?.Encode() ?? [];
+        writer.Write(note.Length);
+        writer.Write(note);
     }
 
     private static JobRow ReadJob(BinaryReader reader) => new(
@@ -383,6 +396,7 @@ internal static class MemoryGroupCodec
             Holder = ReadTarget(reader),
             Lease = new LogIndex(reader.ReadUInt64()),
             TimeUs = reader.ReadInt64(),
+            Note = JobNote.Decode(reader.ReadBytes(reader.ReadInt32())),
         });
 
     private static ClassicGroup? ReadClassic(BinaryReader reader) =>

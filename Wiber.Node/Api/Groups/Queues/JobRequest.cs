@@ -68,12 +68,24 @@ internal sealed class JobRequest
     /// <param name="failures">The failures that are in the command, in its order.</param>
     public ExchangeJobs ToCommand(MessageBroker broker, Caller caller, out List<JobFailure> failures)
     {
+        bool hasJobControl = broker.Supports(ClusterFeature.JobControl);
+        if (!hasJobControl && _wanted.Released?.Any(range => range.DelayMs is not null) == true)
+        {
+            // Not a transient error, which the worker would retry before it reports any other result.
+            throw new ProblemException(GroupProblems.Invalid(
+                "postponing a job with delayMs is not available because not all nodes are upgraded yet; upgrade and start all nodes"));
+        }
+
         var partitions = new GroupPartitions(broker, caller);
         IEnumerable<JobResult> Resolve(IReadOnlyList<JobRange>? ranges, JobResultKind kind) =>
             from range in ranges ?? []
             let partition = partitions.Find(range.Topic, range.TopicNumber, range.Partition)
             where partition is not null
-            select new JobResult(new JobId(partition.Value, range.Offset), range.Count ?? 1, kind);
+            let first = new JobId(partition.Value, range.Offset)
+            select new JobResult(first, range.Count ?? 1, range.DelayMs is null ? kind : JobResultKind.Postponed)
+            {
+                DelayMs = range.DelayMs ?? 0,
+            };
 
         failures = [];
         var attempts = new List<FailedAttempt>();
@@ -83,7 +95,10 @@ internal sealed class JobRequest
             {
                 int attemptsMax = Retry.FindDeadTopic(failure.Topic) is null ? 0 : Retry.Attempts!.Value;
                 failures.Add(failure);
-                attempts.Add(new FailedAttempt(new JobId(partition, failure.Offset), attemptsMax));
+                attempts.Add(new FailedAttempt(new JobId(partition, failure.Offset), attemptsMax)
+                {
+                    Error = hasJobControl ? JobNote.Shorten(failure.Reason) : "",
+                });
             }
         }
 
@@ -99,7 +114,9 @@ internal sealed class JobRequest
         };
     }
 
-    private static long Count(IReadOnlyList<JobRange>? ranges, string field)
+    /// <summary>Validates the ranges of a field, and counts their jobs.</summary>
+    /// <exception cref="ProblemException">A range is not valid.</exception>
+    public static long Count(IReadOnlyList<JobRange>? ranges, string field)
     {
         SmallBody.RequireNoNull(ranges ?? [], field, GroupProblems.Invalid);
         long count = 0;
@@ -107,6 +124,13 @@ internal sealed class JobRequest
         {
             GroupProblems.RequireRange(range.Offset, "offset", 0, long.MaxValue - QueueLimits.ResultsPerCommand);
             GroupProblems.RequireRange(range.Count, "count", 1, QueueLimits.ResultsPerCommand);
+            GroupProblems.RequireRange(range.DelayMs, "delayMs", 0, QueueLimits.DelayMsMax);
+            if (range.DelayMs is not null && field != "released")
+            {
+                throw new ProblemException(GroupProblems.Invalid(
+                    $"the field \"delayMs\" is not valid in \"{field}\"; to postpone a job, its worker lists it in \"released\""));
+            }
+
             count += range.Count ?? 1;
         }
 

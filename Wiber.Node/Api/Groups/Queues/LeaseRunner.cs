@@ -49,11 +49,11 @@ internal sealed class LeaseRunner(
                     case LeaseStep.Wait wait:
                         await WaitAsync(wait);
                         break;
-                    case LeaseStep.RequireDeadTopic require:
-                        await letters.RequireAsync(require.DeadTopic, context.Request);
+                    case LeaseStep.CheckDeadTopic check:
+                        check.Error = await letters.CheckAsync(check.DeadTopic, context.Request);
                         break;
                     case LeaseStep.StoreLetters store:
-                        store.Positions = await Task.WhenAll(store.Messages.Select(
+                        store.Outcomes = await Task.WhenAll(store.Messages.Select(
                             failed => letters.StoreAsync(failed, FindDeadTopic(failed.Attempt.Topic)!, context.Request)));
                         break;
                 }

@@ -84,6 +84,11 @@ internal sealed class LeasesEndpoint(NodeContext node, ReadGate gate, DeadLetter
         JsonSerializer.Serialize(json, result.Attempts, WiberJsonContext.Default.IReadOnlyListInt32);
         json.WriteBoolean("alone"u8, result.IsAlone);
         json.WriteBoolean("paused"u8, result.IsPaused);
+        if (result.IsLimited)
+        {
+            json.WriteBoolean("limited"u8, true);
+        }
+
         json.WritePropertyName("failed"u8);
         JsonSerializer.Serialize(json, result.Failed, WiberJsonContext.Default.IReadOnlyListFailedJob);
         json.WritePropertyName("refused"u8);

@@ -1,6 +1,8 @@
 using System.Text;
 using Wiber.Client.Kafka;
 using Wiber.Client.Messages;
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.Filters;
 using Wiber.Node.Broker.Reading;
 
 namespace Wiber.Node.Api.Kafka.Records;
@@ -31,6 +33,7 @@ internal static class StoredRecords
         bool isWhole = place is { Stored.IsEmpty: true, Removed.IsEmpty: true };
         long offset = place.BaseOffset;
         bool isFirst = selection.IsFirst;
+        bool mayHaveHidden = selection.IsHidden is not null && SentBackMark.MayBeIn(stored.Body.Span);
         target.Begin(
             Math.Max(offset, selection.FromOffset),
             selection.LeaderEpoch,
@@ -40,7 +43,7 @@ internal static class StoredRecords
             bool isStored = isWhole || place.IsStored(position);
             bool isReadable = isStored && offset >= selection.FromOffset && (isWhole || place.IsReadable(position));
             Invariant.Require(isReadable ? batch.MoveNext() : batch.Skip());
-            if (isReadable)
+            if (isReadable && !(mayHaveHidden && selection.IsHidden!(batch.Current)))
             {
                 MessageView message = batch.Current;
                 long timestampMs = TimestampMs(message, place.TimestampUs, selection.HasLogTimestamps);
@@ -125,5 +128,8 @@ internal readonly record struct RecordSelection(
     long FromOffset, int BytesMax, bool IsFirst, int LeaderEpoch, bool HasLogTimestamps)
 {
     /// <summary>A message that fails it becomes an empty record, so that the consumer still advances. Null shows all.</summary>
-    public Broker.Filters.MessageFilter.Condition? IsVisible { get; init; }
+    public MessageFilter.Condition? IsVisible { get; init; }
+
+    /// <summary>Selects the dead letters that were sent back to another group.</summary>
+    public MessageFilter.Condition? IsHidden { get; init; }
 }

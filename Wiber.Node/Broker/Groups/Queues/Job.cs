@@ -27,7 +27,34 @@ internal sealed class Job
 }
 
 /// <summary>The position of a job's message.</summary>
-internal readonly record struct JobId(TopicPartition Partition, long Offset);
+internal readonly record struct JobId(TopicPartition Partition, long Offset)
+{
+    public const int Bytes = (2 * sizeof(int)) + sizeof(long);
+
+    /// <summary>By topic number, partition and offset.</summary>
+    public static Comparer<JobId> Order { get; } = Comparer<JobId>.Create(
+        static (x, y) => x.Partition != y.Partition ? x.Partition.CompareTo(y.Partition) : x.Offset.CompareTo(y.Offset));
+
+    public static JobId Read(ref FieldReader reader) =>
+        new(new TopicPartition(reader.ReadInt32(), reader.ReadInt32()), reader.ReadInt64());
+
+    public static JobId? ReadOptional(ref FieldReader reader) => reader.ReadFlag() ? Read(ref reader) : null;
+
+    public static void WriteOptional(ref FieldWriter writer, JobId? id)
+    {
+        writer.Write((byte)(id is null ? 0 : 1));
+        id?.Write(ref writer);
+    }
+
+    public void Write(ref FieldWriter writer)
+    {
+        writer.Write(Partition.Topic);
+        writer.Write(Partition.Partition);
+        writer.Write(Offset);
+    }
+
+    public JobId StartOfNextPartition() => new(Partition with { Partition = Partition.Partition + 1 }, 0);
+}
 
 /// <summary>The replicated state of a job.</summary>
 /// <param name="Sequence">Orders the jobs of a topic as the log does, across partitions.</param>
@@ -40,7 +67,7 @@ internal readonly record struct JobState(long Sequence, long Key, int Kibibytes)
     /// <summary>The number of failed attempts.</summary>
     public int Attempts { get; init; }
 
-    /// <summary>Whether a worker crashed while it held the job, and no attempt has ended since.</summary>
+    /// <summary>Whether the job must be the only one of its holder, so that a crash can be attributed to it.</summary>
     public bool IsSuspect { get; init; }
 
     /// <summary>The member that has leased the job, or null.</summary>
@@ -49,8 +76,15 @@ internal readonly record struct JobState(long Sequence, long Key, int Kibibytes)
     /// <summary>The entry that leased the job to <see cref="Holder"/>.</summary>
     public LogIndex Lease { get; init; }
 
-    /// <summary>When the backoff of a retrying job ends; otherwise when the job was last leased or released.</summary>
+    /// <summary>When a retrying or postponed job is due; otherwise when the job was last leased or released, or ended.</summary>
     public long TimeUs { get; init; }
+
+    public JobNote? Note { get; init; }
+
+    public JobNote Details => Note ?? JobNote.None;
+
+    /// <summary>Whether it is a record of <see cref="EndedJobs"/>.</summary>
+    public bool IsRecord => Phase >= JobPhase.Dead;
 }
 
 /// <summary>The phase of a job. The numbers are stored: never change one.</summary>
@@ -64,14 +98,35 @@ internal enum JobPhase : byte
 
     Leased = 2,
 
-    /// <summary>It is a suspect, and the only job of its holder.</summary>
+    /// <summary>It is the only job of its holder that is suspected of crashing workers.</summary>
     Alone = 3,
 
-    /// <summary>It is <see cref="Alone"/>, and its holder has reported the start: a crash counts as an attempt.</summary>
+    /// <summary>It is <see cref="Alone"/>, and its holder has reported the start.</summary>
     Started = 4,
 
     /// <summary>Its last attempt failed. It stays with its holder until the dead letter is stored.</summary>
     Exhausted = 5,
+
+    /// <summary>Its handler asked to run it later.</summary>
+    Postponed = 6,
+
+    /// <summary>It was cancelled while leased. It blocks its key until its holder has stopped it.</summary>
+    Cancelling = 7,
+
+    Dead = 16,
+
+    /// <summary>It was dead, and continues as a copy.</summary>
+    SentBack = 17,
+
+    Cancelled = 18,
+
+    /// <summary>It was cancelled past the scan offset.</summary>
+    CancelledAhead = 19,
+
+    Expired = 20,
+
+    /// <summary>Not a job: the outcomes before <see cref="JobNote.End"/> were not recorded, or their records were dropped.</summary>
+    Horizon = 21,
 }
 
 /// <summary>The limits of queues. All are replicated: they must be the same on every node.</summary>
@@ -95,4 +150,22 @@ internal static class QueueLimits
 
     /// <summary>Jobs whose results one command reports.</summary>
     public const int ResultsPerCommand = 10_000;
+
+    /// <summary>Records that a queue keeps of dead, of cancelled and of expired jobs.</summary>
+    public const int RecordsPerOutcome = 10_000;
+
+    public const int ErrorChars = 2_000;
+
+    /// <summary>The errors of a queue's unfinished jobs together, and those of each outcome.</summary>
+    public const int ErrorCharsPerQueue = 4 << 20;
+
+    /// <summary>The length of further errors at <see cref="ErrorCharsPerQueue"/>.</summary>
+    public const int ShortErrorChars = 100;
+
+    public const long DelayMsMax = 366L * RetryBackoff.MsMax;
+
+    public const int CrashesToIsolate = 2;
+
+    /// <summary>Failed attempts without a success in between, from which a queue is failing.</summary>
+    public const int FailingStreak = 5;
 }

@@ -13,18 +13,37 @@ internal sealed class JobQueue
     private readonly Dictionary<string, LinkedList<Job>> _byHolder = new(StringComparer.Ordinal);
     private readonly Dictionary<(int Topic, long Key), Job> _lastOfKey = [];
     private readonly Dictionary<int, AvailableJobs> _byTopic = [];
+    private int _postponedCount;
 
     public int Count => _jobs.Count;
 
     /// <summary>In no particular order.</summary>
     public IEnumerable<Job> All => _jobs.Values;
 
+    /// <summary>In no particular order.</summary>
+    public IEnumerable<Job> Held => _byHolder.Values.SelectMany(held => held);
+
+    /// <summary>The member with the fewest jobs among those that hold any, or null.</summary>
+    public string? LeastBusyHolder =>
+        _byHolder.OrderBy(held => held.Value.Count).ThenBy(held => held.Key, StringComparer.Ordinal).FirstOrDefault().Key;
+
+    public EndedJobs Ended { get; } = new();
+
+    /// <summary>The limit of <see cref="RunningCount"/>, or 0.</summary>
+    public int MaxRunning { get; set; }
+
+    /// <summary>The number of further jobs that <see cref="MaxRunning"/> allows.</summary>
+    public int FreeSlots => MaxRunning == 0 ? int.MaxValue : Math.Max(0, MaxRunning - RunningCount);
+
+    /// <summary>The total length of the unfinished jobs' errors.</summary>
+    public long ErrorChars { get; private set; }
+
     public int RunningCount => _byHolder.Values.Sum(held => held.Count);
 
     /// <summary>When the job that has been held longest was leased, or null if no job is held.</summary>
     public long? OldestLeaseUs => _byHolder.Values.Min(held => (long?)held.First!.Value.State.TimeUs);
 
-    public int RetryingCount => _byTopic.Values.Sum(topic => topic.Retrying.Count);
+    public int RetryingCount => _byTopic.Values.Sum(topic => topic.Retrying.Count) - _postponedCount;
 
     /// <summary>Jobs that were dead-lettered since the last reset, minus those that were sent back.</summary>
     public long DeadCount { get; set; }
@@ -33,6 +52,9 @@ internal sealed class JobQueue
     public long ChangedAt { get; set; }
 
     public Job? Find(JobId id) => _jobs.GetValueOrDefault(id);
+
+    /// <summary>The job or record that is stored under an id, or null.</summary>
+    public JobState? FindRow(JobId id) => Find(id)?.State ?? (Ended.Records.TryGetValue(id, out JobState ended) ? ended : null);
 
     /// <summary>The jobs of a partition by offset, or null if there are none.</summary>
     public LinkedList<Job>? FindInPartition(TopicPartition partition) => _byPartition.GetValueOrDefault(partition);
@@ -48,7 +70,13 @@ internal sealed class JobQueue
     /// <summary>Adds the stored jobs to an empty queue.</summary>
     public void Restore(IEnumerable<(JobId Id, JobState State)> stored)
     {
-        Job[] jobs = [.. stored.OrderBy(job => job.State.Sequence).Select(job => Link(job.Id, job.State))];
+        ILookup<bool, (JobId Id, JobState State)> byEnded = stored.ToLookup(row => row.State.IsRecord);
+        foreach ((JobId id, JobState state) in byEnded[true])
+        {
+            Ended.Add(id, state);
+        }
+
+        Job[] jobs = [.. byEnded[false].OrderBy(job => job.State.Sequence).Select(job => Link(job.Id, job.State))];
         foreach (Job job in jobs.OrderBy(job => job.State.Lease))
         {
             Index(job);
@@ -57,6 +85,8 @@ internal sealed class JobQueue
 
     public void Update(Job job, JobState state)
     {
+        Tally(job.State, -1);
+        Tally(state, 1);
         if (job.State.Holder is { } holder && holder == state.Holder)
         {
             // It keeps its position among the holder's jobs.
@@ -72,6 +102,7 @@ internal sealed class JobQueue
     /// <summary>Removes a job, which makes the next job of its key available.</summary>
     public void Remove(Job job)
     {
+        Tally(job.State, -1);
         Unindex(job);
         _jobs.Remove(job.Id);
         Unlist(_byPartition, job.Id.Partition, job.InPartition);
@@ -109,8 +140,15 @@ internal sealed class JobQueue
         }
     }
 
+    private void Tally(in JobState state, int sign)
+    {
+        _postponedCount += state.Phase == JobPhase.Postponed ? sign : 0;
+        ErrorChars += sign * (state.Note?.ErrorChars ?? 0);
+    }
+
     private Job Link(JobId id, JobState state)
     {
+        Tally(state, 1);
         var job = new Job(id, state);
         _jobs.Add(id, job);
         GetOrAdd(_byPartition, id.Partition).AddLast(job.InPartition);
@@ -148,7 +186,7 @@ internal sealed class JobQueue
         {
             AvailableJobs available = _byTopic[job.Id.Partition.Topic];
             available.SetOf(job).Remove(job);
-            if (available.Ready.Count + available.Suspects.Count + available.Retrying.Count == 0)
+            if (available.Ready.Count + available.Suspects.Count + available.Isolated.Count + available.Retrying.Count == 0)
             {
                 _byTopic.Remove(job.Id.Partition.Topic);
             }
@@ -170,9 +208,18 @@ internal sealed class AvailableJobs
     /// <summary>Ordered by the time of the crash.</summary>
     public SortedSet<Job> Suspects { get; } = new(ByTime);
 
-    /// <summary>Ordered by the end of the backoff.</summary>
+    /// <summary>
+    /// Jobs that were in <see cref="QueueLimits.CrashesToIsolate"/> crashes, by the time of the last. A member runs one of them at a
+    /// time, beside its other jobs.
+    /// </summary>
+    public SortedSet<Job> Isolated { get; } = new(ByTime);
+
+    /// <summary>Retrying and postponed jobs, ordered by their due time.</summary>
     public SortedSet<Job> Retrying { get; } = new(ByTime);
 
     public SortedSet<Job> SetOf(Job job) =>
-        job.State.Phase == JobPhase.Retrying ? Retrying : job.State.IsSuspect ? Suspects : Ready;
+        job.State.Phase is JobPhase.Retrying or JobPhase.Postponed ? Retrying
+        : job.State.IsSuspect ? Suspects
+        : job.State.Note?.Crashes >= QueueLimits.CrashesToIsolate ? Isolated
+        : Ready;
 }

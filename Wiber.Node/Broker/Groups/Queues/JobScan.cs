@@ -7,6 +7,7 @@ namespace Wiber.Node.Broker.Groups.Queues;
 /// i32 topic, i32 sent back,
 /// i32 count; per range: i32 partition, i64 from, i64 to
 /// i32 count; per run: i32 partition, i64 offset, i32 count, i64 key, i32 KiB
+/// details: the gaps, like the ranges; the jobs that were sent back, as in SteerJobs
 /// </code>
 /// </summary>
 /// <param name="Topic">The topic's number.</param>
@@ -16,6 +17,15 @@ namespace Wiber.Node.Broker.Groups.Queues;
 internal sealed record JobScan(int Topic, IReadOnlyList<ScannedRange> Ranges, IReadOnlyList<JobRun> Runs, int SentBackCount)
 {
     private const int ItemBytesMin = sizeof(int) + (2 * sizeof(long));
+    private const int GapsMax = QueueLimits.JobsPerScan + BrokerLimits.PartitionsPerTopic;
+
+    /// <summary>The scanned offsets that have no message.</summary>
+    public IReadOnlyList<ScannedRange> Gaps { get; init; } = [];
+
+    /// <summary>Those of <see cref="SentBackCount"/> whose original is known.</summary>
+    public IReadOnlyList<SentBackJob> SentBack { get; init; } = [];
+
+    public bool HasDetails => Gaps.Count + SentBack.Count > 0;
 
     public long JobCount => Runs.Sum(run => (long)run.Count);
 
@@ -27,8 +37,12 @@ internal sealed record JobScan(int Topic, IReadOnlyList<ScannedRange> Ranges, IR
             var left = new Dictionary<int, ScannedRange>(Ranges.Count);
             if (Ranges.Count > BrokerLimits.PartitionsPerTopic
                 || JobCount > QueueLimits.JobsPerScan
-                || SentBackCount < 0
-                || !Ranges.All(range => range.From >= 0 && range.From <= range.To && left.TryAdd(range.Partition, range)))
+                || SentBack.Count > Math.Min(SentBackCount, QueueLimits.JobsPerScan)
+                || !SentBack.All(job => job.IsValid)
+                || Gaps.Count > GapsMax
+                || !Ranges.All(range => range.From >= 0 && range.From <= range.To && left.TryAdd(range.Partition, range))
+                || !Gaps.All(gap =>
+                    left.TryGetValue(gap.Partition, out ScannedRange range) && gap.From >= range.From && gap.To <= range.To))
             {
                 return false;
             }
@@ -51,12 +65,7 @@ internal sealed record JobScan(int Topic, IReadOnlyList<ScannedRange> Ranges, IR
     public static JobScan Read(ref FieldReader reader)
     {
         (int topic, int sentBack) = (reader.ReadInt32(), reader.ReadInt32());
-        var ranges = new ScannedRange[reader.ReadCount(BrokerLimits.PartitionsPerTopic, ItemBytesMin)];
-        for (int i = 0; i < ranges.Length; i++)
-        {
-            ranges[i] = new ScannedRange(reader.ReadInt32(), reader.ReadInt64(), reader.ReadInt64());
-        }
-
+        ScannedRange[] ranges = ReadRanges(ref reader, BrokerLimits.PartitionsPerTopic);
         var runs = new JobRun[reader.ReadCount(QueueLimits.JobsPerScan, ItemBytesMin)];
         for (int i = 0; i < runs.Length; i++)
         {
@@ -85,14 +94,7 @@ internal sealed record JobScan(int Topic, IReadOnlyList<ScannedRange> Ranges, IR
     {
         writer.Write(Topic);
         writer.Write(SentBackCount);
-        writer.Write(Ranges.Count);
-        foreach (ScannedRange range in Ranges)
-        {
-            writer.Write(range.Partition);
-            writer.Write(range.From);
-            writer.Write(range.To);
-        }
-
+        WriteRanges(ref writer, Ranges);
         writer.Write(Runs.Count);
         foreach (JobRun run in Runs)
         {
@@ -101,6 +103,37 @@ internal sealed record JobScan(int Topic, IReadOnlyList<ScannedRange> Ranges, IR
             writer.Write(run.Count);
             writer.Write(run.Key);
             writer.Write(run.Kibibytes);
+        }
+    }
+
+    public JobScan ReadDetails(ref FieldReader reader) =>
+        this with { Gaps = ReadRanges(ref reader, GapsMax), SentBack = SentBackJob.ReadAll(ref reader) };
+
+    public void WriteDetails(ref FieldWriter writer)
+    {
+        WriteRanges(ref writer, Gaps);
+        SentBackJob.WriteAll(ref writer, SentBack);
+    }
+
+    private static ScannedRange[] ReadRanges(ref FieldReader reader, int countMax)
+    {
+        var ranges = new ScannedRange[reader.ReadCount(countMax, ItemBytesMin)];
+        for (int i = 0; i < ranges.Length; i++)
+        {
+            ranges[i] = new ScannedRange(reader.ReadInt32(), reader.ReadInt64(), reader.ReadInt64());
+        }
+
+        return ranges;
+    }
+
+    private static void WriteRanges(ref FieldWriter writer, IReadOnlyList<ScannedRange> ranges)
+    {
+        writer.Write(ranges.Count);
+        foreach (ScannedRange range in ranges)
+        {
+            writer.Write(range.Partition);
+            writer.Write(range.From);
+            writer.Write(range.To);
         }
     }
 }

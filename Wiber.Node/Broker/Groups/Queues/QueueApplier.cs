@@ -10,7 +10,7 @@ internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobQueue queu
     /// </summary>
     private const int ScanBits = 12;
 
-    private readonly SortedDictionary<TopicPartition, long> _scanOffsets = [];
+    private readonly JobLedger _ledger = new(step, edit);
     private readonly List<JobId> _rejected = [];
 
     public static GroupOutcome Exchange(GroupStep step, ExchangeJobs command)
@@ -30,22 +30,42 @@ internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobQueue queu
     }
 
     /// <summary>Returns the jobs of a member whose session has ended to the queue.</summary>
-    public static void ReleaseAll(GroupEdit edit, string member, bool hasCrashed, long nowUs)
+    public static void ReleaseAll(GroupStep step, GroupEdit edit, string member, bool hasCrashed)
     {
         // The order within a lease is not stored, and the log hash depends on the order of changes.
-        foreach (Job job in edit.Group.Queue?.FindHeld(member)?.OrderBy(job => job.State.Sequence).ToArray() ?? [])
+        if (edit.Group.Queue?.FindHeld(member)?.OrderBy(job => job.State.Sequence).ToArray() is not { } jobs)
         {
-            JobState state = job.State;
-            edit.UpdateJob(job, Released(state, nowUs) with
-            {
-                IsSuspect = state.IsSuspect || hasCrashed,
-                Attempts = state.Attempts + (hasCrashed && state.Phase == JobPhase.Started ? 1 : 0),
-            });
+            return;
         }
+
+        var ledger = new JobLedger(step, edit);
+        foreach (Job job in jobs)
+        {
+            JobState state = hasCrashed ? CountCrash(ledger, job.State, wasOnlyJob: jobs.Length == 1) : job.State;
+            ledger.Return(job, state with { Phase = JobPhase.Waiting, TimeUs = step.TimestampUs });
+        }
+
+        ledger.Complete();
     }
 
-    private static JobState Released(JobState state, long timeUs) =>
-        state with { Phase = JobPhase.Waiting, Holder = null, Lease = LogIndex.Zero, TimeUs = timeUs };
+    /// <summary>A crash counts as an attempt only if no other job can have caused it, so an innocent job is never dead-lettered.</summary>
+    private static JobState CountCrash(JobLedger ledger, JobState state, bool wasOnlyJob)
+    {
+        bool wasStarted = state.Phase == JobPhase.Started;
+        if (!ledger.HasJobControl)
+        {
+            return state with { IsSuspect = true, Attempts = state.Attempts + (wasStarted ? 1 : 0) };
+        }
+
+        JobNote note = state.Details with { Crashes = state.Details.Crashes + 1, Worker = state.Holder! };
+        if (!wasStarted || !wasOnlyJob)
+        {
+            return state with { IsSuspect = state.IsSuspect || wasStarted, Note = note };
+        }
+
+        ledger.CountFailure();
+        return state with { Attempts = state.Attempts + 1, Note = note with { Error = JobNote.CrashError } };
+    }
 
     private QueueOutcome Apply()
     {
@@ -53,21 +73,19 @@ internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobQueue queu
         {
             for (int i = 0; i < result.Count; i++)
             {
-                Report(result.First with { Offset = result.First.Offset + i }, result.Kind);
+                Report(result.First with { Offset = result.First.Offset + i }, result);
             }
         }
 
         JobState?[] failed = [.. command.Failures.Select(Fail)];
         bool isScanned = command.Scan is { } scan && TryAdd(scan);
         List<Job> leased = command.Max > 0 ? Lease() : [];
-        foreach ((TopicPartition partition, long scanOffset) in _scanOffsets)
-        {
-            long first = queue.FindInPartition(partition)?.First!.Value.Id.Offset ?? scanOffset;
-            edit.SetOffset(partition, new CommittedOffset(first, "") { ScanOffset = scanOffset });
-        }
-
+        _ledger.Complete();
         return new QueueOutcome(
-            [.. leased.OrderBy(job => job.State.Sequence).Select(job => new LeasedJob(job.Id, job.State.Attempts))],
+            [
+                .. leased.OrderBy(job => job.State.Sequence)
+                    .Select(job => new LeasedJob(job.Id, job.State.Attempts, job.State.Note?.Error)),
+            ],
             leased.Count > 0 ? leased[0].State.Lease : command.After)
         {
             IsAlone = leased is [{ State.Phase: JobPhase.Alone or JobPhase.Started }],
@@ -80,14 +98,14 @@ internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobQueue queu
 
     private bool IsHeld(Job job) => job.State.Holder == command.Member && job.State.Lease <= command.After;
 
-    private void Report(JobId id, JobResultKind kind)
+    private void Report(JobId id, JobResult result)
     {
         Job? job = queue.Find(id);
         if (job is null || !IsHeld(job))
         {
             // A repeated release finds its job elsewhere, and a repeated acknowledgement finds none.
             bool isUnfinished = job is not null || id.Offset >= edit.Group.FindOffset(id.Partition)?.NextToScan;
-            if (isUnfinished && kind is JobResultKind.Acknowledged or JobResultKind.Started)
+            if (isUnfinished && result.Kind is JobResultKind.Acknowledged or JobResultKind.Started)
             {
                 _rejected.Add(id);
             }
@@ -95,17 +113,27 @@ internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobQueue queu
             return;
         }
 
-        switch (kind)
+        switch (result.Kind)
         {
             case JobResultKind.Acknowledged:
-                Finish(job);
+                _ledger.Acknowledge(job);
                 break;
             case JobResultKind.DeadLettered:
-                Finish(job);
-                edit.SetDeadCount(queue.DeadCount + 1);
+                _ledger.End(job, JobPhase.Dead, result.Letter);
+                break;
+            case JobResultKind.Removed:
+                _ledger.End(job, _ledger.FindRemoval(id) ?? JobPhase.Expired);
                 break;
             case JobResultKind.Released:
-                edit.UpdateJob(job, Released(job.State, step.TimestampUs));
+                Return(job, job.State, JobPhase.Waiting, delayMs: 0);
+                break;
+            case JobResultKind.Postponed:
+                Return(job, WithoutCrashes(job.State), JobPhase.Postponed, result.DelayMs);
+                break;
+            case JobResultKind.LetterRejected:
+                _ledger.CountFailure();
+                JobState rejected = job.State with { Note = job.State.Details with { LetterError = Fit(result.Error) } };
+                Return(job, WithoutCrashes(rejected), JobPhase.Retrying, result.DelayMs);
                 break;
             case JobResultKind.Started when job.State.Phase == JobPhase.Alone:
                 edit.UpdateJob(job, job.State with { Phase = JobPhase.Started });
@@ -116,26 +144,39 @@ internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobQueue queu
     private JobState? Fail(FailedAttempt failure)
     {
         Job? job = queue.Find(failure.Job);
-        if (job is not null && IsHeld(job) && job.State.Phase != JobPhase.Exhausted)
+        if (job is null || !IsHeld(job) || job.State.Phase == JobPhase.Exhausted)
         {
-            int attempts = Math.Min(job.State.Attempts, int.MaxValue - 2) + 1;
-            JobState counted = job.State with { Attempts = attempts, IsSuspect = false };
-            edit.UpdateJob(
-                job,
-                failure.AttemptsMax > 0 && attempts >= failure.AttemptsMax
-                    ? counted with { Phase = JobPhase.Exhausted }
-                    : Released(counted, step.TimestampUs + (command.Backoff.AfterMs(attempts) * 1_000L))
-                        with { Phase = JobPhase.Retrying });
+            return job?.State;
         }
 
-        return job?.State;
+        int attempts = Math.Min(job.State.Attempts, int.MaxValue - 2) + 1;
+        JobState counted = job.State with
+        {
+            Attempts = attempts,
+            IsSuspect = false,
+            Note = _ledger.HasJobControl ? new JobNote { Worker = command.Member, Error = Fit(failure.Error) } : null,
+        };
+        _ledger.CountFailure();
+        if (failure.AttemptsMax > 0 && attempts >= failure.AttemptsMax && counted.Phase != JobPhase.Cancelling)
+        {
+            edit.UpdateJob(job, counted with { Phase = JobPhase.Exhausted });
+        }
+        else
+        {
+            Return(job, counted, JobPhase.Retrying, command.Backoff.AfterMs(attempts));
+        }
+
+        return queue.Find(failure.Job)?.State;
     }
 
-    private void Finish(Job job)
-    {
-        edit.RemoveJob(job);
-        _scanOffsets.TryAdd(job.Id.Partition, edit.Group.FindOffset(job.Id.Partition)!.Value.NextToScan);
-    }
+    private static JobState WithoutCrashes(JobState state) =>
+        state with { IsSuspect = false, Note = state.Note is { } note ? note with { Crashes = 0 } : null };
+
+    private void Return(Job job, JobState state, JobPhase phase, long delayMs) =>
+        _ledger.Return(job, state with { Phase = phase, TimeUs = step.TimestampUs + (delayMs * 1_000) });
+
+    private string Fit(string error) =>
+        queue.ErrorChars < QueueLimits.ErrorCharsPerQueue ? error : JobNote.Shorten(error, QueueLimits.ShortErrorChars);
 
     private bool TryAdd(JobScan scan)
     {
@@ -152,20 +193,31 @@ internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobQueue queu
         foreach (JobRun run in scan.Runs)
         {
             var partition = new TopicPartition(scan.Topic, run.Partition);
+            bool hasCancelled = queue.Ended.CountAhead(partition) > 0;
             for (int i = 0; i < run.Count; i++)
             {
-                edit.AddJob(new JobId(partition, run.Offset + i), new JobState(sequence++, run.Key, run.Kibibytes));
+                var id = new JobId(partition, run.Offset + i);
+                if (!hasCancelled || queue.Ended.Find(id) is null)
+                {
+                    edit.AddJob(id, new JobState(sequence++, run.Key, run.Kibibytes));
+                }
             }
+        }
+
+        foreach (ScannedRange gap in scan.Gaps)
+        {
+            _ledger.EndUnread(new TopicPartition(scan.Topic, gap.Partition), gap.From, gap.To, JobPhase.Cancelled);
         }
 
         foreach (ScannedRange range in scan.Ranges)
         {
-            _scanOffsets[new TopicPartition(scan.Topic, range.Partition)] = range.To;
+            _ledger.ScanTo(new TopicPartition(scan.Topic, range.Partition), range.To);
         }
 
-        if (scan.SentBackCount > 0)
+        int unrecorded = scan.SentBackCount - scan.SentBack.Count(_ledger.TrySendBack);
+        if (unrecorded > 0)
         {
-            edit.SetDeadCount(Math.Max(0, queue.DeadCount - scan.SentBackCount));
+            edit.SetDeadCount(Math.Max(0, queue.DeadCount - unrecorded));
         }
 
         return true;
@@ -182,9 +234,10 @@ internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobQueue queu
 
         List<AvailableJobs> topics = member.FindAvailable();
         LeaseMode mode = member.FindMode(topics, command.IsolatesSuspects);
-        if (mode == LeaseMode.Suspect)
+        if (mode is LeaseMode.Suspect or LeaseMode.Isolated)
         {
-            Job suspect = topics.Select(topic => topic.Suspects.Min).OfType<Job>().MinBy(job => job.State.TimeUs)!;
+            Job suspect = topics.Select(topic => (mode == LeaseMode.Suspect ? topic.Suspects : topic.Isolated).Min)
+                .OfType<Job>().MinBy(job => job.State.TimeUs)!;
             Hold(suspect, JobPhase.Alone, jobs);
         }
 
@@ -200,17 +253,18 @@ internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobQueue queu
     private void LeaseFrom(QueueMember member, AvailableJobs topic, List<Job> jobs)
     {
         long kibibytes = 0;
+        int max = Math.Min(command.Max, queue.FreeSlots);
 
         // Retries that are due share the workers equally with other jobs, so that neither kind can starve the other.
         for (int taken = 0;
-            jobs.Count < command.Max && kibibytes < QueueLimits.KibibytesPerLease && taken < QueueLimits.ResultsPerCommand
+            jobs.Count < max && kibibytes < QueueLimits.KibibytesPerLease && taken < QueueLimits.ResultsPerCommand
                 && member.FindNext(topic, command.IsolatesSuspects, prefersRetry: Draw(taken, 2) == 0) is { } job;
             taken++)
         {
             if (job.Id.Offset < step.Topics.FindBounds(job.Id.Partition)?.FirstOffset)
             {
                 // Retention has removed its message. The topic's index is discarded when it becomes empty, even for a moment.
-                Finish(job);
+                _ledger.End(job, JobPhase.Expired);
                 topic = queue.FindAvailable(job.Id.Partition.Topic) ?? topic;
                 continue;
             }
@@ -253,4 +307,5 @@ internal sealed record QueueOutcome(IReadOnlyList<LeasedJob> Jobs, LogIndex Leas
 /// <summary>A job in a lease.</summary>
 /// <param name="Id">The job.</param>
 /// <param name="Attempts">The number of attempts that have failed.</param>
-internal readonly record struct LeasedJob(JobId Id, int Attempts);
+/// <param name="Error">The reason for the last failure; null or empty if it is not known.</param>
+internal readonly record struct LeasedJob(JobId Id, int Attempts, string? Error);

@@ -15,6 +15,9 @@ internal readonly struct QueueMember(JobQueue queue, GroupMember member, ITopicP
     /// <summary>A member with a younger lease than this takes no new jobs while suspects wait.</summary>
     private const long DrainUsMin = 10_000_000;
 
+    /// <summary>After this wait all members drain, because the least busy one may be stuck or read another topic.</summary>
+    private const long DrainAllUs = 300_000_000;
+
     /// <summary>The available jobs of each subscribed topic that has any.</summary>
     public List<AvailableJobs> FindAvailable()
     {
@@ -45,35 +48,53 @@ internal readonly struct QueueMember(JobQueue queue, GroupMember member, ITopicP
     }
 
     /// <summary>
-    /// A suspect needs a member that holds nothing, so members drain while one waits. A member that is busy with a long job does
+    /// A suspect needs a member that holds nothing, so a member drains while one waits. A member that is busy with a long job does
     /// not, or that job would idle its other slots. "Long" grows with the suspect's wait, so that a busy queue cannot starve the
     /// suspect.
     /// </summary>
     public LeaseMode FindMode(List<AvailableJobs> available, bool isolatesSuspects)
     {
-        JobState? oldest = queue.FindHeld(member.Name)?.First!.Value.State;
-        if (oldest?.Phase is JobPhase.Alone or JobPhase.Started)
+        LinkedList<Job>? held = queue.FindHeld(member.Name);
+        JobState? oldest = held?.First!.Value.State;
+        if (queue.FreeSlots == 0 || oldest is { IsSuspect: true, Phase: JobPhase.Alone or JobPhase.Started })
         {
             return LeaseMode.Nothing;
         }
 
-        if (!isolatesSuspects || available.Min(topic => topic.Suspects.Min?.State.TimeUs) is not { } crashUs)
+        if (!isolatesSuspects)
         {
             return LeaseMode.Jobs;
         }
 
-        return oldest is not { } held ? LeaseMode.Suspect
-            : nowUs - held.TimeUs < Math.Max(DrainUsMin, (nowUs - crashUs) / 2) ? LeaseMode.Nothing
-            : LeaseMode.Jobs;
+        if (available.Min(topic => topic.Suspects.Min?.State.TimeUs) is { } crashUs)
+        {
+            if (oldest is not { } job)
+            {
+                return LeaseMode.Suspect;
+            }
+
+            if (nowUs - job.TimeUs < Math.Max(DrainUsMin, (nowUs - crashUs) / 2) && MustDrain(nowUs - crashUs))
+            {
+                return LeaseMode.Nothing;
+            }
+        }
+
+        return available.Exists(topic => topic.Isolated.Count > 0)
+            && held?.Any(job => job.State.Phase is JobPhase.Alone or JobPhase.Started) != true
+                ? LeaseMode.Isolated
+                : LeaseMode.Jobs;
     }
 
     /// <summary>The next job of a topic for a lease in <see cref="LeaseMode.Jobs"/>, or null.</summary>
     public Job? FindNext(AvailableJobs available, bool isolatesSuspects, bool prefersRetry)
     {
         Job? retry = available.Retrying.Min is { } first && first.State.TimeUs <= nowUs ? first : null;
-        Job? other = (isolatesSuspects ? null : available.Suspects.Min) ?? available.Ready.Min;
+        Job? other = (isolatesSuspects ? null : available.Suspects.Min ?? available.Isolated.Min) ?? available.Ready.Min;
         return prefersRetry ? retry ?? other : other ?? retry;
     }
+
+    private bool MustDrain(long waitedUs) =>
+        !topics.Supports(ClusterFeature.JobControl) || waitedUs >= DrainAllUs || queue.LeastBusyHolder == member.Name;
 }
 
 /// <summary>What a member may lease.</summary>
@@ -83,6 +104,9 @@ internal enum LeaseMode
 
     /// <summary>One suspect, alone.</summary>
     Suspect,
+
+    /// <summary>One of <see cref="AvailableJobs.Isolated"/>.</summary>
+    Isolated,
 
     Jobs,
 }

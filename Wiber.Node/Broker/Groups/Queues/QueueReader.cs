@@ -3,13 +3,13 @@ namespace Wiber.Node.Broker.Groups.Queues;
 /// <summary>Describes a queue to users and to its leader. The table must not change meanwhile.</summary>
 internal sealed class QueueReader(GroupTable table, ITopicPartitions topics, ConsumerGroup group, JobQueue queue)
 {
-    /// <summary>The number of unfinished jobs whose messages are retained.</summary>
+    /// <summary>The number of unfinished jobs that are running or whose messages are retained.</summary>
     public long CountUnfinished(TopicPartition partition, long firstOffset, long endOffset)
     {
         long unscanned = endOffset - Math.Max(group.FindOffset(partition)?.NextToScan ?? 0, firstOffset);
         LinkedList<Job>? jobs = queue.FindInPartition(partition);
-        int removed = jobs?.TakeWhile(job => job.Id.Offset < firstOffset).Count() ?? 0;
-        return Math.Max(0, unscanned) + (jobs?.Count ?? 0) - removed;
+        int removed = jobs?.TakeWhile(job => job.Id.Offset < firstOffset).Count(job => job.State.Holder is null) ?? 0;
+        return Math.Max(0, unscanned - queue.Ended.CountAhead(partition)) + (jobs?.Count ?? 0) - removed;
     }
 
     public QueueCounts Count(long unfinished)
@@ -19,6 +19,9 @@ internal sealed class QueueReader(GroupTable table, ITopicPartitions topics, Con
             Math.Max(0, unfinished - running - retrying), running, retrying, queue.DeadCount, table.FindJobCapacity(queue) == 0)
         {
             OldestLeaseUs = queue.OldestLeaseUs,
+            Totals = group.Totals,
+            MaxRunning = queue.MaxRunning,
+            IsFailing = group.IsFailing,
         };
     }
 
@@ -30,6 +33,7 @@ internal sealed class QueueReader(GroupTable table, ITopicPartitions topics, Con
         var outlook = new QueueOutlook(found)
         {
             IsPaused = group.IsPaused,
+            IsLimited = queue.MaxRunning > 0,
             HasUnreceived = member.FindUnreceived(command.After).Count > 0,
         };
         if (group.IsPaused || outlook.HasUnreceived)
@@ -40,15 +44,16 @@ internal sealed class QueueReader(GroupTable table, ITopicPartitions topics, Con
         List<AvailableJobs> available = member.FindAvailable();
         LeaseMode mode = member.FindMode(available, command.IsolatesSuspects);
         long? dueUs = available.Min(topic => topic.Retrying.Min?.State.TimeUs);
-        int suspects = command.IsolatesSuspects ? 0 : available.Sum(topic => topic.Suspects.Count);
+        int suspects = command.IsolatesSuspects ? 0 : available.Sum(topic => topic.Suspects.Count + topic.Isolated.Count);
         return outlook with
         {
-            AvailableCount = mode switch
+            AvailableCount = Math.Min(queue.FreeSlots, mode switch
             {
                 LeaseMode.Suspect => available.Sum(topic => topic.Suspects.Count),
+                LeaseMode.Isolated => available.Sum(topic => topic.Isolated.Count),
                 LeaseMode.Jobs => available.Sum(topic => topic.Ready.Count) + suspects + (dueUs <= nowUs ? 1 : 0),
                 _ => 0,
-            },
+            }),
             NextDueUs = dueUs > nowUs ? dueUs : null,
             Capacity = table.FindJobCapacity(queue),
             Backlogs = [.. found.Topics.Select(FindBacklog).OfType<TopicBacklog>()],
@@ -86,12 +91,22 @@ internal sealed record QueueCounts(long Waiting, int Running, int Retrying, long
 {
     /// <inheritdoc cref="JobQueue.OldestLeaseUs"/>
     public long? OldestLeaseUs { get; init; }
+
+    public GroupTotals Totals { get; init; }
+
+    /// <inheritdoc cref="JobQueue.MaxRunning"/>
+    public int MaxRunning { get; init; }
+
+    /// <inheritdoc cref="ConsumerGroup.IsFailing"/>
+    public bool IsFailing { get; init; }
 }
 
 /// <summary>What the leader needs to decide whether a member's request is worth a log entry.</summary>
 internal sealed record QueueOutlook(GroupMember Member)
 {
     public bool IsPaused { get; init; }
+
+    public bool IsLimited { get; init; }
 
     /// <summary>Whether the member holds a lease that it has not received.</summary>
     public bool HasUnreceived { get; init; }

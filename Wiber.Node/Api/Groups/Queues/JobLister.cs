@@ -1,0 +1,168 @@
+using System.Globalization;
+using System.Text;
+using Wiber.Client.Api.Groups;
+using Wiber.Node.Api.Admission;
+using Wiber.Node.Api.Problems;
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.Filters;
+using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.Groups.Queues;
+using Wiber.Node.Broker.Reading;
+
+namespace Wiber.Node.Api.Groups.Queues;
+
+/// <summary>
+/// Builds one page of a queue's jobs. Candidates come from the queue's indexes, or from the log if the queue keeps no state for
+/// them. The work is bounded, so a page can end with fewer jobs than requested.
+/// </summary>
+internal sealed class JobLister(MessageBroker broker, JobReader reader, Caller caller, JobQuery query)
+{
+    private const int CandidatesMax = 10_000;
+    private const int ReadBytesMax = 1 << 20;
+
+    private int _budget = CandidatesMax;
+
+    private bool IsFiltered => query.Key is not null || query.Id is not null;
+
+    private bool IsIndexed => query.Status is not (null or JobStatus.Waiting or JobStatus.Done);
+
+    /// <summary>A cursor is the position of the next candidate: <c>TOPIC:PARTITION:OFFSET</c>, with the topic's number.</summary>
+    /// <exception cref="ProblemException">The text is not a cursor.</exception>
+    public static JobId ParseCursor(string? text) =>
+        text is null ? default
+        : text.Split(':') is [var topicText, var partitionText, var offsetText]
+            && int.TryParse(topicText, NumberStyles.None, CultureInfo.InvariantCulture, out int topic)
+            && int.TryParse(partitionText, NumberStyles.None, CultureInfo.InvariantCulture, out int partition)
+            && long.TryParse(offsetText, NumberStyles.None, CultureInfo.InvariantCulture, out long offset)
+            ? new JobId(new TopicPartition(topic, partition), offset)
+        : throw new ProblemException(GroupProblems.Invalid(
+            $"\"{text}\" is not a cursor; set \"after\" to the field \"next\" of the previous page"));
+
+    public JobPage List(JobId from, int limit)
+    {
+        var jobs = new List<QueueJob>();
+        foreach (int number in reader.Read(queue => queue.ListTopics()).Where(number => number >= from.Partition.Topic))
+        {
+            if (broker.FindTopicName(number) is not { } topic || !caller.May(ClientAction.ReadTopic, topic))
+            {
+                continue;
+            }
+
+            JobId start = number == from.Partition.Topic ? from : new JobId(new TopicPartition(number, 0), 0);
+            foreach (JobId id in ListCandidates(topic, start, IsFiltered ? CandidatesMax : limit + 1))
+            {
+                if (jobs.Count == limit || _budget-- <= 0 || reader.IsSpent)
+                {
+                    string next = string.Create(CultureInfo.InvariantCulture, $"{number}:{id.Partition.Partition}:{id.Offset}");
+                    return new JobPage { Jobs = jobs, Next = next };
+                }
+
+                // The copy of a job that was sent back is a candidate itself, except that only the original has the id.
+                FoundJob job = reader.Find(topic, id);
+                if ((job.Id == id || query.Id is not null) && Matches(topic, job))
+                {
+                    jobs.Add(reader.Describe(topic, job));
+                }
+            }
+        }
+
+        return new JobPage { Jobs = jobs };
+    }
+
+    private bool Matches(string topic, FoundJob job)
+    {
+        if (query.Status is { } status ? job.Status != status : !IsFiltered && job.Status >= JobStatus.Done)
+        {
+            return false;
+        }
+
+        // A read of the log has applied the filter already.
+        JobMessage? message = reader.FindMessage(topic, job);
+        return !IsIndexed
+            ? message is not { IsForOtherGroup: true }
+            : (query.Key is null || message?.Key?.AsSpan().SequenceEqual(query.Key) == true)
+                && (query.Id is null || message?.Id == Encoding.UTF8.GetString(query.Id));
+    }
+
+    private IEnumerable<JobId> ListCandidates(string topic, JobId from, int count)
+    {
+        int partitionCount = broker.FindConfig(topic)?.Partitions ?? 0;
+        if (IsIndexed)
+        {
+            return ListInChunks(from, count, (queue, next) => queue.ListInState(next, partitionCount, query.Status!.Value, count));
+        }
+
+        return Enumerable.Range(0, partitionCount).Skip(from.Partition.Partition).SelectMany(partition => ListInPartition(
+            topic, partition == from.Partition.Partition ? from : new JobId(from.Partition with { Partition = partition }, 0), count));
+    }
+
+    private IEnumerable<JobId> ListInPartition(string topic, JobId from, int count)
+    {
+        if (IsFiltered || query.Status == JobStatus.Done)
+        {
+            return ListInLog(topic, from);
+        }
+
+        long scanOffset = reader.Read(queue => queue.FindScanOffset(from.Partition));
+        return ListInChunks(from, count, (queue, next) => queue.ListTracked(next, count)).TakeWhile(id => id.Offset < scanOffset)
+            .Concat(ListInLog(topic, from with { Offset = Math.Max(from.Offset, scanOffset) }));
+    }
+
+    /// <summary>Each chunk is read under the lock of all groups.</summary>
+    private IEnumerable<JobId> ListInChunks(JobId from, int count, Func<JobFinder, JobId, JobId[]> list)
+    {
+        JobId[] chunk;
+        do
+        {
+            chunk = reader.Read(queue => list(queue, from));
+            foreach (JobId id in chunk)
+            {
+                yield return id;
+                from = id with { Offset = id.Offset + 1 };
+            }
+        }
+        while (chunk.Length == count);
+    }
+
+    private IEnumerable<JobId> ListInLog(string topic, JobId from)
+    {
+        int partition = from.Partition.Partition;
+        long end = query is { Status: JobStatus.Done, Id: null }
+            ? reader.Read(queue => queue.FindScanOffset(from.Partition))
+            : broker.FindBounds(topic, partition)?.EndOffset ?? 0;
+        var read = new TopicRead
+        {
+            Topic = topic,
+            Partition = partition,
+            Filter = new MessageFilter { Key = query.Key, Id = query.Id },
+            MessagesMax = JobReader.ReadCount,
+            BytesMax = ReadBytesMax,
+        };
+        while (from.Offset < end)
+        {
+            TopicReadResult result =
+                broker.Read(read, TopicCursor.At(partition, IsFiltered ? from.Offset : reader.Read(queue => queue.SkipEnded(from))));
+            if (result.Next.TopicNumber != from.Partition.Topic)
+            {
+                yield break;
+            }
+
+            reader.Add(topic, from.Partition, result.Messages);
+            foreach (StoredMessage message in result.Messages)
+            {
+                yield return from with { Offset = message.Offset };
+            }
+
+            from = from with { Offset = result.IsComplete ? end : result.Next[partition] };
+            if (result is { IsComplete: false, Messages.Count: < JobReader.ReadCount } && (IsFiltered || result.Messages.Count == 0))
+            {
+                // The read has used up its own budget, so the page ends with this position as its cursor.
+                _budget = 0;
+                yield return from;
+            }
+        }
+    }
+}
+
+/// <summary>Selects jobs. Without any condition, it selects the unfinished ones.</summary>
+internal sealed record JobQuery(JobStatus? Status, byte[]? Key, byte[]? Id);

@@ -1,0 +1,133 @@
+using System.Text;
+using System.Text.Unicode;
+using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
+using Wiber.Client.Messages;
+using Wiber.Node.Api.Problems;
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.Groups.Queues;
+using Wiber.Node.Broker.Reading;
+
+namespace Wiber.Node.Api.Groups.Queues;
+
+/// <summary>Combines the state of a queue's jobs with their messages, for one request.</summary>
+internal sealed class JobReader(MessageBroker broker, string queue)
+{
+    /// <summary>Messages per read.</summary>
+    public const int ReadCount = 128;
+
+    private const int PreviewBytes = 200;
+
+    /// <summary>A page ends at this amount of read messages. At twice the amount, given jobs are described without them.</summary>
+    private const long ReadBytesMax = 64 << 20;
+
+    private readonly Dictionary<JobId, JobMessage?> _messages = [];
+    private long _readBytes;
+
+    /// <summary>The names of <see cref="JobStatus"/> in the API.</summary>
+    public static string[] StateNames { get; } =
+        ["waiting", "running", "cancelling", "retrying", "postponed", "done", "dead", "cancelled", "expired", "unknown"];
+
+    public string Queue => queue;
+
+    public bool IsSpent => _readBytes >= ReadBytesMax;
+
+    /// <exception cref="ProblemException">There is no such queue.</exception>
+    public T Read<T>(Func<JobFinder, T> find) => broker.Groups.TryFindJobs(queue, find, out T result)
+        ? result
+        : throw new ProblemException(
+            GroupProblems.Of(broker.Groups.HasGroup(queue) ? GroupStatus.NotQueue : GroupStatus.UnknownGroup, queue));
+
+    /// <summary>Finds a job in a topic that the caller may read.</summary>
+    public FoundJob Find(string topic, JobId id)
+    {
+        if (broker.FindTopicName(id.Partition.Topic) != topic)
+        {
+            return new FoundJob(id, JobStatus.Unknown, null);
+        }
+
+        // Read before the state, so that a job whose message is removed when it is done does not appear as removed.
+        bool isDeleted = broker.IsDeleted(topic, id.Partition.Topic, id.Partition.Partition, id.Offset);
+        bool isTrimmed = id.Offset < broker.FindBounds(topic, id.Partition.Partition)?.FirstOffset;
+        FoundJob job = Read(jobs => jobs.Find(id));
+        return job.State is not null || job.Id != id ? job
+            : job.Status == JobStatus.Waiting && (isDeleted || isTrimmed)
+                ? job with { Status = isDeleted ? JobStatus.Cancelled : JobStatus.Unknown }
+            : FindMessage(id, isLetter: false) is { IsForOtherGroup: true } ? job with { Status = JobStatus.Unknown }
+            : job;
+    }
+
+    /// <summary>The job's message, or its dead letter if the message was removed; otherwise null.</summary>
+    public JobMessage? FindMessage(string topic, FoundJob job) =>
+        broker.FindTopicName(job.Id.Partition.Topic) != topic ? null
+        : FindMessage(job.Id, isLetter: false) ?? (job.State?.Details.Link is { } letter ? FindMessage(letter, isLetter: true) : null);
+
+    public QueueJob Describe(string topic, FoundJob job)
+    {
+        JobMessage? message = FindMessage(topic, job);
+        JobState state = job.State ?? default;
+        JobNote note = state.Details;
+        bool isDelayed = job.Status is JobStatus.Retrying or JobStatus.Postponed;
+        return new QueueJob
+        {
+            Queue = queue,
+            Topic = topic,
+            TopicNumber = job.Id.Partition.Topic,
+            Partition = job.Id.Partition.Partition,
+            Offset = job.Id.Offset,
+            State = StateNames[(int)job.Status],
+            Id = message?.Id,
+            Key = message?.Key is { } key ? Encoding.UTF8.GetString(key) : null,
+            Preview = message?.Preview,
+            Attempts = state.Attempts + (state is { Holder: not null, Phase: not JobPhase.Exhausted } ? 1 : 0),
+            Worker = state.Holder ?? (note.Worker.Length > 0 ? note.Worker : null),
+            Since = ToTime(state.Holder is not null || state.IsRecord ? state.TimeUs : message?.TimestampUs),
+            NextRetry = ToTime(isDelayed ? state.TimeUs : null),
+            LastError = note.LetterError.Length > 0 ? $"{note.LetterError}\n{note.Error}" : note.Error.Length > 0 ? note.Error : null,
+        };
+    }
+
+    /// <summary>Keeps a summary of messages that were read, so that they are not read again.</summary>
+    public void Add(string topic, TopicPartition partition, IReadOnlyList<StoredMessage> messages, bool areLetters = false)
+    {
+        Span<char> preview = stackalloc char[PreviewBytes];
+        foreach (StoredMessage stored in messages)
+        {
+            MessageView message = stored.Open();
+            ReadOnlySpan<byte> start = message.Payload[..Math.Min(message.Payload.Length, PreviewBytes)];
+            Utf8.ToUtf16(start, preview, out _, out int chars, isFinalBlock: start.Length == message.Payload.Length);
+            _readBytes += stored.Bytes;
+            _messages[new JobId(partition, stored.Offset)] = new JobMessage(
+                areLetters
+                    ? MessageHeader.ToTexts(message.Headers.ToArray()).GetValueOrDefault(DeadLetterHeaders.Id)
+                    : SentBackMark.FindProducerId(message, topic),
+                message.Has(MessageFields.Key) ? message.Key.ToArray() : null,
+                new string(preview[..chars]),
+                stored.TimestampUs,
+                SentBackMark.FindAddressee(message, topic) is { } addressee && addressee != queue);
+        }
+    }
+
+    private static DateTimeOffset? ToTime(long? timeUs) =>
+        timeUs is { } us ? DateTimeOffset.UnixEpoch.AddTicks(us * TimeSpan.TicksPerMicrosecond) : null;
+
+    private JobMessage? FindMessage(JobId id, bool isLetter)
+    {
+        (int number, int partition) = id.Partition;
+        if (_readBytes < 2 * ReadBytesMax && _messages.TryAdd(id, null)
+            && broker.FindTopicName(number) is { } topic
+            && id.Offset >= broker.FindBounds(topic, partition)?.FirstOffset
+            && !broker.IsDeleted(topic, number, partition, id.Offset))
+        {
+            // Read ahead only for consecutive jobs.
+            int count = _messages.ContainsKey(id with { Offset = id.Offset - 1 }) ? ReadCount : 1;
+            Add(topic, id.Partition, broker.FindOriginals(topic, partition, id.Offset, count), isLetter);
+        }
+
+        return _messages.GetValueOrDefault(id);
+    }
+}
+
+/// <summary>The part of a message that describes its job.</summary>
+internal sealed record JobMessage(string? Id, byte[]? Key, string Preview, long TimestampUs, bool IsForOtherGroup);

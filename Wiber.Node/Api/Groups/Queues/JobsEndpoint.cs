@@ -1,0 +1,140 @@
+using Wiber.Client;
+using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
+using Wiber.Client.Messages;
+using Wiber.Node.Api.Admission;
+using Wiber.Node.Api.Json;
+using Wiber.Node.Api.Problems;
+using Wiber.Node.Api.Reading;
+using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.Groups.Queues;
+using Problem = Wiber.Node.Api.Problems.Problem;
+
+namespace Wiber.Node.Api.Groups.Queues;
+
+/// <summary>
+/// <c>GET /v1/groups/{group}/jobs</c> lists the jobs of a queue. <c>POST .../jobs/status</c>, <c>.../cancel</c> and
+/// <c>.../retry</c> return the state of given jobs, the last two after changing it on the leader. Reads are linearizable.
+/// </summary>
+internal sealed class JobsEndpoint(NodeContext node, ReadGate gate, DeadJobSender sender)
+{
+    private const int LimitDefault = 100;
+
+    public async Task HandleListAsync(HttpContext context)
+    {
+        HttpRequest request = context.Request;
+        Query.AllowOnly(request, "state", "key", "id", "after", "limit");
+        JobStatus? status = Query.Text(request, "state") is null
+            ? null
+            : Enum.Parse<JobStatus>(Query.Choice(request, "state", JobReader.StateNames.AsSpan(..^1)), ignoreCase: true);
+        var query = new JobQuery(
+            status, Query.Utf8(request, "key", int.MaxValue), Query.Utf8(request, "id", MessageBatchLimits.IdBytesMax));
+        JobId from = JobLister.ParseCursor(Query.Text(request, "after"));
+        int limit = (int)(Query.Number(request, "limit", 1, WiberClient.JobsPerRequest) ?? LimitDefault);
+        JobReader reader = await OpenAsync(context);
+        await WriteAsync(context, new JobLister(node.Broker, reader, Caller.Of(request), query).List(from, limit));
+    }
+
+    public Task HandleStatusAsync(HttpContext context) => HandleAsync(context, change: null);
+
+    public Task HandleCancelAsync(HttpContext context) => HandleAsync(context, (reader, jobs) =>
+        SteerAsync(context.Request, new SteerJobs(reader.Queue)
+        {
+            // In order, consecutive jobs share one record.
+            Cancelled = [.. jobs.Where(job => job.Status < JobStatus.Done).Select(job => job.Id).Order(JobId.Order)],
+        }));
+
+    public Task HandleRetryAsync(HttpContext context) => HandleAsync(context, async (reader, jobs) =>
+    {
+        var command = new SteerJobs(reader.Queue);
+        await SteerAsync(context.Request, command with
+        {
+            Retried = [.. jobs.Where(job => job.Status is JobStatus.Retrying or JobStatus.Postponed).Select(job => job.Id)],
+        });
+        await sender.SendBackAsync(
+            context.Request,
+            reader.Queue,
+            jobs.Where(job => job.Status == JobStatus.Dead),
+            sent => SteerAsync(context.Request, command with { SentBack = sent }));
+    });
+
+    private static Task WriteAsync(HttpContext context, JobPage page) =>
+        context.Response.WriteAsJsonAsync(page, WiberJsonContext.Default.JobPage, cancellationToken: context.RequestAborted);
+
+    private async Task HandleAsync(HttpContext context, Func<JobReader, FoundJob[], Task>? change)
+    {
+        JobSelection wanted = await SmallBody.ReadAsync(
+            context.Request, GroupsJsonContext.Default.JobSelection, GroupProblems.Invalid, SmallBody.LargeBytesMax);
+        GroupProblems.RequireRange(JobRequest.Count(wanted.Jobs, "jobs"), "the number of jobs", 0, WiberClient.JobsPerRequest);
+        if (change is not null)
+        {
+            node.Leadership.Require(context.Request);
+        }
+
+        JobReader reader = await OpenAsync(context);
+        var partitions = new GroupPartitions(node.Broker, Caller.Of(context.Request));
+        int[] topics = reader.Read(queue => queue.ListTopics());
+
+        // A caller can wait for the jobs of a queue that no worker has joined yet.
+        bool IsRead(int topic) => topics.Contains(topic) || (topics.Length == 0 && change is null);
+
+        (string Topic, JobId Id)[] jobs =
+        [
+            .. from range in wanted.Jobs
+               let partition = Resolve(reader.Queue, partitions, range, IsRead)
+               from i in Enumerable.Range(0, range.Count ?? 1)
+               select (range.Topic, new JobId(partition, range.Offset + i)),
+        ];
+        if (change is not null)
+        {
+            await change(reader, [.. jobs.Select(job => reader.Find(job.Topic, job.Id)).DistinctBy(job => job.Id)]);
+        }
+
+        // Reading in offset order takes the fewest reads.
+        var described = jobs.Distinct().OrderBy(job => job.Id, JobId.Order)
+            .ToDictionary(job => job, job => reader.Describe(job.Topic, reader.Find(job.Topic, job.Id)));
+        await WriteAsync(context, new JobPage { Jobs = [.. jobs.Select(job => described[job])] });
+    }
+
+    private async Task<JobReader> OpenAsync(HttpContext context)
+    {
+        await gate.PassAsync(context, ReadGate.Linearizable);
+        node.Limits.RequireAnswerRoom();
+        return new JobReader(node.Broker, GroupPath.Group(context));
+    }
+
+    private TopicPartition Resolve(string queue, GroupPartitions partitions, JobRange range, Func<int, bool> isRead)
+    {
+        if (partitions.Find(range.Topic, range.TopicNumber, range.Partition) is not { } partition)
+        {
+            // The state of a job in a deleted topic is unknown.
+            return new TopicPartition(range.TopicNumber ?? throw new ProblemException(Problem.UnknownTopic(range.Topic)), range.Partition);
+        }
+
+        long last = range.Offset + (range.Count ?? 1) - 1;
+        Problem? problem = range.Partition < 0 || node.Broker.FindBounds(range.Topic, range.Partition) is not { } bounds
+                ? Problem.UnknownPartition(range.Topic, range.Partition)
+            : last >= bounds.HighWatermark ? new Problem(
+                StatusCodes.Status409Conflict,
+                ProblemCode.OffsetOutOfRange,
+                $"offset {last} is past the end of {range.Topic}/{range.Partition} (end offset {bounds.HighWatermark})")
+            : !isRead(partition.Topic) ? GroupProblems.Invalid(
+                $"queue \"{queue}\" does not read topic \"{range.Topic}\"; check the names, or start a worker for that topic")
+            : null;
+        return problem is null ? partition : throw new ProblemException(problem);
+    }
+
+    private async Task SteerAsync(HttpRequest request, SteerJobs command)
+    {
+        if (command.JobCount > 0 && (await node.Proposer.ProposeAsync(command, request)).Group is { Status: not GroupStatus.Steered } failed)
+        {
+            throw new ProblemException(GroupProblems.Of(failed.Status, command.Group));
+        }
+    }
+}
+
+/// <summary>The body of a request about given jobs.</summary>
+internal sealed class JobSelection
+{
+    public required IReadOnlyList<JobRange> Jobs { get; init; }
+}

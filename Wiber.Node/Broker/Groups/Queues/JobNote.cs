@@ -1,0 +1,90 @@
+namespace Wiber.Node.Broker.Groups.Queues;
+
+/// <summary>The part of a job's state that most jobs never need. Requires <see cref="ClusterFeature.JobControl"/>.</summary>
+internal sealed record JobNote
+{
+    public const string CrashError = "the consumer stopped while it was processing this message";
+
+    private const string Omission = " [...] ";
+
+    public static JobNote None { get; } = new();
+
+    /// <summary>The number of workers that crashed while they held the job, since its handler last reported a result.</summary>
+    public int Crashes { get; init; }
+
+    /// <summary>The member that last failed or crashed with the job, or empty.</summary>
+    public string Worker { get; init; } = "";
+
+    /// <summary>The reason for the last failure, or empty.</summary>
+    public string Error { get; init; } = "";
+
+    /// <summary>The reason why its dead letter was rejected, or empty.</summary>
+    public string LetterError { get; init; } = "";
+
+    /// <summary>In <see cref="EndedJobs"/>, the offset after the last one that the record covers.</summary>
+    public long End { get; init; }
+
+    /// <summary>The letter of a dead job, or the copy of a job that was sent back.</summary>
+    public JobId? Link { get; init; }
+
+    public int ErrorChars => Error.Length + LetterError.Length;
+
+    public static bool IsError(string text) => text.Length <= QueueLimits.ErrorChars && GroupCommand.IsText(text, int.MaxValue);
+
+    /// <summary>Keeps the start, which names the script, and the end, which has the last output.</summary>
+    public static string Shorten(string error, int charsMax = QueueLimits.ErrorChars)
+    {
+        if (error.Length > charsMax)
+        {
+            int half = (charsMax - Omission.Length) / 2;
+            int head = char.IsLowSurrogate(error[half]) ? half - 1 : half;
+            int tail = char.IsLowSurrogate(error[^half]) ? half - 1 : half;
+            error = string.Concat(error.AsSpan(0, head), Omission, error.AsSpan(error.Length - tail));
+        }
+
+        // SQLite ends a text at a zero.
+        return error.Replace('\0', ' ');
+    }
+
+    /// <summary>Reads the result of <see cref="Encode"/>; null for no bytes.</summary>
+    public static JobNote? Decode(ReadOnlySpan<byte> bytes)
+    {
+        if (bytes.IsEmpty)
+        {
+            return null;
+        }
+
+        var reader = new FieldReader(bytes);
+        var note = new JobNote
+        {
+            Crashes = reader.ReadInt32(),
+            Worker = reader.ReadText(),
+            Error = reader.ReadText(),
+            LetterError = reader.ReadText(),
+            End = reader.ReadInt64(),
+            Link = JobId.ReadOptional(ref reader),
+        };
+        Invariant.Require(reader.IsWhole);
+        return note;
+    }
+
+    public byte[] Encode()
+    {
+        FieldWriter writer = FieldWriter.Counting();
+        Write(ref writer);
+        byte[] bytes = new byte[writer.Bytes];
+        writer = new FieldWriter(bytes);
+        Write(ref writer);
+        return bytes;
+    }
+
+    private void Write(ref FieldWriter writer)
+    {
+        writer.Write(Crashes);
+        writer.Write(Worker);
+        writer.Write(Error);
+        writer.Write(LetterError);
+        writer.Write(End);
+        JobId.WriteOptional(ref writer, Link);
+    }
+}
