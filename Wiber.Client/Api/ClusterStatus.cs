@@ -238,6 +238,10 @@ public sealed record NodeStatus
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<string>? BlockedSchedules { get; init; }
 
+    /// <summary>Gets up to 20 queues that are <see cref="Groups.QueueJobs.Failing"/>, or null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<string>? FailingQueues { get; init; }
+
     /// <summary>Gets the names of the background jobs that keep failing, or null from an older node.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<string>? FailingJobs { get; init; }

@@ -32,7 +32,7 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
         return
         [
             .. quorum.CheckLeader(), .. nodes.CheckNodes(), .. quorum.CheckMargin(), .. nodes.CheckMembership(),
-            .. CheckRetention(), .. CheckSchedules(),
+            .. CheckRetention(), .. CheckSchedules(), .. CheckQueues(),
             .. new LagCheck(_survey, advice).Run(), .. CheckAgreement(), .. new ClockCheck(_survey, advice).Run(), .. CheckVersions(),
             .. storage.CheckSpeed(), .. storage.CheckReserve(), .. storage.CheckArchives(), .. CheckCertificates(), .. LimitCheck.Run(answers),
         ];
@@ -54,6 +54,13 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
     private IEnumerable<ClusterFinding> CheckSchedules() => answers.SelectMany(node => node.BlockedSchedules ?? []).Select(name =>
         ClusterFinding.Warning(
             "Schedule", name, "the schedule is late, or the cluster has paused it", "wiber schedule and Get-WiberSchedule show the cause."));
+
+    private IEnumerable<ClusterFinding> CheckQueues() =>
+        (answers.MaxBy(node => node.AppliedIndex)?.FailingQueues ?? []).Select(queue => ClusterFinding.Warning(
+            "Queue",
+            queue,
+            "the queue is failing: none of its recent attempts succeeded",
+            "List its retrying and dead jobs to see their errors. Fix the cause, then retry or cancel them."));
 
     /// <summary>Nodes that have applied the same entries have the same hash.</summary>
     private IEnumerable<ClusterFinding> CheckAgreement()

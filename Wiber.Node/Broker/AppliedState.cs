@@ -52,7 +52,7 @@ internal sealed class AppliedState
         Keys = new KeyIndex(store, Changes.Compaction.Keys);
         Groups = groups;
         groups.Restore(new TopicPartitions(Topics), stored.Groups);
-        groups.SetLimit(_clusterVersion);
+        groups.SetVersion(_clusterVersion);
         Owners = new OwnerTable(Topics, stored.Owners);
         groups.OnRemoved(group => Owners.Forget(OwnedResource.Groups, group));
         Filters = new BlockFilterBuilder(store);
@@ -171,7 +171,7 @@ internal sealed class AppliedState
         lock (_gate)
         {
             _clusterVersion = Math.Max(_clusterVersion, command.Version);
-            Groups.SetLimit(_clusterVersion);
+            Groups.SetVersion(_clusterVersion);
 
             // Two leaders may ask for the same, and producers may have begun between the two.
             if (_horizon.RaisedAt <= command.RestoredTo)

@@ -178,7 +178,7 @@ internal sealed class CommandApplier(AppliedState state)
             ReportSilence report => report.Apply(entry, state),
             GroupCommand group => ApplyOutcome.OfGroup(
                 entry,
-                state.Groups.Apply(group, entry.Index, state.Changes.Groups, entry.Header.TimestampUs, state.ClusterVersion)),
+                state.Groups.Apply(group, entry.Index, state.Changes.Groups, entry.Header.TimestampUs)),
             TransactionCommand transaction => new TransactionApplier(state, entry).Apply(transaction),
             RaiseVersion raise => Apply(entry, raise),
             ReserveProducerIds => ApplyOutcome.OfCommand(entry, ApplyStatus.ProducerIdsReserved, ""),

@@ -93,7 +93,7 @@ internal static class GroupsText
         {
             table.Add(
                 new Cell(TerminalText.Escape(group.Group)),
-                State(group.Paused ? "paused" : group.State),
+                State(group.Paused ? "paused" : group.Failing ? "failing" : group.State),
                 Cell.Of(group.MemberCount),
                 Cell.Of(group.OffsetCount),
                 Cell.Of(group.Generation),
@@ -109,10 +109,13 @@ internal static class GroupsText
         string kind = group.Kind == "kafka" ? ", Kafka clients" : "";
         bool isQueue = group.Jobs is not null;
         yield return $"{(isQueue ? "queue" : "group")} {TerminalText.Escape(group.Group)}: "
-            + $"{(group.Paused ? "paused" : group.State)}, generation {group.Generation}, lag {group.Lag}{kind}";
+            + (group.Paused ? "paused" : group.Jobs is { Failing: true } ? "failing" : group.State)
+            + $", generation {group.Generation}, lag {group.Lag}{kind}";
         if (group.Jobs is { } jobs)
         {
-            yield return $"jobs: {jobs.Waiting} waiting, {jobs.Running} running, {jobs.Retrying} retrying, {jobs.Dead} dead"
+            yield return $"jobs: {jobs.Waiting} waiting, {jobs.Running} running, {jobs.Retrying} retrying, {jobs.Dead} dead, "
+                + $"{jobs.Done} done, {jobs.Cancelled} cancelled"
+                + (jobs.MaxRunning is { } limit ? $"; at most {limit} running" : "")
                 + (jobs.Full ? "; at the limit of tracked jobs, so later jobs wait until some finish" : "");
         }
 
@@ -165,5 +168,5 @@ internal static class GroupsText
         }
     }
 
-    private static Cell State(string state) => new(state, state is "rebalancing" or "paused" ? Tone.Warning : Tone.Plain);
+    private static Cell State(string state) => new(state, state is "rebalancing" or "paused" or "failing" ? Tone.Warning : Tone.Plain);
 }

@@ -129,6 +129,17 @@ tests:
       - {expr: *firing, eval_time: 10m}
       - {expr: *firing, eval_time: 20m, exp_samples: [{labels: '{alertname="WiberScheduleBlocked"}', value: 1}]}
 
+  - name: a queue only fails
+    interval: 1m
+    input_series:
+      - *up
+      - *leader
+      - *follower
+      - {series: 'wiber_queue_failing{job="wiber", instance="a", group="q"}', values: 1x10}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 4m}
+      - {expr: *firing, eval_time: 6m, exp_samples: [{labels: '{alertname="WiberQueueFailing", group="q"}', value: 1}]}
+
   - name: a job does not finish, next to a queue whose job an isolated follower still reports
     interval: 1m
     input_series:

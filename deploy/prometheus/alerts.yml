@@ -144,6 +144,12 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "A schedule is late, or the cluster has paused it. wiber schedule shows the cause."}
 
+      - alert: WiberQueueFailing
+        expr: max by (job, group) (wiber_queue_failing and on (job, instance) wiber_raft_is_leader == 1) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "None of the recent attempts of queue {{ $labels.group }} succeeded."}
+
       - alert: WiberJobStuck
         expr: max by (job, group) (wiber_queue_oldest_lease_age_seconds and on (job, instance) wiber_raft_is_leader == 1) > 3600
         labels: {severity: warning}

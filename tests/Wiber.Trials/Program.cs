@@ -50,6 +50,7 @@ return args switch
     ["transaction-cost", var before, var after, .. var rest] => await TransactionCostTrial.RunAsync(before, after, Number(rest, 5)),
     ["idle", ("all" or "partitions" or "readers" or "groups" or "transactions") and var selection, .. var rest] =>
         await new IdleTrial(nodes: rest is [_, "1"] ? 1 : 3, messages: Number([.. rest.Take(1)], 3_000_000)).RunAsync(selection),
+    ["job-cost", var before, var after, .. var rest] => await JobCostTrial.RunAsync(before, after, Number(rest, 1_000_000)),
     ["full-disk"] => await FullDiskTrial.RunAsync(),
     _ => Usage(),
 };
@@ -137,6 +138,9 @@ static int Usage()
           idle all|partitions|readers|groups|transactions [MESSAGES] [1|3]
                                  CPU time and memory of 1 or 3 nodes (3) with few and with many of each. The 50,000 partitions
                                  receive MESSAGES (3,000,000)
+          job-cost OLD NEW [JOBS]
+                                 JOBS (1,000,000) empty jobs on node programs OLD and NEW in turns: NEW is within 10 %, a page of
+                                 jobs costs the same as with 1,000 waiting, and the state store does not grow as they finish
           full-disk              a node whose disk is full: it says so, the others go on, and it comes back (root)
         """);
     return 2;

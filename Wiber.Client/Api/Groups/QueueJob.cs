@@ -37,7 +37,7 @@ public sealed class QueueJob
     /// <summary>Gets the member that holds the job, or else the one whose attempt failed last, or null.</summary>
     public string? Worker { get; init; }
 
-    /// <summary>Gets when a waiting job was published, a running job was leased, or an unsuccessful job ended.</summary>
+    /// <summary>Gets when a running job was leased, an unsuccessful job ended, or any other job was published.</summary>
     public DateTimeOffset? Since { get; init; }
 
     /// <summary>Gets when a retrying or postponed job can run again.</summary>

@@ -51,8 +51,8 @@ internal static class DeadLetterRules
     }
 
     /// <summary>A mirror must copy a send-back that an older release has stored. It adds its header after the mark.</summary>
-    private static bool IsMirrored(in MessageView message) =>
-        message.Headers.ToArray().Last(header => header.Name is DeadLetterHeaders.SentBackTo or MIRROR).Name == MIRROR;
+    private static bool IsMirrored(in MessageView message) => message.Headers.ToArray()
+        .Last(header => header.Name is DeadLetterHeaders.SentBackTo or MirrorCopy.OffsetHeader).Name == MirrorCopy.OffsetHeader;
 
     private static string? FindDeniedOrigin(in Caller caller, in MessageView message)
     {

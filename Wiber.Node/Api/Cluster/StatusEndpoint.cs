@@ -15,7 +15,7 @@ namespace Wiber.Node.Api.Cluster;
 /// <summary><c>GET /v1/status</c>: what this node is and knows. Answered from memory, without asking anyone.</summary>
 internal sealed class StatusEndpoint(NodeContext node)
 {
-    private const int OvertakenMax = 20;
+    private const int GroupsMax = 20;
 
     private readonly long _started = Stopwatch.GetTimestamp();
 
@@ -62,8 +62,9 @@ internal sealed class StatusEndpoint(NodeContext node)
         json.WriteEndObject();
         WriteCommitLatency(json, status);
         WriteIsolation(json);
-        WriteOvertaken(json, caller);
         new ScheduleJsonWriter(node, caller).WriteBlocked(json);
+        WriteGroups(json, "overtakenGroups"u8, node.Broker.Groups.ListOvertaken(), caller);
+        WriteGroups(json, "failingQueues"u8, node.Broker.Groups.ListFailing(), caller);
         WritePeers(json, status);
         WriteMembers(json, "members"u8, status.Membership.Members.Select(member => MemberDocument.Of(member, node.Addresses)));
         if (node.RetiredPeers.List(status.Membership, Environment.TickCount64) is { Length: > 0 } retired)
@@ -99,13 +100,12 @@ internal sealed class StatusEndpoint(NodeContext node)
         json.WriteEndArray();
     }
 
-    private void WriteOvertaken(Utf8JsonWriter json, Caller caller)
+    private static void WriteGroups(Utf8JsonWriter json, ReadOnlySpan<byte> field, string[] names, Caller caller)
     {
-        string[] groups =
-            [.. node.Broker.Groups.ListOvertaken().Where(group => caller.May(ClientAction.DescribeGroup, group)).Take(OvertakenMax)];
+        string[] groups = [.. names.Where(group => caller.May(ClientAction.DescribeGroup, group)).Take(GroupsMax)];
         if (groups.Length > 0)
         {
-            json.WriteStartArray("overtakenGroups"u8);
+            json.WriteStartArray(field);
             Array.ForEach(groups, json.WriteStringValue);
             json.WriteEndArray();
         }

@@ -35,6 +35,12 @@ internal sealed class AttemptsEndpoint(
         GroupProblems.RequireRange(wanted.Attempt, "attempt", 0, int.MaxValue);
         var retry = RetrySettings.Of(wanted.Attempts, wanted.PauseMs, wanted.PauseMsMax, wanted.DeadTopic);
         string? deadTopic = retry.FindDeadTopic(wanted.Topic);
+        if (wanted.Member is null && deadTopic is not null)
+        {
+            // A member gets a warning instead, because an error would stop its other partitions too.
+            Caller.Of(context.Request).Require(ClientAction.Publish, deadTopic);
+        }
+
         leadership.Require(context.Request);
 
         // A node that began to lead a moment ago may not know the last count.

@@ -6,6 +6,7 @@ using Wiber.Node.Api.Topics;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.Classic;
+using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Broker.Groups.KafkaMembers;
 using Wiber.Node.Broker.Schedules;
 using Wiber.Node.Broker.Tokens;
@@ -105,7 +106,8 @@ internal sealed class ClusterLimits(LimitOptions options, MessageBroker broker)
     private int GroupsMax => Math.Min(options.GroupsMax, broker.Groups.CountMax);
 
     public static bool MayCreateGroup(GroupCommand command) =>
-        command is JoinGroup or ResetOffsets or CommitOffsets or CompleteRebalance or CommitClassicOffsets or UpdateKafkaMember;
+        command is JoinGroup or ResetOffsets or CommitOffsets or CompleteRebalance or CommitClassicOffsets or UpdateKafkaMember
+            or LimitQueue;
 
     /// <exception cref="ProblemException">The command would make more of something than there may be.</exception>
     public void Require(BrokerCommand command)

@@ -56,12 +56,11 @@ internal sealed partial class ConsumerGroups
     /// <param name="at">Its entry.</param>
     /// <param name="changes">Where to note what must be stored.</param>
     /// <param name="timestampUs">The entry's time.</param>
-    /// <param name="clusterVersion">The cluster version of the entry.</param>
     public GroupOutcome Apply(
-        GroupCommand command, LogIndex at, GroupChanges changes, long timestampUs = 0, int clusterVersion = ClusterVersion.First)
+        GroupCommand command, LogIndex at, GroupChanges changes, long timestampUs = 0)
     {
         GroupOutcome? outcome = null;
-        ulong digest = Change(at, changes, applier => outcome = applier.Apply(command), timestampUs, clusterVersion);
+        ulong digest = Change(at, changes, applier => outcome = applier.Apply(command), timestampUs);
         return outcome! with { Digest = outcome.DigestWith(digest) };
     }
 
@@ -72,8 +71,8 @@ internal sealed partial class ConsumerGroups
 
     /// <summary>To be called when a topic is gone: its partitions and offsets are forgotten.</summary>
     /// <returns>A number made from everything that changed.</returns>
-    public ulong ApplyTopicDeletion(int topic, LogIndex at, GroupChanges changes, int clusterVersion = ClusterVersion.First) =>
-        Change(at, changes, applier => applier.ApplyTopicDeletion(topic), clusterVersion: clusterVersion);
+    public ulong ApplyTopicDeletion(int topic, LogIndex at, GroupChanges changes) =>
+        Change(at, changes, applier => applier.ApplyTopicDeletion(topic));
 
     /// <summary>Sets the offsets of a transaction that commits, and returns a digest of the changes.</summary>
     public ulong CommitStaged(CommitClassicOffsets command, LogIndex at, GroupChanges changes, long timestampUs) =>
@@ -94,9 +93,8 @@ internal sealed partial class ConsumerGroups
     public GroupMember? FindKafkaMember(string group, string id, string? instanceId = null) =>
         Read(_ => _table.Find(group)?.FindKafkaMember(id, instanceId));
 
-    /// <summary>For the applying thread.</summary>
-    public void SetLimit(int clusterVersion) =>
-        _table.CountMax = ClusterFeature.ManyGroups.IsIn(clusterVersion) ? GroupLimits.GroupsMax : GroupLimits.LegacyGroupsMax;
+    /// <summary>Sets the cluster version of the following entries. Call it after <see cref="Restore"/> too.</summary>
+    public void SetVersion(int clusterVersion) => _table.ClusterVersion = clusterVersion;
 
     /// <summary>The groups that one digest covers. For the applying thread, or while it waits.</summary>
     public List<ConsumerGroup> FindShard(DigestSlice shard) => _table.FindShard(shard);
@@ -173,6 +171,10 @@ internal sealed partial class ConsumerGroups
         }
     }
 
+    /// <summary>The names of the queues that only fail, in order.</summary>
+    public string[] ListFailing() =>
+        Read(_ => _table.Queues.Where(group => group.IsFailing).Select(group => group.Name).Order(StringComparer.Ordinal).ToArray());
+
     /// <summary>Looks up the jobs of a queue. Returns false if there is no such queue.</summary>
     public bool TryFindJobs<T>(string group, Func<JobFinder, T> find, out T result)
     {
@@ -218,7 +220,7 @@ internal sealed partial class ConsumerGroups
     }
 
     /// <summary>Whether Kafka clients are, or last were, the members of a group.</summary>
-    public bool IsOfKafka(string group) => Read(_ => _table.Find(group)?.Classic is not null);
+    public bool IsOfKafka(string group) => Read(_ => _table.Find(group) is { Classic: not null } or { HasKafkaMembers: true });
 
     /// <summary>Whether a group has this member.</summary>
     public bool HasMember(string group, string member)
@@ -308,13 +310,12 @@ internal sealed partial class ConsumerGroups
     }
 
     private ulong Change(
-        LogIndex at, GroupChanges changes, Action<GroupApplier> change, long timestampUs = 0,
-        int clusterVersion = ClusterVersion.First)
+        LogIndex at, GroupChanges changes, Action<GroupApplier> change, long timestampUs = 0)
     {
         GroupStep step;
         lock (_gate)
         {
-            step = new GroupStep(_table, _topics, at, changes, timestampUs) { ClusterVersion = clusterVersion };
+            step = new GroupStep(_table, _topics, at, changes, timestampUs);
             change(new GroupApplier(step));
             _table.EndEdits();
         }
@@ -379,6 +380,9 @@ internal interface ITopicPartitions
 
     /// <summary>The number of aborted offsets from one up to, but not including, another.</summary>
     public long CountAborted(TopicPartition partition, long from, long to) => 0;
+
+    /// <summary>The number of messages that exist from one offset up to, but not including, another.</summary>
+    public long CountRetained(TopicPartition partition, long from, long to) => to - from;
 }
 
 /// <summary>What consumer groups know of the broker's topics.</summary>
@@ -397,6 +401,9 @@ internal sealed class TopicPartitions(TopicTable topics) : ITopicPartitions
 
     public long CountAborted(TopicPartition partition, long from, long to) =>
         topics.Find(partition.Topic)?.FindPartition(partition.Partition)?.CountAborted(from, to) ?? 0;
+
+    public long CountRetained(TopicPartition partition, long from, long to) =>
+        topics.Find(partition.Topic)?.FindPartition(partition.Partition)?.CountRetained(from, to) ?? 0;
 }
 
 /// <summary>What groups need to know of a topic.</summary>

@@ -97,9 +97,6 @@ internal sealed class GroupStep(GroupTable table, ITopicPartitions topics, LogIn
     /// <summary>The entry's time.</summary>
     public long TimestampUs { get; } = timestampUs;
 
-    /// <summary>The cluster version of the entry.</summary>
-    public int ClusterVersion { get; init; }
-
     /// <summary>What was done to which groups.</summary>
     public IReadOnlyList<GroupEdit> Edits => _edits;
 
@@ -187,7 +184,7 @@ internal sealed class GroupStep(GroupTable table, ITopicPartitions topics, LogIn
     /// </summary>
     public void RemoveIfVoid(ConsumerGroup group, bool isDeleted = false)
     {
-        if (group.IsVoid && (isDeleted || group.Classic is null || !ClusterFeature.EmptyKafkaGroups.IsIn(ClusterVersion)))
+        if (group.IsVoid && (isDeleted || group.Classic is null || !Table.Supports(ClusterFeature.EmptyKafkaGroups)))
         {
             Table.Remove(group);
             changes.NoteGroup(group.Name);

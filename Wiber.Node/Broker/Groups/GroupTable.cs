@@ -45,9 +45,13 @@ internal sealed class GroupTable
 
     public IReadOnlyCollection<ConsumerGroup> Paused => _paused;
 
-    public int CountMax { get; set; } = GroupLimits.LegacyGroupsMax;
+    public int CountMax => Supports(ClusterFeature.ManyGroups) ? GroupLimits.GroupsMax : GroupLimits.LegacyGroupsMax;
+
+    public int ClusterVersion { get; set; }
 
     public bool IsFull => _groups.Count >= CountMax;
+
+    public bool Supports(ClusterFeature feature) => feature.IsIn(ClusterVersion);
 
     public Action<string>? Removed { get; set; }
 

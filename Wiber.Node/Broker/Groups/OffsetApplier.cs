@@ -161,6 +161,11 @@ internal sealed class OffsetApplier(GroupStep step)
             edit.SetPaused(false);
         }
 
+        if (edit.Group.Queue is { MaxRunning: > 0 })
+        {
+            edit.SetMaxRunning(0);
+        }
+
         step.RemoveIfVoid(edit.Group, isDeleted: true);
         return GroupStep.Done(edit, GroupStatus.Deleted) with { Generation = 0 };
     }

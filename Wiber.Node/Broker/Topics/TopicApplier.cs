@@ -78,7 +78,7 @@ internal sealed class TopicApplier(AppliedState state)
         state.Schedules.Pause(schedule => schedule.Topic == topic.Name, ScheduleState.TopicDeleted, entry.Index);
         state.Changes.Delete(topic);
         ulong groupDigest =
-            state.Groups.ApplyTopicDeletion(topic.Number, entry.Index, state.Changes.Groups, state.ClusterVersion);
+            state.Groups.ApplyTopicDeletion(topic.Number, entry.Index, state.Changes.Groups);
         long count = topic.Partitions.Sum(partition => partition.Describe().MessageCount);
         return ApplyOutcome.OfCommand(entry, ApplyStatus.TopicDeleted, topic.Name, removedCount: count, groupDigest: groupDigest);
     }

@@ -70,9 +70,14 @@ internal static class BrokerMetrics
             Metric.Gauges(
                 "wiber.queue.jobs",
                 MetricUnit.Count,
-                "Jobs of a queue by state: waiting, running, retrying or dead.",
+                "Jobs of a queue by state: waiting, running, retrying, dead, done, cancelled or expired.",
                 () => broker.Groups.Summarize(broker.Groups.ListQueues())
                     .SelectMany(group => CountJobs(group.Name, broker.Groups.DescribeGroup(group.Name)?.Jobs))),
+            Metric.Gauges(
+                "wiber.queue.failing",
+                MetricUnit.Count,
+                "1 for each queue whose recent attempts all failed.",
+                () => broker.Groups.ListFailing().Select(group => MetricSample.Of(1, "group", group))),
             Metric.Gauges(
                 "wiber.queue.oldest_lease.age",
                 MetricUnit.Seconds,
@@ -97,6 +102,7 @@ internal static class BrokerMetrics
             [
                 Sample("waiting", jobs.Waiting), Sample("running", jobs.Running),
                 Sample("retrying", jobs.Retrying), Sample("dead", jobs.Dead),
+                Sample("done", jobs.Totals.Done), Sample("cancelled", jobs.Totals.Cancelled), Sample("expired", jobs.Totals.Expired),
             ];
     }
 }

@@ -69,6 +69,14 @@ internal static class SampleCommands
             Scan = new JobScan(1, [new ScannedRange(0, 6, 10)], [new JobRun(0, 6, 4, 77, 1)], 0),
         },
         new PauseGroup("jobs", true),
+        new ExchangeJobs("jobs", "m1", new LogIndex(12), new LogIndex(14))
+        {
+            Results = [new JobResult(new JobId(Partition, 3), 1, JobResultKind.Postponed) { DelayMs = 500 }],
+            Failures = [new FailedAttempt(new JobId(Partition, 5), 3) { Error = "no price" }],
+            Scan = new JobScan(1, [new ScannedRange(0, 6, 10)], [], 0) { Gaps = [new ScannedRange(0, 6, 10)] },
+        },
+        new SteerJobs("jobs") { Cancelled = [new(Partition, 3)], Retried = [new(Partition, 4)], SentBack = [new(new(Partition, 5), 9)] },
+        new LimitQueue("jobs", 4),
         new PutToken(
             new TokenEntry("shop", ApiRole.Read, new byte[ApiToken.HashBytes])
             {

@@ -12,8 +12,8 @@ using Wiber.Simulation.Runs;
 namespace Wiber.Simulation.Clients;
 
 /// <summary>
-/// A worker of the queue. It leases jobs and acknowledges, fails or releases them, repeats requests whose outcome is unknown,
-/// falls silent, crashes, leaves, and pauses the queue.
+/// A worker of the queue. It leases jobs and acknowledges, fails, postpones or releases them, repeats requests whose outcome is
+/// unknown, falls silent, crashes and leaves. It also pauses and limits the queue, and cancels and retries jobs.
 /// </summary>
 internal sealed class QueueWorker
 {
@@ -72,7 +72,9 @@ internal sealed class QueueWorker
             return;
         }
 
-        _unconfirmed = _unconfirmed is ExchangeJobs repeated ? Repeat(repeated, leader) : Choose();
+        _unconfirmed = _unconfirmed is ExchangeJobs repeated
+            ? Repeat(repeated, leader)
+            : Choose(leader.Broker.Supports(ClusterFeature.JobControl));
         if (_unconfirmed is ExchangeJobs exchange)
         {
             Send(exchange, leader);
@@ -80,7 +82,7 @@ internal sealed class QueueWorker
         else
         {
             _isInFlight = true;
-            _call.Begin(Proposal.Of(EntryKind.Command, _unconfirmed.Encode()));
+            _call.Begin(Proposal.Of(EntryKind.Command, JobMutants.Change(_world.Mutant, _unconfirmed).Encode()));
         }
     }
 
@@ -99,7 +101,7 @@ internal sealed class QueueWorker
     private ExchangeJobs Repeat(ExchangeJobs command, SimulatedNode leader) =>
         _world.Mutant == Mutant.LostLeaseNotRepeated ? command with { After = leader.AppliedIndex } : command;
 
-    private GroupCommand Choose()
+    private GroupCommand Choose(bool hasJobControl)
     {
         int choice = _random.Next(60);
         if (_joinedAt == LogIndex.Zero || choice is 0 or 1)
@@ -117,6 +119,20 @@ internal sealed class QueueWorker
             return new PauseGroup(Group, !_isPaused);
         }
 
+        if (hasJobControl && choice is 4 or 5)
+        {
+            return new LimitQueue(Group, _random.Next(2) * _random.Next(1, 4) * QueueModel.LimitStep);
+        }
+
+        if (hasJobControl && choice is >= 6 and < 12 && _world.Oracle.Queue.ListUnfinished() is { Length: > 0 } jobs)
+        {
+            return new SteerJobs(Group)
+            {
+                Cancelled = [.. _random.GetItems(jobs, 2), .. _held.Take(_random.Next(2)), .. jobs.TakeLast(_random.Next(4))],
+                Retried = jobs[..Math.Min(jobs.Length, _random.Next(8))],
+            };
+        }
+
         _nextUs += choice == 3 ? _random.Next(8_000_000) : 0;
         JobId[] ending = [.. _held.Where(_ => _random.Next(4) > 0)];
         _held.RemoveAll(ending.Contains);
@@ -129,10 +145,14 @@ internal sealed class QueueWorker
             Results =
             [
                 .. _held.Take(1).Select(id => new JobResult(id, 1, JobResultKind.Started)),
-                .. byFailure[false].Select(
-                    id => new JobResult(id, 1, _random.Next(8) == 0 ? JobResultKind.Released : JobResultKind.Acknowledged)),
+                .. byFailure[false].Select(id => _random.Next(16) switch
+                {
+                    0 when hasJobControl => new JobResult(id, 1, JobResultKind.Postponed) { DelayMs = QueueModel.PostponeMs },
+                    0 or 1 => new JobResult(id, 1, JobResultKind.Released),
+                    _ => new JobResult(id, 1, JobResultKind.Acknowledged),
+                }),
             ],
-            Failures = [.. byFailure[true].Select(id => new FailedAttempt(id, _attemptsMax ?? 0))],
+            Failures = [.. byFailure[true].Select(id => new FailedAttempt(id, _attemptsMax ?? 0) { Error = hasJobControl ? "failed" : "" })],
         };
     }
 
@@ -177,9 +197,14 @@ internal sealed class QueueWorker
         _world.Oracle.Told($"{_member} of {Group}", outcome);
         GroupOutcome response = outcome.Group!;
         _world.Tally.Add($"queue: {response.Status}");
+        if (_unconfirmed is SteerJobs steer && response.Status == GroupStatus.Steered)
+        {
+            _world.Oracle.Queue.CheckCancelled(steer.Cancelled);
+        }
+
         _isPaused = _unconfirmed is PauseGroup { IsPaused: true };
         _unconfirmed = null;
-        if (response.Status != GroupStatus.PauseSet)
+        if (response.Status is not (GroupStatus.PauseSet or GroupStatus.Steered))
         {
             (_joinedAt, _after) = (response.JoinedAt, LogIndex.Zero);
             _held.Clear();

@@ -1,6 +1,7 @@
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.Queues;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.Retention.Legacy;
@@ -35,10 +36,21 @@ internal static class JobMutants
         }
     }
 
-    public static JobScan? Change(Mutant mutant, JobScan? scan) => scan is null ? null : mutant switch
+    public static GroupCommand Change(Mutant mutant, GroupCommand command) => (mutant, command) switch
+    {
+        (Mutant.CancelOmitsJob, SteerJobs steer) => steer with { Cancelled = [.. steer.Cancelled.Skip(1)] },
+        (Mutant.LimitOneTooHigh, LimitQueue { MaxRunning: > 0 } limit) => limit with { MaxRunning = limit.MaxRunning + 1 },
+        (Mutant.PostponeDropsDelay, ExchangeJobs exchange) =>
+            exchange with { Results = [.. exchange.Results.Select(result => result with { DelayMs = 0 })] },
+        (_, ExchangeJobs exchange) => exchange with { Scan = Change(mutant, exchange.Scan) },
+        _ => command,
+    };
+
+    private static JobScan? Change(Mutant mutant, JobScan? scan) => scan is null ? null : mutant switch
     {
         Mutant.ScanSkipsJob => scan with { Runs = [.. scan.Runs.Skip(1)] },
         Mutant.ScanOmitsKeys => scan with { Runs = [.. scan.Runs.Select(run => run with { Key = 0 })] },
+        Mutant.ScanOmitsGaps => scan with { Gaps = [] },
         _ => scan,
     };
 

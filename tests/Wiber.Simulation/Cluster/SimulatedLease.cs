@@ -117,7 +117,7 @@ internal sealed class SimulatedLease(World world, SimulatedNode node, ExchangeJo
 
     private void Propose(ExchangeJobs command, Action<QueueOutcome?> onEnd)
     {
-        var batch = ProposalBatch.Of(command with { Scan = JobMutants.Change(world.Mutant, command.Scan) });
+        var batch = ProposalBatch.Of(JobMutants.Change(world.Mutant, command));
         batch.Submit(group => node.Offer(new Proposed(group)), () => After(world.Random.Next(world.Plan.ApplyDelayUsMax), () =>
         {
             ApplyOutcome? outcome = batch.Results[0].Outcome;
@@ -142,8 +142,12 @@ internal sealed class SimulatedLease(World world, SimulatedNode node, ExchangeJo
             world.Oracle.Queue.NoteDeadLetter(new JobId(failed.Partition, failed.Attempt.Offset), attemptsMax!.Value);
         }
 
-        step.Positions = [.. step.Messages.Select(_ => new DeadLetterPlace { Topic = DeadTopic, Partition = 0, Offset = 0 })];
-        StepIf(isStored || world.Mutant == Mutant.FailedLetterIgnored);
+        bool isRejected = !isStored && node.Broker.Supports(ClusterFeature.JobControl) && world.Chance(300);
+        LetterOutcome outcome = isRejected
+            ? new(null, "rejected")
+            : new(new DeadLetterPlace { Topic = DeadTopic, Partition = 0, Offset = 0 }, null);
+        step.Outcomes = [.. step.Messages.Select(_ => outcome)];
+        StepIf(isStored || isRejected || world.Mutant == Mutant.FailedLetterIgnored);
     }
 
     private void After(long delayUs, Action action) =>

@@ -197,6 +197,18 @@ public enum Mutant
     /// <summary>The leader finishes a job whose dead letter was not stored.</summary>
     FailedLetterIgnored,
 
+    /// <summary>A request to cancel jobs omits one.</summary>
+    CancelOmitsJob,
+
+    /// <summary>The leader drops the delay of a postponed job.</summary>
+    PostponeDropsDelay,
+
+    /// <summary>A queue's limit is stored one higher than requested.</summary>
+    LimitOneTooHigh,
+
+    /// <summary>A scan does not report the messages that were removed, so their jobs are not counted.</summary>
+    ScanOmitsGaps,
+
     /// <summary>The state store keeps the rows of finished jobs.</summary>
     AcknowledgementsNotStored,
 

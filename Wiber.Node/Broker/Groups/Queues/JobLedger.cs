@@ -12,7 +12,7 @@ internal sealed class JobLedger(GroupStep step, GroupEdit edit)
     private readonly SortedDictionary<TopicPartition, long> _scanOffsets = [];
     private GroupTotals _totals = edit.Group.Totals;
 
-    public bool HasJobControl { get; } = step.Supports(ClusterFeature.JobControl);
+    public bool HasJobControl { get; } = step.Table.Supports(ClusterFeature.JobControl);
 
     private EndedJobs Ended => _queue.Ended;
 
@@ -134,13 +134,9 @@ internal sealed class JobLedger(GroupStep step, GroupEdit edit)
         }
     }
 
-    /// <summary>
-    /// Ends the jobs that retention is about to remove, completes the ledger, and returns the number of expired jobs. A running
-    /// job can still succeed.
-    /// </summary>
-    public long Expire(TopicPartition partition, long firstOffset)
+    /// <summary>Ends the jobs that retention is about to remove, and completes the ledger. A running job can still succeed.</summary>
+    public void Expire(TopicPartition partition, long firstOffset)
     {
-        long before = _totals.Expired;
         foreach (Job job in _queue.FindInPartition(partition)?.TakeWhile(job => job.Id.Offset < firstOffset).ToArray() ?? [])
         {
             if (job.State.Holder is null)
@@ -156,7 +152,6 @@ internal sealed class JobLedger(GroupStep step, GroupEdit edit)
         }
 
         Complete();
-        return _totals.Expired - before;
     }
 
     /// <summary>Stores the offsets and totals. Call it once, after all changes.</summary>

@@ -225,7 +225,7 @@ internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobQueue queu
 
     private List<Job> Lease()
     {
-        var member = new QueueMember(queue, edit.Group.FindMember(command.Member)!, step.Topics, step.TimestampUs);
+        var member = new QueueMember(step.Table, queue, edit.Group.FindMember(command.Member)!, step.Topics, step.TimestampUs);
         List<Job> jobs = member.FindUnreceived(command.After);
         if (jobs.Count > 0 || edit.Group.IsPaused)
         {

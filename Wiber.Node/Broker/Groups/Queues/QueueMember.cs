@@ -6,11 +6,12 @@ namespace Wiber.Node.Broker.Groups.Queues;
 /// Decides what a queue's member may lease. The state machine follows it, and the leader asks it before proposing, so that an
 /// idle worker writes nothing to the log.
 /// </summary>
+/// <param name="table">The groups.</param>
 /// <param name="queue">The queue's jobs.</param>
 /// <param name="member">The member.</param>
 /// <param name="topics">The topics.</param>
 /// <param name="nowUs">The time of the entry, or of the leader's clock.</param>
-internal readonly struct QueueMember(JobQueue queue, GroupMember member, ITopicPartitions topics, long nowUs)
+internal readonly struct QueueMember(GroupTable table, JobQueue queue, GroupMember member, ITopicPartitions topics, long nowUs)
 {
     /// <summary>A member with a younger lease than this takes no new jobs while suspects wait.</summary>
     private const long DrainUsMin = 10_000_000;
@@ -94,7 +95,7 @@ internal readonly struct QueueMember(JobQueue queue, GroupMember member, ITopicP
     }
 
     private bool MustDrain(long waitedUs) =>
-        !topics.Supports(ClusterFeature.JobControl) || waitedUs >= DrainAllUs || queue.LeastBusyHolder == member.Name;
+        !table.Supports(ClusterFeature.JobControl) || waitedUs >= DrainAllUs || queue.LeastBusyHolder == member.Name;
 }
 
 /// <summary>What a member may lease.</summary>

@@ -6,7 +6,8 @@ internal sealed class QueueReader(GroupTable table, ITopicPartitions topics, Con
     /// <summary>The number of unfinished jobs that are running or whose messages are retained.</summary>
     public long CountUnfinished(TopicPartition partition, long firstOffset, long endOffset)
     {
-        long unscanned = endOffset - Math.Max(group.FindOffset(partition)?.NextToScan ?? 0, firstOffset);
+        long next = Math.Max(group.FindOffset(partition)?.NextToScan ?? 0, firstOffset);
+        long unscanned = endOffset - next - topics.CountAborted(partition, next, endOffset);
         LinkedList<Job>? jobs = queue.FindInPartition(partition);
         int removed = jobs?.TakeWhile(job => job.Id.Offset < firstOffset).Count(job => job.State.Holder is null) ?? 0;
         return Math.Max(0, unscanned - queue.Ended.CountAhead(partition)) + (jobs?.Count ?? 0) - removed;
@@ -29,7 +30,7 @@ internal sealed class QueueReader(GroupTable table, ITopicPartitions topics, Con
     public QueueOutlook Foresee(ExchangeJobs command, long nowUs)
     {
         GroupMember found = group.FindMember(command.Member)!;
-        var member = new QueueMember(queue, found, topics, nowUs);
+        var member = new QueueMember(table, queue, found, topics, nowUs);
         var outlook = new QueueOutlook(found)
         {
             IsPaused = group.IsPaused,

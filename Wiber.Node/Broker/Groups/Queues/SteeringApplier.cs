@@ -114,9 +114,7 @@ internal sealed class SteeringApplier(GroupStep step)
                 step.Topics.FindBounds(partition) is { } bounds;
                 partition = partition with { Partition = partition.Partition + 1 })
             {
-                long next = Math.Max(bounds.FirstOffset, group.FindOffset(partition)?.NextToScan ?? 0);
-                count += reader.CountUnfinished(partition, bounds.FirstOffset, bounds.EndOffset)
-                    - step.Topics.CountAborted(partition, next, bounds.EndOffset);
+                count += reader.CountUnfinished(partition, bounds.FirstOffset, bounds.EndOffset);
             }
 
             step.Edit(group).SetTotals(group.Totals with { Cancelled = group.Totals.Cancelled + count });
@@ -136,7 +134,7 @@ internal sealed class SteeringApplier(GroupStep step)
         }
     }
 
-    private ConsumerGroup[] FindQueues(int topic) => step.Supports(ClusterFeature.JobControl)
+    private ConsumerGroup[] FindQueues(int topic) => step.Table.Supports(ClusterFeature.JobControl)
         ? [.. step.Table.ReadersOf(topic).Where(group => group.Queue is not null).OrderBy(group => group.Name, StringComparer.Ordinal)]
         : [];
 }

@@ -57,7 +57,7 @@ internal sealed class LogModel
         {
             _finished.Groups = broker.Groups;
             _expected.Add(Expect(entry));
-            Queue.NoteStored(entry, _expected[^1]);
+            Queue.NoteEntry(entry, _expected[^1]);
         }
 
         // That nodes are equal is seen by their hashes; what a trim did to each partition is not in those.
@@ -197,6 +197,7 @@ internal sealed class LogModel
 
     private Expectation Raise(RaiseVersion raise)
     {
+        Queue.HasJobControl |= ClusterFeature.JobControl.IsIn(raise.Version);
         _groups.KeepsEmptyKafkaGroups |= ClusterFeature.EmptyKafkaGroups.IsIn(raise.Version);
         return Offsets.Apply(raise);
     }

@@ -10,11 +10,18 @@ namespace Wiber.Simulation.Checks.Models;
 
 /// <summary>
 /// Checks the leases of the queue after each entry: a job has one holder, the jobs of a key are leased in log order, attempts are
-/// counted once, no finished job returns, and no job is lost. It does not predict which available jobs a lease takes.
+/// counted once, no finished or cancelled job returns, no postponed job runs early, the limit holds, and no job is lost.
+/// It does not predict which available jobs a lease takes.
 /// </summary>
 internal sealed class QueueModel(ModelTopics topics)
 {
     public const string Name = "queue";
+
+    /// <summary>The delay that workers request. The model does not trust the one in the log.</summary>
+    public const int PostponeMs = 700;
+
+    /// <summary>Every requested limit is a multiple of this, so that the model need not trust the log.</summary>
+    public const int LimitStep = 5;
 
     private readonly Dictionary<string, LogIndex> _members = new(StringComparer.Ordinal);
 
@@ -25,9 +32,19 @@ internal sealed class QueueModel(ModelTopics topics)
     private readonly Dictionary<JobId, LogIndex> _finishedAt = [];
     private readonly List<JobId> _justFinished = [];
     private readonly Dictionary<LogIndex, (JobId Id, LogIndex Lease)[]> _heldAfter = [];
+    private readonly QueueBalance _balance = new(topics);
     private ExchangeJobs? _exchange;
+    private long _nowUs;
+    private int _limit;
     private bool _exists;
     private bool _isPaused;
+
+    public bool HasJobControl { get; set; }
+
+    public JobId[] ListUnfinished() => [.. _jobs.Select(job => job.Id).Where(_balance.IsVisible)];
+
+    public void CheckCancelled(IReadOnlyList<JobId> ids) => Check.That(
+        !_jobs.Exists(job => ids.Contains(job.Id) && !job.WasSelected), $"a job of {string.Join(", ", ids)} can run after its cancellation");
 
     /// <summary>Whether a job was acknowledged by an entry or an earlier one.</summary>
     public bool IsFinishedAt(JobId id, LogIndex index) => _finishedAt.TryGetValue(id, out LogIndex at) && at <= index;
@@ -46,8 +63,9 @@ internal sealed class QueueModel(ModelTopics topics)
         _withResult.Add(id);
     }
 
-    public void NoteStored(LogEntry entry, Expectation expected)
+    public void NoteEntry(LogEntry entry, Expectation expected)
     {
+        _nowUs = entry.Header.TimestampUs;
         if (expected is not { Status: ApplyStatus.Stored, Topic: { } topic, Places: { } places }
             || !MessageBatchReader.TryOpen(entry.Body.Span, out MessageBatchReader batch, out _))
         {
@@ -75,6 +93,8 @@ internal sealed class QueueModel(ModelTopics topics)
                 ?? Leave(leave.Member, leave.Reason == LeaveReason.Expired),
             PauseGroup pause => _exists ? Pause(pause.IsPaused) : GroupStatus.UnknownGroup,
             ExchangeJobs exchange => FindRefusal(exchange.Member, exchange.JoinedAt) ?? Exchange(exchange),
+            SteerJobs steer => _exists ? Steer(steer) : GroupStatus.UnknownGroup,
+            LimitQueue limit => _exists || limit.MaxRunning > 0 ? Limit(limit.MaxRunning) : GroupStatus.UnknownGroup,
             _ => throw new SimulationException($"unexpected {command.GetType().Name} for the queue in entry {index}"),
         };
         return new Expectation(ApplyStatus.OfGroup) { Group = status };
@@ -88,11 +108,16 @@ internal sealed class QueueModel(ModelTopics topics)
         IReadOnlyDictionary<TopicPartition, CommittedOffset>? offsets = groups.FindOffsets(Name);
         _exists = offsets is not null;
         _jobs.RemoveAll(job => topics.Find(job.Id.Partition.Topic) is null);
+        _justFinished.AddRange(_jobs.Where(job => job is { IsCancelled: true, Holder: null }).Select(job => job.Id));
+        _jobs.RemoveAll(job => job is { IsCancelled: true, Holder: null });
         if (offsets is not null)
         {
             CheckJobs(index, offsets, ReadJobs(groups, offsets));
         }
 
+        // An older version leaves expired jobs in the queue, uncounted until they are leased.
+        bool isCounted = HasJobControl && !_jobs.Exists(job => job.Holder is null && job.Id.Offset < PartitionOf(job.Id).FirstOffset);
+        _balance.Follow(index, groups.DescribeGroup(Name), isCounted);
         if (_exchange is { } exchange)
         {
             _heldAfter[index] = [.. _jobs.Where(job => job.Holder == exchange.Member).Select(job => (job.Id, job.Lease))];
@@ -113,7 +138,7 @@ internal sealed class QueueModel(ModelTopics topics)
         }
 
         IReadOnlyList<JobRow> rows = groups.Freeze(wanted).Changed.Jobs;
-        return rows.ToDictionary(row => row.Id, row => row.State);
+        return rows.Where(row => !row.State.IsRecord).ToDictionary(row => row.Id, row => row.State);
     }
 
     private static bool IsScanned(IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets, JobId id) =>
@@ -161,11 +186,15 @@ internal sealed class QueueModel(ModelTopics topics)
 
     private void CheckJob(LogIndex index, ModelJob job, JobState state)
     {
+        job.DueUs ??= _nowUs + (PostponeMs * 1_000L);
         if (job.Holder is null && state.Holder is not null)
         {
             Check.That(
                 state.Holder == _exchange?.Member && state.Lease == index && !_isPaused,
                 $"entry {index} must not lease {job.Id} to {state.Holder}");
+            Check.That(_nowUs >= job.DueUs, $"entry {index} leases {job.Id} although it is postponed");
+            Check.That(
+                _limit == 0 || _jobs.Count(other => other.Holder is not null) < _limit, $"entry {index} exceeds the limit of {_limit} jobs");
             (job.Holder, job.Lease, job.IsAlone) = (state.Holder, index, state.Phase == JobPhase.Alone);
         }
 
@@ -175,14 +204,32 @@ internal sealed class QueueModel(ModelTopics topics)
         Check.That(
             job.Attempts == state.Attempts, $"{job.Id} has {state.Attempts} attempts after entry {index}, not {job.Attempts}");
         Check.That(
-            !job.IsAlone || _jobs.Count(other => other.Holder == job.Holder) == 1,
+            !job.IsAlone || _jobs.Count(other => other.Holder == job.Holder && (state.IsSuspect || other.IsAlone)) == 1,
             $"the suspect {job.Id} is not alone in entry {index}");
     }
 
-    private bool IsRemoved(JobId id)
+    private ModelPartition PartitionOf(JobId id) => topics.Find(id.Partition.Topic)!.Partitions[id.Partition.Partition];
+
+    private bool IsRemoved(JobId id) => id.Offset < PartitionOf(id).FirstOffset || PartitionOf(id).IsHole(id.Offset);
+
+    private GroupStatus Limit(int maxRunning)
     {
-        ModelPartition partition = topics.Find(id.Partition.Topic)!.Partitions[id.Partition.Partition];
-        return id.Offset < partition.FirstOffset || partition.IsHole(id.Offset);
+        _limit = maxRunning / LimitStep * LimitStep;
+        return GroupStatus.Steered;
+    }
+
+    private GroupStatus Steer(SteerJobs command)
+    {
+        foreach (ModelJob job in _jobs)
+        {
+            job.DueUs = command.Retried.Contains(job.Id) ? 0 : job.DueUs;
+            if (command.Cancelled.Contains(job.Id))
+            {
+                job.Cancel();
+            }
+        }
+
+        return GroupStatus.Steered;
     }
 
     private GroupStatus? FindRefusal(string member, LogIndex joinedAt) =>
@@ -201,9 +248,10 @@ internal sealed class QueueModel(ModelTopics topics)
     private GroupStatus Leave(string member, bool hasCrashed)
     {
         _members.Remove(member);
+        bool isAttributable = _jobs.Count(job => job.Holder == member) == 1;
         foreach (ModelJob job in _jobs.Where(job => job.Holder == member))
         {
-            job.Release(isAttempt: hasCrashed && job.IsStarted);
+            job.Release(isAttempt: hasCrashed && job.IsStarted && isAttributable);
         }
 
         return GroupStatus.Left;
@@ -228,11 +276,13 @@ internal sealed class QueueModel(ModelTopics topics)
                 case JobResultKind.Started:
                     job.IsStarted = job.IsAlone;
                     break;
-                case JobResultKind.Released:
+                case JobResultKind.Released or JobResultKind.Postponed or JobResultKind.LetterRejected:
+                    job.DueUs = result.Kind == JobResultKind.Postponed ? null : 0;
                     job.Release(isAttempt: false);
                     break;
                 default:
                     Check.That(_withResult.Contains(job.Id) || IsRemoved(job.Id), $"{job.Id} is finished, but has no result");
+                    _balance.Note(result.Kind);
                     _jobs.Remove(job);
                     _justFinished.Add(job.Id);
                     break;
@@ -265,6 +315,16 @@ internal sealed class QueueModel(ModelTopics topics)
 
         public bool IsStarted { get; set; }
 
+        /// <summary>The end of its postponement; null until the time of the postponing entry is known.</summary>
+        public long? DueUs { get; set; } = 0;
+
+        /// <summary>Whether a cancellation named it. That has no effect while its dead letter is being stored.</summary>
+        public bool WasSelected { get; private set; }
+
+        public bool IsCancelled { get; private set; }
+
+        public void Cancel() => (WasSelected, IsCancelled, IsAlone, IsStarted) = (true, !_isExhausted, false, false);
+
         /// <summary>After its last attempt, a job stays with its holder until its dead letter is stored.</summary>
         public void Fail(int attemptsMax)
         {
@@ -274,7 +334,7 @@ internal sealed class QueueModel(ModelTopics topics)
             }
 
             Attempts++;
-            (_isExhausted, IsAlone, IsStarted) = (attemptsMax > 0 && Attempts >= attemptsMax, false, false);
+            (_isExhausted, IsAlone, IsStarted) = (attemptsMax > 0 && Attempts >= attemptsMax && !IsCancelled, false, false);
             if (!_isExhausted)
             {
                 Release(isAttempt: false);

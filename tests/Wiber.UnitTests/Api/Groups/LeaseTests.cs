@@ -12,7 +12,7 @@ using Wiber.UnitTests.Api.OpenApi;
 namespace Wiber.UnitTests.Api.Groups;
 
 /// <summary>The lease route of a single node, used over plain HTTP. Each test has a queue and a topic of one name.</summary>
-public sealed class LeaseTests(SingleNode node) : IClassFixture<SingleNode>, IAsyncLifetime, IDisposable
+public sealed partial class LeaseTests(SingleNode node) : IClassFixture<SingleNode>, IAsyncLifetime, IDisposable
 {
     private readonly WiberClient _client = new([node.Http.BaseAddress!]);
 
@@ -137,6 +137,7 @@ public sealed class LeaseTests(SingleNode node) : IClassFixture<SingleNode>, IAs
         Assert.Equal([0], (await other.SendAsync(other.Request with { Max = 10 })).Messages.Select(message => message.Offset));
         Assert.Equal(1, (await worker.LeaseOneAsync()).Offset);
         Assert.Equal(0, (await _client.GetGroupAsync("failing")).Jobs!.Dead);
+        Assert.Empty((await _client.GetJobsAsync("failing", "dead")).Jobs);
     }
 
     [Fact]
@@ -145,6 +146,8 @@ public sealed class LeaseTests(SingleNode node) : IClassFixture<SingleNode>, IAs
         await _client.PublishAsync("poison", ["poison", "innocent"]);
         Worker worker = await JoinAsync("poison", "w", attempts: 1);
         await worker.SendAsync(worker.Request with { Max = 2 });
+        worker = await JoinAsync("poison", "w", attempts: 1);
+        Assert.Equal(2, (await worker.SendAsync(worker.Request with { Max = 2 })).Messages.Count);
 
         worker = await JoinAsync("poison", "w", attempts: 1);
         Message suspect = await worker.LeaseOneAsync();

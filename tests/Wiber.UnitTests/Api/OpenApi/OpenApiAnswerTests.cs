@@ -197,6 +197,15 @@ public sealed class OpenApiAnswerTests(SingleNode node) : IClassFixture<SingleNo
              "failed":[{"topic":"chores","partition":0,"offset":0,"reason":"x"}],
              "acknowledged":[{"topic":"chores","partition":0,"offset":9}]}
             """);
+        await CheckAsync("GET /v1/groups/{group}/jobs", "/v1/groups/work/jobs?state=dead", 200);
+        await CheckAsync("POST /v1/groups/{group}/limit", "/v1/groups/work/limit", 200, """{"maxRunning":2}""");
+        foreach (string action in (string[])["status", "retry", "cancel"])
+        {
+            await CheckAsync(
+                $"POST /v1/groups/{{group}}/jobs/{action}", $"/v1/groups/work/jobs/{action}", 200,
+                """{"jobs":[{"topic":"chores","partition":0,"offset":0}]}""");
+        }
+
         await CheckAsync("POST /v1/groups/{group}/resume", "/v1/groups/work/resume", 200);
         await CheckAsync("POST /v1/groups/{group}/pause", "/v1/groups/none/pause", 404);
         await CheckAsync(Leases, "/v1/groups/work/members/x/leases", 404, $$"""{"after":0,{{session}},"max":1}""");

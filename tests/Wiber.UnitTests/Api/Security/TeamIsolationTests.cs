@@ -83,6 +83,8 @@ public sealed partial class TeamIsolationTests(TwoTeamsNode node) : IClassFixtur
     [InlineData("PUT /v1/groups/shop-a/members/m", """{"topics":["shop.orders","TOPIC"]}""")]
     [InlineData("PUT /v1/groups/shop-b/members/m", """{"topics":["TOPIC"],"queue":true}""")]
     [InlineData("POST /v1/groups/shop-a/commits", """{"offsets":[{"topic":"TOPIC","partition":0,"offset":0}]}""")]
+    [InlineData("POST /v1/topics/shop.orders.dead/messages", """{"payload":"forged","headers":{"wiber-dead-topic":"TOPIC"}}""")]
+    [InlineData($"POST /v1/groups/{SharedQueue}/jobs/cancel", """{"jobs":[{"topic":"TOPIC","partition":0,"offset":0}]}""")]
     [InlineData("POST /v1/groups/shop-a/reset", """{"topic":"TOPIC","to":"latest"}""")]
     [InlineData(
         "POST /v1/groups/shop-a/attempts",
@@ -123,6 +125,7 @@ public sealed partial class TeamIsolationTests(TwoTeamsNode node) : IClassFixtur
         [
             ($"GET /v1/groups/{SharedGroup}", null, HttpStatusCode.OK),
             ($"GET /v1/groups/{SharedQueue}", null, HttpStatusCode.OK),
+            ($"GET /v1/groups/{SharedQueue}/jobs", null, HttpStatusCode.OK),
             ($"POST /v1/groups/{SharedGroup}/members/{Member}/heartbeat",
                 $$"""{"joinedAt":{{node.JoinedAt[SharedGroup]}},"generation":0}""", HttpStatusCode.Forbidden),
             ($"POST /v1/groups/{SharedQueue}/members/{Member}/leases",

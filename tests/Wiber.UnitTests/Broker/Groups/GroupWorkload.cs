@@ -96,10 +96,18 @@ internal sealed class GroupWorkload(TestLog log, int seed)
             Backoff = new RetryBackoff(_random.Next(2) * 1_000, 1_000),
         };
         QueueOutlook? outlook = leader.Groups.Foresee(command, log.TimestampUs, out _);
+        bool hasJobControl = leader.Supports(ClusterFeature.JobControl);
         switch (_random.Next(20))
         {
             case 0:
                 return new LeaveGroup(group, member, LogIndex.Zero, LeaveReason.Expired);
+            case 3 when hasJobControl && outlook is not null:
+                return new LimitQueue(group, _random.Next(8));
+            case 4 or 5 when hasJobControl && outlook is not null:
+                return new SteerJobs(group)
+                {
+                    Cancelled = [.. _scanned.TakeLast(4).Select(id => id with { Offset = id.Offset + _random.Next(6) })],
+                };
             case 1 or 2 when outlook?.IsPaused == true || _random.Next(4) == 0:
                 return new PauseGroup(group, outlook?.IsPaused == false);
             case < 15 when outlook is null:
@@ -118,8 +126,8 @@ internal sealed class GroupWorkload(TestLog log, int seed)
             select new JobId(new TopicPartition(scan!.Topic, run.Partition), run.Offset + i));
         return command with
         {
-            Results = [.. reported.Skip(3).Select(id => new JobResult(id, 1, (JobResultKind)_random.Next(1, 5)))],
-            Failures = [.. reported.Take(3).Select(id => new FailedAttempt(id, _random.Next(3)))],
+            Results = [.. reported.Skip(3).Select(id => new JobResult(id, 1, (JobResultKind)_random.Next(1, hasJobControl ? 8 : 5)))],
+            Failures = [.. reported.Take(3).Select(id => new FailedAttempt(id, _random.Next(3)) { Error = hasJobControl ? "é" : "" })],
             Scan = scan,
         };
     }

@@ -5,7 +5,7 @@ using Wiber.Node.Raft;
 
 namespace Wiber.UnitTests.Broker.Groups.Queues;
 
-/// <summary>The state machine of queues and of paused groups.</summary>
+/// <summary>The state machine of queues and of paused groups, before job control. Stored logs are replayed with it.</summary>
 public sealed class QueueTests
 {
     private const long SecondUs = 1_000_000;
