@@ -39,7 +39,7 @@ internal sealed class ConsumerGroup(string name)
 
     public bool IsPaused { get; set; }
 
-    public GroupTotals Totals { get; set; }
+    public OutcomeTotals Totals { get; set; }
 
     public long ExpiredCount => Totals.Expired;
 
@@ -162,14 +162,14 @@ internal sealed class ConsumerGroup(string name)
 /// <summary>
 /// The part of a group's state that requires <see cref="ClusterFeature.GroupModes"/>; otherwise the default.
 /// </summary>
-internal readonly record struct GroupMode(bool IsPaused, bool IsQueue, long DeadCount, int MaxRunning, GroupTotals Totals);
+internal readonly record struct GroupMode(bool IsPaused, bool IsQueue, long DeadCount, int MaxRunning, OutcomeTotals Totals);
 
 /// <summary>Counts since the last reset. They require <see cref="ClusterFeature.JobControl"/>.</summary>
 /// <param name="Done">Jobs that succeeded.</param>
 /// <param name="Cancelled">Jobs that were cancelled, or whose messages were deleted or compacted away.</param>
 /// <param name="Expired">Messages that retention removed before the group, of any kind, had finished them.</param>
 /// <param name="FailureStreak">Failed attempts since a job last succeeded.</param>
-internal readonly record struct GroupTotals(long Done, long Cancelled, long Expired, long FailureStreak);
+internal readonly record struct OutcomeTotals(long Done, long Cancelled, long Expired, long FailureStreak);
 
 /// <summary>A consumer in a group.</summary>
 /// <param name="Name">Unique in its group.</param>

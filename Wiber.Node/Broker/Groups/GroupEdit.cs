@@ -81,7 +81,7 @@ internal sealed class GroupEdit(ConsumerGroup group, LogIndex at, GroupChanges c
         _digest.Add(count);
     }
 
-    public void SetTotals(GroupTotals totals)
+    public void SetTotals(OutcomeTotals totals)
     {
         if (totals != Group.Totals)
         {

@@ -52,7 +52,7 @@ internal sealed class SqliteQueues(SqliteConnection connection) : IDisposable
     {
         long At(int i) => row.IsDBNull(column + i) ? 0 : row.GetInt64(column + i);
 
-        return new GroupMode(At(0) != 0, At(1) != 0, At(2), (int)At(3), new GroupTotals(At(4), At(5), At(6), At(7)));
+        return new GroupMode(At(0) != 0, At(1) != 0, At(2), (int)At(3), new OutcomeTotals(At(4), At(5), At(6), At(7)));
     }
 
     public static IReadOnlyList<JobRow> LoadJobs(SqliteConnection connection) => connection.ReadAll(

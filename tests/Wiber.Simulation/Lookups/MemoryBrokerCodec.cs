@@ -351,7 +351,7 @@ internal static class MemoryGroupCodec
                 reader.ReadBoolean(),
                 reader.ReadInt64(),
                 reader.ReadInt32(),
-                new GroupTotals(reader.ReadInt64(), reader.ReadInt64(), reader.ReadInt64(), reader.ReadInt64())))),
+                new OutcomeTotals(reader.ReadInt64(), reader.ReadInt64(), reader.ReadInt64(), reader.ReadInt64())))),
         reader.ReadAll(() => ReadMember(reader)),
         reader.ReadAll(() => new OwnershipRow(
             reader.ReadString(),

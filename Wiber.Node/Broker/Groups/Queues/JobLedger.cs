@@ -10,7 +10,7 @@ internal sealed class JobLedger(GroupStep step, GroupEdit edit)
 {
     private readonly JobQueue _queue = edit.Group.Queue!;
     private readonly SortedDictionary<TopicPartition, long> _scanOffsets = [];
-    private GroupTotals _totals = edit.Group.Totals;
+    private OutcomeTotals _totals = edit.Group.Totals;
 
     public bool HasJobControl { get; } = step.Table.Supports(ClusterFeature.JobControl);
 

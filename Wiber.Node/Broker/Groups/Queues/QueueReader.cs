@@ -93,7 +93,7 @@ internal sealed record QueueCounts(long Waiting, int Running, int Retrying, long
     /// <inheritdoc cref="JobQueue.OldestLeaseUs"/>
     public long? OldestLeaseUs { get; init; }
 
-    public GroupTotals Totals { get; init; }
+    public OutcomeTotals Totals { get; init; }
 
     /// <inheritdoc cref="JobQueue.MaxRunning"/>
     public int MaxRunning { get; init; }
