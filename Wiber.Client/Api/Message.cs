@@ -32,7 +32,7 @@ public sealed record Message
     {
         (Topic, Partition, Offset) = (original.Topic, original.Partition, original.Offset);
         _given = original.Facts with { };
-        (Origin, Timer) = (original.Origin, original.Timer);
+        (Origin, Timer, Attempt) = (original.Origin, original.Timer, original.Attempt);
     }
 
     /// <summary>The stored size, or for a message that came as JSON an estimate of it.</summary>
@@ -228,8 +228,19 @@ public sealed record Message
     }
 
     /// <summary>
+    /// Gets the number of the current attempt at the message, starting at 1, or 0 if it was not delivered by a consumer group or
+    /// queue.
+    /// </summary>
+    [JsonIgnore]
+    public int Attempt { get; internal set; }
+
+    /// <summary>The attempt of a queue's worker, or null for any other message.</summary>
+    internal IRunningJob? Job => Origin as IRunningJob;
+
+    /// <summary>
     /// What the offset belongs to, because a topic's name does not identify it: the <see cref="TopicPosition"/> of the response
-    /// for a reader, and a <see cref="Consuming.AssignmentOrigin"/> for a group member. Null if that is unknown.
+    /// for a reader, a <see cref="Consuming.AssignmentOrigin"/> for a group member, and an <see cref="IRunningJob"/> for a queue's
+    /// worker. Null if that is unknown.
     /// </summary>
     internal object? Origin { get; set; }
 
@@ -255,6 +266,16 @@ public sealed record Message
     /// </summary>
     /// <returns>The activity, which the caller must dispose, or null if there is no listener and no trace context.</returns>
     public Activity? StartActivity() => MessageSpans.StartConsume(MessageSpans.Source, "process", this, group: null);
+
+    /// <summary>
+    /// Postpones this job of a queue: when its handler succeeds, the job is not acknowledged, but runs again after the delay. That
+    /// does not count as an attempt. Later jobs with the same key wait.
+    /// </summary>
+    /// <exception cref="ArgumentException">The delay is negative, or longer than one day.</exception>
+    /// <exception cref="InvalidOperationException">The message is not a running job of a queue.</exception>
+    public void Postpone(TimeSpan delay) => (Job ?? throw new InvalidOperationException(
+        "only a job of a queue can be postponed; in a consumer group, fail the message or publish it again with a delay"))
+        .Postpone(delay);
 
     /// <summary>Returns all headers in order.</summary>
     public IReadOnlyList<MessageHeader> GetHeaders() =>

@@ -31,6 +31,7 @@ public sealed class GroupConsumer : IWiberConsumer
     private readonly MembershipKeeper _keeper;
     private readonly IdleMemberWatch _idle;
     private readonly TimeSpan? _timeLimit;
+    private readonly TimeSpan? _shutdownGrace;
     private readonly bool _handlerStartsSpan;
     private Task _keeping = Task.CompletedTask;
     private int _isClosed;
@@ -40,6 +41,7 @@ public sealed class GroupConsumer : IWiberConsumer
         Group = requests.Group;
         Member = requests.Member;
         _timeLimit = options.TimeLimit;
+        _shutdownGrace = options.ShutdownGrace;
         _handlerStartsSpan = options.HandlerStartsSpan;
         bool isParallel = options.Parallel > 1;
         _partitions = new OwnedPartitions(isParallel);
@@ -179,11 +181,14 @@ public sealed class GroupConsumer : IWiberConsumer
     /// as the reason; see <see cref="FailAsync"/> and <see cref="MessageFailedException"/>.
     /// </summary>
     /// <param name="handle">The message handler. A message is processed when the returned task completes.</param>
-    /// <param name="cancellationToken">The token to stop processing. It is also passed to <paramref name="handle"/>.</param>
+    /// <param name="cancellationToken">
+    /// The token to stop processing. It cancels the token of <paramref name="handle"/> at once, or after
+    /// <see cref="GroupConsumerOptions.ShutdownGrace"/>.
+    /// </param>
     /// <exception cref="WiberApiException">See <see cref="ReceiveAsync"/>.</exception>
     /// <exception cref="OperationCanceledException">The operation was canceled.</exception>
     public Task HandleAsync(Func<Message, CancellationToken, Task> handle, CancellationToken cancellationToken = default) =>
-        HandleUntilAsync(handle, cancellationToken, cancellationToken);
+        HandleUntilAsync(handle, cancellationToken, _shutdownGrace is null ? cancellationToken : CancellationToken.None);
 
     /// <summary>
     /// Processes messages like <see cref="HandleAsync"/>, with graceful shutdown: messages in flight can still complete, or
@@ -203,6 +208,10 @@ public sealed class GroupConsumer : IWiberConsumer
     {
         ArgumentNullException.ThrowIfNull(handle);
         var handler = new HandlerInvoker(ClientTelemetry.Instrument(handle, Group, _handlerStartsSpan), _timeLimit);
+        using CancellationTokenSource? abort =
+            _shutdownGrace is null ? null : CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        using CancellationTokenRegistration grace = ending.Register(() => abort?.CancelAfter(_shutdownGrace!.Value));
+        cancellationToken = abort?.Token ?? cancellationToken;
         if (_queue is not null)
         {
             await _queue.HandleAsync(handler, ending, cancellationToken).ConfigureAwait(false);
@@ -373,7 +382,10 @@ public sealed record GroupConsumerOptions
     /// <summary>Gets the display name of the consumer, or null to use the host name and process.</summary>
     public string? Client { get; init; }
 
-    /// <summary>Gets how long the consumer can go without a heartbeat before its partitions are reassigned.</summary>
+    /// <summary>
+    /// Gets how long the consumer can go without a heartbeat before its partitions or jobs are reassigned. Running jobs survive an
+    /// outage of the cluster that is shorter than this.
+    /// </summary>
     public TimeSpan SessionTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
@@ -397,6 +409,13 @@ public sealed record GroupConsumerOptions
     /// ignores its token, so that a message never runs twice at once.
     /// </summary>
     public TimeSpan? TimeLimit { get; init; }
+
+    /// <summary>
+    /// Gets how long running handlers may continue after processing is stopped, up to seven days. Their token is then canceled, and
+    /// their messages are redelivered. With null, <see cref="GroupConsumer.HandleAsync"/> cancels them at once, and
+    /// <see cref="GroupConsumer.HandleUntilAsync"/> waits for its second token.
+    /// </summary>
+    public TimeSpan? ShutdownGrace { get; init; }
 
     /// <summary>
     /// Gets the delivery guarantee, which determines whether messages in flight are redelivered after a consumer fails.
@@ -460,6 +479,8 @@ public sealed record GroupConsumerOptions
             ? "a queue can start only at the earliest or the latest message; reset it to move it to another position"
             : TimeLimit < TimeSpan.FromMilliseconds(1) || TimeLimit > TimeLimitMax
             ? $"the time limit must be between 1 ms and 7 days, but is {TimeLimit}"
+            : ShutdownGrace < TimeSpan.Zero || ShutdownGrace > TimeLimitMax
+            ? $"the shutdown grace must be between 0 and 7 days, but is {ShutdownGrace}"
             : Retry?.FindFault(this);
         if (fault is not null)
         {

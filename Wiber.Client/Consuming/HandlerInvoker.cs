@@ -22,7 +22,7 @@ internal sealed class HandlerInvoker(Func<Message, CancellationToken, Task> hand
             await handle(message, limit?.Token ?? abort).ConfigureAwait(false);
             return null;
         }
-        catch (Exception error) when (!abort.IsCancellationRequested)
+        catch (Exception error) when (!abort.IsCancellationRequested && error is not AttemptInterruptedException)
         {
             string reason = limit is { Token.IsCancellationRequested: true }
                 ? $"time limit of {Quantity.Time((long)timeLimit!.Value.TotalMilliseconds)} exceeded"
@@ -33,4 +33,25 @@ internal sealed class HandlerInvoker(Func<Message, CancellationToken, Task> hand
 }
 
 /// <summary>Why an attempt failed, and the exception if the handler threw one.</summary>
-internal sealed record AttemptError(string Reason, Exception? Exception = null);
+internal sealed record AttemptError(string Reason, Exception? Exception = null)
+{
+    private const string DetailKey = "Wiber.Detail";
+
+    /// <summary>The reason, followed by the source line and the end of standard error if they are known.</summary>
+    public string JobError => $"{Reason}\n{Exception?.Data[DetailKey] ?? FindSourceLine()}".TrimEnd();
+
+    /// <summary>Attaches the lines that follow the reason in a job's last error.</summary>
+    public static Exception WithDetail(Exception error, string detail)
+    {
+        error.Data[DetailKey] = detail;
+        return error;
+    }
+
+    private string? FindSourceLine() => Exception is MessageFailedException
+        ? null
+        : Exception?.StackTrace?.Split('\n', StringSplitOptions.TrimEntries).FirstOrDefault(
+            frame => frame.Contains(":line ", StringComparison.Ordinal) && !frame.StartsWith("at Wiber.Client.", StringComparison.Ordinal));
+}
+
+/// <summary>Ends an attempt during a shutdown without counting it, and without aborting the other attempts.</summary>
+internal sealed class AttemptInterruptedException : OperationCanceledException;

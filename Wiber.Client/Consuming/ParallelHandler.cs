@@ -153,6 +153,7 @@ internal sealed class ParallelHandler(
             }
 
             OpenWindow(next.Owner);
+            next.Fetched.Message.Attempt = next.Attempt;
             error = await handler.InvokeAsync(next.Fetched.Message, cancellationToken).ConfigureAwait(false);
             if (error is null)
             {

@@ -66,7 +66,8 @@ public static class ProcessIdentity
 /// <summary>What <c>/proc/PID/stat</c> says of a process (proc(5)).</summary>
 /// <param name="State">One letter: R running, S sleeping, T stopped, Z zombie.</param>
 /// <param name="StartTicks">Start in clock ticks since boot, as text.</param>
-internal readonly record struct LinuxProcessStat(char State, string StartTicks)
+/// <param name="Parent">The ID of the parent process.</param>
+internal readonly record struct LinuxProcessStat(char State, string StartTicks, int Parent)
 {
     private const string BootIdPath = "/proc/sys/kernel/random/boot_id";
 
@@ -89,16 +90,16 @@ internal readonly record struct LinuxProcessStat(char State, string StartTicks)
         {
             text = File.ReadAllText($"/proc/{pid}/stat");
         }
-        catch (IOException)
+        catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {
-            // No such process; or it ended during the read, which is ESRCH.
+            // No such process; or it ended during the read, which is ESRCH; or hidepid hides it.
             return null;
         }
 
         // The command's name stands in parentheses and may itself hold blanks and parentheses.
         string[] fields = text[(text.LastIndexOf(')') + 1)..].Split(' ', StringSplitOptions.RemoveEmptyEntries);
         return fields.Length > StartTimeField - StateField
-            ? new LinuxProcessStat(fields[0][0], fields[StartTimeField - StateField])
+            ? new LinuxProcessStat(fields[0][0], fields[StartTimeField - StateField], int.Parse(fields[1], CultureInfo.InvariantCulture))
             : null;
     }
 }

@@ -9,12 +9,31 @@ namespace Wiber.Client.Processes;
 internal sealed class UnixProcessControl : ProcessControl
 {
     private const int SignalKill = 9;
-    private const int SignalTerminate = 15;
+    public const int SignalTerminate = 15;
     private const int ErrorNoSuchProcess = 3;
 
     // The numbers of these two differ between Linux and the BSD family, macOS included.
-    private static readonly int SignalStop = OperatingSystem.IsLinux() ? 19 : 17;
-    private static readonly int SignalContinue = OperatingSystem.IsLinux() ? 18 : 19;
+    public static readonly int SignalStop = OperatingSystem.IsLinux() ? 19 : 17;
+    public static readonly int SignalContinue = OperatingSystem.IsLinux() ? 18 : 19;
+
+    /// <summary>Returns the direct children of processes.</summary>
+    public static List<int> FindChildren(List<int> parents)
+    {
+        var children = new List<int>();
+        string[] entries = OperatingSystem.IsLinux()
+            ? Directory.GetDirectories("/proc")
+            : Run("/usr/bin/pgrep", "-P", string.Join(',', parents)).Split('\n');
+        foreach (string entry in entries)
+        {
+            if (int.TryParse(Path.GetFileName(entry), out int pid)
+                && (!OperatingSystem.IsLinux() || (LinuxProcessStat.TryRead(pid) is { } stat && parents.Contains(stat.Parent))))
+            {
+                children.Add(pid);
+            }
+        }
+
+        return children;
+    }
 
     public override void RequestStop(NodePidFile process)
     {
@@ -67,20 +86,17 @@ internal sealed class UnixProcessControl : ProcessControl
     }
 
     /// <summary>A column of ps, for systems without /proc.</summary>
-    private static string AskPs(int pid, string column)
-    {
-        var start = new ProcessStartInfo("/bin/ps") { RedirectStandardOutput = true };
-        foreach (string argument in (string[])["-ww", "-o", column, "-p", pid.ToString(CultureInfo.InvariantCulture)])
-        {
-            start.ArgumentList.Add(argument);
-        }
+    private static string AskPs(int pid, string column) =>
+        Run("/bin/ps", "-ww", "-o", column, "-p", pid.ToString(CultureInfo.InvariantCulture));
 
-        using Process ps = Process.Start(start)!;
+    private static string Run(string program, params string[] arguments)
+    {
+        using Process ps = Process.Start(new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true })!;
         string answer = ps.StandardOutput.ReadToEnd();
         ps.WaitForExit();
         return answer.Trim();
     }
 
     [DllImport("libc", SetLastError = true)]
-    private static extern int kill(int pid, int signal);
+    internal static extern int kill(int pid, int signal);
 }

@@ -1,54 +1,111 @@
-using System.ComponentModel;
 using System.Diagnostics;
 using System.Globalization;
 using System.Management.Automation.Runspaces;
 using System.Text;
 using Microsoft.Win32.SafeHandles;
+using Wiber.Client.Processes;
 
 namespace Wiber.PowerShell.Handlers;
 
 /// <summary>
 /// The processes that a runspace starts; create it on the runspace's thread. When a pipeline is stopped, PowerShell kills a native command
-/// but not its descendants. Linux lists all children of a thread. Elsewhere, only the <see cref="NativeCommands"/> are known.
+/// but not its descendants. Linux lists all children of a thread. Elsewhere, they are known from <see cref="NativeCommands"/> and
+/// <see cref="StartProcessProxy"/>.
 /// </summary>
-internal sealed class ChildProcesses(Runspace runspace) : IDisposable
+internal sealed class ChildProcesses : IDisposable
 {
     private const string ListPath = "/proc/thread-self/children";
 
-    /// <summary>Stays open, because it is read for every message. It lists the children of the thread that opened it.</summary>
-    private readonly SafeFileHandle? _list = OperatingSystem.IsLinux() && File.Exists(ListPath) ? File.OpenHandle(ListPath) : null;
+    /// <summary>How soon a native command enters its job object. PowerShell raises no event when it starts one.</summary>
+    private const int WatchMs = 50;
 
+    [ThreadStatic]
+    private static ChildProcesses? _ofThread;
+
+    /// <summary>Stays open, because it is read for every message. It lists the children of the thread that opened it.</summary>
+    private readonly SafeFileHandle? _list = AreListed ? File.OpenHandle(ListPath) : null;
+
+    private readonly object _gate = new();
+    private readonly Runspace _runspace;
+    private readonly Timer? _watch;
+    private ProcessTree? _tree;
     private string[] _earlier = [];
 
-    /// <summary>Exempts the current children from <see cref="KillNew"/>.</summary>
-    public void KeepExisting() => _earlier = Read();
-
-    public void Dispose() => _list?.Dispose();
-
-    /// <summary>Kills the process trees that the thread has started since <see cref="KeepExisting"/>. Any thread may call it.</summary>
-    public void KillNew()
+    public ChildProcesses(Runspace runspace)
     {
+        (_runspace, _ofThread) = (runspace, this);
+        _watch = OperatingSystem.IsWindows() ? new Timer(_ => AddNativeCommands(), null, WatchMs, WatchMs) : null;
+    }
+
+    /// <summary>Whether the system lists the children of a thread.</summary>
+    public static bool AreListed { get; } = OperatingSystem.IsLinux() && File.Exists(ListPath);
+
+    /// <summary>Adds a process to the attempt that the calling thread runs.</summary>
+    public static void Track(Process process) => _ofThread?.Add(process);
+
+    /// <summary>Exempts the current children from <see cref="StopNew"/>.</summary>
+    public void KeepExisting()
+    {
+        _earlier = Read();
+        TakeTree()?.Dispose();
+    }
+
+    public void Dispose()
+    {
+        _watch?.Dispose();
+        _list?.Dispose();
+        TakeTree()?.Dispose();
+    }
+
+    /// <summary>Stops the process trees that the thread has started since <see cref="KeepExisting"/>. Call it on another thread.</summary>
+    /// <param name="notice">The time between SIGTERM and SIGKILL. Windows has no signal that would spare PowerShell itself.</param>
+    public void StopNew(Func<TimeSpan> notice) => NativeCommands.HoldAndStop(_runspace, isHeld =>
+    {
+        AddNativeCommands();
+        using ProcessTree tree = TakeTree() ?? new ProcessTree();
         foreach (string pid in Read().Except(_earlier))
         {
-            KillTree(() => int.Parse(pid, CultureInfo.InvariantCulture));
+            tree.Add(int.Parse(pid, CultureInfo.InvariantCulture));
         }
 
-        foreach (Process command in _list is null ? NativeCommands.Of(runspace) : [])
+        bool wasRunning = tree.IsRunning;
+        if (isHeld && !OperatingSystem.IsWindows())
         {
-            KillTree(() => command.HasExited ? null : command.Id);
+            tree.Terminate();
+            tree.WaitForExit(notice);
+        }
+
+        tree.Kill();
+        return wasRunning;
+    });
+
+    private void AddNativeCommands() => Array.ForEach(NativeCommands.Of(_runspace), Add);
+
+    private void Add(Process process)
+    {
+        lock (_gate)
+        {
+            try
+            {
+                if (!process.HasExited)
+                {
+                    (_tree ??= new ProcessTree()).Add(process.Id);
+                }
+            }
+            catch (SystemException)
+            {
+                // The process is elevated, or PowerShell is still starting it or has disposed of it.
+            }
         }
     }
 
-    private static void KillTree(Func<int?> findId)
+    private ProcessTree? TakeTree()
     {
-        try
+        lock (_gate)
         {
-            using Process? process = findId() is { } id ? Process.GetProcessById(id) : null;
-            process?.Kill(entireProcessTree: true);
-        }
-        catch (Exception error) when (error is ArgumentException or InvalidOperationException or Win32Exception or AggregateException)
-        {
-            // The process has exited, or runs as another user.
+            ProcessTree? tree = _tree;
+            _tree = null;
+            return tree;
         }
     }
 

@@ -25,7 +25,8 @@ namespace Wiber.PowerShell.Handlers;
 /// With -Attempts, a message that fails that many times is moved to the dead-letter topic. See Get-WiberDeadLetter.
 ///
 /// With -Group, each partition is assigned to one handler. With -Queue, any number of handlers share the messages, even of one
-/// partition; only messages with the same key keep their order, and a failed message blocks only its key.
+/// partition; only messages with the same key keep their order, and a failed message blocks only its key. $_.Attempt is the number
+/// of the attempt. In a queue, call $_.Postpone('5m') and return to run the job again later without using an attempt. See Get-WiberJob.
 ///
 /// A handler processes one message at a time, unless you specify -Parallel. It survives node failures, and runs until you call
 /// Unregister-WiberHandler, remove or reload the module, or end the session.
@@ -122,6 +123,26 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     [ArgumentCompleter(typeof(WaitCompleter))]
     public object? TimeLimit { get; set; }
 
+    /// <summary>
+    /// Specifies after how long without a heartbeat this member's work is reassigned, from 1s to 5m. Running jobs survive a shorter
+    /// outage of the cluster.
+    /// </summary>
+    [Parameter]
+    [DurationTransformation]
+    [ValidateDuration(1_000, 300_000)]
+    [ArgumentCompleter(typeof(WaitCompleter))]
+    public object SessionTimeout { get; set; } = TimeSpan.FromSeconds(10);
+
+    /// <summary>
+    /// Specifies how long running script blocks may continue after Unregister-WiberHandler or the end of the session, up to 7d. They
+    /// are then stopped, and their messages are redelivered.
+    /// </summary>
+    [Parameter]
+    [DurationTransformation]
+    [ValidateDuration(0, 604_800_000)]
+    [ArgumentCompleter(typeof(WaitCompleter))]
+    public object ShutdownGrace { get; set; } = TimeSpan.FromSeconds(10);
+
     /// <summary>Specifies the dead-letter topic. Default: the topic name followed by .dead.</summary>
     [Parameter]
     [ArgumentCompleter(typeof(TopicCompleter))]
@@ -173,6 +194,7 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
             Start = (FetchStart)From,
             Parallel = Parallel,
             TimeLimit = (TimeSpan?)TimeLimit,
+            SessionTimeout = (TimeSpan)SessionTimeout,
             OnFailure = failures.Add,
             OnNoPartitions = idle.Raise,
             OnStall = reason => failures.Stall = reason,
@@ -201,7 +223,7 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
                 script.AddRunspace();
             }
 
-            var settings = new HandlerSettings(Parallel, AsJson);
+            var settings = new HandlerSettings(Parallel, AsJson, (TimeSpan)ShutdownGrace);
             GroupConsumer consumer = Await(token => GroupConsumer.JoinAsync(client, Queue ?? Group, options, token));
             run = HandlerList.Add(id => new HandlerRun(id, Topic, Target, client, consumer, script, failures, settings) { Idle = idle });
         }
@@ -265,8 +287,8 @@ public sealed class GetWiberHandlerCommand : WiberCommand
 
 /// <summary>Stops and removes handlers of the current session.</summary>
 /// <remarks>
-/// The script block has up to 10 seconds to finish the current message. Processed messages are committed. The remaining messages are
-/// delivered to the other members of the group, or to the next consumer that joins it.
+/// The script block can finish the current message within the handler's -ShutdownGrace; Ctrl+C ends that wait. Processed messages are
+/// committed. The remaining messages are delivered to the other members of the group, or to the next consumer that joins it.
 /// </remarks>
 /// <example>
 /// <code>Unregister-WiberHandler orders</code>
@@ -317,7 +339,7 @@ public sealed class UnregisterWiberHandlerCommand : WiberCommand
         {
             if (ShouldProcess($"handler {run.Id} of topic {run.Topic}", "Unregister"))
             {
-                Await(_ => HandlerList.RemoveAsync(run));
+                Await(token => HandlerList.RemoveAsync(run, token));
             }
         }
     }
@@ -368,7 +390,7 @@ internal static class HandlerList
     }
 
     /// <summary>Ends a handler, unless somebody else does already.</summary>
-    public static Task RemoveAsync(HandlerRun run)
+    public static Task RemoveAsync(HandlerRun run, CancellationToken endGrace)
     {
         lock (Sync)
         {
@@ -378,7 +400,7 @@ internal static class HandlerList
             }
         }
 
-        return run.StopAsync();
+        return run.StopAsync(endGrace);
     }
 
     /// <summary>Ends those of a session.</summary>
@@ -391,6 +413,6 @@ internal static class HandlerList
             runs = [.. Runs.Where(each => session is null || each.Session == session).Select(each => each.Run)];
         }
 
-        Task.WhenAll(runs.Select(RemoveAsync)).GetAwaiter().GetResult();
+        Task.WhenAll(runs.Select(run => RemoveAsync(run, CancellationToken.None))).GetAwaiter().GetResult();
     }
 }

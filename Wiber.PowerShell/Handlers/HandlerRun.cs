@@ -2,6 +2,7 @@ using System.Management.Automation;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Consuming;
+using Wiber.Client.Processes;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Messages;
 
@@ -10,11 +11,8 @@ namespace Wiber.PowerShell.Handlers;
 /// <summary>A handler at work: a member of its group, whose messages go through a script block.</summary>
 internal sealed class HandlerRun
 {
-    /// <summary>How long the script block may go on with its message when the handler is to end.</summary>
-    private static readonly TimeSpan EndPatience = TimeSpan.FromSeconds(10);
-
     /// <summary>How long to wait for the handler to end after its script block was stopped.</summary>
-    private static readonly TimeSpan StopPatience = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan StopPatience = ProcessTree.Notice + TimeSpan.FromSeconds(3);
 
     /// <summary>How long to wait for the cluster to confirm the last commit.</summary>
     private static readonly TimeSpan ClosePatience = TimeSpan.FromSeconds(2);
@@ -107,13 +105,15 @@ internal sealed class HandlerRun
     }
 
     /// <summary>
-    /// Ends it: the script block ends its message, for 10 seconds at most, and what is done is committed. Once only.
+    /// Lets the script block finish within the shutdown grace, and commits the finished messages. Call it once.
     /// </summary>
-    public async Task StopAsync()
+    /// <param name="endGrace">Ends the grace early.</param>
+    public async Task StopAsync(CancellationToken endGrace)
     {
         await _ending.CancelAsync().ConfigureAwait(false);
-        _stopping.CancelAfter(EndPatience);
-        await Task.WhenAny(_handling, Task.Delay(EndPatience + StopPatience)).ConfigureAwait(false);
+        await _handling.WaitAsync(_settings.ShutdownGrace, endGrace).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _stopping.CancelAfter(TimeSpan.Zero);
+        await Task.WhenAny(_handling, Task.Delay(StopPatience, CancellationToken.None)).ConfigureAwait(false);
         await _consumer.CloseAsync(ClosePatience).ConfigureAwait(false);
         _client.Dispose();
         if (_handling.IsCompleted)
@@ -141,12 +141,15 @@ internal sealed class HandlerRun
         object? payload = PayloadReader.Read(message, _settings.AsJson);
         var given = new WiberGroupMessage(message, payload, _cluster.ToString(), _consumer.Group, _consumer.Member, commit: null);
         await _script.RunAsync(given, _cluster, cancellationToken).ConfigureAwait(false);
-        _rate.Count();
+        if (message.Job?.Postponement is null)
+        {
+            _rate.Count();
+        }
     }
 }
 
-/// <summary>The values of -Parallel and -AsJson.</summary>
-internal sealed record HandlerSettings(int Parallel, bool AsJson);
+/// <summary>The values of -Parallel, -AsJson and -ShutdownGrace.</summary>
+internal sealed record HandlerSettings(int Parallel, bool AsJson, TimeSpan ShutdownGrace);
 
 /// <summary>A warning that is raised in the background, and written by the next cmdlet that shows the handler.</summary>
 internal sealed class PendingWarning(string text)

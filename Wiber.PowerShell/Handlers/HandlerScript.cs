@@ -3,6 +3,7 @@ using System.Management.Automation;
 using System.Management.Automation.Runspaces;
 using System.Security;
 using Wiber.Client.Consuming;
+using Wiber.Client.Processes;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Messages;
 
@@ -67,6 +68,8 @@ internal sealed class HandlerScript : IDisposable
         await ((Task)running).WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!running.IsCompleted)
         {
+            await attempt.Stop().WaitAsync(ProcessTree.Notice + StopTimeout, CancellationToken.None)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await ((Task)running).WaitAsync(StopTimeout, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
@@ -79,8 +82,10 @@ internal sealed class HandlerScript : IDisposable
         _idle.Push(runner);
         if (await running.ConfigureAwait(false) is { } reason)
         {
-            cancellationToken.ThrowIfCancellationRequested();
-            throw new MessageFailedException(reason);
+            Exception error = cancellationToken.IsCancellationRequested
+                ? new OperationCanceledException(cancellationToken)
+                : new MessageFailedException(reason);
+            throw AttemptError.WithDetail(error, attempt.Detail);
         }
     }
 
@@ -137,6 +142,11 @@ internal sealed class HandlerScript : IDisposable
         // By default each pipeline would have a new thread.
         runspace.ThreadOptions = PSThreadOptions.ReuseThread;
         runspace.Open();
+        if (!ChildProcesses.AreListed)
+        {
+            StartProcessProxy.Define(runspace);
+        }
+
         AddDrives(runspace.SessionStateProxy, drives);
         runspace.SessionStateProxy.Path.SetLocation(WildcardPattern.Escape(folder));
         runspace.SessionStateProxy.SetVariable("ErrorActionPreference", ActionPreference.Stop);

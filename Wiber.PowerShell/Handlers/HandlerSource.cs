@@ -16,7 +16,10 @@ internal sealed class HandlerSource
     public HandlerSource(ScriptBlock block, PSVariableIntrinsics session)
     {
         _session = session;
-        Block = Parser.ParseInput(CaptureUsing(AssignMessage(block.ToString())), block.File, out _, out _).GetScriptBlock();
+
+        // Errors then have the line numbers of the block's file.
+        string padding = new('\n', Math.Max(0, ((block.Ast as FunctionDefinitionAst)?.Body ?? block.Ast).Extent.StartLineNumber - 1));
+        Block = Parser.ParseInput(padding + CaptureUsing(AssignMessage(block.ToString())), block.File, out _, out _).GetScriptBlock();
     }
 
     /// <summary>The rewritten block. Its caller must define <c>$wiberMessage</c>.</summary>

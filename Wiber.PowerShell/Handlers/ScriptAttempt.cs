@@ -1,6 +1,8 @@
 using System.Collections.ObjectModel;
 using System.Management.Automation;
 using System.Management.Automation.Language;
+using Wiber.Client.Processes;
+using Wiber.Client.Text;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Messages;
 
@@ -35,6 +37,10 @@ internal sealed class ScriptAttempt(
 
     private readonly TaskCompletionSource<string?> _outcome = new();
     private string? _failure = Stopped;
+    private string? _location;
+    private LastText? _standardError;
+    private (System.Management.Automation.PowerShell Shell, ChildProcesses Children)? _running;
+    private Task? _stopping;
 
     static ScriptAttempt() => AppDomain.CurrentDomain.FirstChanceException += (_, thrown) =>
     {
@@ -46,6 +52,9 @@ internal sealed class ScriptAttempt(
 
     public WiberMessage Message => message;
 
+    /// <summary>The script and line of the error, and the end of its programs' standard error.</summary>
+    public string Detail => $"{_location}\n{_standardError}".Trim();
+
     /// <summary>Completes with null if the attempt succeeded, otherwise with the reason.</summary>
     public Task<string?> Outcome => _outcome.Task;
 
@@ -55,20 +64,61 @@ internal sealed class ScriptAttempt(
     {
         Session.Current = cluster;
         children.KeepExisting();
-        using CancellationTokenRegistration stopping = cancellationToken.Register(() =>
+        lock (_outcome)
         {
-            children.KillNew();
-            shell.BeginStop(null, null);
-        });
-        if (!cancellationToken.IsCancellationRequested)
-        {
-            string? failure = InvokeBlock(engine.SessionState.PSVariable);
-
-            // A command that was interrupted can return as if it had finished.
-            _failure = cancellationToken.IsCancellationRequested ? Stopped : failure;
+            _running = (shell, children);
         }
 
+        string? failure;
+        try
+        {
+            failure = cancellationToken.IsCancellationRequested ? Stopped : InvokeBlock(engine.SessionState.PSVariable);
+        }
+        finally
+        {
+            lock (_outcome)
+            {
+                _running = null;
+            }
+
+            _stopping?.Wait(CancellationToken.None);
+        }
+
+        // A command that was interrupted can return as if it had finished.
+        _failure = cancellationToken.IsCancellationRequested ? Stopped : failure;
         return _failure is null;
+    }
+
+    /// <summary>Stops a canceled attempt's programs and then its pipeline, on a new thread, because programs take time to exit.</summary>
+    public Task Stop()
+    {
+        lock (_outcome)
+        {
+            return _stopping = _running is not var (shell, children) ? Task.CompletedTask : Task.Factory.StartNew(
+                () =>
+                {
+                    try
+                    {
+                        children.StopNew(() => message.Stored.Job?.StopNotice ?? ProcessTree.Notice);
+                    }
+                    finally
+                    {
+                        shell.BeginStop(null, null);
+                    }
+                },
+                CancellationToken.None,
+                TaskCreationOptions.LongRunning,
+                TaskScheduler.Default);
+        }
+    }
+
+    /// <summary>Keeps a record if it is a line that a program wrote to its standard error.</summary>
+    public void KeepStandardError(object? record)
+    {
+        if (record is ErrorRecord { FullyQualifiedErrorId: "NativeCommandError" or "NativeCommandErrorMessage" } line)
+        {
+            (_standardError ??= new LastText()).Add($"{line.Exception.Message}\n");
+        }
     }
 
     /// <summary>Reports the outcome, unless that has happened. Its continuations run on the calling thread.</summary>
@@ -80,7 +130,11 @@ internal sealed class ScriptAttempt(
         _ => _outcome.TrySetException(error),
     };
 
-    private static string Describe(RuntimeException error) => error.ErrorRecord is { } record ? $"{record}" : error.Message;
+    private string Describe(RuntimeException error)
+    {
+        _location = error.ErrorRecord?.ScriptStackTrace?.Split('\n')[0].Trim();
+        return error.ErrorRecord is { } record ? $"{record}" : error.Message;
+    }
 
     private static string? DescribeExit(object code) => code is 0 ? null : $"exit code {code}";
 

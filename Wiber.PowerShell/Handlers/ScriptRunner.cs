@@ -153,6 +153,7 @@ internal sealed class ScriptRunner(Runspace runspace, UsingValues usingValues, H
     {
         foreach (T record in stream.ReadAll())
         {
+            _current!.KeepStandardError(record);
             log?.Add(_current!.Message, record);
         }
     };

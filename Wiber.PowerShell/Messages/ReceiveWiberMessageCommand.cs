@@ -156,6 +156,17 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
     [ArgumentCompleter(typeof(NoCompleter))]
     public string? Member { get; set; }
 
+    /// <summary>
+    /// Specifies after how long without a heartbeat this member's work is reassigned, from 1s to 5m. Running jobs survive a shorter
+    /// outage of the cluster.
+    /// </summary>
+    [Parameter(ParameterSetName = InGroup)]
+    [Parameter(ParameterSetName = InQueue)]
+    [DurationTransformation]
+    [ValidateDuration(1_000, 300_000)]
+    [ArgumentCompleter(typeof(WaitCompleter))]
+    public object SessionTimeout { get; set; } = TimeSpan.FromSeconds(10);
+
     /// <summary>Disables automatic commits. Call $_.Commit() to commit a message.</summary>
     [Parameter(ParameterSetName = InGroup)]
     [Parameter(ParameterSetName = InQueue)]
@@ -257,7 +268,10 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
         Write(
             token => preview.ReadAsync((FetchStart?)From ?? FetchStart.Earliest, token),
             message => new WiberGroupMessage(
-                message, PayloadReader.Read(message, AsJson), connection.ConfigOrAddresses, group, Member ?? "", commit));
+                message, PayloadReader.Read(message, AsJson), connection.ConfigOrAddresses, group, Member ?? "", commit)
+            {
+                IsPreview = true,
+            });
     }
 
     private void Consume()
@@ -295,6 +309,7 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
             Queue = Queue is not null,
             Member = Member,
             Start = (FetchStart?)From ?? FetchStart.Earliest,
+            SessionTimeout = (TimeSpan)SessionTimeout,
             Delivery = AtMostOnce ? Delivery.AtMostOnce : Delivery.AtLeastOnce,
             CommitInterval = ManualCommit ? null : TimeSpan.FromSeconds(1),
             BeforeCommit = token => OpenSenders.FlushAsync(_session, token),

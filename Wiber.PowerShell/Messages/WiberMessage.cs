@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using Wiber.Client.Api;
 using Wiber.Client.Text;
+using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell.Messages;
 
@@ -141,6 +142,28 @@ public sealed class WiberGroupMessage : WiberMessage
 
     /// <summary>The member that received it.</summary>
     public string Member { get; }
+
+    /// <summary>The number of this attempt, starting at 1.</summary>
+    public int Attempt => Math.Max(1, Stored.Attempt);
+
+    /// <summary>Whether the message belongs to a dry run.</summary>
+    internal bool IsPreview { get; init; }
+
+    /// <summary>
+    /// Postpones this job of a queue: instead of being acknowledged, it runs again after the delay, without using an attempt. The
+    /// script block continues, so return after the call. With -ManualCommit, call it instead of Commit().
+    /// </summary>
+    /// <param name="delay">A TimeSpan, a number of seconds, or a duration such as 5m.</param>
+    /// <exception cref="InvalidOperationException">The message is not a running job of a queue.</exception>
+    public void Postpone(object delay)
+    {
+        TimeSpan duration = DurationTransformationAttribute.Read(Argument.Unwrap(delay));
+        if (!IsPreview)
+        {
+            Stored.Postpone(duration);
+            _commit?.Invoke();
+        }
+    }
 
     /// <summary>
     /// Commits this message and the earlier ones of its partition. Requires Receive-WiberMessage -ManualCommit. In ForEach-Object

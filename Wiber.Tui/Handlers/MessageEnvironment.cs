@@ -31,6 +31,7 @@ internal static class MessageEnvironment
         Add("PARTITION", message.Partition.ToString(CultureInfo.InvariantCulture));
         Add("OFFSET", message.Offset.ToString(CultureInfo.InvariantCulture));
         Add("GROUP", group);
+        Add("ATTEMPT", message.Attempt.ToString(CultureInfo.InvariantCulture));
         Add("ID", message.Id);
         Add("KEY", message.Key);
         Add("KEY_BASE64", message.KeyBytes is { } key ? Convert.ToBase64String(key.Span) : null);

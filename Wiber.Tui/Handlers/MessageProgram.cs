@@ -4,6 +4,8 @@ using System.Text;
 using Wiber.Client.Api;
 using Wiber.Client.Consuming;
 using Wiber.Client.Messages;
+using Wiber.Client.Processes;
+using Wiber.Client.Text;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
 
@@ -18,18 +20,18 @@ namespace Wiber.Tui.Handlers;
 /// <param name="takesJson">Whether it gets the whole message, as a line of JSON.</param>
 /// <param name="error">Gets what the program writes to its standard error.</param>
 /// <param name="answers">Whether what it writes to its standard output is kept, and not shown.</param>
-/// <param name="interrupt">Signals Ctrl+C, which gives the program time to finish. Any other cancellation kills it at once.</param>
+/// <param name="interrupt">Signals the start of a shutdown, during which a failure is not counted.</param>
 internal sealed class MessageProgram(
     IReadOnlyList<string> command, string group, bool takesJson, TextWriter error, bool answers, CancellationToken interrupt)
 {
-    /// <summary>How long it may go on with its message when it is to end. Ctrl+C reaches it too, by the terminal.</summary>
-    private static readonly TimeSpan EndPatience = TimeSpan.FromSeconds(10);
-
     /// <summary>How long to wait for what it wrote last; what it started may hold its standard error open.</summary>
     private static readonly TimeSpan ErrorPatience = TimeSpan.FromSeconds(1);
 
     /// <summary>How long a signal that ended the program may take to reach this process too.</summary>
     private static readonly TimeSpan SignalDelay = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>Whether the program stays on the worker's terminal, where it can prompt but also receives Ctrl+C.</summary>
+    public bool UsesTerminal { get; init; }
 
     /// <summary>Handles a message; gives what the program wrote to its standard output, if that is kept.</summary>
     /// <exception cref="MessageFailedException">It failed.</exception>
@@ -38,22 +40,25 @@ internal sealed class MessageProgram(
     public async Task<ReadOnlyMemory<byte>> RunAsync(Message message, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
-        using Process process = Start(message);
+        using var postponement = new PostponeFile();
+        using RunningProgram program = Start(message, postponement);
         var lastWords = new LastText();
-        Task listening = ListenAsync(process.StandardError, lastWords);
-        Task<byte[]> answering = answers ? ReadAsync(process.StandardOutput.BaseStream) : Task.FromResult<byte[]>([]);
-        try
+        Task listening = ListenAsync(program.Error, lastWords);
+        Task<byte[]> answering = program.Output is { } output ? ReadAsync(output) : Task.FromResult<byte[]>([]);
+        await ((Task)program.Exit).WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        bool isStopped = !program.Exit.IsCompleted;
+        if (isStopped)
         {
-            await process.WaitForExitAsync(cancellationToken);
-        }
-        catch (OperationCanceledException)
-        {
-            await EndAsync(process);
+            await program.StopAsync(() => message.Job?.StopNotice ?? ProcessTree.Notice);
         }
 
+        int exitCode = await program.Exit;
         await Task.WhenAny(Task.WhenAll(listening, answering), Task.Delay(ErrorPatience, CancellationToken.None));
-        if (process.ExitCode == 0)
+
+        // Many programs exit with 0 after SIGTERM, without having finished their work.
+        if (exitCode == 0 && !isStopped)
         {
+            postponement.Apply(message);
             return !answering.IsCompletedSuccessfully
                 ? throw new MessageFailedException(
                     "cannot read the reply: the program exited, but its standard output is still open, "
@@ -65,15 +70,17 @@ internal sealed class MessageProgram(
                 : answering.Result;
         }
 
-        if (IsInterrupted(process.ExitCode))
+        if (IsInterrupted(exitCode) && !isStopped)
         {
-            // Ctrl+C and service managers signal both processes. A shutdown must not count as a failed attempt.
-            await Task.Delay(SignalDelay, cancellationToken);
+            // A service manager may signal both processes. A shutdown must not count as a failed attempt.
+            await Task.Delay(SignalDelay, interrupt).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        cancellationToken.ThrowIfCancellationRequested();
         string words = lastWords.ToString().Trim();
-        throw new MessageFailedException(words.Length > 0 ? $"exit code {process.ExitCode}: {words}" : $"exit code {process.ExitCode}");
+        throw cancellationToken.IsCancellationRequested
+            ? AttemptError.WithDetail(new OperationCanceledException(cancellationToken), words)
+            : interrupt.IsCancellationRequested ? new AttemptInterruptedException()
+            : new MessageFailedException(words.Length > 0 ? $"exit code {exitCode}: {words}" : $"exit code {exitCode}");
     }
 
     /// <summary>SIGHUP, SIGINT, SIGTERM, or STATUS_CONTROL_C_EXIT.</summary>
@@ -82,6 +89,7 @@ internal sealed class MessageProgram(
     /// <summary>Reads to the end, and keeps a little more than a message may have.</summary>
     private static async Task<byte[]> ReadAsync(Stream output)
     {
+        using Stream owned = output;
         byte[] buffer = new byte[16 * 1024];
         using var kept = new MemoryStream();
         while (await output.ReadAsync(buffer) is > 0 and var count)
@@ -95,21 +103,7 @@ internal sealed class MessageProgram(
         return kept.ToArray();
     }
 
-    private async Task EndAsync(Process process)
-    {
-        using var patience = new CancellationTokenSource(interrupt.IsCancellationRequested ? EndPatience : TimeSpan.Zero);
-        try
-        {
-            await process.WaitForExitAsync(patience.Token);
-        }
-        catch (OperationCanceledException)
-        {
-            process.Kill(entireProcessTree: true);
-            await process.WaitForExitAsync(CancellationToken.None);
-        }
-    }
-
-    private Process Start(Message message)
+    private RunningProgram Start(Message message, PostponeFile postponement)
     {
         var start = new ProcessStartInfo(command[0], command.Skip(1))
         {
@@ -117,10 +111,11 @@ internal sealed class MessageProgram(
             RedirectStandardOutput = answers,
         };
         MessageEnvironment.Set(start.Environment, message, group);
+        start.Environment[PostponeFile.Variable] = postponement.Location;
         byte[] input = takesJson ? Encoding.UTF8.GetBytes(JsonLine.Of(message) + "\n") : message.GetBytes();
         try
         {
-            return ProgramStarter.Start(start, input);
+            return RunningProgram.Start(start, input, UsesTerminal);
         }
         catch (Exception fault) when (fault is Win32Exception or IOException or UnauthorizedAccessException)
         {
@@ -130,6 +125,7 @@ internal sealed class MessageProgram(
 
     private async Task ListenAsync(StreamReader source, LastText lastWords)
     {
+        using StreamReader owned = source;
         char[] buffer = new char[4_096];
         try
         {
@@ -143,37 +139,6 @@ internal sealed class MessageProgram(
         catch (Exception fault) when (fault is IOException or ObjectDisposedException)
         {
             // Nobody reads our own standard error any more, or the program is gone.
-        }
-    }
-}
-
-/// <summary>Keeps the end of a text, for several threads.</summary>
-internal sealed class LastText
-{
-    private const int CharsMax = 2_000;
-
-    private readonly Lock _gate = new();
-    private readonly StringBuilder _text = new();
-
-    public void Add(ReadOnlySpan<char> more)
-    {
-        lock (_gate)
-        {
-            _text.Append(more);
-            int excess = _text.Length - CharsMax;
-            if (excess > 0)
-            {
-                // Not from the middle of a character.
-                _text.Remove(0, char.IsLowSurrogate(_text[excess]) ? excess + 1 : excess);
-            }
-        }
-    }
-
-    public override string ToString()
-    {
-        lock (_gate)
-        {
-            return _text.ToString();
         }
     }
 }

@@ -24,7 +24,7 @@ internal static partial class ProgramStarter
     /// <summary>The default of fs.pipe-max-size.</summary>
     private const int PipeBytesMaxLinux = 1 << 20;
 
-    private static readonly Lock Gate = new();
+    public static readonly Lock Gate = new();
 
     /// <summary>The original standard input. Null if the process was started without one: descriptor 0 is then the runtime's.</summary>
     private static readonly nint? Original =
@@ -65,7 +65,7 @@ internal static partial class ProgramStarter
 
         lock (Gate)
         {
-            using SafeHandle filled = FillPipe(input) ?? FillFile(input);
+            using SafeHandle filled = Fill(input);
             SetStandardInput(filled.DangerousGetHandle());
             try
             {
@@ -77,6 +77,9 @@ internal static partial class ProgramStarter
             }
         }
     }
+
+    /// <summary>Returns a handle from which the whole input can be read. Hold <see cref="Gate"/>.</summary>
+    public static SafeHandle Fill(byte[] input) => FillPipe(input) ?? FillFile(input);
 
     /// <summary>Returns the read end of a pipe that holds the whole input, or null if no pipe is large enough.</summary>
     private static SafeHandle? FillPipe(byte[] input)

@@ -26,6 +26,11 @@ internal sealed class ReplySender(WiberClient client, MessageProgram program, Te
         }
 
         ReadOnlyMemory<byte> output = await program.RunAsync(message, cancellationToken);
+        if (message.Job?.Postponement is not null)
+        {
+            return;
+        }
+
         if (ReplyAddress.Find(message) is not null)
         {
             await _replies.SendAsync(message, Read(output), outcome => Report(message, TerminalText.Escape(outcome)), shutdown);

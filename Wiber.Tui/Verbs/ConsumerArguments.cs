@@ -8,6 +8,10 @@ namespace Wiber.Tui.Verbs;
 /// <summary>The options with which <c>wiber run</c> and <c>wiber receive</c> join a consumer group or a queue.</summary>
 internal sealed class ConsumerArguments
 {
+    private const long SessionMsMin = 1_000;
+    private const long SessionMsDefault = 10_000;
+    private const long SessionMsMax = 300_000;
+
     private readonly Option<string?> _group = new("--group", "-g")
     {
         Description = "Consume as a member of this group. Each partition is assigned to one member.",
@@ -27,7 +31,24 @@ internal sealed class ConsumerArguments
         HelpName = "NAME",
     };
 
-    public IEnumerable<Option> All => [_group, _queue, _member];
+    private readonly Option<long?> _sessionTimeout = new("--session-timeout")
+    {
+        Description = "Reassign this member's work after this time without a heartbeat, 1s to 5m. Running jobs survive a shorter "
+            + "outage of the cluster. Default: 10s.",
+        HelpName = "TIME",
+        CustomParser = result =>
+        {
+            long? ms = QuantityRule.Time("--session-timeout", SessionMsMax, "30s or 2m")(result);
+            if (ms < SessionMsMin)
+            {
+                result.AddError($"--session-timeout must be at least 1s, not \"{result.Tokens[0].Value}\"");
+            }
+
+            return ms;
+        },
+    };
+
+    public IEnumerable<Option> All => [_group, _queue, _member, _sessionTimeout];
 
     /// <summary>Returns the name of the option that selects the group or queue, or null if neither is specified.</summary>
     public string? Validate(CommandResult result, bool isRequired)
@@ -37,9 +58,9 @@ internal sealed class ConsumerArguments
         {
             result.AddError("specify exactly one of --group and --queue");
         }
-        else if (given.Length == 0 && result.GetResult(_member) is not null)
+        else if (given.Length == 0 && (result.GetResult(_member) ?? result.GetResult(_sessionTimeout)) is { } stray)
         {
-            result.AddError("--member requires --group or --queue");
+            result.AddError($"{stray.Option.Name} requires --group or --queue");
         }
 
         return given.FirstOrDefault()?.Name;
@@ -53,6 +74,7 @@ internal sealed class ConsumerArguments
         Topics = [topic],
         Queue = context.Arguments.GetValue(_queue) is not null,
         Member = context.Arguments.GetValue(_member),
+        SessionTimeout = TimeSpan.FromMilliseconds(context.Arguments.GetValue(_sessionTimeout) ?? SessionMsDefault),
         OnNoPartitions = () => context.Error.WriteLine(
             $"wiber: this member is idle, because other members of group {FindName(context.Arguments)} own all partitions of "
             + $"{topic}; add partitions, or use --queue instead of --group to share a partition between workers"),

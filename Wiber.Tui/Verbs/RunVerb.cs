@@ -13,19 +13,25 @@ namespace Wiber.Tui.Verbs;
 /// <summary><c>wiber run</c>: runs a program for each message of a topic, as a member of a group or queue.</summary>
 internal static class RunVerb
 {
+    private const long GraceMsDefault = 10_000;
+
     public static Verb Create(CommandRunner runner)
     {
         var verb = new Verb("run", "Run a program for each message of a topic.", """
             The program receives the payload on standard input and the metadata in environment variables: WIBER_MESSAGE_TOPIC,
-            _PARTITION, _OFFSET, _GROUP, _ID, _KEY, _SENDER, _RECIPIENT, _CONTENT_TYPE and _TIMESTAMP. A header named "trace-id"
-            becomes WIBER_HEADER_TRACE_ID. With --json, standard input contains the whole message as one line of JSON.
+            _PARTITION, _OFFSET, _GROUP, _ATTEMPT, _ID, _KEY, _SENDER, _RECIPIENT, _CONTENT_TYPE and _TIMESTAMP. A header named
+            "trace-id" becomes WIBER_HEADER_TRACE_ID. With --json, standard input contains the whole message as one line of JSON.
 
             If the program exits with code 0, the message is committed. Otherwise the message is retried after a backoff, which
             blocks its partition. By default, retries continue until the program succeeds. With --attempts N, a message that fails N
             times is moved to the dead-letter topic TOPIC.dead, with the end of standard error as the reason. See wiber dead.
 
             A program may take as long as it needs, even while other workers join. With --time-limit, a program that takes longer is
-            killed together with its child processes, and the attempt fails.
+            stopped, and the attempt fails. To stop a program, the worker sends SIGTERM (on Windows, Ctrl+Break) to it and its child
+            processes, and kills them 5 seconds later. A stopped program has not succeeded, whatever its exit code.
+
+            In a queue, a program can postpone its job without using an attempt: it writes a delay such as 5m to the file that
+            WIBER_MESSAGE_POSTPONE_FILE names, and exits with 0. To list, cancel and retry jobs, see wiber jobs.
 
             Messages are processed one at a time, or up to N at a time with --parallel. In parallel mode, messages with the same key
             are processed in order, messages without a key in any order, and a failed message blocks only its own key.
@@ -33,7 +39,9 @@ internal static class RunVerb
             Start several instances to share the work. With --group, each partition is assigned to one of them. With --queue, any
             number of them share the messages, even of one partition, in the order described for parallel mode.
 
-            The command runs until you press Ctrl+C, and then gives the program up to 10 seconds to finish the current message.
+            The command runs until Ctrl+C or SIGTERM. Running programs do not receive that signal, and have --shutdown-grace to
+            finish. After that, or at a second Ctrl+C, they are stopped, and their messages are redelivered. On Unix, a program
+            that needs the terminal, such as sudo with a password, requires --shutdown-grace 0.
 
             Examples:
               wiber run orders --group billing -- python3 charge.py
@@ -69,9 +77,15 @@ internal static class RunVerb
         };
         var timeLimit = new Option<long?>("--time-limit")
         {
-            Description = "Kill the program and fail the attempt after this time, up to 7d. Default: 0, no limit.",
+            Description = "Stop the program and fail the attempt after this time, up to 7d. Default: 0, no limit.",
             HelpName = "TIME",
             CustomParser = QuantityRule.Time("--time-limit", (long)GroupConsumerOptions.TimeLimitMax.TotalMilliseconds),
+        };
+        var shutdownGrace = new Option<long?>("--shutdown-grace")
+        {
+            Description = "How long running programs may continue after Ctrl+C or SIGTERM, up to 7d. Default: 10s.",
+            HelpName = "TIME",
+            CustomParser = QuantityRule.Time("--shutdown-grace", (long)GroupConsumerOptions.TimeLimitMax.TotalMilliseconds),
         };
         var reply = new Option<bool>("--reply")
         {
@@ -80,7 +94,7 @@ internal static class RunVerb
         var retries = new RetryArguments();
         verb.Arguments.Add(topic);
         verb.Arguments.Add(program);
-        foreach (Option option in (Option[])[.. membership.All, latest, max, parallel, timeLimit, reply, .. retries.All])
+        foreach (Option option in (Option[])[.. membership.All, latest, max, parallel, timeLimit, shutdownGrace, reply, .. retries.All])
         {
             verb.Options.Add(option);
         }
@@ -92,14 +106,18 @@ internal static class RunVerb
         {
             ParseResult arguments = context.Arguments;
             string groupName = membership.FindName(arguments)!;
+            var grace = TimeSpan.FromMilliseconds(arguments.GetValue(shutdownGrace) ?? GraceMsDefault);
             var handler = new MessageProgram(
                 arguments.GetRequiredValue(program),
                 groupName,
                 context.IsJson,
                 context.Error,
                 arguments.GetValue(reply),
-                context.CancellationToken);
-            using var work = new ProgramWork(arguments.GetValue(max) ?? long.MaxValue, context.CancellationToken);
+                context.CancellationToken)
+            {
+                UsesTerminal = grace == TimeSpan.Zero,
+            };
+            using var work = new ProgramWork(arguments.GetValue(max) ?? long.MaxValue, grace, context.Error, context.CancellationToken);
             GroupConsumerOptions options = membership.Read(context, arguments.GetRequiredValue(topic)) with
             {
                 Start = arguments.GetValue(latest) ? FetchStart.Latest : FetchStart.Earliest,
@@ -117,7 +135,7 @@ internal static class RunVerb
                 client, groupName, options, context.CancellationToken);
             context.Error.WriteLine($"wiber: {ConsumerArguments.Describe(consumer, options)}; press Ctrl+C to stop");
             ReplySender? replies = arguments.GetValue(reply)
-                ? new ReplySender(client, handler, context.Error, context.CancellationToken)
+                ? new ReplySender(client, handler, context.Error, work.Abort)
                 : null;
             await work.RunAsync(consumer, replies is null ? handler.RunAsync : replies.HandleAsync);
             return ExitCode.Done;
@@ -132,7 +150,7 @@ internal static class RunVerb
         {
             { DeadLetter: { } dead } => $"dead-lettered to {dead.Topic}[{dead.Partition}]@{dead.Offset}",
             { Pause: { } pause } => $"retrying in {Quantity.Time((long)pause.TotalMilliseconds)}",
-            _ => "skipped, because the message is no longer in its topic",
+            _ => "not retried, because it was cancelled or is no longer in its topic",
         };
         return string.Create(
             CultureInfo.InvariantCulture,

@@ -55,7 +55,15 @@ internal sealed class ConsumerService<T> : IHostedLifecycleService
     /// <summary>The host stops its services one after another, but calls this on all of them first.</summary>
     public Task StoppingAsync(CancellationToken cancellationToken)
     {
-        cancellationToken.Register(() => _ = _handling.CancelAsync());
+        if (_consumer.Options.ShutdownGrace is not { } grace)
+        {
+            cancellationToken.Register(() => _ = _handling.CancelAsync());
+        }
+        else if (!_receiving.IsCancellationRequested)
+        {
+            _handling.CancelAfter(grace);
+        }
+
         return _receiving.CancelAsync();
     }
 
@@ -68,8 +76,8 @@ internal sealed class ConsumerService<T> : IHostedLifecycleService
 
     public async Task StopAsync(CancellationToken cancellationToken)
     {
-        await _receiving.CancelAsync().ConfigureAwait(false);
-        await _running.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await StoppingAsync(cancellationToken).ConfigureAwait(false);
+        await _running.WaitAsync(_handling.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _handling.CancelAsync().ConfigureAwait(false);
 
         // A handler that does not look at its token must not keep the host; its message comes again.

@@ -50,6 +50,12 @@ public sealed record WiberConsumerOptions
     public TimeSpan? TimeLimit { get; init; }
 
     /// <summary>
+    /// Gets how long running handlers may continue when the host stops, up to seven days, before their token is canceled. It may exceed
+    /// <c>HostOptions.ShutdownTimeout</c>, which applies if this is null.
+    /// </summary>
+    public TimeSpan? ShutdownGrace { get; init; }
+
+    /// <summary>
     /// Gets whether the handler receives a null payload, such as a Kafka tombstone, or JSON null, as the default value of its type. If
     /// false, such messages are logged and skipped, unless the type is a nullable value type.
     /// </summary>
@@ -73,6 +79,7 @@ public sealed record WiberConsumerOptions
             Start = settings.ReadStart(nameof(Start)) ?? defaults.Start,
             SessionTimeout = settings.ReadTime(nameof(SessionTimeout)) ?? defaults.SessionTimeout,
             TimeLimit = settings.ReadTime(nameof(TimeLimit)),
+            ShutdownGrace = settings.ReadTime(nameof(ShutdownGrace)),
             ReceiveNull = settings.ReadBoolean(nameof(ReceiveNull)) ?? defaults.ReceiveNull,
         };
         settings.RejectUnknownKeys();
@@ -92,6 +99,8 @@ public sealed record WiberConsumerOptions
             ? $"FirstPause ({FirstPause}) and LongestPause ({LongestPause}) must be between 0 and 1 day"
             : TimeLimit < TimeSpan.FromMilliseconds(1) || TimeLimit > GroupConsumerOptions.TimeLimitMax
             ? $"TimeLimit must be between 1 ms and 7 days, but is {TimeLimit}"
+            : ShutdownGrace < TimeSpan.Zero || ShutdownGrace > GroupConsumerOptions.TimeLimitMax
+            ? $"ShutdownGrace must be between 0 and 7 days, but is {ShutdownGrace}"
             : SessionTimeout < TimeSpan.FromSeconds(1) || SessionTimeout > TimeSpan.FromMinutes(5)
             ? $"SessionTimeout must be between 1 second and 5 minutes, but is {SessionTimeout}" : null;
         if (fault is not null)
